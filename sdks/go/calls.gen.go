@@ -1389,14 +1389,6 @@ const (
 	// The job was held or rejected when it was exported, and has since been imported.
 	HoldKindImported HoldKind = "imported"
 
-	// The job was retried or revised in a way that needs a reviewer. There are five cases. In the first case, the
-	// job would repeat work without asking for a new approval. In the second, a new child job could take the place
-	// of a descendant that was held, rejected or moved, or has not undone its steps. In the third, a step would run
-	// again while a later step's unfinished child job continues with the old result. In the fourth, a child job
-	// would resume although its parent may undo work that the child needs. In the fifth, the job would start again
-	// after a rollback, with a signal or checkpoint that the rollback may have made out of date.
-	HoldKindRepetition HoldKind = "repetition"
-
 	// `corvo undelete` has brought the job back, and it may not be safe to run. The hold's reason says why.
 	HoldKindUndeleted HoldKind = "undeleted"
 )

@@ -28,7 +28,6 @@ export * from "./refusal.js";
 export * from "./request-id.js";
 export * from "./short-copy.js";
 export { putRejectedUpdate } from "./step-action.js";
-export { rollbackName, undoSuffix } from "./step-names.js";
 export * from "./to-message.js";
 export * from "./utf8.js";
 export * from "./validation/index.js";

@@ -104,7 +104,7 @@ export const limits = {
   dependentsMax: 100_000,
 
   /** The maximum number of durable steps that a job can record. */
-  stepsMax: rules.StepUpdateRules.steps.maxItems,
+  stepsMax: rules.StepUpdateRules.start.maxItems,
   /** The maximum number of signals that a job keeps until it waits for them. One name can use at most half of what the other names leave free. */
   unreadSignalsMax: 2000,
   /** The maximum total size of a job's unread signals, which names share in the same way. One signal counts as at most 256 KiB. */

@@ -8,18 +8,12 @@ import type { Refusal } from "./refusal.js";
 function actionFor({ code, reason, field = "", retryAfterMs }: Refusal): StepAction {
   const isAboutJob = field === "" || field === "job_id" || field === "fence";
   if (isAboutJob && ["STALE_FENCE", "WRONG_STATE", "NOT_FOUND"].includes(reason)) return StepAction.LEASE_LOST;
-  if (reason === "STEP_CHANGED") return StepAction.FAIL;
-  if (reason === "TOO_LARGE") return field.endsWith("run.result_json") ? StepAction.FAIL_STEP : StepAction.DISCARD;
-  // The job's own children may be what fills the quota, so it must not keep its worker while it waits.
-  if (reason === "QUOTA_EXCEEDED" && retryAfterMs) return StepAction.SNOOZE;
-  if (retryAfterMs || code === "unavailable") return StepAction.RESEND;
-  return code === "invalid_argument" ? StepAction.DISCARD : StepAction.FAIL;
+  return retryAfterMs || code === "unavailable" ? StepAction.RESEND : StepAction.PARK;
 }
 
 /** Writes the fields of the `StepUpdateResult` for an update that was rejected. */
 export function putRejectedUpdate(w: Writer, refusal: Refusal): void {
   const action = actionFor(refusal);
-  const waits = action === StepAction.RESEND || action === StepAction.SNOOZE;
   putFrameError(w, StepUpdateResultTag.error, refusal);
-  encodeStepUpdateResult(w, { action, retryAfterMs: waits ? refusal.retryAfterMs || 1000 : 0 });
+  encodeStepUpdateResult(w, { action, retryAfterMs: action === StepAction.RESEND ? refusal.retryAfterMs || 1000 : 0 });
 }

@@ -4865,7 +4865,7 @@ func encodeJobFilter(check *convert.Check, value JobFilter) *corvov1.SearchFilte
 	message.Sequence = convert.NotEmptyText(check, "sequence", value.Sequence)
 	message.LimitName = convert.NotEmptyText(check, "limit_name", value.LimitName)
 	message.LimitKey = value.LimitKey
-	message.HoldKind = convert.MapList(convert.CheckedWords(check, "hold_kind", convert.NotEmptyList(check, "hold_kind", value.HoldKind), "operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition", "undeleted"), func(item corvo.HoldKind) string { return string(item) })
+	message.HoldKind = convert.MapList(convert.CheckedWords(check, "hold_kind", convert.NotEmptyList(check, "hold_kind", value.HoldKind), "operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "undeleted"), func(item corvo.HoldKind) string { return string(item) })
 	message.WaitingStep = convert.NotEmptyText(check, "waiting_step", value.WaitingStep)
 	message.WaitingFor = convert.MapList(convert.CheckedWords(check, "waiting_for", convert.NotEmptyList(check, "waiting_for", value.WaitingFor), "signal", "sleep", "question", "child", "race"), func(item corvo.WaitKind) string { return string(item) })
 	message.WaitingSinceAfter = convert.TimestampOf(value.WaitingSinceAfter)
@@ -5678,8 +5678,7 @@ const (
 	WaitCodeLimit WaitCode = "limit"
 
 	// The job is waiting for an earlier job of its sequence. `key` is the sequence's key, and `job_ids` has the ID
-	// of the job at the front of the sequence. `name` contains the state of that front job, or `suspended` if that
-	// job is waiting for a step.
+	// of the job at the front of the sequence. `name` contains the state of that front job.
 	WaitCodeSequence WaitCode = "sequence"
 
 	// The job is suspended until a step finishes. `name` is the step, `detail` says what the step is waiting for,
@@ -5694,13 +5693,16 @@ const (
 	// or is first in line for it. `at` says when that step consumed the signal.
 	WaitCodeSignalTaken WaitCode = "signal_taken"
 
-	// The job has been asked to cancel, and its handler has yet to undo its steps. The other reasons in the
-	// response say what the job is waiting for.
+	// The workflow has begun to end, and is waiting for its running functions, its children or an undo job.
+	// `job_ids` lists those jobs, and `name` is the step that is being undone.
 	WaitCodeCancelling WaitCode = "cancelling"
 
 	// The handler of the job in `job_ids`, which can be this job, has been asked to stop and is still running on
 	// the worker in `workers`. Its lease ends at the time given in `until` at the latest.
 	WaitCodeHandlerStopping WaitCode = "handler_stopping"
+
+	// The workflow is parked until a person retries or cancels it. `detail` is its error.
+	WaitCodeParked WaitCode = "parked"
 )
 
 // LimitKeyState is whether a limit currently allows the jobs with a given key, such as a customer ID, to start.

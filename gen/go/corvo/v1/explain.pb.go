@@ -87,8 +87,7 @@ const (
 	// `workers` lists their workers. `until` says when jobs can start again, if known.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_LIMIT ExplainReasonCode = 22
 	// The job is waiting for an earlier job of its sequence. `key` is the sequence's key, and `job_ids` has the ID of the
-	// job at the front of the sequence. `name` contains the state of that front job, or `suspended` if that job is
-	// waiting for a step.
+	// job at the front of the sequence. `name` contains the state of that front job.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_SEQUENCE ExplainReasonCode = 23
 	// The job is suspended until a step finishes. `name` is the step, `detail` says what the step is waiting for, `until`
 	// is its deadline, and `job_ids` lists unfinished child jobs.
@@ -99,12 +98,14 @@ const (
 	// The job is waiting for the signal given in `key`, but another step, given in `name`, has consumed that signal or is
 	// first in line for it. `at` says when that step consumed the signal.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_SIGNAL_TAKEN ExplainReasonCode = 26
-	// The job has been asked to cancel, and its handler has yet to undo its steps. The other reasons in the response say
-	// what the job is waiting for.
+	// The workflow has begun to end, and is waiting for its running functions, its children or an undo job. `job_ids`
+	// lists those jobs, and `name` is the step that is being undone.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_CANCELLING ExplainReasonCode = 27
 	// The handler of the job in `job_ids`, which can be this job, has been asked to stop and is still running on the
 	// worker in `workers`. Its lease ends at the time given in `until` at the latest.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_HANDLER_STOPPING ExplainReasonCode = 40
+	// The workflow is parked until a person retries or cancels it. `detail` is its error.
+	ExplainReasonCode_EXPLAIN_REASON_CODE_PARKED ExplainReasonCode = 28
 )
 
 // Enum value maps for ExplainReasonCode.
@@ -139,6 +140,7 @@ var (
 		26: "EXPLAIN_REASON_CODE_SIGNAL_TAKEN",
 		27: "EXPLAIN_REASON_CODE_CANCELLING",
 		40: "EXPLAIN_REASON_CODE_HANDLER_STOPPING",
+		28: "EXPLAIN_REASON_CODE_PARKED",
 	}
 	ExplainReasonCode_value = map[string]int32{
 		"EXPLAIN_REASON_CODE_UNSPECIFIED":            0,
@@ -170,6 +172,7 @@ var (
 		"EXPLAIN_REASON_CODE_SIGNAL_TAKEN":           26,
 		"EXPLAIN_REASON_CODE_CANCELLING":             27,
 		"EXPLAIN_REASON_CODE_HANDLER_STOPPING":       40,
+		"EXPLAIN_REASON_CODE_PARKED":                 28,
 	}
 )
 
@@ -667,7 +670,7 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	"\x12estimated_start_at\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\x10estimatedStartAt\x123\n" +
 	"\n" +
 	"root_cause\x18\xaa\x01 \x01(\v2\x13.corvo.v1.RootCauseR\trootCause\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex*\xba\b\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex*\xda\b\n" +
 	"\x11ExplainReasonCode\x12#\n" +
 	"\x1fEXPLAIN_REASON_CODE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19EXPLAIN_REASON_CODE_READY\x10\x01\x12\x1f\n" +
@@ -698,7 +701,8 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	"\x1cEXPLAIN_REASON_CODE_DEADLOCK\x10\x19\x12$\n" +
 	" EXPLAIN_REASON_CODE_SIGNAL_TAKEN\x10\x1a\x12\"\n" +
 	"\x1eEXPLAIN_REASON_CODE_CANCELLING\x10\x1b\x12(\n" +
-	"$EXPLAIN_REASON_CODE_HANDLER_STOPPING\x10(2\x98\x01\n" +
+	"$EXPLAIN_REASON_CODE_HANDLER_STOPPING\x10(\x12\x1e\n" +
+	"\x1aEXPLAIN_REASON_CODE_PARKED\x10\x1c2\x98\x01\n" +
 	"\x0eExplainService\x12\x85\x01\n" +
 	"\n" +
 	"ExplainJob\x12\x1b.corvo.v1.ExplainJobRequest\x1a\x1c.corvo.v1.ExplainJobResponse\"<\xa2\xb5\x18\x10\n" +

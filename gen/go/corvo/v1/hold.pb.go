@@ -57,13 +57,6 @@ const (
 	HoldKind_HOLD_KIND_REJECTED HoldKind = 12
 	// The job was held or rejected when it was exported, and has since been imported.
 	HoldKind_HOLD_KIND_IMPORTED HoldKind = 13
-	// The job was retried or revised in a way that needs a reviewer. There are five cases. In the first case, the job
-	// would repeat work without asking for a new approval. In the second, a new child job could take the place of a
-	// descendant that was held, rejected or moved, or has not undone its steps. In the third, a step would run again
-	// while a later step's unfinished child job continues with the old result. In the fourth, a child job would resume
-	// although its parent may undo work that the child needs. In the fifth, the job would start again after a rollback,
-	// with a signal or checkpoint that the rollback may have made out of date.
-	HoldKind_HOLD_KIND_REPETITION HoldKind = 14
 	// `corvo undelete` has brought the job back, and it may not be safe to run. The hold's reason says why.
 	HoldKind_HOLD_KIND_UNDELETED HoldKind = 15
 )
@@ -85,7 +78,6 @@ var (
 		11: "HOLD_KIND_QUESTION",
 		12: "HOLD_KIND_REJECTED",
 		13: "HOLD_KIND_IMPORTED",
-		14: "HOLD_KIND_REPETITION",
 		15: "HOLD_KIND_UNDELETED",
 	}
 	HoldKind_value = map[string]int32{
@@ -103,7 +95,6 @@ var (
 		"HOLD_KIND_QUESTION":        11,
 		"HOLD_KIND_REJECTED":        12,
 		"HOLD_KIND_IMPORTED":        13,
-		"HOLD_KIND_REPETITION":      14,
 		"HOLD_KIND_UNDELETED":       15,
 	}
 )
@@ -149,9 +140,6 @@ const (
 	UndeleteCause_UNDELETE_CAUSE_QUEUE_DELETED UndeleteCause = 3
 	// The job's parent no longer waits for it.
 	UndeleteCause_UNDELETE_CAUSE_ORPHANED UndeleteCause = 4
-	// The job was interrupted, failed or was cancelled during the time that its parent was deleted. Approve it to run it
-	// again, or reject it to fail its parent's step.
-	UndeleteCause_UNDELETE_CAUSE_STOPPED_CHILD UndeleteCause = 5
 	// A later job of the same sequence or schedule may have taken this job's place. Approve this job if it still has to
 	// run, and otherwise delete it.
 	UndeleteCause_UNDELETE_CAUSE_SUPERSEDED UndeleteCause = 6
@@ -169,7 +157,6 @@ var (
 		2: "UNDELETE_CAUSE_RUNNING",
 		3: "UNDELETE_CAUSE_QUEUE_DELETED",
 		4: "UNDELETE_CAUSE_ORPHANED",
-		5: "UNDELETE_CAUSE_STOPPED_CHILD",
 		6: "UNDELETE_CAUSE_SUPERSEDED",
 		7: "UNDELETE_CAUSE_MISSING_DEPENDENCY",
 		8: "UNDELETE_CAUSE_MISSING_CHILDREN",
@@ -180,7 +167,6 @@ var (
 		"UNDELETE_CAUSE_RUNNING":            2,
 		"UNDELETE_CAUSE_QUEUE_DELETED":      3,
 		"UNDELETE_CAUSE_ORPHANED":           4,
-		"UNDELETE_CAUSE_STOPPED_CHILD":      5,
 		"UNDELETE_CAUSE_SUPERSEDED":         6,
 		"UNDELETE_CAUSE_MISSING_DEPENDENCY": 7,
 		"UNDELETE_CAUSE_MISSING_CHILDREN":   8,
@@ -341,7 +327,7 @@ const file_corvo_v1_hold_proto_rawDesc = "" +
 	"amount_usd\x18\x06 \x01(\x01R\tamountUsd\x129\n" +
 	"\n" +
 	"created_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x12F\n" +
-	"\x0eundelete_cause\x18\b \x01(\x0e2\x17.corvo.v1.UndeleteCauseB\x06\x8a\xb5\x18\x02 \x01R\rundeleteCause*\xa2\x03\n" +
+	"\x0eundelete_cause\x18\b \x01(\x0e2\x17.corvo.v1.UndeleteCauseB\x06\x8a\xb5\x18\x02 \x01R\rundeleteCause*\x88\x03\n" +
 	"\bHoldKind\x12\x19\n" +
 	"\x15HOLD_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12HOLD_KIND_OPERATOR\x10\x01\x12\x15\n" +
@@ -357,16 +343,14 @@ const file_corvo_v1_hold_proto_rawDesc = "" +
 	"\x12\x16\n" +
 	"\x12HOLD_KIND_QUESTION\x10\v\x12\x16\n" +
 	"\x12HOLD_KIND_REJECTED\x10\f\x12\x16\n" +
-	"\x12HOLD_KIND_IMPORTED\x10\r\x12\x18\n" +
-	"\x14HOLD_KIND_REPETITION\x10\x0e\x12\x17\n" +
-	"\x13HOLD_KIND_UNDELETED\x10\x0f*\xb4\x02\n" +
+	"\x12HOLD_KIND_IMPORTED\x10\r\x12\x17\n" +
+	"\x13HOLD_KIND_UNDELETED\x10\x0f*\x92\x02\n" +
 	"\rUndeleteCause\x12\x1e\n" +
 	"\x1aUNDELETE_CAUSE_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17UNDELETE_CAUSE_OUTDATED\x10\x01\x12\x1a\n" +
 	"\x16UNDELETE_CAUSE_RUNNING\x10\x02\x12 \n" +
 	"\x1cUNDELETE_CAUSE_QUEUE_DELETED\x10\x03\x12\x1b\n" +
-	"\x17UNDELETE_CAUSE_ORPHANED\x10\x04\x12 \n" +
-	"\x1cUNDELETE_CAUSE_STOPPED_CHILD\x10\x05\x12\x1d\n" +
+	"\x17UNDELETE_CAUSE_ORPHANED\x10\x04\x12\x1d\n" +
 	"\x19UNDELETE_CAUSE_SUPERSEDED\x10\x06\x12%\n" +
 	"!UNDELETE_CAUSE_MISSING_DEPENDENCY\x10\a\x12#\n" +
 	"\x1fUNDELETE_CAUSE_MISSING_CHILDREN\x10\bB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"

@@ -1215,6 +1215,9 @@ type WriteStepsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One update for each job. Together they can have up to 10,000 steps.
 	Updates []*StepUpdate `protobuf:"bytes,1,rep,name=updates,proto3" json:"updates,omitempty"`
+	// The server sets this field if it runs with `--force-replay`. An update that gives a function its outcome then gets
+	// the action `stop`, so that the handler runs again from its beginning.
+	ForceReplay bool `protobuf:"varint,2,opt,name=force_replay,json=forceReplay,proto3" json:"force_replay,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
 	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
@@ -1257,6 +1260,13 @@ func (x *WriteStepsRequest) GetUpdates() []*StepUpdate {
 		return x.Updates
 	}
 	return nil
+}
+
+func (x *WriteStepsRequest) GetForceReplay() bool {
+	if x != nil {
+		return x.ForceReplay
+	}
+	return false
 }
 
 func (x *WriteStepsRequest) GetValidateOnly() bool {
@@ -2250,9 +2260,10 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x05start\x18\x05 \x03(\v2\x13.corvo.v1.StepStartB\a\x8a\xb5\x18\x03h\x90NR\x05start\x12.\n" +
 	"\asuspend\x18\x06 \x01(\v2\x14.corvo.v1.SuspensionR\asuspend\x12\x1f\n" +
 	"\x04park\x18\a \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80 R\x04park\x12#\n" +
-	"\rfurther_steps\x18\b \x01(\rR\ffurtherSteps\"~\n" +
+	"\rfurther_steps\x18\b \x01(\rR\ffurtherSteps\"\xa9\x01\n" +
 	"\x11WriteStepsRequest\x12;\n" +
-	"\aupdates\x18\x01 \x03(\v2\x14.corvo.v1.StepUpdateB\v\x8a\xb5\x18\aP\x01X\x01h\xe8\aR\aupdates\x12$\n" +
+	"\aupdates\x18\x01 \x03(\v2\x14.corvo.v1.StepUpdateB\v\x8a\xb5\x18\aP\x01X\x01h\xe8\aR\aupdates\x12)\n" +
+	"\fforce_replay\x18\x02 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\vforceReplay\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\x8d\x02\n" +
 	"\x10StepUpdateResult\x12,\n" +
 	"\x06action\x18\x01 \x01(\x0e2\x14.corvo.v1.StepActionR\x06action\x12*\n" +

@@ -43,6 +43,7 @@ class ExplainReasonCode(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     EXPLAIN_REASON_CODE_SIGNAL_TAKEN: _ClassVar[ExplainReasonCode]
     EXPLAIN_REASON_CODE_CANCELLING: _ClassVar[ExplainReasonCode]
     EXPLAIN_REASON_CODE_HANDLER_STOPPING: _ClassVar[ExplainReasonCode]
+    EXPLAIN_REASON_CODE_PARKED: _ClassVar[ExplainReasonCode]
 EXPLAIN_REASON_CODE_UNSPECIFIED: ExplainReasonCode
 EXPLAIN_REASON_CODE_READY: ExplainReasonCode
 EXPLAIN_REASON_CODE_IN_LINE: ExplainReasonCode
@@ -72,6 +73,7 @@ EXPLAIN_REASON_CODE_DEADLOCK: ExplainReasonCode
 EXPLAIN_REASON_CODE_SIGNAL_TAKEN: ExplainReasonCode
 EXPLAIN_REASON_CODE_CANCELLING: ExplainReasonCode
 EXPLAIN_REASON_CODE_HANDLER_STOPPING: ExplainReasonCode
+EXPLAIN_REASON_CODE_PARKED: ExplainReasonCode
 
 class ExplainReason(_message.Message):
     __slots__ = ()

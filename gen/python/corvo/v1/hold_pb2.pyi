@@ -26,7 +26,6 @@ class HoldKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     HOLD_KIND_QUESTION: _ClassVar[HoldKind]
     HOLD_KIND_REJECTED: _ClassVar[HoldKind]
     HOLD_KIND_IMPORTED: _ClassVar[HoldKind]
-    HOLD_KIND_REPETITION: _ClassVar[HoldKind]
     HOLD_KIND_UNDELETED: _ClassVar[HoldKind]
 
 class UndeleteCause(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
@@ -36,7 +35,6 @@ class UndeleteCause(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     UNDELETE_CAUSE_RUNNING: _ClassVar[UndeleteCause]
     UNDELETE_CAUSE_QUEUE_DELETED: _ClassVar[UndeleteCause]
     UNDELETE_CAUSE_ORPHANED: _ClassVar[UndeleteCause]
-    UNDELETE_CAUSE_STOPPED_CHILD: _ClassVar[UndeleteCause]
     UNDELETE_CAUSE_SUPERSEDED: _ClassVar[UndeleteCause]
     UNDELETE_CAUSE_MISSING_DEPENDENCY: _ClassVar[UndeleteCause]
     UNDELETE_CAUSE_MISSING_CHILDREN: _ClassVar[UndeleteCause]
@@ -54,14 +52,12 @@ HOLD_KIND_FAILED_SEQUENCE: HoldKind
 HOLD_KIND_QUESTION: HoldKind
 HOLD_KIND_REJECTED: HoldKind
 HOLD_KIND_IMPORTED: HoldKind
-HOLD_KIND_REPETITION: HoldKind
 HOLD_KIND_UNDELETED: HoldKind
 UNDELETE_CAUSE_UNSPECIFIED: UndeleteCause
 UNDELETE_CAUSE_OUTDATED: UndeleteCause
 UNDELETE_CAUSE_RUNNING: UndeleteCause
 UNDELETE_CAUSE_QUEUE_DELETED: UndeleteCause
 UNDELETE_CAUSE_ORPHANED: UndeleteCause
-UNDELETE_CAUSE_STOPPED_CHILD: UndeleteCause
 UNDELETE_CAUSE_SUPERSEDED: UndeleteCause
 UNDELETE_CAUSE_MISSING_DEPENDENCY: UndeleteCause
 UNDELETE_CAUSE_MISSING_CHILDREN: UndeleteCause

@@ -251,10 +251,12 @@ class StepUpdate(_message.Message):
 class WriteStepsRequest(_message.Message):
     __slots__ = ()
     UPDATES_FIELD_NUMBER: _ClassVar[int]
+    FORCE_REPLAY_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     updates: _containers.RepeatedCompositeFieldContainer[StepUpdate]
+    force_replay: bool
     validate_only: bool
-    def __init__(self, updates: _Optional[_Iterable[_Union[StepUpdate, _Mapping]]] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, updates: _Optional[_Iterable[_Union[StepUpdate, _Mapping]]] = ..., force_replay: _Optional[bool] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class StepUpdateResult(_message.Message):
     __slots__ = ()

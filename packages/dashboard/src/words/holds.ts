@@ -18,7 +18,6 @@ const titles: Readonly<Record<HoldKind, string>> = {
   [HoldKind.QUESTION]: "Question",
   [HoldKind.REJECTED]: "Rejected earlier",
   [HoldKind.IMPORTED]: "Held before its import",
-  [HoldKind.REPETITION]: "Repeats earlier work",
   [HoldKind.UNDELETED]: "Restored from a backup",
 };
 

@@ -56,17 +56,17 @@ export function factsIn(d: JobDocumentReader) {
     holdsIndex: d.holdsIndex,
     approvedStep: copy(d.approvedStepStart, d.approvedStepEnd),
     approvedNanos: d.approvedNanos,
-    approvals: d.approvals,
-    coveredByApproval: d.coveredByApproval,
-    failedFence: d.failedFence,
-    uncertainBefore: d.uncertainBefore,
-    lingerMs: d.lingerMs,
-    lateMs: d.lateMs,
     lineage: copy(d.lineageStart, d.lineageEnd),
     exceededLimits: copy(d.exceededLimitsStart, d.exceededLimitsEnd),
     parentStep: copy(d.parentStepStart, d.parentStepEnd),
     detached: d.detached,
     totals: copy(d.totalsStart, d.totalsEnd),
+    ending: d.ending,
+    undoCount: d.undoCount,
+    undoneCount: d.undoneCount,
+    pointOfNoReturn: copy(d.pointOfNoReturnStart, d.pointOfNoReturnEnd),
+    undoing: copy(d.undoingStart, d.undoingEnd),
+    retriedAs: copy(d.retriedAsStart, d.retriedAsEnd),
   };
 }
 
@@ -133,6 +133,8 @@ export class DocumentEdit {
   facts: JobFacts | undefined;
   /** The ack that causes this edit, if any. It is not stored, but passed on to the hook `jobEnded`. */
   ack: Acknowledgement | undefined;
+  /** The `FailureReason` of a job that is dying, or 0. It is not stored either. */
+  reason = 0;
   /** Whether to record a failure, which the following fields describe. */
   failure = false;
   /** The number of failures to keep, including the new one. */
@@ -155,7 +157,7 @@ export class DocumentEdit {
     this.resultObject = this.failure = false;
     this.errorStart = this.errorEnd = this.backtraceStart = this.backtraceEnd = 0;
     this.error = this.worker = undefined;
-    this.startedMs = 0;
+    this.startedMs = this.reason = 0;
     this.failuresKeptMax = limits.failuresKeptMax;
     this.storedCheckpoint = this.storedResult = undefined;
     this.facts = this.artifacts = this.ack = undefined;

@@ -55,25 +55,32 @@ export interface Acknowledgement extends Reports, Partial<ArtifactRanges> {
   stepStatusEnd?: number;
 }
 
-/** What a reviewer changes when sending a job back. `fromStep` and `fromStart` choose the steps that run again. */
-export interface Revision {
-  /** Whether the job gets a new payload or checkpoint. */
-  readonly hasNewInput: boolean;
-  readonly fromStep: string;
-  readonly fromStart: boolean;
-  readonly keepSteps: boolean;
+/** How a handler or a reviewer has ended a job. */
+export interface End {
+  readonly state: FinishedState;
+  /** The `FailureReason` of a job that would be dead. It is 0 for an ordinary error. */
+  readonly reason?: number;
+  /** The failed steps whose errors ended the handler. */
+  readonly failedSteps?: readonly string[];
+  /** The changes of the ack that would complete the job. They have not been stored. */
+  readonly change?: DocumentEdit;
 }
 
 /** Why and how a job is to be cancelled. */
 export interface CancelRequest {
-  /** Lets a running job keep its lease even if it has no steps. */
-  readonly letsAttemptFinish?: boolean;
   /** The text to store with the job and in its event. */
   readonly reason?: string;
   /** Whether the job and its children stop at once. */
   readonly force?: boolean;
-  /** Whether the job has spent too much. It then stops at once if it goes on spending while it is cancelling. */
-  readonly isOverBudget?: boolean;
+  /** Whether a workflow rolls back although it has passed a point of no return. */
+  readonly undoAnyway?: boolean;
+}
+
+/** See `RetryJobRequest`. */
+export interface RetryOptions {
+  readonly asNew: boolean;
+  readonly fromStep: string;
+  readonly skipUndo?: boolean;
 }
 
 /** The result of a successful ack. */
@@ -144,24 +151,12 @@ export interface JobHooks {
    * facts in `change` will replace the stored ones.
    */
   leaseEnded(s: State, row: number, change?: DocumentEdit): void;
-  /** The job's lease is about to end while its worker may be in the middle of something. */
-  interrupted(s: State, row: number): void;
-  /** The job's worker is releasing it, and may have cut a step's function short. The attempt will not count. */
-  cutShort(s: State, row: number): void;
-  /** Returns true if the job is cancelling from now on, instead of finishing at once. */
-  deferCancellation(s: State, row: number, request: CancelRequest): true | undefined;
-  /**
-   * The handler of a cancelling job has ended, but its children may not have undone their steps. A feature can then suspend
-   * the job, or return the error with which the job dies.
-   */
-  awaitUndoingChildren(s: State, row: number): "suspended" | Uint8Array | undefined;
-  /** The handler of a cancelling job has returned, or has failed for good. Returns true if the job ends as cancelled. */
-  isCancellationDone(s: State, row: number, hasFailed: boolean): boolean | undefined;
-  /**
-   * A running job is about to die with this error, or to end as cancelled if there is none. If a feature starts a rollback
-   * instead, the caller must put the job back into its queue.
-   */
-  startRollback(s: State, row: number, error: Uint8Array | undefined): RollbackStart | undefined;
+  /** Returns true if a feature takes over a cancellation, or the error with which it rejects it. Otherwise the job finishes at once. */
+  deferCancellation(s: State, row: number, request: CancelRequest): true | Refusal | undefined;
+  /** Takes over the end of a job, and returns the state that the job then has. Otherwise the job finishes at once. */
+  deferEnd(s: State, row: number, end: End): number | undefined;
+  /** A job's last hold has ended. Returns true if a feature has given the job its next state. */
+  holdsEnded(s: State, row: number): true | undefined;
   /** An ack has asked for another iteration. Returns true if the feature has removed records of the previous one. */
   iterationEnded(s: State, row: number): true | undefined;
   /** Adds fields to a fetched job. Add `tagShift` to the tags of `FetchBatchJob` that are below that of `fence`. */
@@ -176,19 +171,16 @@ export interface JobHooks {
   recordAck(s: State, row: number, ack: Acknowledgement, change: DocumentEdit): void;
   /** Takes over an accepted ack, which otherwise completes the job. */
   handleAck(s: State, row: number, ack: Acknowledgement, change: DocumentEdit): Acknowledged | undefined;
-  /** An attempt that could be retried is about to fail. Returns the job's number of attempts, if it is not the usual one. */
-  attemptFailing(s: State, row: number, error: Uint8Array): number | undefined;
-  /**
-   * The job has failed for good, or was rejected and has no error. Returns another error if this one leaves out something that
-   * an operator must know.
-   */
-  extendFinalError(s: State, row: number, error: Uint8Array | undefined): Uint8Array | undefined;
+  /** An attempt is about to fail or to be released. Returns true if the job's counts of attempts and releases ignore it. */
+  excusesAttempt(s: State, row: number, isRelease: boolean): true | undefined;
+  /** The job has failed for good. Returns another error if this one leaves out something that an operator must know. */
+  extendFinalError(s: State, row: number, error: Uint8Array, end: End): Uint8Array | undefined;
   /** The job has failed for good. Returns a hold if the job is to be held instead of dying. */
   holdFailedJob(s: State, row: number): Pick<Hold, "kind" | "reason"> | undefined;
+  /** Returns why a job that was held instead of dying cannot run again. */
+  admitFailedJob(s: State, row: number): Refusal | undefined;
   /** A job that was held instead of dying is going to run again. */
   failedJobReleased(s: State, row: number): void;
-  /** An operator has sent the job back for revision. The job is still held. */
-  revised(s: State, row: number, revision: Revision): void;
   /** Adds the jobs that must finish before this job can. */
   listWaits(s: State, row: number, links: WaitLink[]): void;
   /** Returns why the job cannot move to the queue with this name. */
@@ -239,8 +231,8 @@ export interface EngineHooks {
     action: string,
     queue: Queue,
   ): Refusal | undefined;
-  /** Returns why a held job cannot be revised in this way. */
-  admitRevision(s: State, row: number, revision: Revision): Refusal | undefined;
+  /** Takes over a retry, and returns its error or the job that runs. `row` is negative for `archivedJob`. */
+  handleRetry(s: State, row: number, options: RetryOptions): Refusal | JobRef | undefined;
   /**
    * A finished job runs again, or a deleted one is back, in which case `job` has an unfinished state. As with `created`, the job
    * has a row without flags and is not yet in its queue.
@@ -347,12 +339,9 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   needsPayload: "job",
   leased: "job",
   leaseEnded: "job",
-  interrupted: "job",
-  cutShort: "job",
   deferCancellation: "job",
-  awaitUndoingChildren: "job",
-  isCancellationDone: "job",
-  startRollback: "job",
+  deferEnd: "job",
+  holdsEnded: "job",
   iterationEnded: "job",
   describeLease: "job",
   describeRenewal: "job",
@@ -360,11 +349,11 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   admitAck: "job",
   recordAck: "job",
   handleAck: "job",
-  attemptFailing: "job",
+  excusesAttempt: "job",
   extendFinalError: "job",
   holdFailedJob: "job",
   failedJobReleased: "job",
-  revised: "job",
+  admitFailedJob: "job",
   listWaits: "job",
   admitMove: "job",
   moving: "job",
@@ -384,7 +373,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   textStreamed: "engine",
   attemptFailed: "engine",
   admitRetry: "engine",
-  admitRevision: "engine",
+  handleRetry: "engine",
   revived: "engine",
   deleting: "engine",
   finishedJobDeleted: "engine",
@@ -457,6 +446,3 @@ export interface NeededRecord extends ArchivePlace {
   queue: Queue | undefined;
   state: number;
 }
-
-/** Says whether a rollback has just started, or had started before. */
-export type RollbackStart = "started" | "under way";

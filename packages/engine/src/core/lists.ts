@@ -8,7 +8,7 @@ import type { State } from "./state.js";
 import { EventType } from "./tables/event-types.js";
 import { ensure } from "./tables/invariant.js";
 import { JobState, Suspicion } from "./tables/job-table.js";
-import { List, listOf, priorities, type Queue, resumesAttempt } from "./tables/queues.js";
+import { listOf, priorities, type Queue, resumesAttempt } from "./tables/queues.js";
 import { Hashed } from "./tables/rolling-hash.js";
 
 /**
@@ -41,7 +41,6 @@ export function link(s: State, row: number, queue: Queue, list: number): void {
   }
   queue.tail[list] = row;
   queue.count[list]++;
-  if (list === List.scheduled && jobs.dueMs(row) === 0) queue.scheduledSuspended++;
   if (list >= priorities) return;
   s.queuePositions.set(row, queue.order(list).draw());
   if (jobs.hasFlag(row, resumesAttempt)) queue.addResumed(list, row);
@@ -67,7 +66,6 @@ export function unlink(s: State, row: number, queue: Queue, list: number): void 
     jobs.setPrev(next, prev);
   }
   queue.count[list]--;
-  if (list === List.scheduled && jobs.dueMs(row) === 0) queue.scheduledSuspended--;
   if (list >= priorities) return;
   queue.order(list).giveBack(s.queuePositions.of(row));
   if (jobs.hasFlag(row, resumesAttempt)) queue.resumed!.remove(jobs, list, row);

@@ -34,6 +34,7 @@ export const ReasonCode = {
   deadlock: 25,
   signalTaken: 26,
   cancelling: 27,
+  parked: 28,
 } as const;
 
 /** One reason why a job is not running. Times are Unix milliseconds. The proto says which fields each code sets. */

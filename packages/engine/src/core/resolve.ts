@@ -29,7 +29,7 @@ import { encodeUtf8, textOf } from "./tables/bytes.js";
 import { wholeServer } from "./tables/entities.js";
 import { EventType } from "./tables/event-types.js";
 import { sameBytes } from "./tables/hash-index.js";
-import { JobState } from "./tables/job-table.js";
+import { clearedStates } from "./tables/job-table.js";
 import { Queue } from "./tables/queues.js";
 import { Hashed } from "./tables/rolling-hash.js";
 import {
@@ -128,8 +128,7 @@ export function isVisible(s: State, row: number): boolean {
   const queue = s.queues.of(s.jobs.queue(row));
   if (queue.destroyed) return false;
   if (queue.epoch === 0) return true;
-  const state = s.jobs.state(row);
-  return (state !== JobState.pending && state !== JobState.scheduled) || s.jobs.epoch(row) === queue.epoch;
+  return s.jobs.epoch(row) === queue.epoch || !clearedStates.includes(s.jobs.state(row));
 }
 
 /** The result of the last call of `splitName`: the namespace, and where the name starts after its prefix. */

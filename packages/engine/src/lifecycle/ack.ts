@@ -10,15 +10,14 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, isRefusal, limits, type Refusal, refuse, rejectAsInvalid } from "@corvo/protocol";
 import { type Command, isWorkSpent, listTooLong } from "../core/command.js";
-import { type ArtifactRanges, type DocumentEdit, edit, updateFacts } from "../core/document.js";
+import { type ArtifactRanges, type DocumentEdit, edit } from "../core/document.js";
 import { type Acknowledged, type Acknowledgement, always } from "../core/hooks.js";
 import { findClaimedJob, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { noBytes, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState } from "../core/tables/job-table.js";
-import { awaitUndoingChildren, cancellingFlag, endsAsCancelled, rollBackCancelled } from "./cancellation.js";
-import { failAttempt } from "./fail.js";
+import { cancellingFlag } from "./cancellation.js";
 import { finish } from "./finish.js";
 import { applyReports, isStaleLease, staleFence } from "./leases.js";
 
@@ -66,7 +65,7 @@ export function ack(s: State, c: Command): Refusal | undefined {
     r.agentStatusStart = r.ackStatusStart;
     r.agentStatusEnd = r.ackStatusEnd;
   }
-  const acknowledged = acknowledge(s, row, r, c.flags, true);
+  const acknowledged = acknowledge(s, row, r, c.flags);
   if (isRefusal(acknowledged)) return acknowledged;
   const { holdReason, iteration } = acknowledged;
   if (!s.needsResponse || iteration === 0) return undefined;
@@ -123,23 +122,14 @@ export function ackItem(
     s.measured.staleFences++;
     return AckOutcome.staleFence;
   }
-  const acknowledged = acknowledge(s, row, r, flags, true);
+  const acknowledged = acknowledge(s, row, r, flags);
   return "refused" in acknowledged ? acknowledged : acknowledged.outcome;
 }
 
 const completed: Acknowledged = { outcome: AckOutcome.acked, holdReason: noBytes, iteration: 0 };
 
-/**
- * Applies the ack of an active job whose lease was checked. A rejected ack changes nothing. `mayReplay` is false for a commit,
- * which would add its jobs again if the handler ran once more.
- */
-export function acknowledge(
-  s: State,
-  row: number,
-  r: Acknowledgement,
-  flags: number,
-  mayReplay = false,
-): Acknowledged | Refusal {
+/** Applies the ack of an active job whose lease was checked. A rejected ack changes nothing. */
+export function acknowledge(s: State, row: number, r: Acknowledgement, flags: number): Acknowledged | Refusal {
   const { hooks } = s;
   const mask = r.hasUsage || r.agentStatusEnd > r.agentStatusStart ? always : s.jobs.flags(row);
   const refusal = (mask === 0 ? undefined : hooks.admitAck.first(mask, s, row, r)) ?? applyReports(s, row, r);
@@ -147,34 +137,17 @@ export function acknowledge(
   const change = documentEdit(r, flags);
   if (mask !== 0) {
     hooks.recordAck.each(mask, s, row, r, change);
-    if (s.jobs.hasFlag(row, cancellingFlag)) {
-      // The ack's cost is stored first, because the end of the lease adds the job's open reservations to it.
-      if (change.facts !== undefined) updateFacts(s, row, change.facts);
-      if ((mayReplay && isKeptByChildren(s, row)) || isKeptByRollback(s, row)) return completed;
-    }
-    const handled = hooks.handleAck.first(mask, s, row, r, change);
+    // A handler cannot catch a cancellation, so its job neither continues nor is held.
+    const isCancelled = s.jobs.hasFlag(row, cancellingFlag);
+    const handled = isCancelled ? undefined : hooks.handleAck.first(mask, s, row, r, change);
     if (handled !== undefined) return handled;
   }
   complete(s, row, change);
   return completed;
 }
 
-/** Suspends or fails a cancelling job whose children have not undone their steps. Its result is then discarded. */
-function isKeptByChildren(s: State, row: number): boolean {
-  const ofChildren = awaitUndoingChildren(s, row);
-  if (ofChildren === undefined) return false;
-  if (ofChildren !== "suspended")
-    failAttempt(s, row, Object.assign(edit.clear(noBytes), { error: ofChildren }), { final: true });
-  return true;
-}
-
-/** Starts the rollback of a job whose handler has caught its cancellation and returned. Its result is then discarded. */
-function isKeptByRollback(s: State, row: number): boolean {
-  return endsAsCancelled(s, row, JobState.completed) && rollBackCancelled(s, row) === "started";
-}
-
 /** Collects the result, checkpoint and artifacts of an ack. A missing result becomes `{}` in RPC, but not in REST. */
-function documentEdit(r: Acknowledgement, flags: number): DocumentEdit {
+export function documentEdit(r: Acknowledgement, flags: number): DocumentEdit {
   const change = edit.clear(r.buf);
   change.ack = r;
   if (r.resultJsonEnd > r.resultJsonStart) {
@@ -189,15 +162,16 @@ function documentEdit(r: Acknowledgement, flags: number): DocumentEdit {
   return change;
 }
 
-/** Completes an active job, unless its handler has returned from a cancellation. */
+/** Completes an active job, unless it is a workflow that was cancelled or has to wait for its children. */
 export function complete(s: State, row: number, change: DocumentEdit): void {
+  const flags = s.jobs.flags(row);
+  if (flags !== 0 && s.hooks.deferEnd.first(flags, s, row, { state: JobState.completed, change })) return;
   const seq = s.jobs.seq(row);
   const createdMs = s.jobs.createdMs(row);
 
   const attempt = s.jobs.attempt(row);
   const worker = s.workers.byNumber[s.jobs.worker(row)];
-  const isCancelled = endsAsCancelled(s, row, JobState.completed);
-  const queue = finish(s, row, isCancelled ? JobState.cancelled : JobState.completed, change);
-  s.events.add(isCancelled ? EventType.cancelled : EventType.completed, seq, createdMs, queue, s.logTimeMs);
+  const queue = finish(s, row, JobState.completed, change);
+  s.events.add(EventType.completed, seq, createdMs, queue, s.logTimeMs);
   s.events.setAttempt(attempt, worker);
 }

@@ -7,7 +7,6 @@
 // row comes back as unknown, and whoever reads it must assume the worst. Any other missing row had nothing to remember.
 
 import { create } from "@bufbuild/protobuf";
-import { type ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { CoveringBudgetsSchema, type Lineage, LineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { AgentConfigReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { namespaceIn } from "@corvo/protocol";
@@ -19,27 +18,21 @@ import type { State } from "../core/state.js";
 import { defineTable, type RowIn } from "../core/table.js";
 import { decode, numericKey } from "../core/tables/bytes.js";
 import { noNamespace } from "../core/tables/entities.js";
-import type { Queue } from "../core/tables/queues.js";
 import { defaultNamespace } from "../core/tenant.js";
 
 /** Marks the jobs that have totals. */
 export const hasDescendants = jobFlag(19);
 /** Marks the jobs that have a lineage. */
 export const hasAncestors = jobFlag(20);
-/** Marks the jobs that have added a child with `commit`. No step records such a child, so a retry can add it a second time. */
-export const hasUnrecordedChildren = jobFlag(21);
 
 /**
  * The key is the ancestor's sequence number. Amounts are in billionths of a dollar.
  *
  * - `unfinished` counts the descendants that are in memory, and `lastEndedMs` is when one of them or the ancestor last left it.
  * - `archivedNanos` is the part of `descendantNanos` that the ancestor's archived record has too.
- * - `costNanos`, `agentCostNanos`, `maxCostNanos`, `hadOwnApproval` and the value describe the ancestor when it finished.
+ * - `costNanos`, `agentCostNanos`, `maxCostNanos` and the value describe the ancestor when it finished.
  *   So does `wasLimited`, which says that more than global budgets can have limited its cost.
  * - `hasIndependent` says that a descendant can run, or has changed the totals, while the ancestor is finished.
- * - `hasApproval` says that a descendant's question was approved, or that a reviewer has released a descendant.
- * - `hasIntervention` says that a descendant was moved, had a hold that needs a decision, or has ended with work to undo
- *   that its call could not record.
  */
 export const totalsTable = defineTable({
   kind: 55,
@@ -55,7 +48,7 @@ export const totalsTable = defineTable({
     "agentCostNanos",
     "maxCostNanos",
   ],
-  flags: ["isUnknown", "wasLimited", "hasIndependent", "hadOwnApproval", "hasApproval", "hasIntervention"],
+  flags: ["isUnknown", "wasLimited", "hasIndependent"],
 });
 export type Totals = RowIn<typeof totalsTable>;
 
@@ -68,7 +61,6 @@ export const purgedTotalsTable = defineTable({
 });
 
 const request = new EnqueueRequestReader();
-const document = new JobDocumentReader();
 const agent = new AgentConfigReader();
 const noLineage = create(LineageSchema);
 
@@ -140,12 +132,8 @@ function findOrAddTotals(s: State, namespace: number, seq: number, mayBeLost: bo
   const totals = Object.assign(totalsTable.add(s, namespace, numericKey(seq)), { seq });
   const row = rowOfAncestor(s, totals);
   if (row !== -1 && !s.jobs.hasFlag(row, hasDescendants)) s.jobs.setFlag(row, hasDescendants);
-  else if (mayBeLost) markUnknown(totals);
+  else if (mayBeLost) totals.isUnknown = true;
   return totals;
-}
-
-export function markUnknown(totals: Totals): void {
-  totals.isUnknown = totals.hasApproval = totals.hasIntervention = true;
 }
 
 /** Returns the totals of a job's own descendants, if it has any. */
@@ -172,37 +160,6 @@ export function ancestorsToChange(s: State, row: number): Totals[] {
   const ancestors = ancestorsOf(s, row);
   for (const totals of ancestors) totals.hasIndependent ||= rowOfAncestor(s, totals) === -1;
   return ancestors;
-}
-
-/** Records that a person has approved a job's question or released it from a hold. Its family may act on that decision. */
-export function noteApproval(s: State, row: number): void {
-  for (const totals of ancestorsToChange(s, row)) totals.hasApproval = true;
-}
-
-/** Records that a job was held for a decision, was moved or has left work to undo, which its replacement would escape. */
-export function noteIntervention(s: State, row: number): void {
-  for (const totals of ancestorsToChange(s, row)) totals.hasIntervention = true;
-}
-
-/** Does the same for a finished job that is leaving `queue`. The totals of a finished family may have to come back for that. */
-export function noteMoveOfFinished(s: State, job: ArchivedJobReader, { namespace, name }: Queue): void {
-  const d = document.read(job.buf, job.documentStart, job.documentEnd);
-  if (d.parentStepEnd === d.parentStepStart) return;
-  const { ancestors, queues } = decode(LineageSchema, job.buf.subarray(d.lineageStart, d.lineageEnd));
-  if (hasLeftNamespace(s, queues.at(-1) ?? name, namespace)) return;
-  for (const seq of ancestors) {
-    const totals = findOrAddTotals(s, namespace, seq, mayBePurged(s, job.endedMs));
-    totals.hasIntervention = true;
-    totals.hasIndependent ||= rowOfAncestor(s, totals) === -1;
-    totals.lastEndedMs = Math.max(totals.lastEndedMs, s.logTimeMs);
-  }
-}
-
-/** Runs a function that holds a job although nobody has stopped it, so that its ancestors do not remember the hold. */
-export function withoutIntervention(s: State, row: number, hold: () => void): void {
-  const undisturbed = ancestorsOf(s, row).filter(({ hasIntervention }) => !hasIntervention);
-  hold();
-  for (const totals of undisturbed) totals.hasIntervention = false;
 }
 
 /** Returns the lowest `max_cost_usd` of a job and its ancestors in billionths of a dollar, or 0 if there is none. */

@@ -17,7 +17,15 @@ export const inStartedWorkflow = jobFlag(24);
 /** Has a bit for each row that may have `inStartedWorkflow`. A freed row keeps its bit until the next clear. */
 const markedRows = perEngine((): number[] => []);
 
-const clearedLists = [...Array(priorities).keys(), List.scheduled, parkedList, schedulerList];
+const clearedLists = [
+  ...Array(priorities).keys(),
+  List.scheduled,
+  parkedList,
+  schedulerList,
+  List.waiting,
+  List.rollingBack,
+  List.parked,
+];
 
 export function markStartedWorkflow(s: State, row: number): void {
   s.jobs.setFlag(row, inStartedWorkflow);
@@ -37,7 +45,7 @@ export function restoreMarkedRows(s: State): void {
   for (let row = 0; row < s.jobs.rows; row++) if (isMarked(s, row)) addMarkedRow(markedRows(s), row);
 }
 
-/** Deletes the pending and scheduled jobs of queues, and returns how many of them it has kept. */
+/** Deletes the jobs of queues that have one of the `clearedStates`, and returns how many of them it has kept. */
 export function clear(s: State, queues: readonly Queue[], includeWorkflows: boolean, keepDelayed: boolean): number {
   const byQueue = keptJobs(s, queues, includeWorkflows, keepDelayed);
   return queues.reduce((kept, queue) => kept + clearQueue(s, queue, byQueue.get(queue.number)!, includeWorkflows), 0);
@@ -68,14 +76,9 @@ type JobsByList = (number[] | undefined)[];
 function keptJobs(s: State, queues: readonly Queue[], includeWorkflows: boolean, keepDelayed: boolean) {
   const byQueue = new Map<number, JobsByList>(queues.map(({ number }) => [number, []]));
   if (!includeWorkflows) findWorkflowJobs(s, byQueue);
-  if (keepDelayed) for (const queue of queues) addDelayedJobs(s, queue, byQueue.get(queue.number)!);
+  for (const queue of keepDelayed ? queues : [])
+    byQueue.get(queue.number)![List.scheduled] = [...rowsInList(s, queue, List.scheduled)];
   return byQueue;
-}
-
-function addDelayedJobs(s: State, queue: Queue, byList: JobsByList): void {
-  const delayed = [...rowsInList(s, queue, List.scheduled)].filter((row) => s.jobs.dueMs(row) !== 0);
-  const suspended = byList[List.scheduled]?.filter((row) => s.jobs.dueMs(row) === 0) ?? [];
-  byList[List.scheduled] = delayed.concat(suspended);
 }
 
 function clearQueue(s: State, queue: Queue, byList: JobsByList, includeWorkflows: boolean): number {
@@ -92,7 +95,6 @@ function clearQueue(s: State, queue: Queue, byList: JobsByList, includeWorkflows
     s.garbage.unhook(queue, list);
   }
   queue.epoch++;
-  queue.scheduledSuspended = 0;
   if (includeWorkflows) s.waitingSteps.removeWhere(queue, (row) => !isVisible(s, row));
   for (const row of kept) link(s, row, queue, listOf(s.jobs, row, s.jobs.state(row)));
   queue.scheduler?.cleared(kept);

@@ -26,7 +26,6 @@ import type { State } from "../core/state.js";
 import { textOf } from "../core/tables/bytes.js";
 import { JobState, jobStateNames } from "../core/tables/job-table.js";
 import { acknowledge, stateOf } from "./ack.js";
-import { hasUnrecordedChildren } from "./ancestors.js";
 import { addJobs, type CheckedJobs, checkJobs } from "./enqueue-list.js";
 import { type ProgressReport, progressRefusal, recordHeartbeat, recordUsage, renewLease } from "./heartbeat.js";
 import { Inheritance } from "./inheritance.js";
@@ -67,7 +66,7 @@ export function commit(s: State, c: Command): Refusal | undefined {
     : dryRun(s, s.logTimeMs, () => refusalOf(s, row, r, c.flags));
   if (refusal !== undefined) return refusal;
   // Add the children first, while their parent still exists.
-  const outcomes = jobs && addChildren(s, row, jobs, inheritance!);
+  const outcomes = jobs && addChildren(s, jobs, inheritance!);
   const acknowledged = r.keep ? undefined : acknowledgeCommit(s, row, r, c.flags);
   const state = r.keep ? keep(s, row, r) : acknowledged ? stateOf(acknowledged) : "active";
   if (!s.needsResponse) return undefined;
@@ -105,14 +104,12 @@ function isChild({ buf, parentIdStart, parentIdEnd }: EnqueueRequestReader, { pa
   return parentIdEnd === parentIdStart || textOf(buf, parentIdStart, parentIdEnd) === parentId;
 }
 
-function addChildren(s: State, parent: number, jobs: CheckedJobs, inheritance: Inheritance): Int32Array {
+function addChildren(s: State, jobs: CheckedJobs, inheritance: Inheritance): Int32Array {
   const firstSeq = s.lastSeq + s.idStep;
   const outcomes = addJobs(s, jobs, CommitResponseTag.jobIds);
   for (let seq = firstSeq; seq <= s.lastSeq; seq += s.idStep) {
     const row = liveJobRow(s, seq);
-    if (row === -1 || !isChild(s.readRequest(row, job), inheritance)) continue;
-    inheritance.adopt(row);
-    s.jobs.setFlag(parent, hasUnrecordedChildren);
+    if (row !== -1 && isChild(s.readRequest(row, job), inheritance)) inheritance.adopt(row);
   }
   return outcomes;
 }

@@ -4,12 +4,12 @@
 import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { ApproveJobRequestReader, RejectJobRequestReader } from "@corvo/gen/corvo/v1/job_fast.js";
 import { ApproveJobResponseSchema, RejectJobResponseSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isJobKey, isRefusal, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { type Command, respondWithStatus } from "../core/command.js";
 import { changeDocument, edit, readFacts } from "../core/document.js";
 import { rawCommand, respond } from "../core/feature.js";
 import type { Decision, HoldRules } from "../core/hold-rules.js";
-import { always, type Revision } from "../core/hooks.js";
 import { noteBytesMax } from "../core/limits.js";
 import { replacePayload } from "../core/memory.js";
 import type { State } from "../core/state.js";
@@ -20,6 +20,7 @@ import { finish } from "./finish.js";
 import { addHold, continueAfterHold, eventDataOf, holdJob, holdsOf, removeHold, renewHolds, rulesOf } from "./holds.js";
 import { explainEvent, findTargetJob, jobNotFound, type TargetJob } from "./job-commands.js";
 import { revokeLease } from "./leases.js";
+import { isWorkflow } from "./suspension.js";
 
 /** The kinds of hold that belong to no feature. */
 export const lifecycleHolds: HoldRules[] = [HoldKind.OPERATOR, HoldKind.REJECTED, HoldKind.IMPORTED].map((kind) => ({
@@ -150,24 +151,20 @@ function reject(s: State, row: number, hold: Hold, note: Uint8Array): void {
   announceDecision(s, row, hold, "rejected", note);
   const change = edit.clear(note);
   if (note.length > 0) change.facts = { ...readFacts(s, row), revisionNote: note };
-  const error = s.hooks.extendFinalError.first(s.jobs.flags(row), s, row, undefined);
-  if (error !== undefined)
-    Object.assign(change, { error, failure: true, attempt: s.jobs.attempt(row), atMs: s.logTimeMs });
+  change.reason = FailureReason.REJECTED;
   s.jobs.touch(row);
   s.jobs.setFailedMs(row, s.logTimeMs);
+  if (isWorkflow(s, row)) {
+    changeDocument(s, row, change);
+    return void s.hooks.deferEnd.first(s.jobs.flags(row), s, row, { state: JobState.dead, reason: change.reason });
+  }
   s.events.add(EventType.dead, seq, createdMs, finish(s, row, JobState.dead, change), s.logTimeMs);
 }
 
 /** Ends a hold by changing its job, and gives the job all its attempts back. */
 function revise(s: State, row: number, hold: Hold, note: Uint8Array, r: RejectJobRequestReader): Refusal | undefined {
   const { jobs } = s;
-  const revision = {
-    hasNewInput: r.payloadJsonEnd > r.payloadJsonStart || r.checkpointJsonEnd > r.checkpointJsonStart,
-    fromStep: textOf(r.buf, r.fromStepStart, r.fromStepEnd),
-    fromStart: r.fromStart,
-    keepSteps: r.keepSteps,
-  };
-  const refusal = revisionRefusal(s, row, hold, note, revision);
+  const refusal = revisionRefusal(s, row, hold, note, r);
   if (refusal !== undefined) return refusal;
   jobs.touch(row);
   const change = edit.clear(r.buf);
@@ -181,7 +178,6 @@ function revise(s: State, row: number, hold: Hold, note: Uint8Array, r: RejectJo
   changeDocument(s, row, change);
   if (r.payloadJsonEnd > r.payloadJsonStart)
     replacePayload(s, row, r.buf.subarray(r.payloadJsonStart, r.payloadJsonEnd));
-  s.hooks.revised.each(jobs.flags(row), s, row, revision);
   removeHold(s, row, hold, "revised");
   renewHolds(s, row);
   announceDecision(s, row, hold, "revised", note);
@@ -189,15 +185,26 @@ function revise(s: State, row: number, hold: Hold, note: Uint8Array, r: RejectJo
   return undefined;
 }
 
-function revisionRefusal(s: State, row: number, hold: Hold, note: Uint8Array, revision: Revision): Refusal | undefined {
+function revisionRefusal(
+  s: State,
+  row: number,
+  hold: Hold,
+  note: Uint8Array,
+  r: RejectJobRequestReader,
+): Refusal | undefined {
   const { answer, admitRelease } = rulesOf(s, hold);
   if (answer !== undefined) {
     const message = `Job "${s.jobId(row)}" is waiting for an answer, so it cannot be sent back for revision. Reject its question with a note instead, or hold the job first.`;
     return refuse("WRONG_STATE", message);
   }
-  if (!revision.hasNewInput && note.length === 0) {
+  const hasPayload = r.payloadJsonEnd > r.payloadJsonStart;
+  if (hasPayload && isWorkflow(s, row)) {
+    const message = `The payload of job "${s.jobId(row)}" cannot change, because its steps have acted on it. Reject the job, and enqueue a new one.`;
+    return refuse("WRONG_STATE", message, { field: "payload_json" });
+  }
+  if (!hasPayload && r.checkpointJsonEnd === r.checkpointJsonStart && note.length === 0) {
     const message = "To send a job back for revision, include a new payload, a new checkpoint or a note.";
     return refuse("REQUIRED", message, { field: "revise" });
   }
-  return admitRelease?.(s, row, hold, "revised") ?? s.hooks.admitRevision.first(always, s, row, revision);
+  return admitRelease?.(s, row, hold, "revised");
 }

@@ -22,15 +22,13 @@ import { JobState, jobStateNames, Suspicion } from "../core/tables/job-table.js"
 import { nextJobIn, type Queue, resumesAttempt } from "../core/tables/queues.js";
 import type { Worker } from "../core/tables/workers.js";
 import { nameFor, type Tenant } from "../core/tenant.js";
-import { cancellingFlag } from "./cancellation.js";
-import { explainHolds, mayCancel } from "./holds.js";
-import { suspendedFlag } from "./suspension.js";
+import { explainHolds } from "./holds.js";
 
 function findReasons(subject: ExplainSubject): Reason[] {
   const reasons: Reason[] = [];
   for (const find of [running, explainHolds, scheduled, retryBackoff]) find(subject, reasons);
   subject.s.hooks.explainJob.each(always, subject, reasons);
-  for (const find of [...queueFinders, inLine, expires, ready, cancelling]) find(subject, reasons);
+  for (const find of [...queueFinders, inLine, expires, ready]) find(subject, reasons);
   return reasons;
 }
 
@@ -64,7 +62,6 @@ const passing: ReadonlySet<number> = new Set([
   ReasonCode.scheduled,
   ReasonCode.retryBackoff,
   ReasonCode.expires,
-  ReasonCode.cancelling,
 ]);
 
 /** Explains why an unfinished job is not running. */
@@ -188,28 +185,8 @@ function running({ s, row, id, state, nowMs }: ExplainSubject, found: Reason[]):
   });
 }
 
-/** Introduces the other reasons of a cancelling job. Force skips the undoing of steps, so it is a last resort. */
-function cancelling({ s, row, id }: ExplainSubject, found: Reason[]): void {
-  if (!s.jobs.hasFlag(row, cancellingFlag)) return;
-  for (const reason of found) if (reason.remedy === `corvo cancel ${id}`) reason.remedy = undefined;
-  const isStuck = mayCancel(s, row) && found.some(({ code }) => code === ReasonCode.noWorker);
-  const advice = isStuck
-    ? " Start a worker for its queue, or stop the job without undoing them."
-    : s.jobs.state(row) === JobState.active
-      ? ` A running step is not interrupted, so only its timeout and the job's time limit bound the wait. To stop the job at once without undoing its steps, run \`corvo cancel ${id} --force\`.`
-      : "";
-  const position = found.findIndex(({ code }) => code === ReasonCode.cancelling);
-  const ofFeature = position === -1 ? undefined : found.splice(position, 1)[0];
-  found.unshift({
-    ...ofFeature,
-    code: ReasonCode.cancelling,
-    message: (ofFeature?.message ?? "The job is being cancelled, and its handler has yet to undo its steps.") + advice,
-    remedy: isStuck ? `corvo cancel ${id} --force` : undefined,
-  });
-}
-
 function scheduled({ s, row, id, state }: ExplainSubject, found: Reason[]): void {
-  if (state !== JobState.scheduled || s.jobs.hasFlag(row, suspendedFlag)) return;
+  if (state !== JobState.scheduled) return;
   const untilMs = s.jobs.dueMs(row);
   found.push({
     code: ReasonCode.scheduled,
@@ -248,7 +225,8 @@ function expires({ s, row, state }: ExplainSubject, found: Reason[]): void {
   });
 }
 
-function lastError(s: State, row: number): string {
+/** Returns the beginning of a job's latest error, or an empty string. */
+export function lastError(s: State, row: number): string {
   const document = readDocument(s, row);
   if (document.failuresCount === 0) return "";
   const last = document.failuresCount - 1;

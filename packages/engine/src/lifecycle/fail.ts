@@ -16,22 +16,21 @@ import {
 } from "../core/document.js";
 import { always, type JobRef } from "../core/hooks.js";
 import { assign, enter, leave } from "../core/lists.js";
-import { hasRecordsFlag } from "../core/owned-records.js";
-import { damagedJobPrefix } from "../core/read-values.js";
 import { findJob, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { cutText, putTimestampField, textOf } from "../core/tables/bytes.js";
+import { cutText, putTimestampField, textOf, textsOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { hashNumber } from "../core/tables/hash-index.js";
 import { JobState, jobStateNames, Suspicion } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
-import { awaitUndoingChildren, endsAsCancelled, rollBackCancelled } from "./cancellation.js";
+import { cancellingFlag } from "./cancellation.js";
 import { suspicionAfterExpiry } from "./crash-isolation.js";
 import { finish } from "./finish.js";
 import { archivedState } from "./finished-jobs.js";
 import { addHold, announceHold } from "./holds.js";
 import { applyReports, isStaleLease, staleFence } from "./leases.js";
 import { countFailure, countRun } from "./statistics.js";
+import { isWorkflow } from "./suspension.js";
 
 const reader = new FailRequestReader();
 const request = new EnqueueRequestReader();
@@ -55,36 +54,17 @@ export function fail(s: State, c: Command): Refusal | undefined {
   if (isStaleLease(s, row, r)) return staleFence(s, id, r);
   const refusal = applyReports(s, row, r);
   if (refusal !== undefined) return refusal;
-  // A retry of a job with steps needs to know whether its handler gave up or was interrupted.
-  if (jobs.hasFlag(row, hasRecordsFlag)) updateFacts(s, row, { failedFence: jobs.fence(row) });
-  // The server sends this error if it cannot read the job. No handler has ended then, and none could undo anything.
-  const isUnreadable = r.final && textOf(c.buf, r.errorStart, r.errorEnd).startsWith(damagedJobPrefix);
-  const hasGivenUp = r.final && !isUnreadable;
-  const ofChildren = hasGivenUp ? awaitUndoingChildren(s, row) : undefined;
-  if (ofChildren === "suspended") {
-    if (s.needsResponse) putText(s.out, FailResponseTag.status, jobStateNames[jobs.state(row)]);
-    return undefined;
-  }
-  if (hasGivenUp && ofChildren === undefined && endsAsCancelled(s, row, JobState.dead)) {
-    if (rollBackCancelled(s, row) === "started") {
-      if (s.needsResponse) putText(s.out, FailResponseTag.status, "scheduled");
-      return undefined;
-    }
-    // This is how a handler that lets its cancellation propagate ends, so it is not counted as a failure.
-    const [seq, createdMs] = [jobs.seq(row), jobs.createdMs(row)];
-    s.events.add(EventType.cancelled, seq, createdMs, finish(s, row, JobState.cancelled, undefined), s.logTimeMs);
-    if (s.needsResponse) putText(s.out, FailResponseTag.status, "cancelled");
-    return undefined;
-  }
 
   const change = edit.clear(c.buf);
-  change.error = ofChildren;
+  change.reason = r.reason;
   change.errorStart = r.errorStart;
   change.errorEnd = cutText(c.buf, r.errorStart, r.errorEnd, limits.errorBytesMax);
   change.backtraceStart = r.backtraceStart;
   change.backtraceEnd = cutText(c.buf, r.backtraceStart, r.backtraceEnd, limits.errorBytesMax);
   const afterMs = r.hasRetryAfterMs ? Math.min(Math.max(r.retryAfterMs, 0), limits.delayMsMax) : undefined;
-  const { state, remaining, nextMs } = failAttempt(s, row, change, { afterMs, final: r.final, isUnreadable });
+  const failedSteps = textsOf(c.buf, r.failedStepsCount, r.failedStepsStart, r.failedStepsEnd);
+  const final = r.final || r.reason !== 0;
+  const { state, remaining, nextMs } = failAttempt(s, row, change, { afterMs, final, failedSteps });
   if (!s.needsResponse) return undefined;
   putText(s.out, FailResponseTag.status, jobStateNames[state]);
   if (remaining === 0) return undefined;
@@ -95,7 +75,7 @@ export function fail(s: State, c: Command): Refusal | undefined {
 
 /** The result of a failed attempt. */
 interface Failed {
-  /** The job's new state, which is retrying, dead or held. */
+  /** The job's new state, which is retrying, dead or held unless the job is a workflow. */
   readonly state: number;
   /** The number of attempts that are left. It is 0 unless the job is retrying. */
   readonly remaining: number;
@@ -108,8 +88,8 @@ interface FailOptions {
   afterMs?: number;
   /** Whether the job is dead even if it has attempts left. */
   final?: boolean;
-  /** Whether the job could not be delivered, because its data is damaged. */
-  isUnreadable?: boolean;
+  /** The failed steps whose errors ended the handler. */
+  failedSteps?: readonly string[];
   /** Whether the server has ended the attempt, and not the worker. */
   leaseLost?: boolean;
   /** Whether the worker stopped responding, in which case the job may have crashed it. */
@@ -123,17 +103,11 @@ interface FailOptions {
 export function failAttempt(s: State, row: number, change: DocumentEdit, options: FailOptions): Failed {
   const { afterMs, final, leaseLost, leaseExpired } = options;
   const { jobs } = s;
-  const attempts = final
-    ? 0
-    : (s.hooks.attemptFailing.first(jobs.flags(row), s, row, errorOf(change)) ?? jobs.maxRetries(row));
+  const flags = jobs.flags(row);
+  const attempts = final || jobs.hasFlag(row, cancellingFlag) ? 0 : jobs.maxRetries(row);
   const attempt = jobs.attempt(row);
-  const isLast = attempt - readDocument(s, row).attemptsBefore >= attempts;
-  // A rollback begins at once, and has attempts of its own.
-  const rollsBack =
-    isLast &&
-    !options.isUnreadable &&
-    s.hooks.startRollback.first(jobs.flags(row), s, row, errorOf(change)) === "started";
-  if (rollsBack) updateFacts(s, row, { attemptsBefore: attempt });
+  const isExcused = attempts > 0 && s.hooks.excusesAttempt.first(flags, s, row, false);
+  if (isExcused) updateFacts(s, row, { attemptsBefore: readDocument(s, row).attemptsBefore + 1 });
   if (leaseLost) change.facts = { ...readFacts(s, row), leaseLost: 1 };
   change.failure = true;
   change.attempt = attempt;
@@ -143,16 +117,17 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   change.worker = s.workers.byNumber[jobs.worker(row)];
   change.startedMs = jobs.startedMs(row);
   const counted = attempt - readDocument(s, row).attemptsBefore;
-  const remaining = rollsBack ? Math.max(1, jobs.maxRetries(row)) : Math.max(0, attempts - counted);
+  const remaining = Math.max(isExcused ? 1 : 0, attempts - counted);
   const nextMs = s.logTimeMs + (remaining > 0 && counted > 0 ? (afterMs ?? backoffMs(s, row, counted)) : 0);
   jobs.touch(row);
   jobs.setFailedMs(row, s.logTimeMs);
   s.touchQueue(s.queues.of(jobs.queue(row)));
   s.queues.of(jobs.queue(row)).failed++;
-  if (remaining === 0)
-    change.error = s.hooks.extendFinalError.first(jobs.flags(row), s, row, errorOf(change)) ?? change.error;
-  const newHold = remaining > 0 ? undefined : s.hooks.holdFailedJob.first(jobs.flags(row), s, row);
-  if (remaining === 0 && newHold === undefined) {
+  const end = { state: JobState.dead, reason: change.reason, failedSteps: options.failedSteps };
+  const endsWorkflow = remaining === 0 && isWorkflow(s, row);
+  if (endsWorkflow) change.error = s.hooks.extendFinalError.first(flags, s, row, errorOf(change), end) ?? change.error;
+  const newHold = remaining > 0 || endsWorkflow ? undefined : s.hooks.holdFailedJob.first(flags, s, row);
+  if (remaining === 0 && !endsWorkflow && newHold === undefined) {
     assign(s, row, 0);
     const queue = finish(s, row, JobState.dead, change);
     recordFailure(s, { seq, createdMs }, queue, change, true);
@@ -171,7 +146,8 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
     jobs.setDueMs(row, nextMs);
     enter(s, row, queue, JobState.retrying);
   }
-  recordFailure(s, { seq, createdMs }, queue, change, false);
+  recordFailure(s, { seq, createdMs }, queue, change, endsWorkflow);
+  if (endsWorkflow) return { state: s.hooks.deferEnd.first(flags, s, row, end)!, remaining, nextMs };
   if (hold === undefined) s.emitJobEvent(EventType.retrying, row, queue);
   else announceHold(s, row, hold);
   return { state: jobs.state(row), remaining, nextMs };
@@ -181,7 +157,8 @@ function errorOf(change: DocumentEdit): Uint8Array {
   return change.error ?? change.source.subarray(change.errorStart, change.errorEnd);
 }
 
-function recordFailure(s: State, job: JobRef, queue: Queue, change: DocumentEdit, isDead: boolean): void {
+/** Announces and counts the failure in `change`. `isDead` is also true if the failure parks a workflow. */
+export function recordFailure(s: State, job: JobRef, queue: Queue, change: DocumentEdit, isDead: boolean): void {
   const error = errorOf(change);
   s.events.add(EventType.failed, job.seq, job.createdMs, queue, s.logTimeMs);
   s.events.setAttempt(change.attempt, change.worker);
@@ -195,7 +172,7 @@ function notActive(id: string, state: number): Refusal {
 }
 
 /** Returns the delay after a failed attempt, capped by the job's maximum delay and by `limits.delayMsMax`. */
-function backoffMs(s: State, row: number, attempt: number): number {
+export function backoffMs(s: State, row: number, attempt: number): number {
   return delayMs(s.readRequest(row, request), attempt, s.jobs.seq(row));
 }
 

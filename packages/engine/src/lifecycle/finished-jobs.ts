@@ -21,7 +21,6 @@ import { Hashed } from "../core/tables/rolling-hash.js";
 import type { ValueReference } from "../core/tables/value-reference.js";
 import { tenantOf } from "../core/tenant.js";
 import { bytesOfValues, referencesOfRecord, writeRequest } from "../core/values.js";
-import { noteMoveOfFinished } from "./ancestors.js";
 import { expiryOf, priorityOf } from "./enqueue.js";
 import { markAsCurrent } from "./finish.js";
 import { holdsIn, restoreHolds } from "./holds.js";
@@ -46,7 +45,7 @@ export function archivedState(s: State, c: Command): number {
 }
 
 /** Returns the queue of `archivedJob`. */
-function queueOfRecord(s: State): Queue {
+export function queueOfRecord(s: State): Queue {
   return findQueueByFullName(s, archivedJob.buf, archivedJob.queueStart, archivedJob.queueEnd)!;
 }
 
@@ -129,14 +128,14 @@ export function addRowOf(
   return row;
 }
 
-/** Moves a finished job to another queue by writing a new record. */
-export function rearchive(s: State, c: Command, target: Queue): void {
+/** Writes a new record for `archivedJob`, which moves it to another queue or replaces its document. */
+export function rearchive(s: State, c: Command, target: Queue, newDocument?: Uint8Array): void {
   const { queue, values } = voidRecord(s, c);
   s.archive.moveValues(queue, target, values);
   const r = archivedJob;
-  if (target !== queue) noteMoveOfFinished(s, r, queue);
   const state = r.state as FinishedState;
-  const moved = replaceField(r.buf.subarray(r.start, r.end), ArchivedJobTag.queue, target.nameBytes);
+  let moved = replaceField(r.buf.subarray(r.start, r.end), ArchivedJobTag.queue, target.nameBytes);
+  if (newDocument !== undefined) moved = replaceField(moved, ArchivedJobTag.document, newDocument);
   markAsCurrent(s, r.seq, target, state, s.archive.append(r.seq, moved, r.endedMs, target, state, values));
   s.hash.mix(Hashed.recordMoved, r.seq, target.serial);
 }

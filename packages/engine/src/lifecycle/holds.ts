@@ -20,8 +20,6 @@ import { decode, encode, encodeUtf8 } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { ensure } from "../core/tables/invariant.js";
 import { JobState } from "../core/tables/job-table.js";
-import { noteApproval, noteIntervention } from "./ancestors.js";
-import { suspendedFlag } from "./suspension.js";
 
 /** The content of a hold. It gets a new ID unless it has one. */
 export type NewHold = Pick<Hold, "kind"> &
@@ -99,7 +97,6 @@ export function addHold(s: State, row: number, content: NewHold): Hold {
     assign(s, row, 0);
     enter(s, row, queue, JobState.held);
   }
-  if (rulesOf(s, hold).needsDecision) noteIntervention(s, row);
   rulesOf(s, hold).added?.(s, row, hold);
   return hold;
 }
@@ -119,12 +116,6 @@ export function eventDataOf({ id, kind, step }: Hold): { hold_id: string; kind: 
 export function removeHold(s: State, row: number, hold: Hold, decision?: Decision): void {
   const others = holdsOf(s, row).filter(({ id }) => id !== hold.id);
   saveHolds(s, row, others);
-  // The consent to a repetition covers that retry. Whatever made it necessary makes it necessary the next time.
-  const isReleased = (decision === "approved" || decision === "revised") && hold.kind !== HoldKind.REPETITION;
-  if (isReleased && rulesOf(s, hold).needsDecision) {
-    updateFacts(s, row, { coveredByApproval: 1 });
-    noteApproval(s, row);
-  }
   rulesOf(s, hold).ended?.(s, row, hold, decision);
 }
 
@@ -133,7 +124,7 @@ export function continueAfterHold(s: State, row: number): void {
   const { jobs } = s;
   const [next] = holdsOf(s, row);
   if (next !== undefined) announceHold(s, row, next);
-  else if (jobs.hasFlag(row, suspendedFlag)) enter(s, row, leave(s, row), JobState.scheduled);
+  else if (s.hooks.holdsEnded.first(jobs.flags(row), s, row)) return;
   else if (jobs.dueMs(row) <= s.logTimeMs) makePending(s, row);
   else enter(s, row, leave(s, row), jobs.failedMs(row) === 0 ? JobState.scheduled : JobState.retrying);
 }

@@ -21,11 +21,11 @@ import { leaderCommands } from "./leader-commands.js";
 import { queueCommands } from "./queue-commands.js";
 import { release } from "./release.js";
 import { previewPurge, retentionCommands } from "./retention.js";
-import { suspendedFlag } from "./suspension.js";
+import { parkedFlag, suspendedFlag } from "./suspension.js";
 
 export const lifecycle = defineFeature({
   tables: [namespaceNumbers],
-  jobFlags: [hasRecordsFlag, suspendedFlag, inStartedWorkflow, cancellingFlag],
+  jobFlags: [hasRecordsFlag, suspendedFlag, parkedFlag, inStartedWorkflow, cancellingFlag],
   holds: lifecycleHolds,
   hooks: { check: checkHolds, restored: restoreMarkedRows },
   queries: { previewClear, previewPurge },

@@ -16,13 +16,12 @@ import {
   EnqueueRequestTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { limits, type Refusal, refuse } from "@corvo/protocol";
-import { readDocument, updateFacts } from "../core/document.js";
 import { tagWorkOfStep } from "../core/limits.js";
 import { liveJobRow } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { encode, encodeUtf8, noBytes, replaceField } from "../core/tables/bytes.js";
 import { type TagField, tagFields } from "../core/tags.js";
-import { lineageOf, maxCostOf, setLineage, totalsOf } from "./ancestors.js";
+import { lineageOf, maxCostOf, setLineage } from "./ancestors.js";
 
 /** A job can add its own successor for ever, so each list of a lineage keeps only this many entries at each end. */
 const keptAtEachEnd = 16;
@@ -59,7 +58,6 @@ export class Inheritance {
   private readonly lineage: Lineage;
   private readonly encodedLineage: Uint8Array;
   private readonly namespace: number;
-  private readonly hasApproval: boolean;
   /** The bytes and tags that the steps of the children's chains have inherited so far. */
   private chainBytes = 0;
   private chainTags = 0;
@@ -78,8 +76,6 @@ export class Inheritance {
     const { name, namespace } = s.queueOfJob(row);
     const { ancestors, queues, tags } = lineageOf(s, row);
     this.namespace = namespace;
-    const { coveredByApproval, approvals } = readDocument(s, row);
-    this.hasApproval = coveredByApproval + approvals > 0 || totalsOf(s, row)?.hasApproval === true;
     this.lineage = create(LineageSchema, {
       ancestors: bounded([...ancestors, s.jobs.seq(row)]),
       queues: bounded([...queues, name]),
@@ -154,11 +150,10 @@ export class Inheritance {
     );
   }
 
-  /** Gives a child that has just been added its lineage, and notes whether an approval covers its work. */
+  /** Gives a child that has just been added its lineage. */
   adopt(child: number): void {
     const { s, lineage } = this;
     if (s.queueOfJob(child).namespace !== this.namespace) return;
-    if (this.hasApproval) updateFacts(s, child, { coveredByApproval: 1 });
     // All jobs of a chain share one lineage, so it needs the tags that any of them replaces.
     const r = s.readRequest(child, request);
     const jobs = [

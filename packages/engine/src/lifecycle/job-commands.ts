@@ -5,6 +5,7 @@ import { putText } from "@corvo/gen/corvo/fast/runtime.js";
 import {
   CancelJobRequestReader,
   ChangeJobPriorityRequestReader,
+  DeleteJobRequestReader,
   MoveJobRequestReader,
   RetryJobRequestReader,
   RetryJobResponseTag,
@@ -21,8 +22,9 @@ import {
   Verb,
 } from "@corvo/protocol";
 import { type Command, respondWithStatus, runDeferred, staleLookup } from "../core/command.js";
+import { readDocument } from "../core/document.js";
 import { rawCommand } from "../core/feature.js";
-import { always } from "../core/hooks.js";
+import { always, type RetryOptions } from "../core/hooks.js";
 import { assign, enter, leave } from "../core/lists.js";
 import { countJobMemory, replaceRequest } from "../core/memory.js";
 import { attachRecords, detachRecords } from "../core/owned-records.js";
@@ -38,13 +40,13 @@ import {
   tenantOfQueue,
 } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { replaceField, textOf } from "../core/tables/bytes.js";
+import { putJobIdField, replaceField, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState, jobStateNames } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import { referencesOfJob } from "../core/values.js";
-import { cancellingFlag, mayAskToCancel, requestCancellation } from "./cancellation.js";
+import { mayAskToCancel, requestCancellation } from "./cancellation.js";
 import { damagedJobRefusal, deleteLostJob } from "./damaged-jobs.js";
 import { expiryOf, priorityName, priorityOf } from "./enqueue.js";
 import { addTombstone, announceEnd, freeJob } from "./finish.js";
@@ -146,38 +148,32 @@ function retry(s: State, c: Command): Refusal | undefined {
     const message = `Job "${job.id}" was not retried, because it is ${jobStateNames[state]} instead of ${expected.join(" or ")}.`;
     return refuse("WRONG_STATE", message, { field: "if_state" });
   }
-  const { fromStep, fromStart, force } = retryOptions(c);
-  let holdReason: string | undefined;
-  if (row < 0 && isFinished(state)) {
+  const options = retryOptions(c);
+  const handled = s.hooks.handleRetry.first(always, s, row, options);
+  if (isRefusal(handled)) return handled;
+  let seq = handled?.seq ?? 0;
+  if (handled === undefined && row < 0 && isFinished(state)) {
     const refusal = revivalRefusal(s, "retried");
     if (refusal !== undefined) return refusal;
-    const seq = s.jobs.seq(revive(s, c, EventType.retried));
-    if (!c.inBulk) runDeferred(s); // That adds the holds that the response reports, and can cancel a child again.
-    const revived = liveJobRow(s, seq);
-    if (s.needsResponse && revived !== -1) holdReason = holdsOf(s, revived).at(0)?.reason;
-  } else if (s.jobs.hasFlag(row, cancellingFlag) && (state !== JobState.retrying || fromStep !== "" || fromStart)) {
-    const message = `Job "${job.id}" is being cancelled or rolled back. Retry it when it has finished, or stop it now with "force" (corvo cancel --force).`;
-    return wrongState(message);
-  } else if (fromStep !== "" || fromStart) {
-    const message = `Job "${job.id}" is ${jobStateNames[state]}. Only a finished job can repeat its steps, so cancel it first, with --force to keep its handler from undoing them. If it is a child job, that also fails its parent's step.`;
-    return refuse("WRONG_STATE", message, { field: fromStart ? "from_start" : "from_step" });
-  } else if (force) return needlessForce(job.id);
-  else if (
-    state === JobState.scheduled ||
-    state === JobState.retrying ||
-    (state === JobState.active && expected.includes("active")) ||
-    (state === JobState.held && !c.inBulk && !isHeldForReview(s, row))
-  ) {
+    seq = s.jobs.seq(revive(s, c, EventType.retried));
+  } else if (handled === undefined) {
+    const isEarly =
+      state === JobState.scheduled ||
+      state === JobState.retrying ||
+      state === JobState.waiting ||
+      (state === JobState.active && expected.includes("active")) ||
+      (state === JobState.held && !c.inBulk && !isHeldForReview(s, row));
+    if (!isEarly) return wrongState(`job "${job.id}" cannot be retried from state "${jobStateNames[state]}"`);
     s.emitJobEvent(EventType.retried, row, bringForward(s, row));
-  } else return wrongState(`job "${job.id}" cannot be retried from state "${jobStateNames[state]}"`);
-  if (s.needsResponse) respondWithStatus(s.out, "retried");
-  if (holdReason !== undefined) putText(s.out, RetryJobResponseTag.holdReason, holdReason || "no reason was given");
+  }
+  if (seq !== 0 && !c.inBulk) runDeferred(s); // That adds the holds that the response reports.
+  if (!s.needsResponse) return undefined;
+  respondWithStatus(s.out, "retried");
+  const running = liveJobRow(s, seq);
+  const hold = running === -1 ? undefined : holdsOf(s, running).at(0);
+  if (hold !== undefined) putText(s.out, RetryJobResponseTag.holdReason, hold.reason || "no reason was given");
+  if (options.asNew) putJobIdField(s.out, RetryJobResponseTag.newJobId, handled!.createdMs, seq);
   return undefined;
-}
-
-export function needlessForce(id: string): Refusal {
-  const message = `Job "${id}" has not ended in a rollback that a child has stopped, so "force" has no effect by itself. Add "from_start" or "from_step", or remove it.`;
-  return refuse("WRONG_STATE", message, { field: "force" });
 }
 
 const retryRequest = new RetryJobRequestReader();
@@ -190,21 +186,9 @@ function expectedStates(c: Command): string[] {
   return states;
 }
 
-/** Which steps a retry repeats. See `RetryJobRequest`. */
-export interface RetryOptions {
-  readonly fromStep: string;
-  readonly fromStart: boolean;
-  readonly keepSteps: boolean;
-  readonly force?: boolean;
-  /** Set if the job returns only because its parent needs it to roll back. It then repeats no step. */
-  readonly rollsBack?: boolean;
-}
-
-/** Returns which steps a retry asks to repeat. Other commands have the defaults. */
-export function retryOptions(c: Command): RetryOptions {
-  const r = retryRequest.read(c.buf, c.start, c.verb === Verb.RETRY ? c.end : c.start);
-  const { fromStart, keepSteps, force } = r;
-  return { fromStep: textOf(c.buf, r.fromStepStart, r.fromStepEnd), fromStart, keepSteps, force };
+function retryOptions(c: Command): RetryOptions {
+  const { asNew, skipUndo, fromStepStart, fromStepEnd } = retryRequest.read(c.buf, c.start, c.end);
+  return { asNew, skipUndo, fromStep: textOf(c.buf, fromStepStart, fromStepEnd) };
 }
 
 /** Runs a dead job once more. Its attempts are not reset, so it is dead again after its next failure. */
@@ -231,11 +215,12 @@ function cancel(s: State, c: Command): Refusal | undefined {
   if (isRefusal(job)) return job;
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
-  const { force } = reader.read(c.buf, c.start, c.end);
-  if (row < 0 || !mayAskToCancel(s, row, force))
+  const { force, undoAnyway } = reader.read(c.buf, c.start, c.end);
+  if (row < 0 || !mayAskToCancel(s, row))
     return wrongState(`job "${job.id}" cannot be cancelled from state "${jobStateNames[state]}"`);
   const { lastSeq } = s.events;
-  requestCancellation(s, row, { force });
+  const refusal = requestCancellation(s, row, { force, undoAnyway });
+  if (refusal !== undefined) return refusal;
   if (s.events.lastSeq !== lastSeq) explainEvent(s, c);
   const isOver = state !== JobState.active && s.jobs.state(row) === 0;
   if (s.needsResponse) respondWithStatus(s.out, isOver ? "cancelled" : "cancelling");
@@ -295,7 +280,7 @@ function changePriority(s: State, c: Command): Refusal | undefined {
   if (isRefusal(job)) return job;
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
-  if (row < 0 || (state !== JobState.pending && state !== JobState.scheduled)) {
+  if (row < 0 || (state !== JobState.pending && state !== JobState.scheduled && state !== JobState.waiting)) {
     return wrongState(
       `Job "${job.id}" is ${jobStateNames[state]}. You can only change the priority of a pending or scheduled job.`,
     );
@@ -315,6 +300,15 @@ function changePriority(s: State, c: Command): Refusal | undefined {
   return undefined;
 }
 
+const deleteRequest = new DeleteJobRequestReader();
+
+function undosRefusal(s: State, c: Command, { id, row }: TargetJob): Refusal | undefined {
+  const { undoCount, undoneCount } = readDocument(s, row);
+  if (undoCount === undoneCount || deleteRequest.read(c.buf, c.start, c.end).force) return undefined;
+  const message = `Job "${id}" has undos, which would never run. Cancel the job to run them, or delete it with "force" (corvo delete --force) to leave its work in place.`;
+  return refuse("WRONG_STATE", message, { field: "force" });
+}
+
 /** Deletes a job in any state. */
 function deleteJob(s: State, c: Command): Refusal | undefined {
   const job = findTargetJob(s, c);
@@ -329,6 +323,8 @@ function deleteJob(s: State, c: Command): Refusal | undefined {
   // A job that was moved out of the caller's reach keeps its key, or the caller could make its work run again.
   if (state === 0 && row === notLive && c.hasRecord && isRecordOutOfReach(s, archivedJob, c.segment, c.offset))
     return jobNotFound(job);
+  const refusal = row < 0 ? undefined : undosRefusal(s, c, job);
+  if (refusal !== undefined) return refusal;
   const key = isJobKey(job.id) ? parseJobKey(job.id) : undefined;
   const hasReleasedKey = key !== undefined && !isRefusal(key) && s.hooks.deletingByKey.first(always, s, key);
   if (state === 0) {

@@ -36,6 +36,14 @@ export const replayedOptions = EnqueueRequestSchema.fields.filter(
   ({ name, localName }) => localName in JobOptionsSchema.field && !timingFields.includes(name),
 );
 
+/** The options that a job keeps if it starts again as a new job: all but its times and its links to other jobs. */
+export const restartedOptions = EnqueueRequestSchema.fields.filter(
+  ({ name }) =>
+    !convertedFields.has(name) ||
+    (timingFields.includes(name) && name !== "scheduled_at" && name !== "delay_ms") ||
+    ["tags_json", "priority", "agent", "unique_key", "creator"].includes(name),
+);
+
 const selected = new Writer(1024);
 
 /** Decodes some fields of a stored request, and skips the others. */

@@ -4,8 +4,10 @@
 import { type Refusal, refuse } from "@corvo/protocol";
 import { readDocument, updateFacts } from "../core/document.js";
 import { always, type Reports } from "../core/hooks.js";
+import { liveJobRow } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { sameBytes } from "../core/tables/hash-index.js";
+import { JobState } from "../core/tables/job-table.js";
 
 /** The fields with which a request such as `AckRequest` or `FailRequest` identifies a lease. */
 export interface LeaseClaim {
@@ -59,13 +61,7 @@ export function applyReports(s: State, row: number, reports: Reports): Refusal |
 /** Records that an active job is taken from a worker that may still be running it. */
 export function revokeLease(s: State, row: number): void {
   if (readDocument(s, row).leaseLost === 0) updateFacts(s, row, { leaseLost: 1 });
-  announceInterruption(s, row);
   interruptWorker(s, row);
-}
-
-/** Tells the features that an active job's worker may have done something that it will never report. */
-export function announceInterruption(s: State, row: number): void {
-  s.hooks.interrupted.each(s.jobs.flags(row), s, row);
 }
 
 /** Has the server tell a job's worker to send a heartbeat, which has news. Call it while the job is still assigned to the worker. */
@@ -96,4 +92,10 @@ export function startTimeLimit(s: State, row: number): void {
 /** Returns the serving time at which the current attempt fails whatever its heartbeats say, or Infinity. */
 export function attemptDeadlineMs(s: State, row: number): number {
   return (s.jobs.flags(row) !== 0 && readDocument(s, row).attemptDeadlineMs) || Infinity;
+}
+
+/** Reports whether a worker has the job with this sequence number. */
+export function hasLease(s: State, seq: number): boolean {
+  const row = liveJobRow(s, seq);
+  return row !== -1 && s.jobs.state(row) === JobState.active;
 }

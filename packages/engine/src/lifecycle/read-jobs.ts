@@ -10,6 +10,7 @@ import {
   EnqueueRequestReader,
   JobArtifactReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { type Undoing, UndoingSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { formatJobId, jobOptionsToJson, limits, shortCopy } from "@corvo/protocol";
 import { readDocument } from "../core/document.js";
 import { timesParked } from "../core/lists.js";
@@ -18,11 +19,10 @@ import { copyBytes, damagedJobPrefix, LazyValues, type ValueRange } from "../cor
 import { canAccess, findQueueByFullName, visibleRecord } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import type { ArchivePlace } from "../core/tables/archive.js";
-import { encodeUtf8, noBytes, textOf } from "../core/tables/bytes.js";
+import { decode, encodeUtf8, noBytes, textOf } from "../core/tables/bytes.js";
 import { JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { chainNameFor, nameFor, serverTenant, type Tenant, writtenNameFor } from "../core/tenant.js";
-import { cancellingFlag } from "./cancellation.js";
 import { priorityOf } from "./enqueue.js";
 import { baseDelayMs, maxDelayMs } from "./fail.js";
 import { holdsIn, rulesOf } from "./holds.js";
@@ -95,8 +95,15 @@ export interface JobRecord {
   stepCount: number;
   /** The step at which the job has been waiting longest, if it is waiting without a worker. */
   awaited?: { name: string; waitingFor: WaitKind };
-  /** Whether the job has been asked to cancel, and its handler has yet to undo its steps. */
-  cancelling: boolean;
+  /** The state that a workflow will have once its functions, children and undos have ended, or 0. */
+  ending: number;
+  undoCount: number;
+  undoneCount: number;
+  pointOfNoReturn: string;
+  /** The step that an undo job reverses. */
+  undoing?: Undoing;
+  /** The ID of the job that a retry has enqueued in place of this one. */
+  retriedAs: string;
   batchId: string;
   chainId: string;
   /** The job's index in its chain, if it is a step of one. */
@@ -166,7 +173,6 @@ export function liveRecord(s: State, tenant: Tenant, row: number): JobRecord {
   record.stepCount = s.hooks.countSteps.first(jobs.flags(row), s, row) ?? 0;
   const awaited = s.waitingSteps.longestOf(row);
   record.awaited = awaited && { name: awaited.name, waitingFor: awaited.kind };
-  record.cancelling = jobs.hasFlag(row, cancellingFlag);
   record.startedMs = jobs.startedMs(row);
   record.failedMs = jobs.failedMs(row);
   record.expireMs = Math.abs(jobs.expireMs(row));
@@ -282,7 +288,11 @@ function recordOf(shown: Shown, seq: number, createdMs: number, state: number, s
     parentId: textOf(source, r.parentIdStart, r.parentIdEnd),
     parentStep: "",
     stepCount: 0,
-    cancelling: false,
+    ending: 0,
+    undoCount: 0,
+    undoneCount: 0,
+    pointOfNoReturn: "",
+    retriedAs: "",
     batchId: textOf(source, r.batchIdStart, r.batchIdEnd),
     chainId: chainNameFor(shown.s, shown.tenant, shown.home, textOf(source, r.chainIdStart, r.chainIdEnd)),
     chainStep: r.hasChainStep ? r.chainStep : undefined,
@@ -380,6 +390,12 @@ function addDocument(s: State, record: JobRecord, source: Uint8Array, values: La
   record.parentStep = textOf(source, d.parentStepStart, d.parentStepEnd);
   if (d.lineageEnd > d.lineageStart) record.lineage = source.subarray(d.lineageStart, d.lineageEnd);
   record.revisionNote = textOf(source, d.revisionNoteStart, d.revisionNoteEnd);
+  record.ending = d.ending;
+  record.undoCount = d.undoCount;
+  record.undoneCount = d.undoneCount;
+  record.pointOfNoReturn = textOf(source, d.pointOfNoReturnStart, d.pointOfNoReturnEnd);
+  if (d.undoingEnd > 0) record.undoing = decode(UndoingSchema, source.subarray(d.undoingStart, d.undoingEnd));
+  record.retriedAs = textOf(source, d.retriedAsStart, d.retriedAsEnd);
   record.revisions = d.revisions;
   record.releases = d.releases;
   record.releaseReason = textOf(source, d.releaseReasonStart, d.releaseReasonEnd);

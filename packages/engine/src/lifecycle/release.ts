@@ -8,17 +8,15 @@ import { noteBytesMax } from "../core/limits.js";
 import { assign, enter, enterFirst, leave } from "../core/lists.js";
 import { findClaimedJob, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { cutText, encodeUtf8, textOf } from "../core/tables/bytes.js";
+import { cutText, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
-import { rollBackCancelled } from "./cancellation.js";
-import { failAttempt } from "./fail.js";
 import { finish } from "./finish.js";
-import { announceInterruption, applyReports, isStaleLease, staleFence } from "./leases.js";
+import { applyReports, isStaleLease, staleFence } from "./leases.js";
+import { isWorkflow } from "./suspension.js";
 
 const reader = new ReleaseRequestReader();
-const cancelledUndo = encodeUtf8("An undo has asked to cancel its job.");
 
 /**
  * Returns an active job to the front of its priority, or delays it by `delay_ms`, without counting the attempt. With
@@ -35,19 +33,14 @@ export function release(s: State, c: Command): Refusal | undefined {
   if (isStaleLease(s, row, r)) return staleFence(s, id(), r);
   const refusal = applyReports(s, row, r);
   if (refusal !== undefined) return refusal;
-  if (!r.unstarted && !r.betweenSteps && !r.cancel) {
-    s.hooks.cutShort.each(jobs.flags(row), s, row);
-    // A worker that shuts down may have cut its handler short. A snooze is the handler's own decision.
-    if (r.delayMs <= 0) announceInterruption(s, row);
-  }
   const seq = jobs.seq(row);
   const createdMs = jobs.createdMs(row);
-  const rollback = r.cancel ? rollBackCancelled(s, row) : undefined;
   const change = changeOf(s, row, r);
-  if (rollback !== undefined) {
-    if (rollback === "started") changeDocument(s, row, change);
-    else failAttempt(s, row, Object.assign(change, { error: cancelledUndo }), { final: true });
-    if (s.needsResponse) respondWithStatus(s.out, "released");
+  if (r.cancel && isWorkflow(s, row)) {
+    jobs.touch(row);
+    changeDocument(s, row, change);
+    const state = s.hooks.deferEnd.first(jobs.flags(row), s, row, { state: JobState.cancelled });
+    if (s.needsResponse) respondWithStatus(s.out, state === JobState.cancelled ? "cancelled" : "released");
     return undefined;
   }
   const queue = r.cancel ? finish(s, row, JobState.cancelled, change) : returnToQueue(s, row, change, r);
@@ -63,7 +56,7 @@ function changeOf(s: State, row: number, r: ReleaseRequestReader): DocumentEdit 
   change.checkpointStart = r.checkpointJsonStart;
   change.checkpointEnd = r.checkpointJsonEnd;
   const facts = (change.facts = readFacts(s, row));
-  if (!r.cancel && !r.unstarted) facts.releases++;
+  if (!r.cancel && !r.unstarted && !s.hooks.excusesAttempt.first(s.jobs.flags(row), s, row, true)) facts.releases++;
   facts.releaseReason = r.buf.slice(r.reasonStart, cutText(r.buf, r.reasonStart, r.reasonEnd, noteBytesMax));
   return change;
 }

@@ -1,7 +1,7 @@
-// A suspended job has left its worker to wait until a feature resumes it. It has no state of its own: it is scheduled
-// without a due time, or held by the question that it is waiting for. It can have other holds too, and it then stays held
-// even if it is resumed.
+// A suspended job has left its worker to wait until a feature resumes it. Its state is `waiting`, or `held` if a person
+// has to answer a question. It can have other holds too, and it then stays held even if it is resumed.
 
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { jobFlag } from "../core/feature.js";
 import { assign, enter, leave, makePending } from "../core/lists.js";
 import type { State } from "../core/state.js";
@@ -11,6 +11,13 @@ import { resumesAttempt } from "../core/tables/queues.js";
 import { holdJob, holdsOf, isHeldForReview, isQuestion, type NewHold, removeHold } from "./holds.js";
 
 export const suspendedFlag = jobFlag(17);
+/** Marks a workflow that is parked, or will be again when its holds have ended. */
+export const parkedFlag = jobFlag(21);
+
+/** Reports whether an unfinished job has recorded a step, or was parked before it could. */
+export function isWorkflow(s: State, row: number): boolean {
+  return s.jobs.hasFlag(row, parkedFlag) || Boolean(s.hooks.countSteps.first(s.jobs.flags(row), s, row));
+}
 
 /** Takes an active job from its worker without counting the attempt. Call `suspend` or `resume` next. */
 export function suspendActive(s: State, row: number): void {
@@ -34,7 +41,7 @@ export function suspend(s: State, row: number, question: NewHold | undefined): v
   if (earlier !== undefined) s.emitJobEvent(EventType.suspended, row);
   const queue = leave(s, row);
   s.jobs.setDueMs(row, 0);
-  enter(s, row, queue, JobState.scheduled);
+  enter(s, row, queue, JobState.waiting);
 }
 
 /**
@@ -49,7 +56,9 @@ export function resume(s: State, row: number): void {
 
 /** Forgets that a job is suspended. The caller must change the job's state. */
 export function endSuspension(s: State, row: number): void {
-  for (const question of holdsOf(s, row).filter(isQuestion)) removeHold(s, row, question);
+  // These holds belong to one step. They return if the job is suspended again while that step still waits.
+  for (const hold of holdsOf(s, row))
+    if (isQuestion(hold) || hold.kind === HoldKind.RESERVATION) removeHold(s, row, hold);
   s.jobs.touch(row); // The search index must learn of this even if the job stays held.
   s.jobs.clearFlag(row, suspendedFlag);
   s.waitingSteps.remove(row);

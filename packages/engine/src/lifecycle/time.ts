@@ -16,7 +16,7 @@ import { JobState, Suspicion } from "../core/tables/job-table.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import { failAttempt } from "./fail.js";
 import { finish } from "./finish.js";
-import { announceInterruption, attemptDeadlineMs, interruptWorker, timeLimitOf } from "./leases.js";
+import { attemptDeadlineMs, interruptWorker, timeLimitOf } from "./leases.js";
 
 const leaseText = encodeUtf8(leaseExpiredError);
 const expiredText = encodeUtf8("job expired");
@@ -68,7 +68,6 @@ function endLease(s: State, row: number): void {
     jobs.keep(row);
     return s.leases.remove(row);
   }
-  announceInterruption(s, row);
   const isOverLimit = jobs.dueMs(row) >= attemptDeadlineMs(s, row);
   const timedOut = isOverLimit ? timeLimitOf(s, row)?.error : undefined;
   if (timedOut === undefined) {
@@ -101,7 +100,7 @@ export function failWaitingJob(s: State, row: number, error: Uint8Array, causeEv
   change.failure = true;
   change.attempt = jobs.attempt(row);
   change.atMs = s.logTimeMs;
-  change.error = s.hooks.extendFinalError.first(jobs.flags(row), s, row, error) ?? error;
+  change.error = error;
   const seq = jobs.seq(row);
   const createdMs = jobs.createdMs(row);
   jobs.setFailedMs(row, s.logTimeMs);

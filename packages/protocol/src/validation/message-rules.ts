@@ -7,7 +7,7 @@ import { eventTypes } from "@corvo/gen/corvo/event-types.js";
 import { SetApprovalPolicyRequestSchema } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { CreateBatchRequestSchema } from "@corvo/gen/corvo/v1/batch_pb.js";
 import { SetBudgetRequestSchema } from "@corvo/gen/corvo/v1/budget_pb.js";
-import { RejectJobRequestSchema, RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { CancelJobRequestSchema, RejectJobRequestSchema, RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { PutLimitRequestSchema, SetLimitKeyRequestSchema } from "@corvo/gen/corvo/v1/limit_pb.js";
 import { AppendOutputRequestSchema } from "@corvo/gen/corvo/v1/output_pb.js";
 import {
@@ -57,32 +57,26 @@ function rule<Desc extends DescMessage>(schema: Desc, check: Rule<MessageShape<D
 }
 
 /** Checks the options that `RetryJob` and `PreviewRetry` share. */
-export function retryViolation(options: { fromStep: string; fromStart: boolean; keepSteps: boolean; force: boolean }) {
-  if (options.force && options.keepSteps) return conflict("force", "keep_steps");
-  if (!options.fromStart) return undefined;
-  if (options.fromStep !== "") return conflict("from_step", "from_start");
-  return options.keepSteps ? conflict("keep_steps", "from_start") : undefined;
+export function retryViolation(options: { asNew: boolean; fromStep: string; skipUndo?: boolean }) {
+  if (options.asNew) return options.skipUndo ? conflict("skip_undo", "as_new") : undefined;
+  if (options.fromStep === "") return undefined;
+  const rule = 'needs "as_new", because a step never runs twice in the same job. Set "as_new", or remove the field.';
+  return aboutField("INVALID_VALUE", "from_step", rule);
 }
 
 const messageRules = new Map([
   rule(RetryJobRequestSchema, retryViolation),
+  rule(CancelJobRequestSchema, ({ force, undoAnyway }) =>
+    force && undoAnyway ? conflict("undo_anyway", "force") : undefined,
+  ),
   rule(SignalJobRequestSchema, ({ jobId, queue, uniqueKey }) => {
     if (jobId !== "") return queue + uniqueKey === "" ? undefined : conflict(queue ? "queue" : "unique_key", "job_id");
     if (queue !== "" && uniqueKey !== "") return undefined;
     const field = queue ? "unique_key" : uniqueKey ? "queue" : "job_id";
     return violation("REQUIRED", field, 'Identify the job either by "job_id", or by both "queue" and "unique_key".');
   }),
-  rule(RejectJobRequestSchema, ({ revise, payloadJson, checkpointJson, fromStep, fromStart, keepSteps }) => {
-    if (keepSteps && (fromStep !== "" || fromStart))
-      return conflict("keep_steps", fromStart ? "from_start" : "from_step");
-    if (fromStep !== "" && fromStart) return conflict("from_start", "from_step");
-    const changes = {
-      payload_json: payloadJson,
-      checkpoint_json: checkpointJson,
-      from_step: fromStep,
-      from_start: fromStart,
-      keep_steps: keepSteps,
-    };
+  rule(RejectJobRequestSchema, ({ revise, payloadJson, checkpointJson }) => {
+    const changes = { payload_json: payloadJson, checkpoint_json: checkpointJson };
     const field = Object.entries(changes).find(([, value]) => value)?.[0];
     if (revise || field === undefined) return undefined;
     const remedy = 'Set "revise" to run the job again with this change, or remove the field.';

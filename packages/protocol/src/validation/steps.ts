@@ -4,12 +4,11 @@ import * as checks from "@corvo/gen/corvo/field-checks.js";
 import { FlowReader, SequenceReader } from "@corvo/gen/corvo/v1/flow_fast.js";
 import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
 import * as readers from "@corvo/gen/corvo/v1/step_fast.js";
-import { WriteStepsRequestSchema } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepKind, WriteStepsRequestSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { limits } from "../limits.js";
 import { manyPartsRefusal } from "../message-guard.js";
 import { quoted } from "../refusal.js";
-import { undoSuffix } from "../step-names.js";
 import { textOf } from "../utf8.js";
 import { listedJobViolation } from "./enqueue.js";
 import { checker } from "./fields.js";
@@ -18,12 +17,11 @@ import { type Findings, hotValidator, type ValidationOptions, type Validator } f
 import { aboutField, conflict, missing, notCanonical, type Violation, within } from "./violation.js";
 
 const update = new readers.StepUpdateReader();
-const write = new readers.StepWriteReader();
-const outcome = new readers.StepOutcomeReader();
+const start = new readers.StepStartReader();
+const finish = new readers.StepFinishReader();
 const wait = new readers.StepWaitReader();
-const call = new readers.StepCallReader();
 const suspension = new readers.SuspensionReader();
-const child = new EnqueueRequestReader();
+const job = new EnqueueRequestReader();
 const flow = new FlowReader();
 const sequence = new SequenceReader();
 
@@ -35,7 +33,8 @@ const validateUpdates = hotValidator(
     if (found !== undefined) return found;
     let steps = 0;
     for (let i = 0; i < r.updatesCount; i++) {
-      steps += update.read(r.buf, r.updatesStart[i], r.updatesEnd[i]).stepsCount;
+      update.read(r.buf, r.updatesStart[i], r.updatesEnd[i]);
+      steps += Math.max(update.startCount, update.finishCount);
       if (steps > limits.stepsMax)
         return aboutField("TOO_LARGE", "updates", `has more than ${limits.stepsMax} steps in total. Send fewer steps.`);
       const wrong = updateViolation(update, options, findings);
@@ -53,11 +52,18 @@ function updateViolation(r: readers.StepUpdateReader, options: ValidationOptions
   const { buf } = r;
   const found = checks.checkStepUpdate(r, checker, options) ?? (r.fence === 0 ? missing("fence") : undefined);
   if (found !== undefined) return found;
-  for (let i = 0; i < r.stepsCount; i++) {
-    write.read(buf, r.stepsStart[i], r.stepsEnd[i]);
-    findings.addsJobs ||= write.hasCall;
-    const wrong = checks.checkStepWrite(write, checker, options) ?? writeViolation(write, options);
-    if (wrong !== undefined) return within(`steps[${i}]`, ofStep(textOf(buf, write.nameStart, write.nameEnd), wrong));
+  if (r.hasSuspend && r.parkEnd > r.parkStart) return conflict("park", "suspend");
+  for (let i = 0; i < r.finishCount; i++) {
+    finish.read(buf, r.finishStart[i], r.finishEnd[i]);
+    const wrong = checks.checkStepFinish(finish, checker, options) ?? finishViolation(finish);
+    if (wrong !== undefined)
+      return within(`finish[${i}]`, ofStep(textOf(buf, finish.nameStart, finish.nameEnd), wrong));
+  }
+  for (let i = 0; i < r.startCount; i++) {
+    start.read(buf, r.startStart[i], r.startEnd[i]);
+    findings.addsJobs ||= start.hasChild || start.hasUndo;
+    const wrong = checks.checkStepStart(start, checker, options) ?? startViolation(start, options);
+    if (wrong !== undefined) return within(`start[${i}]`, ofStep(textOf(buf, start.nameStart, start.nameEnd), wrong));
   }
   const wrong = r.hasSuspend
     ? reportsViolation(suspension.read(buf, r.suspendStart, r.suspendEnd), options)
@@ -72,62 +78,64 @@ function ofStep(name: string, found: Violation): Violation {
   return { reason, field: found.field, describe: (path) => `Step ${quoted(name)}: ${found.describe(path)}` };
 }
 
-function writeViolation(r: readers.StepWriteReader, options: ValidationOptions): Violation | undefined {
-  const { buf } = r;
-  const verbs = +r.begin + +r.handled + +r.cancel + Math.sign(r.skipSignalEnd - r.skipSignalStart);
-  const count = +r.hasRun + +r.hasWait + +r.hasCall + +r.hasSettle + verbs + Math.sign(r.reserveUsd);
-  if (r.undoKeyEnd > r.undoKeyStart) {
-    const wrong = undoViolation(r, count);
-    if (wrong !== undefined || count === 0) return wrong;
-  }
-  if (count !== 1)
-    return aboutField(
-      "INVALID_VALUE",
-      "",
-      'must have exactly one of "begin", "run", "wait", "call", "reserve_usd", "settle", "handled", "cancel" and "skip_signal".',
-    );
-  if (r.hasRun) {
-    const o = outcome.read(buf, r.runStart, r.runEnd);
-    if (o.errorEnd === o.errorStart)
-      return o.retryable || o.errorReasonEnd > o.errorReasonStart ? missing("run.error") : undefined;
-    return o.resultJsonEnd > o.resultJsonStart ? conflict("run.error", "result_json") : undefined;
-  }
-  if (r.hasWait && r.uncancellable) return conflict("uncancellable", "wait");
-  if (r.hasWait) return waitViolation(wait.read(buf, r.waitStart, r.waitEnd));
-  if (!r.hasCall) return undefined;
-  if (!call.read(buf, r.callStart, r.callEnd).hasJob) return missing("call.job");
-  const found = childViolation(child.read(buf, call.jobStart, call.jobEnd)) ?? listedJobViolation(child, 0, options);
-  return found && within("call.job", found);
+function finishViolation(r: readers.StepFinishReader): Violation | undefined {
+  if (r.run === 0) return missing("run");
+  if (r.discard && !r.hasError) return missing("error");
+  if (r.discard && r.hasRetryAfterMs) return conflict("retry_after_ms", "discard");
+  const hasNoResult = r.hasError || r.hasRetryAfterMs;
+  if (!hasNoResult || r.resultJsonEnd === r.resultJsonStart) return undefined;
+  return conflict(r.hasError ? "error" : "retry_after_ms", "result_json");
 }
 
-/** `count` is the number of changes that the write has besides its undo. */
-function undoViolation(r: readers.StepWriteReader, count: number): Violation | undefined {
-  const nameBytesMax = 255 - undoSuffix.length;
-  if (r.nameEnd - r.nameStart > nameBytesMax)
-    return aboutField(
-      "TOO_LARGE",
-      "name",
-      `can have at most ${nameBytesMax} bytes if the step has an undo. Shorten it.`,
-    );
-  if (textOf(r.buf, r.nameStart, r.nameEnd).endsWith(undoSuffix))
-    return aboutField("INVALID_VALUE", "undo_key", "is not allowed, because an undo cannot have an undo. Remove it.");
-  if (r.hasCall && call.read(r.buf, r.callStart, r.callEnd).detached)
-    return aboutField(
-      "INVALID_VALUE",
-      "call.detached",
-      "is not allowed with an undo, because the child could act after it. Remove one of the two options.",
-    );
-  if (count === 0 || r.begin || r.hasCall || r.reserveUsd > 0) return undefined;
-  return aboutField("INVALID_VALUE", "undo_key", 'must be sent with "begin", "reserve_usd" or "call", or by itself.');
+/** The optional fields of `StepStart` that each kind of step can have. */
+const fieldsOfKind: Record<number, string[] | undefined> = {
+  [StepKind.RUN]: ["max_attempts", "reserve_usd", "undo", "irreversible"],
+  [StepKind.WAIT]: ["wait", "wait.signals", "wait.children"],
+  [StepKind.QUESTION]: ["wait", "wait.question"],
+  [StepKind.SLEEP]: ["wait"],
+  [StepKind.CALL]: ["child", "detached"],
+  [StepKind.START]: ["child", "detached"],
+  [StepKind.GROUP]: ["concurrency"],
+  [StepKind.PATCH]: [],
+};
+
+function startViolation(r: readers.StepStartReader, options: ValidationOptions): Violation | undefined {
+  const { buf, kind } = r;
+  const allowed = fieldsOfKind[kind];
+  if (allowed === undefined) return missing("kind");
+  if (!textOf(buf, r.nameStart, r.nameEnd).startsWith(textOf(buf, r.branchStart, r.branchEnd)))
+    return aboutField("INVALID_VALUE", "name", 'must begin with "branch". Send the full name of the step.');
+  wait.read(buf, r.waitStart, r.waitEnd);
+  const hasQuestion = wait.questionEnd > wait.questionStart;
+  const given = {
+    max_attempts: r.maxAttempts > 0,
+    reserve_usd: r.reserveUsd > 0,
+    undo: r.hasUndo,
+    irreversible: r.irreversible,
+    wait: r.hasWait,
+    "wait.signals": wait.signalsCount > 0,
+    "wait.children": wait.childrenCount > 0,
+    "wait.question": hasQuestion,
+    child: r.hasChild,
+    detached: r.detached,
+    concurrency: r.concurrency > 0,
+  };
+  const surplus = Object.entries(given).find(([field, isGiven]) => isGiven && !allowed.includes(field));
+  if (surplus !== undefined)
+    return aboutField("INVALID_VALUE", surplus[0], "does not apply to this kind of step. Remove it.");
+  if (kind === StepKind.QUESTION && !hasQuestion) return missing("wait.question");
+  if (wait.hasDeadline && wait.hasTimeoutMs) return conflict("wait.deadline", "timeout_ms");
+  if (r.hasUndo) return jobViolation("undo", job.read(buf, r.undoStart, r.undoEnd), options);
+  if (r.hasChild) return jobViolation("child", job.read(buf, r.childStart, r.childEnd), options);
+  return allowed.includes("child") ? missing("child") : undefined;
 }
 
-function waitViolation(r: readers.StepWaitReader): Violation | undefined {
-  if (r.hasDeadline && r.hasTimeoutMs) return conflict("wait.deadline", "timeout_ms");
-  if (r.questionEnd === r.questionStart || r.signalsCount + r.stepsCount === 0) return undefined;
-  return conflict("wait.question", r.signalsCount > 0 ? "signals" : "steps");
+function jobViolation(field: string, r: EnqueueRequestReader, options: ValidationOptions): Violation | undefined {
+  const found = childViolation(r) ?? listedJobViolation(r, 0, options);
+  return found && within(field, found);
 }
 
-/** Rejects the options with which a child might not be a new job that belongs only to its step. */
+/** Rejects the options with which a child or an undo might not be a new job that belongs only to its step. */
 function childViolation(r: EnqueueRequestReader): Violation | undefined {
   const hasSequence = r.hasFlow && flow.read(r.buf, r.flowStart, r.flowEnd).hasSequence;
   const mode = hasSequence && sequence.read(r.buf, flow.sequenceStart, flow.sequenceEnd).mode;
@@ -144,6 +152,7 @@ function childViolation(r: EnqueueRequestReader): Violation | undefined {
     parent_id: r.parentIdEnd > r.parentIdStart,
     "flow.sequence.mode": mode === SequenceMode.REPLACE || mode === SequenceMode.COLLECT,
   }).find(([, isSet]) => isSet);
-  const rule = "is not allowed, because a child is always a new job that belongs only to its step. Remove the option.";
+  const rule =
+    "is not allowed, because a child or an undo is always a new job that belongs only to its step. Remove the option.";
   return option && aboutField("INVALID_VALUE", option[0], rule);
 }

@@ -6,7 +6,7 @@ import type { CallOptions, ChangeOptions } from "../core/calls.js";
  * A reason why a job is not running. The description of each code says which fields of `ExplainReason` contain
  * the details.
  */
-export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step" | "deadlock" | "signal_taken" | "cancelling" | "handler_stopping";
+export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step" | "deadlock" | "signal_taken" | "cancelling" | "handler_stopping" | "parked";
 
 /** What a workflow is waiting for at one step. */
 export type WaitKind = "signal" | "sleep" | "question" | "child" | "race";
@@ -21,7 +21,7 @@ export type JobState = "pending" | "active" | "held" | "completed" | "retrying" 
 export type SequenceMode = "append" | "replace" | "collect" | "cancel";
 
 /** What has put a job on hold. */
-export type HoldKind = "operator" | "handler" | "policy" | "max_iterations" | "max_cost" | "budget" | "job_budget" | "reservation" | "unknown_limit" | "failed_sequence" | "question" | "rejected" | "imported" | "repetition" | "undeleted";
+export type HoldKind = "operator" | "handler" | "policy" | "max_iterations" | "max_cost" | "budget" | "job_budget" | "reservation" | "unknown_limit" | "failed_sequence" | "question" | "rejected" | "imported" | "undeleted";
 
 /** Whether a limit currently allows the jobs with a given key, such as a customer ID, to start. */
 export type LimitKeyState = "open" | "full" | "rate_limited" | "paused";

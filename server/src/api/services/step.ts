@@ -22,7 +22,7 @@ export function previewRetry(
   { asNew = false, fromStep = "" }: Partial<PreviewRetryRequest> = {},
 ) {
   return queryJob(deps, () => callerOf(call), jobId, {
-    live: (engine, id) => (engine.findLive(id)?.id === jobId ? { repeatedSteps: [], keptSteps: [] } : undefined),
+    live: (engine, id) => engine.previewLiveRetry(id, { asNew, fromStep }),
     archived(engine, bytes) {
       const preview = engine.previewRetry(bytes, { asNew, fromStep });
       return (isRefusal(preview) ? undefined : engine.retryDeadlock(bytes)) ?? preview;

@@ -86,20 +86,20 @@ type JobDocument struct {
 	Lineage []byte `protobuf:"bytes,55,opt,name=lineage,proto3" json:"lineage,omitempty"`
 	// The keys of the limits for which a reservation last held the job, one on each line.
 	ExceededLimits []byte `protobuf:"bytes,56,opt,name=exceeded_limits,json=exceededLimits,proto3" json:"exceeded_limits,omitempty"`
-	// How many of the job's questions were approved, including those whose steps have been removed.
-	Approvals uint32 `protobuf:"varint,57,opt,name=approvals,proto3" json:"approvals,omitempty"`
-	// 1 if a person has released the job from a hold, or had approved something for its parent when the job was added.
-	CoveredByApproval uint32 `protobuf:"varint,65,opt,name=covered_by_approval,json=coveredByApproval,proto3" json:"covered_by_approval,omitempty"`
-	// The fencing token of the latest lease that the worker ended by reporting an error. Only jobs with records have it.
-	FailedFence uint64 `protobuf:"varint,66,opt,name=failed_fence,json=failedFence,proto3" json:"failed_fence,omitempty"`
 	// What the job's descendants had done when it last finished, as `ArchivedTotals`.
 	Totals []byte `protobuf:"bytes,67,opt,name=totals,proto3" json:"totals,omitempty"`
-	// A function whose `after_version` is below this value may have run without a record, because a lease was interrupted.
-	UncertainBefore uint32 `protobuf:"varint,165,opt,name=uncertain_before,json=uncertainBefore,proto3" json:"uncertain_before,omitempty"`
-	// How many milliseconds a worker waits for slow branches of the handler before it suspends the job.
-	LingerMs uint32 `protobuf:"varint,75,opt,name=linger_ms,json=lingerMs,proto3" json:"linger_ms,omitempty"`
-	// How late the step call came that has last raised `linger_ms`.
-	LateMs        uint32 `protobuf:"varint,76,opt,name=late_ms,json=lateMs,proto3" json:"late_ms,omitempty"`
+	// The `corvo.v1.JobState` that a workflow will have, from the moment that it begins to end. 0: it has not begun to.
+	Ending uint32 `protobuf:"varint,80,opt,name=ending,proto3" json:"ending,omitempty"`
+	// How many undos the workflow has.
+	UndoCount uint32 `protobuf:"varint,81,opt,name=undo_count,json=undoCount,proto3" json:"undo_count,omitempty"`
+	// How many of them have completed or were skipped.
+	UndoneCount uint32 `protobuf:"varint,82,opt,name=undone_count,json=undoneCount,proto3" json:"undone_count,omitempty"`
+	// The name of the irreversible step that pins the workflow.
+	PointOfNoReturn []byte `protobuf:"bytes,83,opt,name=point_of_no_return,json=pointOfNoReturn,proto3" json:"point_of_no_return,omitempty"`
+	// Undo jobs: the step that the job reverses, as a `corvo.v1.Undoing`.
+	Undoing []byte `protobuf:"bytes,84,opt,name=undoing,proto3" json:"undoing,omitempty"`
+	// The ID of the job that a retry has enqueued in place of this one.
+	RetriedAs     []byte `protobuf:"bytes,85,opt,name=retried_as,json=retriedAs,proto3" json:"retried_as,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -337,27 +337,6 @@ func (x *JobDocument) GetExceededLimits() []byte {
 	return nil
 }
 
-func (x *JobDocument) GetApprovals() uint32 {
-	if x != nil {
-		return x.Approvals
-	}
-	return 0
-}
-
-func (x *JobDocument) GetCoveredByApproval() uint32 {
-	if x != nil {
-		return x.CoveredByApproval
-	}
-	return 0
-}
-
-func (x *JobDocument) GetFailedFence() uint64 {
-	if x != nil {
-		return x.FailedFence
-	}
-	return 0
-}
-
 func (x *JobDocument) GetTotals() []byte {
 	if x != nil {
 		return x.Totals
@@ -365,54 +344,83 @@ func (x *JobDocument) GetTotals() []byte {
 	return nil
 }
 
-func (x *JobDocument) GetUncertainBefore() uint32 {
+func (x *JobDocument) GetEnding() uint32 {
 	if x != nil {
-		return x.UncertainBefore
+		return x.Ending
 	}
 	return 0
 }
 
-func (x *JobDocument) GetLingerMs() uint32 {
+func (x *JobDocument) GetUndoCount() uint32 {
 	if x != nil {
-		return x.LingerMs
+		return x.UndoCount
 	}
 	return 0
 }
 
-func (x *JobDocument) GetLateMs() uint32 {
+func (x *JobDocument) GetUndoneCount() uint32 {
 	if x != nil {
-		return x.LateMs
+		return x.UndoneCount
 	}
 	return 0
 }
 
-// What a step's next run takes over from records that a retry or a revision has removed.
-type StepCarryOver struct {
+func (x *JobDocument) GetPointOfNoReturn() []byte {
+	if x != nil {
+		return x.PointOfNoReturn
+	}
+	return nil
+}
+
+func (x *JobDocument) GetUndoing() []byte {
+	if x != nil {
+		return x.Undoing
+	}
+	return nil
+}
+
+func (x *JobDocument) GetRetriedAs() []byte {
+	if x != nil {
+		return x.RetriedAs
+	}
+	return nil
+}
+
+// What a workflow remembers apart from its steps.
+type WorkflowFacts struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The step's name.
-	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// How often the step's function was made to run again after it had completed.
-	Generation uint32 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
-	// The deadline of a wait that was cancelled with its job, in Unix milliseconds, or 0.
-	DeadlineMs    float64 `protobuf:"fixed64,3,opt,name=deadline_ms,json=deadlineMs,proto3" json:"deadline_ms,omitempty"`
+	// The `corvo.v1.FailureReason` with which the job ends.
+	Reason uint32 `protobuf:"varint,1,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The failed steps whose errors ended the handler.
+	FailedSteps []string `protobuf:"bytes,2,rep,name=failed_steps,json=failedSteps,proto3" json:"failed_steps,omitempty"`
+	// The `corvo.v1.AckRequest` with which the job completes once its children have ended.
+	Ack []byte `protobuf:"bytes,3,opt,name=ack,proto3" json:"ack,omitempty"`
+	// The holds that return when the job finishes or is retried.
+	Holds []*v1.Hold `protobuf:"bytes,4,rep,name=holds,proto3" json:"holds,omitempty"`
+	// Whether the job or a descendant has run an undo.
+	HasUndone bool `protobuf:"varint,5,opt,name=has_undone,json=hasUndone,proto3" json:"has_undone,omitempty"`
+	// Whether a person has allowed a rollback despite the job's pins.
+	IgnoresPins bool `protobuf:"varint,6,opt,name=ignores_pins,json=ignoresPins,proto3" json:"ignores_pins,omitempty"`
+	// A point of no return from an earlier iteration, which still pins the job's ancestors.
+	EarlierPin    string `protobuf:"bytes,7,opt,name=earlier_pin,json=earlierPin,proto3" json:"earlier_pin,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *StepCarryOver) Reset() {
-	*x = StepCarryOver{}
+func (x *WorkflowFacts) Reset() {
+	*x = WorkflowFacts{}
 	mi := &file_corvo_internal_v1_job_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *StepCarryOver) String() string {
+func (x *WorkflowFacts) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*StepCarryOver) ProtoMessage() {}
+func (*WorkflowFacts) ProtoMessage() {}
 
-func (x *StepCarryOver) ProtoReflect() protoreflect.Message {
+func (x *WorkflowFacts) ProtoReflect() protoreflect.Message {
 	mi := &file_corvo_internal_v1_job_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -424,30 +432,268 @@ func (x *StepCarryOver) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use StepCarryOver.ProtoReflect.Descriptor instead.
-func (*StepCarryOver) Descriptor() ([]byte, []int) {
+// Deprecated: Use WorkflowFacts.ProtoReflect.Descriptor instead.
+func (*WorkflowFacts) Descriptor() ([]byte, []int) {
 	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{1}
 }
 
-func (x *StepCarryOver) GetName() string {
+func (x *WorkflowFacts) GetReason() uint32 {
 	if x != nil {
-		return x.Name
+		return x.Reason
+	}
+	return 0
+}
+
+func (x *WorkflowFacts) GetFailedSteps() []string {
+	if x != nil {
+		return x.FailedSteps
+	}
+	return nil
+}
+
+func (x *WorkflowFacts) GetAck() []byte {
+	if x != nil {
+		return x.Ack
+	}
+	return nil
+}
+
+func (x *WorkflowFacts) GetHolds() []*v1.Hold {
+	if x != nil {
+		return x.Holds
+	}
+	return nil
+}
+
+func (x *WorkflowFacts) GetHasUndone() bool {
+	if x != nil {
+		return x.HasUndone
+	}
+	return false
+}
+
+func (x *WorkflowFacts) GetIgnoresPins() bool {
+	if x != nil {
+		return x.IgnoresPins
+	}
+	return false
+}
+
+func (x *WorkflowFacts) GetEarlierPin() string {
+	if x != nil {
+		return x.EarlierPin
 	}
 	return ""
 }
 
-func (x *StepCarryOver) GetGeneration() uint32 {
+// What only the server knows about a step. A stored step has these fields and those of its `corvo.v1.StepRecord`, so the
+// numbers start at 100.
+type StepFacts struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How long a wait lasts when a retry opens it again.
+	TimeoutMs uint64 `protobuf:"varint,100,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
+	// What a function reserves before each attempt, in billionths of a dollar.
+	ReserveNanos uint64 `protobuf:"varint,101,opt,name=reserve_nanos,json=reserveNanos,proto3" json:"reserve_nanos,omitempty"`
+	// The point of no return that the step's child has passed.
+	ChildPin string `protobuf:"bytes,102,opt,name=child_pin,json=childPin,proto3" json:"child_pin,omitempty"`
+	// When the child's outcome arrived, in Unix milliseconds. It is 0 if there is none, or the job's own end cancelled the child.
+	ChildEndedMs uint64 `protobuf:"varint,103,opt,name=child_ended_ms,json=childEndedMs,proto3" json:"child_ended_ms,omitempty"`
+	// The job's version at that time.
+	ChildEndedVersion uint32 `protobuf:"varint,104,opt,name=child_ended_version,json=childEndedVersion,proto3" json:"child_ended_version,omitempty"`
+	// The `corvo.v1.FailureReason` of a child that has failed.
+	ChildReason uint32 `protobuf:"varint,105,opt,name=child_reason,json=childReason,proto3" json:"child_reason,omitempty"`
+	// The error of a child that has failed.
+	ChildError string `protobuf:"bytes,106,opt,name=child_error,json=childError,proto3" json:"child_error,omitempty"`
+	// The result of a child that has completed, as JSON text or a reference to a value.
+	ChildResultJson string `protobuf:"bytes,107,opt,name=child_result_json,json=childResultJson,proto3" json:"child_result_json,omitempty"`
+	// Why the child can never run again, as the end of a sentence about it.
+	ChildObstacle string `protobuf:"bytes,108,opt,name=child_obstacle,json=childObstacle,proto3" json:"child_obstacle,omitempty"`
+	// Whether the child's outcome is its deletion, which an undelete can take back.
+	ChildWasDeleted bool `protobuf:"varint,109,opt,name=child_was_deleted,json=childWasDeleted,proto3" json:"child_was_deleted,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *StepFacts) Reset() {
+	*x = StepFacts{}
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StepFacts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StepFacts) ProtoMessage() {}
+
+func (x *StepFacts) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
 	if x != nil {
-		return x.Generation
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StepFacts.ProtoReflect.Descriptor instead.
+func (*StepFacts) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *StepFacts) GetTimeoutMs() uint64 {
+	if x != nil {
+		return x.TimeoutMs
 	}
 	return 0
 }
 
-func (x *StepCarryOver) GetDeadlineMs() float64 {
+func (x *StepFacts) GetReserveNanos() uint64 {
 	if x != nil {
-		return x.DeadlineMs
+		return x.ReserveNanos
 	}
 	return 0
+}
+
+func (x *StepFacts) GetChildPin() string {
+	if x != nil {
+		return x.ChildPin
+	}
+	return ""
+}
+
+func (x *StepFacts) GetChildEndedMs() uint64 {
+	if x != nil {
+		return x.ChildEndedMs
+	}
+	return 0
+}
+
+func (x *StepFacts) GetChildEndedVersion() uint32 {
+	if x != nil {
+		return x.ChildEndedVersion
+	}
+	return 0
+}
+
+func (x *StepFacts) GetChildReason() uint32 {
+	if x != nil {
+		return x.ChildReason
+	}
+	return 0
+}
+
+func (x *StepFacts) GetChildError() string {
+	if x != nil {
+		return x.ChildError
+	}
+	return ""
+}
+
+func (x *StepFacts) GetChildResultJson() string {
+	if x != nil {
+		return x.ChildResultJson
+	}
+	return ""
+}
+
+func (x *StepFacts) GetChildObstacle() string {
+	if x != nil {
+		return x.ChildObstacle
+	}
+	return ""
+}
+
+func (x *StepFacts) GetChildWasDeleted() bool {
+	if x != nil {
+		return x.ChildWasDeleted
+	}
+	return false
+}
+
+// An undo of a workflow. The engine cannot read values when it enqueues the undo job, so all texts are inline.
+type StoredUndo struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The step of this job that has the undo, or whose child has handed it over.
+	Holder string `protobuf:"bytes,1,opt,name=holder,proto3" json:"holder,omitempty"`
+	// The undo job's `corvo.v1.EnqueueRequest`.
+	Request []byte `protobuf:"bytes,2,opt,name=request,proto3" json:"request,omitempty"`
+	// The step that is reversed, as a `corvo.v1.Undoing` without a job ID.
+	Undoing []byte `protobuf:"bytes,3,opt,name=undoing,proto3" json:"undoing,omitempty"`
+	// The number of a `corvo.v1.UndoState`.
+	State uint32 `protobuf:"varint,4,opt,name=state,proto3" json:"state,omitempty"`
+	// The ID of the undo job, once it has been enqueued.
+	JobId         string `protobuf:"bytes,5,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StoredUndo) Reset() {
+	*x = StoredUndo{}
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StoredUndo) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StoredUndo) ProtoMessage() {}
+
+func (x *StoredUndo) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StoredUndo.ProtoReflect.Descriptor instead.
+func (*StoredUndo) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *StoredUndo) GetHolder() string {
+	if x != nil {
+		return x.Holder
+	}
+	return ""
+}
+
+func (x *StoredUndo) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+func (x *StoredUndo) GetUndoing() []byte {
+	if x != nil {
+		return x.Undoing
+	}
+	return nil
+}
+
+func (x *StoredUndo) GetState() uint32 {
+	if x != nil {
+		return x.State
+	}
+	return 0
+}
+
+func (x *StoredUndo) GetJobId() string {
+	if x != nil {
+		return x.JobId
+	}
+	return ""
 }
 
 // The totals of a job's descendants, which the job takes into the archive and brings back when it is retried.
@@ -459,10 +705,6 @@ type ArchivedTotals struct {
 	DescendantNanos float64 `protobuf:"fixed64,2,opt,name=descendant_nanos,json=descendantNanos,proto3" json:"descendant_nanos,omitempty"`
 	// Whether earlier totals were lost.
 	IsUnknown bool `protobuf:"varint,3,opt,name=is_unknown,json=isUnknown,proto3" json:"is_unknown,omitempty"`
-	// Whether a descendant's question was approved.
-	HasApproval bool `protobuf:"varint,4,opt,name=has_approval,json=hasApproval,proto3" json:"has_approval,omitempty"`
-	// Whether a descendant was moved, or had a hold that needs a decision.
-	HasIntervention bool `protobuf:"varint,5,opt,name=has_intervention,json=hasIntervention,proto3" json:"has_intervention,omitempty"`
 	// Whether a descendant can run while the job is finished.
 	HasIndependent bool `protobuf:"varint,6,opt,name=has_independent,json=hasIndependent,proto3" json:"has_independent,omitempty"`
 	unknownFields  protoimpl.UnknownFields
@@ -471,7 +713,7 @@ type ArchivedTotals struct {
 
 func (x *ArchivedTotals) Reset() {
 	*x = ArchivedTotals{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -483,7 +725,7 @@ func (x *ArchivedTotals) String() string {
 func (*ArchivedTotals) ProtoMessage() {}
 
 func (x *ArchivedTotals) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -496,7 +738,7 @@ func (x *ArchivedTotals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchivedTotals.ProtoReflect.Descriptor instead.
 func (*ArchivedTotals) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{2}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ArchivedTotals) GetNamespace() string {
@@ -520,20 +762,6 @@ func (x *ArchivedTotals) GetIsUnknown() bool {
 	return false
 }
 
-func (x *ArchivedTotals) GetHasApproval() bool {
-	if x != nil {
-		return x.HasApproval
-	}
-	return false
-}
-
-func (x *ArchivedTotals) GetHasIntervention() bool {
-	if x != nil {
-		return x.HasIntervention
-	}
-	return false
-}
-
 func (x *ArchivedTotals) GetHasIndependent() bool {
 	if x != nil {
 		return x.HasIndependent
@@ -552,7 +780,7 @@ type CoveringBudgets struct {
 
 func (x *CoveringBudgets) Reset() {
 	*x = CoveringBudgets{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -564,7 +792,7 @@ func (x *CoveringBudgets) String() string {
 func (*CoveringBudgets) ProtoMessage() {}
 
 func (x *CoveringBudgets) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -577,7 +805,7 @@ func (x *CoveringBudgets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoveringBudgets.ProtoReflect.Descriptor instead.
 func (*CoveringBudgets) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *CoveringBudgets) GetKeys() []string {
@@ -598,7 +826,7 @@ type HoldList struct {
 
 func (x *HoldList) Reset() {
 	*x = HoldList{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -610,7 +838,7 @@ func (x *HoldList) String() string {
 func (*HoldList) ProtoMessage() {}
 
 func (x *HoldList) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -623,7 +851,7 @@ func (x *HoldList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldList.ProtoReflect.Descriptor instead.
 func (*HoldList) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *HoldList) GetHolds() []*v1.Hold {
@@ -650,7 +878,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -662,7 +890,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -675,7 +903,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Lineage) GetAncestors() []float64 {
@@ -731,7 +959,7 @@ type IterationRecord struct {
 
 func (x *IterationRecord) Reset() {
 	*x = IterationRecord{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -743,7 +971,7 @@ func (x *IterationRecord) String() string {
 func (*IterationRecord) ProtoMessage() {}
 
 func (x *IterationRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -756,7 +984,7 @@ func (x *IterationRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IterationRecord.ProtoReflect.Descriptor instead.
 func (*IterationRecord) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *IterationRecord) GetId() uint32 {
@@ -840,7 +1068,7 @@ type JobFailure struct {
 
 func (x *JobFailure) Reset() {
 	*x = JobFailure{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -852,7 +1080,7 @@ func (x *JobFailure) String() string {
 func (*JobFailure) ProtoMessage() {}
 
 func (x *JobFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -865,7 +1093,7 @@ func (x *JobFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobFailure.ProtoReflect.Descriptor instead.
 func (*JobFailure) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *JobFailure) GetAttempt() uint32 {
@@ -939,7 +1167,7 @@ type RevokedLease struct {
 
 func (x *RevokedLease) Reset() {
 	*x = RevokedLease{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -951,7 +1179,7 @@ func (x *RevokedLease) String() string {
 func (*RevokedLease) ProtoMessage() {}
 
 func (x *RevokedLease) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -964,7 +1192,7 @@ func (x *RevokedLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokedLease.ProtoReflect.Descriptor instead.
 func (*RevokedLease) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RevokedLease) GetWorkerId() []byte {
@@ -1003,7 +1231,7 @@ type HeldUnits struct {
 
 func (x *HeldUnits) Reset() {
 	*x = HeldUnits{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1015,7 +1243,7 @@ func (x *HeldUnits) String() string {
 func (*HeldUnits) ProtoMessage() {}
 
 func (x *HeldUnits) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1028,7 +1256,7 @@ func (x *HeldUnits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldUnits.ProtoReflect.Descriptor instead.
 func (*HeldUnits) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *HeldUnits) GetLimit() float64 {
@@ -1097,7 +1325,7 @@ type ArchivedJob struct {
 
 func (x *ArchivedJob) Reset() {
 	*x = ArchivedJob{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1109,7 +1337,7 @@ func (x *ArchivedJob) String() string {
 func (*ArchivedJob) ProtoMessage() {}
 
 func (x *ArchivedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1122,7 +1350,7 @@ func (x *ArchivedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchivedJob.ProtoReflect.Descriptor instead.
 func (*ArchivedJob) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ArchivedJob) GetSeq() uint64 {
@@ -1264,7 +1492,7 @@ type OwnedRecord struct {
 
 func (x *OwnedRecord) Reset() {
 	*x = OwnedRecord{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1276,7 +1504,7 @@ func (x *OwnedRecord) String() string {
 func (*OwnedRecord) ProtoMessage() {}
 
 func (x *OwnedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1289,7 +1517,7 @@ func (x *OwnedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnedRecord.ProtoReflect.Descriptor instead.
 func (*OwnedRecord) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *OwnedRecord) GetKind() uint32 {
@@ -1319,7 +1547,7 @@ type PausedPattern struct {
 
 func (x *PausedPattern) Reset() {
 	*x = PausedPattern{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1331,7 +1559,7 @@ func (x *PausedPattern) String() string {
 func (*PausedPattern) ProtoMessage() {}
 
 func (x *PausedPattern) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1344,7 +1572,7 @@ func (x *PausedPattern) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedPattern.ProtoReflect.Descriptor instead.
 func (*PausedPattern) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PausedPattern) GetActor() string {
@@ -1365,8 +1593,7 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\x8b\n" +
-	"\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\xf8\t\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
 	"\rprogress_json\x18\x02 \x01(\fR\fprogressJson\x12\x1f\n" +
@@ -1402,28 +1629,51 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\rapproved_step\x185 \x01(\fR\fapprovedStep\x12%\n" +
 	"\x0eapproved_nanos\x186 \x01(\x04R\rapprovedNanos\x12\x18\n" +
 	"\alineage\x187 \x01(\fR\alineage\x12'\n" +
-	"\x0fexceeded_limits\x188 \x01(\fR\x0eexceededLimits\x12\x1c\n" +
-	"\tapprovals\x189 \x01(\rR\tapprovals\x12.\n" +
-	"\x13covered_by_approval\x18A \x01(\rR\x11coveredByApproval\x12!\n" +
-	"\ffailed_fence\x18B \x01(\x04R\vfailedFence\x12\x16\n" +
-	"\x06totals\x18C \x01(\fR\x06totals\x12*\n" +
-	"\x10uncertain_before\x18\xa5\x01 \x01(\rR\x0funcertainBefore\x12\x1b\n" +
-	"\tlinger_ms\x18K \x01(\rR\blingerMs\x12\x17\n" +
-	"\alate_ms\x18L \x01(\rR\x06lateMs:\x06\x9a\xb5\x18\x02\b\x01\"d\n" +
-	"\rStepCarryOver\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
+	"\x0fexceeded_limits\x188 \x01(\fR\x0eexceededLimits\x12\x16\n" +
+	"\x06totals\x18C \x01(\fR\x06totals\x12\x16\n" +
+	"\x06ending\x18P \x01(\rR\x06ending\x12\x1d\n" +
 	"\n" +
-	"generation\x18\x02 \x01(\rR\n" +
-	"generation\x12\x1f\n" +
-	"\vdeadline_ms\x18\x03 \x01(\x01R\n" +
-	"deadlineMs\"\xef\x01\n" +
+	"undo_count\x18Q \x01(\rR\tundoCount\x12!\n" +
+	"\fundone_count\x18R \x01(\rR\vundoneCount\x12+\n" +
+	"\x12point_of_no_return\x18S \x01(\fR\x0fpointOfNoReturn\x12\x18\n" +
+	"\aundoing\x18T \x01(\fR\aundoing\x12\x1d\n" +
+	"\n" +
+	"retried_as\x18U \x01(\fR\tretriedAs:\x06\x9a\xb5\x18\x02\b\x01\"\xe5\x01\n" +
+	"\rWorkflowFacts\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\rR\x06reason\x12!\n" +
+	"\ffailed_steps\x18\x02 \x03(\tR\vfailedSteps\x12\x10\n" +
+	"\x03ack\x18\x03 \x01(\fR\x03ack\x12$\n" +
+	"\x05holds\x18\x04 \x03(\v2\x0e.corvo.v1.HoldR\x05holds\x12\x1d\n" +
+	"\n" +
+	"has_undone\x18\x05 \x01(\bR\thasUndone\x12!\n" +
+	"\fignores_pins\x18\x06 \x01(\bR\vignoresPins\x12\x1f\n" +
+	"\vearlier_pin\x18\a \x01(\tR\n" +
+	"earlierPin\"\xa1\x03\n" +
+	"\tStepFacts\x12'\n" +
+	"\n" +
+	"timeout_ms\x18d \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\ttimeoutMs\x12#\n" +
+	"\rreserve_nanos\x18e \x01(\x04R\freserveNanos\x12\x1b\n" +
+	"\tchild_pin\x18f \x01(\tR\bchildPin\x12.\n" +
+	"\x0echild_ended_ms\x18g \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\fchildEndedMs\x12.\n" +
+	"\x13child_ended_version\x18h \x01(\rR\x11childEndedVersion\x12!\n" +
+	"\fchild_reason\x18i \x01(\rR\vchildReason\x12\x1f\n" +
+	"\vchild_error\x18j \x01(\tR\n" +
+	"childError\x12*\n" +
+	"\x11child_result_json\x18k \x01(\tR\x0fchildResultJson\x12%\n" +
+	"\x0echild_obstacle\x18l \x01(\tR\rchildObstacle\x12*\n" +
+	"\x11child_was_deleted\x18m \x01(\bR\x0fchildWasDeleted:\x06\x9a\xb5\x18\x02\b\x01\"\x8d\x01\n" +
+	"\n" +
+	"StoredUndo\x12\x16\n" +
+	"\x06holder\x18\x01 \x01(\tR\x06holder\x12\x18\n" +
+	"\arequest\x18\x02 \x01(\fR\arequest\x12\x18\n" +
+	"\aundoing\x18\x03 \x01(\fR\aundoing\x12\x14\n" +
+	"\x05state\x18\x04 \x01(\rR\x05state\x12\x15\n" +
+	"\x06job_id\x18\x05 \x01(\tR\x05jobId:\x06\x9a\xb5\x18\x02\b\x01\"\xa1\x01\n" +
 	"\x0eArchivedTotals\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12)\n" +
 	"\x10descendant_nanos\x18\x02 \x01(\x01R\x0fdescendantNanos\x12\x1d\n" +
 	"\n" +
-	"is_unknown\x18\x03 \x01(\bR\tisUnknown\x12!\n" +
-	"\fhas_approval\x18\x04 \x01(\bR\vhasApproval\x12)\n" +
-	"\x10has_intervention\x18\x05 \x01(\bR\x0fhasIntervention\x12'\n" +
+	"is_unknown\x18\x03 \x01(\bR\tisUnknown\x12'\n" +
 	"\x0fhas_independent\x18\x06 \x01(\bR\x0ehasIndependent\"%\n" +
 	"\x0fCoveringBudgets\x12\x12\n" +
 	"\x04keys\x18\x01 \x03(\tR\x04keys\"0\n" +
@@ -1505,33 +1755,36 @@ func file_corvo_internal_v1_job_proto_rawDescGZIP() []byte {
 	return file_corvo_internal_v1_job_proto_rawDescData
 }
 
-var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_corvo_internal_v1_job_proto_goTypes = []any{
 	(*JobDocument)(nil),     // 0: corvo.internal.v1.JobDocument
-	(*StepCarryOver)(nil),   // 1: corvo.internal.v1.StepCarryOver
-	(*ArchivedTotals)(nil),  // 2: corvo.internal.v1.ArchivedTotals
-	(*CoveringBudgets)(nil), // 3: corvo.internal.v1.CoveringBudgets
-	(*HoldList)(nil),        // 4: corvo.internal.v1.HoldList
-	(*Lineage)(nil),         // 5: corvo.internal.v1.Lineage
-	(*IterationRecord)(nil), // 6: corvo.internal.v1.IterationRecord
-	(*JobFailure)(nil),      // 7: corvo.internal.v1.JobFailure
-	(*RevokedLease)(nil),    // 8: corvo.internal.v1.RevokedLease
-	(*HeldUnits)(nil),       // 9: corvo.internal.v1.HeldUnits
-	(*ArchivedJob)(nil),     // 10: corvo.internal.v1.ArchivedJob
-	(*OwnedRecord)(nil),     // 11: corvo.internal.v1.OwnedRecord
-	(*PausedPattern)(nil),   // 12: corvo.internal.v1.PausedPattern
-	(*v1.Hold)(nil),         // 13: corvo.v1.Hold
+	(*WorkflowFacts)(nil),   // 1: corvo.internal.v1.WorkflowFacts
+	(*StepFacts)(nil),       // 2: corvo.internal.v1.StepFacts
+	(*StoredUndo)(nil),      // 3: corvo.internal.v1.StoredUndo
+	(*ArchivedTotals)(nil),  // 4: corvo.internal.v1.ArchivedTotals
+	(*CoveringBudgets)(nil), // 5: corvo.internal.v1.CoveringBudgets
+	(*HoldList)(nil),        // 6: corvo.internal.v1.HoldList
+	(*Lineage)(nil),         // 7: corvo.internal.v1.Lineage
+	(*IterationRecord)(nil), // 8: corvo.internal.v1.IterationRecord
+	(*JobFailure)(nil),      // 9: corvo.internal.v1.JobFailure
+	(*RevokedLease)(nil),    // 10: corvo.internal.v1.RevokedLease
+	(*HeldUnits)(nil),       // 11: corvo.internal.v1.HeldUnits
+	(*ArchivedJob)(nil),     // 12: corvo.internal.v1.ArchivedJob
+	(*OwnedRecord)(nil),     // 13: corvo.internal.v1.OwnedRecord
+	(*PausedPattern)(nil),   // 14: corvo.internal.v1.PausedPattern
+	(*v1.Hold)(nil),         // 15: corvo.v1.Hold
 }
 var file_corvo_internal_v1_job_proto_depIdxs = []int32{
-	7,  // 0: corvo.internal.v1.JobDocument.failures:type_name -> corvo.internal.v1.JobFailure
-	13, // 1: corvo.internal.v1.HoldList.holds:type_name -> corvo.v1.Hold
-	9,  // 2: corvo.internal.v1.RevokedLease.units:type_name -> corvo.internal.v1.HeldUnits
-	11, // 3: corvo.internal.v1.ArchivedJob.records:type_name -> corvo.internal.v1.OwnedRecord
-	4,  // [4:4] is the sub-list for method output_type
-	4,  // [4:4] is the sub-list for method input_type
-	4,  // [4:4] is the sub-list for extension type_name
-	4,  // [4:4] is the sub-list for extension extendee
-	0,  // [0:4] is the sub-list for field type_name
+	9,  // 0: corvo.internal.v1.JobDocument.failures:type_name -> corvo.internal.v1.JobFailure
+	15, // 1: corvo.internal.v1.WorkflowFacts.holds:type_name -> corvo.v1.Hold
+	15, // 2: corvo.internal.v1.HoldList.holds:type_name -> corvo.v1.Hold
+	11, // 3: corvo.internal.v1.RevokedLease.units:type_name -> corvo.internal.v1.HeldUnits
+	13, // 4: corvo.internal.v1.ArchivedJob.records:type_name -> corvo.internal.v1.OwnedRecord
+	5,  // [5:5] is the sub-list for method output_type
+	5,  // [5:5] is the sub-list for method input_type
+	5,  // [5:5] is the sub-list for extension type_name
+	5,  // [5:5] is the sub-list for extension extendee
+	0,  // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_job_proto_init() }
@@ -1545,7 +1798,7 @@ func file_corvo_internal_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_job_proto_rawDesc), len(file_corvo_internal_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

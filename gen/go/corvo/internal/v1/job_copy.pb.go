@@ -45,14 +45,8 @@ type JobCopy struct {
 	QueueSerial float64 `protobuf:"fixed64,8,opt,name=queue_serial,json=queueSerial,proto3" json:"queue_serial,omitempty"`
 	// One bit each for that queue's pause, its concurrency limit and its rate limit.
 	QueueRestrictions uint32 `protobuf:"varint,12,opt,name=queue_restrictions,json=queueRestrictions,proto3" json:"queue_restrictions,omitempty"`
-	// The columns of the job's row in `journalTable`, if it has one.
-	Journal *CopiedColumns `protobuf:"bytes,9,opt,name=journal,proto3" json:"journal,omitempty"`
-	// The columns of the job's rows in `stepTable`, in the order of their records.
-	Steps []*CopiedColumns `protobuf:"bytes,10,rep,name=steps,proto3" json:"steps,omitempty"`
-	// The columns of the job's row in `cancellationTable`, if it has one.
-	Cancellation  *CopiedColumns `protobuf:"bytes,11,opt,name=cancellation,proto3" json:"cancellation,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *JobCopy) Reset() {
@@ -148,78 +142,11 @@ func (x *JobCopy) GetQueueRestrictions() uint32 {
 	return 0
 }
 
-func (x *JobCopy) GetJournal() *CopiedColumns {
-	if x != nil {
-		return x.Journal
-	}
-	return nil
-}
-
-func (x *JobCopy) GetSteps() []*CopiedColumns {
-	if x != nil {
-		return x.Steps
-	}
-	return nil
-}
-
-func (x *JobCopy) GetCancellation() *CopiedColumns {
-	if x != nil {
-		return x.Cancellation
-	}
-	return nil
-}
-
-// The columns of a row that its record does not determine. `features/undelete/workflows.ts` lists their names.
-type CopiedColumns struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The values of the columns, with 0 or 1 for a flag.
-	Values        []float64 `protobuf:"fixed64,1,rep,packed,name=values,proto3" json:"values,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *CopiedColumns) Reset() {
-	*x = CopiedColumns{}
-	mi := &file_corvo_internal_v1_job_copy_proto_msgTypes[1]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *CopiedColumns) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*CopiedColumns) ProtoMessage() {}
-
-func (x *CopiedColumns) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_copy_proto_msgTypes[1]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use CopiedColumns.ProtoReflect.Descriptor instead.
-func (*CopiedColumns) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_copy_proto_rawDescGZIP(), []int{1}
-}
-
-func (x *CopiedColumns) GetValues() []float64 {
-	if x != nil {
-		return x.Values
-	}
-	return nil
-}
-
 var File_corvo_internal_v1_job_copy_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_copy_proto_rawDesc = "" +
 	"\n" +
-	" corvo/internal/v1/job_copy.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\x87\x04\n" +
+	" corvo/internal/v1/job_copy.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xcd\x02\n" +
 	"\aJobCopy\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\fR\x06record\x12\x16\n" +
 	"\x06values\x18\x02 \x03(\fR\x06values\x12\x1f\n" +
@@ -229,13 +156,7 @@ const file_corvo_internal_v1_job_copy_proto_rawDesc = "" +
 	"\x12unmet_dependencies\x18\x06 \x03(\fR\x11unmetDependencies\x12+\n" +
 	"\x11sequence_position\x18\a \x01(\x01R\x10sequencePosition\x12!\n" +
 	"\fqueue_serial\x18\b \x01(\x01R\vqueueSerial\x12-\n" +
-	"\x12queue_restrictions\x18\f \x01(\rR\x11queueRestrictions\x12:\n" +
-	"\ajournal\x18\t \x01(\v2 .corvo.internal.v1.CopiedColumnsR\ajournal\x126\n" +
-	"\x05steps\x18\n" +
-	" \x03(\v2 .corvo.internal.v1.CopiedColumnsR\x05steps\x12D\n" +
-	"\fcancellation\x18\v \x01(\v2 .corvo.internal.v1.CopiedColumnsR\fcancellation\"'\n" +
-	"\rCopiedColumns\x12\x16\n" +
-	"\x06values\x18\x01 \x03(\x01R\x06valuesB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x12queue_restrictions\x18\f \x01(\rR\x11queueRestrictionsB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_job_copy_proto_rawDescOnce sync.Once
@@ -249,20 +170,16 @@ func file_corvo_internal_v1_job_copy_proto_rawDescGZIP() []byte {
 	return file_corvo_internal_v1_job_copy_proto_rawDescData
 }
 
-var file_corvo_internal_v1_job_copy_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_corvo_internal_v1_job_copy_proto_msgTypes = make([]protoimpl.MessageInfo, 1)
 var file_corvo_internal_v1_job_copy_proto_goTypes = []any{
-	(*JobCopy)(nil),       // 0: corvo.internal.v1.JobCopy
-	(*CopiedColumns)(nil), // 1: corvo.internal.v1.CopiedColumns
+	(*JobCopy)(nil), // 0: corvo.internal.v1.JobCopy
 }
 var file_corvo_internal_v1_job_copy_proto_depIdxs = []int32{
-	1, // 0: corvo.internal.v1.JobCopy.journal:type_name -> corvo.internal.v1.CopiedColumns
-	1, // 1: corvo.internal.v1.JobCopy.steps:type_name -> corvo.internal.v1.CopiedColumns
-	1, // 2: corvo.internal.v1.JobCopy.cancellation:type_name -> corvo.internal.v1.CopiedColumns
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	0, // [0:0] is the sub-list for method output_type
+	0, // [0:0] is the sub-list for method input_type
+	0, // [0:0] is the sub-list for extension type_name
+	0, // [0:0] is the sub-list for extension extendee
+	0, // [0:0] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_job_copy_proto_init() }
@@ -276,7 +193,7 @@ func file_corvo_internal_v1_job_copy_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_job_copy_proto_rawDesc), len(file_corvo_internal_v1_job_copy_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   1,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -556,7 +556,7 @@ type ContinueCallCommand struct {
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// The parent's ID.
 	ParentId string `protobuf:"bytes,2,opt,name=parent_id,json=parentId,proto3" json:"parent_id,omitempty"`
-	// The name of the parent's step.
+	// The name of the parent's step. It is empty for an undo job.
 	Step string `protobuf:"bytes,3,opt,name=step,proto3" json:"step,omitempty"`
 	// The name of the parent's step whose child has to continue first, if there is one.
 	AfterStep     string `protobuf:"bytes,4,opt,name=after_step,json=afterStep,proto3" json:"after_step,omitempty"`

@@ -38,9 +38,7 @@ type OutputTail struct {
 	// How many entries the worker has sent under that lease.
 	Received uint64 `protobuf:"varint,5,opt,name=received,proto3" json:"received,omitempty"`
 	// An encoded `corvo.v1.ReadOutputResponse`.
-	Entries []byte `protobuf:"bytes,6,opt,name=entries,proto3" json:"entries,omitempty"`
-	// The `position` of the latest chunk that had one.
-	Position      string `protobuf:"bytes,7,opt,name=position,proto3" json:"position,omitempty"`
+	Entries       []byte `protobuf:"bytes,6,opt,name=entries,proto3" json:"entries,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -117,13 +115,6 @@ func (x *OutputTail) GetEntries() []byte {
 	return nil
 }
 
-func (x *OutputTail) GetPosition() string {
-	if x != nil {
-		return x.Position
-	}
-	return ""
-}
-
 // Consecutive older entries of a job's output. A block never changes.
 type OutputBlock struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -183,7 +174,7 @@ var File_corvo_internal_v1_output_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_output_proto_rawDesc = "" +
 	"\n" +
-	"\x1ecorvo/internal/v1/output.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xd7\x01\n" +
+	"\x1ecorvo/internal/v1/output.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xbb\x01\n" +
 	"\n" +
 	"OutputTail\x12\x1d\n" +
 	"\n" +
@@ -193,8 +184,7 @@ const file_corvo_internal_v1_output_proto_rawDesc = "" +
 	"blockBytes\x12\x14\n" +
 	"\x05fence\x18\x04 \x01(\x04R\x05fence\x12\x1a\n" +
 	"\breceived\x18\x05 \x01(\x04R\breceived\x12\x18\n" +
-	"\aentries\x18\x06 \x01(\fR\aentries\x12\x1a\n" +
-	"\bposition\x18\a \x01(\tR\bposition:\x06\x9a\xb5\x18\x02\b\x01\"B\n" +
+	"\aentries\x18\x06 \x01(\fR\aentries:\x06\x9a\xb5\x18\x02\b\x01\"B\n" +
 	"\vOutputBlock\x12\x19\n" +
 	"\blast_seq\x18\x01 \x01(\x04R\alastSeq\x12\x18\n" +
 	"\aentries\x18\x02 \x01(\fR\aentriesB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"

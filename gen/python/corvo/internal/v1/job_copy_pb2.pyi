@@ -2,8 +2,8 @@ from corvo.options.v1 import options_pb2 as _options_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from collections.abc import Iterable as _Iterable, Mapping as _Mapping
-from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+from collections.abc import Iterable as _Iterable
+from typing import ClassVar as _ClassVar, Optional as _Optional
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -18,9 +18,6 @@ class JobCopy(_message.Message):
     SEQUENCE_POSITION_FIELD_NUMBER: _ClassVar[int]
     QUEUE_SERIAL_FIELD_NUMBER: _ClassVar[int]
     QUEUE_RESTRICTIONS_FIELD_NUMBER: _ClassVar[int]
-    JOURNAL_FIELD_NUMBER: _ClassVar[int]
-    STEPS_FIELD_NUMBER: _ClassVar[int]
-    CANCELLATION_FIELD_NUMBER: _ClassVar[int]
     record: bytes
     values: _containers.RepeatedScalarFieldContainer[bytes]
     due_ms: float
@@ -30,13 +27,4 @@ class JobCopy(_message.Message):
     sequence_position: float
     queue_serial: float
     queue_restrictions: int
-    journal: CopiedColumns
-    steps: _containers.RepeatedCompositeFieldContainer[CopiedColumns]
-    cancellation: CopiedColumns
-    def __init__(self, record: _Optional[bytes] = ..., values: _Optional[_Iterable[bytes]] = ..., due_ms: _Optional[float] = ..., expire_ms: _Optional[float] = ..., suspicion: _Optional[int] = ..., unmet_dependencies: _Optional[_Iterable[bytes]] = ..., sequence_position: _Optional[float] = ..., queue_serial: _Optional[float] = ..., queue_restrictions: _Optional[int] = ..., journal: _Optional[_Union[CopiedColumns, _Mapping]] = ..., steps: _Optional[_Iterable[_Union[CopiedColumns, _Mapping]]] = ..., cancellation: _Optional[_Union[CopiedColumns, _Mapping]] = ...) -> None: ...
-
-class CopiedColumns(_message.Message):
-    __slots__ = ()
-    VALUES_FIELD_NUMBER: _ClassVar[int]
-    values: _containers.RepeatedScalarFieldContainer[float]
-    def __init__(self, values: _Optional[_Iterable[float]] = ...) -> None: ...
+    def __init__(self, record: _Optional[bytes] = ..., values: _Optional[_Iterable[bytes]] = ..., due_ms: _Optional[float] = ..., expire_ms: _Optional[float] = ..., suspicion: _Optional[int] = ..., unmet_dependencies: _Optional[_Iterable[bytes]] = ..., sequence_position: _Optional[float] = ..., queue_serial: _Optional[float] = ..., queue_restrictions: _Optional[int] = ...) -> None: ...

@@ -39,13 +39,13 @@ class JobDocument(_message.Message):
     APPROVED_NANOS_FIELD_NUMBER: _ClassVar[int]
     LINEAGE_FIELD_NUMBER: _ClassVar[int]
     EXCEEDED_LIMITS_FIELD_NUMBER: _ClassVar[int]
-    APPROVALS_FIELD_NUMBER: _ClassVar[int]
-    COVERED_BY_APPROVAL_FIELD_NUMBER: _ClassVar[int]
-    FAILED_FENCE_FIELD_NUMBER: _ClassVar[int]
     TOTALS_FIELD_NUMBER: _ClassVar[int]
-    UNCERTAIN_BEFORE_FIELD_NUMBER: _ClassVar[int]
-    LINGER_MS_FIELD_NUMBER: _ClassVar[int]
-    LATE_MS_FIELD_NUMBER: _ClassVar[int]
+    ENDING_FIELD_NUMBER: _ClassVar[int]
+    UNDO_COUNT_FIELD_NUMBER: _ClassVar[int]
+    UNDONE_COUNT_FIELD_NUMBER: _ClassVar[int]
+    POINT_OF_NO_RETURN_FIELD_NUMBER: _ClassVar[int]
+    UNDOING_FIELD_NUMBER: _ClassVar[int]
+    RETRIED_AS_FIELD_NUMBER: _ClassVar[int]
     checkpoint_json: bytes
     progress_json: bytes
     result_json: bytes
@@ -75,40 +75,82 @@ class JobDocument(_message.Message):
     approved_nanos: int
     lineage: bytes
     exceeded_limits: bytes
-    approvals: int
-    covered_by_approval: int
-    failed_fence: int
     totals: bytes
-    uncertain_before: int
-    linger_ms: int
-    late_ms: int
-    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., cancel_cause: _Optional[int] = ..., result_error: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., detached: _Optional[int] = ..., holds: _Optional[bytes] = ..., holds_total: _Optional[int] = ..., holds_index: _Optional[int] = ..., approved_step: _Optional[bytes] = ..., approved_nanos: _Optional[int] = ..., lineage: _Optional[bytes] = ..., exceeded_limits: _Optional[bytes] = ..., approvals: _Optional[int] = ..., covered_by_approval: _Optional[int] = ..., failed_fence: _Optional[int] = ..., totals: _Optional[bytes] = ..., uncertain_before: _Optional[int] = ..., linger_ms: _Optional[int] = ..., late_ms: _Optional[int] = ...) -> None: ...
+    ending: int
+    undo_count: int
+    undone_count: int
+    point_of_no_return: bytes
+    undoing: bytes
+    retried_as: bytes
+    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., cancel_cause: _Optional[int] = ..., result_error: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., detached: _Optional[int] = ..., holds: _Optional[bytes] = ..., holds_total: _Optional[int] = ..., holds_index: _Optional[int] = ..., approved_step: _Optional[bytes] = ..., approved_nanos: _Optional[int] = ..., lineage: _Optional[bytes] = ..., exceeded_limits: _Optional[bytes] = ..., totals: _Optional[bytes] = ..., ending: _Optional[int] = ..., undo_count: _Optional[int] = ..., undone_count: _Optional[int] = ..., point_of_no_return: _Optional[bytes] = ..., undoing: _Optional[bytes] = ..., retried_as: _Optional[bytes] = ...) -> None: ...
 
-class StepCarryOver(_message.Message):
+class WorkflowFacts(_message.Message):
     __slots__ = ()
-    NAME_FIELD_NUMBER: _ClassVar[int]
-    GENERATION_FIELD_NUMBER: _ClassVar[int]
-    DEADLINE_MS_FIELD_NUMBER: _ClassVar[int]
-    name: str
-    generation: int
-    deadline_ms: float
-    def __init__(self, name: _Optional[str] = ..., generation: _Optional[int] = ..., deadline_ms: _Optional[float] = ...) -> None: ...
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    FAILED_STEPS_FIELD_NUMBER: _ClassVar[int]
+    ACK_FIELD_NUMBER: _ClassVar[int]
+    HOLDS_FIELD_NUMBER: _ClassVar[int]
+    HAS_UNDONE_FIELD_NUMBER: _ClassVar[int]
+    IGNORES_PINS_FIELD_NUMBER: _ClassVar[int]
+    EARLIER_PIN_FIELD_NUMBER: _ClassVar[int]
+    reason: int
+    failed_steps: _containers.RepeatedScalarFieldContainer[str]
+    ack: bytes
+    holds: _containers.RepeatedCompositeFieldContainer[_hold_pb2.Hold]
+    has_undone: bool
+    ignores_pins: bool
+    earlier_pin: str
+    def __init__(self, reason: _Optional[int] = ..., failed_steps: _Optional[_Iterable[str]] = ..., ack: _Optional[bytes] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ..., has_undone: _Optional[bool] = ..., ignores_pins: _Optional[bool] = ..., earlier_pin: _Optional[str] = ...) -> None: ...
+
+class StepFacts(_message.Message):
+    __slots__ = ()
+    TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
+    RESERVE_NANOS_FIELD_NUMBER: _ClassVar[int]
+    CHILD_PIN_FIELD_NUMBER: _ClassVar[int]
+    CHILD_ENDED_MS_FIELD_NUMBER: _ClassVar[int]
+    CHILD_ENDED_VERSION_FIELD_NUMBER: _ClassVar[int]
+    CHILD_REASON_FIELD_NUMBER: _ClassVar[int]
+    CHILD_ERROR_FIELD_NUMBER: _ClassVar[int]
+    CHILD_RESULT_JSON_FIELD_NUMBER: _ClassVar[int]
+    CHILD_OBSTACLE_FIELD_NUMBER: _ClassVar[int]
+    CHILD_WAS_DELETED_FIELD_NUMBER: _ClassVar[int]
+    timeout_ms: int
+    reserve_nanos: int
+    child_pin: str
+    child_ended_ms: int
+    child_ended_version: int
+    child_reason: int
+    child_error: str
+    child_result_json: str
+    child_obstacle: str
+    child_was_deleted: bool
+    def __init__(self, timeout_ms: _Optional[int] = ..., reserve_nanos: _Optional[int] = ..., child_pin: _Optional[str] = ..., child_ended_ms: _Optional[int] = ..., child_ended_version: _Optional[int] = ..., child_reason: _Optional[int] = ..., child_error: _Optional[str] = ..., child_result_json: _Optional[str] = ..., child_obstacle: _Optional[str] = ..., child_was_deleted: _Optional[bool] = ...) -> None: ...
+
+class StoredUndo(_message.Message):
+    __slots__ = ()
+    HOLDER_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_FIELD_NUMBER: _ClassVar[int]
+    UNDOING_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    JOB_ID_FIELD_NUMBER: _ClassVar[int]
+    holder: str
+    request: bytes
+    undoing: bytes
+    state: int
+    job_id: str
+    def __init__(self, holder: _Optional[str] = ..., request: _Optional[bytes] = ..., undoing: _Optional[bytes] = ..., state: _Optional[int] = ..., job_id: _Optional[str] = ...) -> None: ...
 
 class ArchivedTotals(_message.Message):
     __slots__ = ()
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     DESCENDANT_NANOS_FIELD_NUMBER: _ClassVar[int]
     IS_UNKNOWN_FIELD_NUMBER: _ClassVar[int]
-    HAS_APPROVAL_FIELD_NUMBER: _ClassVar[int]
-    HAS_INTERVENTION_FIELD_NUMBER: _ClassVar[int]
     HAS_INDEPENDENT_FIELD_NUMBER: _ClassVar[int]
     namespace: str
     descendant_nanos: float
     is_unknown: bool
-    has_approval: bool
-    has_intervention: bool
     has_independent: bool
-    def __init__(self, namespace: _Optional[str] = ..., descendant_nanos: _Optional[float] = ..., is_unknown: _Optional[bool] = ..., has_approval: _Optional[bool] = ..., has_intervention: _Optional[bool] = ..., has_independent: _Optional[bool] = ...) -> None: ...
+    def __init__(self, namespace: _Optional[str] = ..., descendant_nanos: _Optional[float] = ..., is_unknown: _Optional[bool] = ..., has_independent: _Optional[bool] = ...) -> None: ...
 
 class CoveringBudgets(_message.Message):
     __slots__ = ()

@@ -15,7 +15,7 @@ _sym_db = _symbol_database.Default()
 from corvo.options.v1 import options_pb2 as corvo_dot_options_dot_v1_dot_options__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1e\x63orvo/internal/v1/output.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\xd7\x01\n\nOutputTail\x12\x1d\n\nsealed_seq\x18\x01 \x01(\x04R\tsealedSeq\x12\x19\n\x08last_seq\x18\x02 \x01(\x04R\x07lastSeq\x12\x1f\n\x0b\x62lock_bytes\x18\x03 \x01(\rR\nblockBytes\x12\x14\n\x05\x66\x65nce\x18\x04 \x01(\x04R\x05\x66\x65nce\x12\x1a\n\x08received\x18\x05 \x01(\x04R\x08received\x12\x18\n\x07\x65ntries\x18\x06 \x01(\x0cR\x07\x65ntries\x12\x1a\n\x08position\x18\x07 \x01(\tR\x08position:\x06\x9a\xb5\x18\x02\x08\x01\"B\n\x0bOutputBlock\x12\x19\n\x08last_seq\x18\x01 \x01(\x04R\x07lastSeq\x12\x18\n\x07\x65ntries\x18\x02 \x01(\x0cR\x07\x65ntriesB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1e\x63orvo/internal/v1/output.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\xbb\x01\n\nOutputTail\x12\x1d\n\nsealed_seq\x18\x01 \x01(\x04R\tsealedSeq\x12\x19\n\x08last_seq\x18\x02 \x01(\x04R\x07lastSeq\x12\x1f\n\x0b\x62lock_bytes\x18\x03 \x01(\rR\nblockBytes\x12\x14\n\x05\x66\x65nce\x18\x04 \x01(\x04R\x05\x66\x65nce\x12\x1a\n\x08received\x18\x05 \x01(\x04R\x08received\x12\x18\n\x07\x65ntries\x18\x06 \x01(\x0cR\x07\x65ntries:\x06\x9a\xb5\x18\x02\x08\x01\"B\n\x0bOutputBlock\x12\x19\n\x08last_seq\x18\x01 \x01(\x04R\x07lastSeq\x12\x18\n\x07\x65ntries\x18\x02 \x01(\x0cR\x07\x65ntriesB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -26,7 +26,7 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_OUTPUTTAIL']._options = None
   _globals['_OUTPUTTAIL']._serialized_options = b'\232\265\030\002\010\001'
   _globals['_OUTPUTTAIL']._serialized_start=86
-  _globals['_OUTPUTTAIL']._serialized_end=301
-  _globals['_OUTPUTBLOCK']._serialized_start=303
-  _globals['_OUTPUTBLOCK']._serialized_end=369
+  _globals['_OUTPUTTAIL']._serialized_end=273
+  _globals['_OUTPUTBLOCK']._serialized_start=275
+  _globals['_OUTPUTBLOCK']._serialized_end=341
 # @@protoc_insertion_point(module_scope)

@@ -13,15 +13,13 @@ class OutputTail(_message.Message):
     FENCE_FIELD_NUMBER: _ClassVar[int]
     RECEIVED_FIELD_NUMBER: _ClassVar[int]
     ENTRIES_FIELD_NUMBER: _ClassVar[int]
-    POSITION_FIELD_NUMBER: _ClassVar[int]
     sealed_seq: int
     last_seq: int
     block_bytes: int
     fence: int
     received: int
     entries: bytes
-    position: str
-    def __init__(self, sealed_seq: _Optional[int] = ..., last_seq: _Optional[int] = ..., block_bytes: _Optional[int] = ..., fence: _Optional[int] = ..., received: _Optional[int] = ..., entries: _Optional[bytes] = ..., position: _Optional[str] = ...) -> None: ...
+    def __init__(self, sealed_seq: _Optional[int] = ..., last_seq: _Optional[int] = ..., block_bytes: _Optional[int] = ..., fence: _Optional[int] = ..., received: _Optional[int] = ..., entries: _Optional[bytes] = ...) -> None: ...
 
 class OutputBlock(_message.Message):
     __slots__ = ()

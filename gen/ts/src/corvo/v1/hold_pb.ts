@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/hold.proto.
  */
 export const file_corvo_v1_hold: GenFile = /*@__PURE__*/
-  fileDesc("ChNjb3J2by92MS9ob2xkLnByb3RvEghjb3J2by52MSLxAQoESG9sZBIUCgJpZBgBIAEoCUIIirUYBBgBQAESKAoEa2luZBgCIAEoDjISLmNvcnZvLnYxLkhvbGRLaW5kQgaKtRgCGAESDgoGcmVhc29uGAMgASgJEgwKBHN0ZXAYBCABKAkSDgoGcG9saWN5GAUgASgJEhIKCmFtb3VudF91c2QYBiABKAESLgoKY3JlYXRlZF9hdBgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASNwoOdW5kZWxldGVfY2F1c2UYCCABKA4yFy5jb3J2by52MS5VbmRlbGV0ZUNhdXNlQgaKtRgCIAEqogMKCEhvbGRLaW5kEhkKFUhPTERfS0lORF9VTlNQRUNJRklFRBAAEhYKEkhPTERfS0lORF9PUEVSQVRPUhABEhUKEUhPTERfS0lORF9IQU5ETEVSEAISFAoQSE9MRF9LSU5EX1BPTElDWRADEhwKGEhPTERfS0lORF9NQVhfSVRFUkFUSU9OUxAEEhYKEkhPTERfS0lORF9NQVhfQ09TVBAFEhQKEEhPTERfS0lORF9CVURHRVQQBhIYChRIT0xEX0tJTkRfSk9CX0JVREdFVBAHEhkKFUhPTERfS0lORF9SRVNFUlZBVElPThAIEhsKF0hPTERfS0lORF9VTktOT1dOX0xJTUlUEAkSHQoZSE9MRF9LSU5EX0ZBSUxFRF9TRVFVRU5DRRAKEhYKEkhPTERfS0lORF9RVUVTVElPThALEhYKEkhPTERfS0lORF9SRUpFQ1RFRBAMEhYKEkhPTERfS0lORF9JTVBPUlRFRBANEhgKFEhPTERfS0lORF9SRVBFVElUSU9OEA4SFwoTSE9MRF9LSU5EX1VOREVMRVRFRBAPKrQCCg1VbmRlbGV0ZUNhdXNlEh4KGlVOREVMRVRFX0NBVVNFX1VOU1BFQ0lGSUVEEAASGwoXVU5ERUxFVEVfQ0FVU0VfT1VUREFURUQQARIaChZVTkRFTEVURV9DQVVTRV9SVU5OSU5HEAISIAocVU5ERUxFVEVfQ0FVU0VfUVVFVUVfREVMRVRFRBADEhsKF1VOREVMRVRFX0NBVVNFX09SUEhBTkVEEAQSIAocVU5ERUxFVEVfQ0FVU0VfU1RPUFBFRF9DSElMRBAFEh0KGVVOREVMRVRFX0NBVVNFX1NVUEVSU0VERUQQBhIlCiFVTkRFTEVURV9DQVVTRV9NSVNTSU5HX0RFUEVOREVOQ1kQBxIjCh9VTkRFTEVURV9DQVVTRV9NSVNTSU5HX0NISUxEUkVOEAhCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_google_protobuf_timestamp]);
+  fileDesc("ChNjb3J2by92MS9ob2xkLnByb3RvEghjb3J2by52MSLxAQoESG9sZBIUCgJpZBgBIAEoCUIIirUYBBgBQAESKAoEa2luZBgCIAEoDjISLmNvcnZvLnYxLkhvbGRLaW5kQgaKtRgCGAESDgoGcmVhc29uGAMgASgJEgwKBHN0ZXAYBCABKAkSDgoGcG9saWN5GAUgASgJEhIKCmFtb3VudF91c2QYBiABKAESLgoKY3JlYXRlZF9hdBgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASNwoOdW5kZWxldGVfY2F1c2UYCCABKA4yFy5jb3J2by52MS5VbmRlbGV0ZUNhdXNlQgaKtRgCIAEqiAMKCEhvbGRLaW5kEhkKFUhPTERfS0lORF9VTlNQRUNJRklFRBAAEhYKEkhPTERfS0lORF9PUEVSQVRPUhABEhUKEUhPTERfS0lORF9IQU5ETEVSEAISFAoQSE9MRF9LSU5EX1BPTElDWRADEhwKGEhPTERfS0lORF9NQVhfSVRFUkFUSU9OUxAEEhYKEkhPTERfS0lORF9NQVhfQ09TVBAFEhQKEEhPTERfS0lORF9CVURHRVQQBhIYChRIT0xEX0tJTkRfSk9CX0JVREdFVBAHEhkKFUhPTERfS0lORF9SRVNFUlZBVElPThAIEhsKF0hPTERfS0lORF9VTktOT1dOX0xJTUlUEAkSHQoZSE9MRF9LSU5EX0ZBSUxFRF9TRVFVRU5DRRAKEhYKEkhPTERfS0lORF9RVUVTVElPThALEhYKEkhPTERfS0lORF9SRUpFQ1RFRBAMEhYKEkhPTERfS0lORF9JTVBPUlRFRBANEhcKE0hPTERfS0lORF9VTkRFTEVURUQQDyqSAgoNVW5kZWxldGVDYXVzZRIeChpVTkRFTEVURV9DQVVTRV9VTlNQRUNJRklFRBAAEhsKF1VOREVMRVRFX0NBVVNFX09VVERBVEVEEAESGgoWVU5ERUxFVEVfQ0FVU0VfUlVOTklORxACEiAKHFVOREVMRVRFX0NBVVNFX1FVRVVFX0RFTEVURUQQAxIbChdVTkRFTEVURV9DQVVTRV9PUlBIQU5FRBAEEh0KGVVOREVMRVRFX0NBVVNFX1NVUEVSU0VERUQQBhIlCiFVTkRFTEVURV9DQVVTRV9NSVNTSU5HX0RFUEVOREVOQ1kQBxIjCh9VTkRFTEVURV9DQVVTRV9NSVNTSU5HX0NISUxEUkVOEAhCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_google_protobuf_timestamp]);
 
 /**
  * A reason why a job is in the state `held`, in which no worker can fetch it. A job can have several holds, and runs
@@ -195,18 +195,6 @@ export enum HoldKind {
   IMPORTED = 13,
 
   /**
-   * The job was retried or revised in a way that needs a reviewer. There are five cases. In the first case, the job
-   * would repeat work without asking for a new approval. In the second, a new child job could take the place of a
-   * descendant that was held, rejected or moved, or has not undone its steps. In the third, a step would run again
-   * while a later step's unfinished child job continues with the old result. In the fourth, a child job would resume
-   * although its parent may undo work that the child needs. In the fifth, the job would start again after a rollback,
-   * with a signal or checkpoint that the rollback may have made out of date.
-   *
-   * @generated from enum value: HOLD_KIND_REPETITION = 14;
-   */
-  REPETITION = 14,
-
-  /**
    * `corvo undelete` has brought the job back, and it may not be safe to run. The hold's reason says why.
    *
    * @generated from enum value: HOLD_KIND_UNDELETED = 15;
@@ -260,14 +248,6 @@ export enum UndeleteCause {
    * @generated from enum value: UNDELETE_CAUSE_ORPHANED = 4;
    */
   ORPHANED = 4,
-
-  /**
-   * The job was interrupted, failed or was cancelled during the time that its parent was deleted. Approve it to run it
-   * again, or reject it to fail its parent's step.
-   *
-   * @generated from enum value: UNDELETE_CAUSE_STOPPED_CHILD = 5;
-   */
-  STOPPED_CHILD = 5,
 
   /**
    * A later job of the same sequence or schedule may have taken this job's place. Approve this job if it still has to

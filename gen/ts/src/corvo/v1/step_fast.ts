@@ -2148,6 +2148,7 @@ export class WriteStepsRequestReader extends Reader {
   updatesCount = 0;
   updatesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   updatesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  forceReplay = false;
   validateOnly = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
@@ -2156,6 +2157,7 @@ export class WriteStepsRequestReader extends Reader {
     this.end = end;
     this.hasUnknown = false;
     this.updatesCount = 0;
+    this.forceReplay = false;
     this.validateOnly = false;
     let seen = 0;
     let pos = start;
@@ -2196,6 +2198,22 @@ export class WriteStepsRequestReader extends Reader {
           this.updatesEnd[i] = pos += n;
           break;
         }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.forceReplay = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.forceReplay = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -2203,8 +2221,8 @@ export class WriteStepsRequestReader extends Reader {
       switch (tag >>> 3) {
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2229,12 +2247,14 @@ export class WriteStepsRequestReader extends Reader {
 /** Tags of corvo.v1.WriteStepsRequest for the put functions. */
 export const WriteStepsRequestTag = {
   updates: 10,
+  forceReplay: 16,
   validateOnly: 1520,
 } as const;
 
 /** What `encodeWriteStepsRequest` writes. What is absent or zero is not written. */
 export interface WriteStepsRequestInit {
   updates?: readonly StepUpdateInit[];
+  forceReplay?: boolean;
   validateOnly?: boolean;
 }
 
@@ -2248,6 +2268,7 @@ export function encodeWriteStepsRequest(w: Writer, init: WriteStepsRequestInit):
       updatesOfWriteStepsRequest = endMessage(w, at);
     }
   }
+  if (init.forceReplay !== undefined && init.forceReplay) putBool(w, 16, init.forceReplay);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

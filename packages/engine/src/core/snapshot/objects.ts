@@ -7,7 +7,7 @@ import { encodeUtf8, noBytes } from "../tables/bytes.js";
 import { EventType } from "../tables/event-types.js";
 import type { EventExtra, EventQueue, EventsCopy, EventWorker } from "../tables/events.js";
 import { ensure } from "../tables/invariant.js";
-import { listsPerQueue, Queue } from "../tables/queues.js";
+import { List, listsPerQueue, Queue } from "../tables/queues.js";
 import { Worker } from "../tables/workers.js";
 import { ObjectReader, ObjectType, type ObjectWriter } from "./format.js";
 
@@ -29,6 +29,9 @@ export function writeNumbers(w: ObjectWriter, list: number, numbers: readonly nu
   w.end();
 }
 
+/** A queue without this flag comes from a version that had no lists from `List.waiting` on. */
+const hasWorkflowLists = 4;
+
 export function writeQueue(w: ObjectWriter, q: Queue): void {
   w.begin(ObjectType.queue);
   w.u32(q.number);
@@ -36,7 +39,7 @@ export function writeQueue(w: ObjectWriter, q: Queue): void {
   w.u32(q.namespace);
   w.raw(q.nameBytes);
   w.f64(q.createdMs);
-  w.u32((q.paused ? 1 : 0) | (q.destroyed ? 2 : 0));
+  w.u32((q.paused ? 1 : 0) | (q.destroyed ? 2 : 0) | hasWorkflowLists);
   w.u32(q.epoch);
   for (let list = 0; list < listsPerQueue; list++) {
     w.u32(q.head[list]);
@@ -125,7 +128,7 @@ function readQueue(s: State, r: ObjectReader): void {
   q.destroyed = (flags & 2) !== 0;
 
   q.epoch = r.u32();
-  for (let list = 0; list < listsPerQueue; list++) {
+  for (let list = 0; list < (flags & hasWorkflowLists ? listsPerQueue : List.waiting); list++) {
     q.head[list] = r.i32();
     q.tail[list] = r.i32();
     q.count[list] = r.u32();

@@ -177,3 +177,10 @@ export class TextCache {
     return text;
   }
 }
+
+/** Decodes the texts of a repeated field, as a reader has located them. */
+export function textsOf(buf: Uint8Array, count: number, starts: Int32Array, ends: Int32Array): string[] {
+  const texts: string[] = [];
+  for (let i = 0; i < count; i++) texts.push(textOf(buf, starts[i], ends[i]));
+  return texts;
+}

@@ -18,6 +18,9 @@ export const JobState = {
   dead: 6,
   cancelled: 7,
   scheduled: 8,
+  waiting: 9,
+  rollingBack: 10,
+  parked: 11,
 } as const;
 
 /** The names of the states, indexed by their values. */
@@ -31,7 +34,19 @@ export const jobStateNames = [
   "dead",
   "cancelled",
   "scheduled",
+  "waiting",
+  "rolling_back",
+  "parked",
 ] as const;
+
+/** The states of the jobs that clearing a queue can delete. */
+export const clearedStates: readonly number[] = [
+  JobState.pending,
+  JobState.scheduled,
+  JobState.waiting,
+  JobState.rollingBack,
+  JobState.parked,
+];
 
 /** The size of a row. The enums below give the positions of its doubles, integers and bytes. */
 const strideBytes = 128;
@@ -89,7 +104,7 @@ export const expiryField = I.expiry;
 
 /**
  * Has a row for each unfinished job, with everything that scheduling needs. The engine also calls these jobs "live":
- * they are pending, active, held, retrying or scheduled. Payloads and other texts are in the arena, and the row has
+ * they have any state but completed, dead and cancelled. Payloads and other texts are in the arena, and the row has
  * their addresses. Every used row is in the sequence index and in exactly one list of its queue (see `lists.ts`).
  */
 export class JobTable extends Pages {
@@ -167,7 +182,7 @@ export class JobTable extends Pages {
   /**
    * The meaning of this time depends on the job's state:
    * - For an active job, it is when the lease expires, in serving time.
-   * - For a scheduled or retrying job, it is when the job is due, in Unix milliseconds. It is 0 while the job is suspended.
+   * - For a scheduled or retrying job, it is when the job is due, in Unix milliseconds.
    * - For a pending job, it is when the job became pending.
    * - For a held job, it is when the job was due before the hold, or 0 if it was not waiting for a time.
    */
@@ -178,10 +193,10 @@ export class JobTable extends Pages {
     this.f64[row >>> 10][(row & 1023) * doubles + F.dueMs] = value;
   }
 
-  /** Reports whether the job is scheduled or retrying, and has a time at which it becomes pending. */
+  /** Reports whether the job is scheduled or retrying, and so has a time at which it becomes pending. */
   waitsForTime(row: number): boolean {
     const state = this.state(row);
-    return state === JobState.retrying || (state === JobState.scheduled && this.dueMs(row) !== 0);
+    return state === JobState.retrying || state === JobState.scheduled;
   }
 
   /** The fencing token of the job's latest lease, or 0 if the job was never leased. */
@@ -302,7 +317,7 @@ export class JobTable extends Pages {
     this.i32[row >>> 10][(row & 1023) * integers + I.document] = value;
   }
 
-  /** The queue's epoch when the job entered its list. A pending or scheduled job with an older epoch was cleared. */
+  /** The queue's epoch when the job entered its list. See `isVisible`. */
   epoch(row: number): number {
     return this.i32[row >>> 10][(row & 1023) * integers + I.epoch];
   }

@@ -74,12 +74,20 @@ export const schedulerFlag = 1 << 11;
 export const resumesAttempt = 1 << 23;
 
 /** A queue has a list for each priority, one for each other unfinished state, `parkedList` and `schedulerList`. */
-export const listsPerQueue = 16;
+export const listsPerQueue = 19;
 /** The first lists contain pending jobs, one per priority. */
 export const priorities = 10;
 /** The lists that follow those of the priorities. */
-export const List = { active: 10, held: 11, retrying: 12, scheduled: 13 } as const;
-/** Pending jobs that are parked, and so cannot be leased. */
+export const List = {
+  active: 10,
+  held: 11,
+  retrying: 12,
+  scheduled: 13,
+  waiting: 16,
+  rollingBack: 17,
+  parked: 18,
+} as const;
+/** Pending jobs that a feature keeps from being leased with `park`. Workflows in the state `parked` are in `List.parked`. */
 export const parkedList = 14;
 /** Pending jobs that have `schedulerFlag` and are not parked, in the order in which they became pending. */
 export const schedulerList = 15;
@@ -97,6 +105,12 @@ export function listOf(jobs: JobTable, row: number, state: number): number {
       return List.held;
     case JobState.retrying:
       return List.retrying;
+    case JobState.waiting:
+      return List.waiting;
+    case JobState.rollingBack:
+      return List.rollingBack;
+    case JobState.parked:
+      return List.parked;
     default:
       return List.scheduled;
   }
@@ -146,8 +160,6 @@ export class Queue {
   readonly head = new Int32Array(listsPerQueue).fill(-1);
   readonly tail = new Int32Array(listsPerQueue).fill(-1);
   readonly count = new Int32Array(listsPerQueue);
-  /** How many of the scheduled jobs are suspended. It is counted again after a restore. */
-  scheduledSuspended = 0;
   /** Counts how often the queue has been cleared. */
   epoch = 0;
   destroyed = false;
@@ -265,6 +277,16 @@ export class Queue {
   }
   get scheduled(): number {
     return this.count[List.scheduled];
+  }
+  get waiting(): number {
+    return this.count[List.waiting];
+  }
+  get rollingBack(): number {
+    return this.count[List.rollingBack];
+  }
+  /** The number of workflows in the state `parked`. */
+  get parked(): number {
+    return this.count[List.parked];
   }
 
   /** Returns how many jobs a fetch could lease now at most. If the result is not 0, the queue has a next job. */

@@ -68,13 +68,12 @@ import { defineTable } from "../../core/table.js";
 import type { ArchivePlace } from "../../core/tables/archive.js";
 import { cutText, decode, encode, encodeUtf8, noBytes, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
-import { JobState, Suspicion } from "../../core/tables/job-table.js";
+import { Suspicion } from "../../core/tables/job-table.js";
 import { isReference, parseReference } from "../../core/tables/value-reference.js";
 import type { Tenant } from "../../core/tenant.js";
 import { storeValue } from "../../core/values.js";
 import { AckOutcome, complete } from "../../lifecycle/ack.js";
 import { payersOf, totalsOf } from "../../lifecycle/ancestors.js";
-import { endsAsCancelled } from "../../lifecycle/cancellation.js";
 import { capacityRefusal, insert } from "../../lifecycle/enqueue.js";
 import { archivedJob } from "../../lifecycle/finished-jobs.js";
 import { addHold, announceHold, holdJob, holdsIn, type NewHold } from "../../lifecycle/holds.js";
@@ -239,7 +238,7 @@ function endIteration(s: State, row: number, ack: Acknowledgement, change: Docum
   facts.attemptsBefore = jobs.attempt(row);
   jobs.touch(row);
   jobs.setFlag(row, isAgent);
-  const continues = keepsRunning(ack) && !endsAsCancelled(s, row, JobState.completed);
+  const continues = keepsRunning(ack);
   const newHold = continues ? decideHold(s, row, ack, facts) : undefined;
   const reason = newHold && encodeUtf8(newHold.reason);
   // The iteration's record and the job's document share their values.

@@ -13,7 +13,6 @@ import type { Queue } from "../../core/tables/queues.js";
 import { ancestorsToChange, totalsTable } from "../../lifecycle/ancestors.js";
 import { requestCancellation } from "../../lifecycle/cancellation.js";
 import { holdJob, type NewHold } from "../../lifecycle/holds.js";
-import { announceInterruption } from "../../lifecycle/leases.js";
 import {
   type BudgetKey,
   type BudgetRow,
@@ -58,6 +57,7 @@ export function fetchOverBudget(s: State, names: readonly string[], nowMs: numbe
 /** Returns the hold that a fetch gives a job instead of leasing it, if there is one. */
 function holdAtLease(s: State, row: number, verdict: number, nowMs: number): NewHold | undefined {
   if (s.jobs.hasFlag(row, overridesBudget | reservesFirst)) return undefined;
+  if (readDocument(s, row).undoingEnd > 0) return undefined; // A spent budget must not keep a refund from being paid.
   const reason = budgetTable.count(s) === 0 ? undefined : spentBudgetReason(s, row, verdict, nowMs);
   if (reason !== undefined) return { kind: HoldKind.BUDGET, reason };
   if (!isAncestorOverLimit(s, row)) return undefined;
@@ -130,7 +130,6 @@ export function chargeRunningJob(s: State, row: number, report: Uint8Array): tru
   charge(s, row, usage, false);
   noteUnreservedCost(s, row, usage);
   updateFacts(s, row, { costNanos: readDocument(s, row).costNanos + usage.costNanos });
-  if (perJobVerdict(s, row) === OnExceed.hold) announceInterruption(s, row);
   return enforcePerJobLimit(s, row);
 }
 
@@ -139,19 +138,13 @@ export function noteUnreservedCost(s: State, row: number, usage: Usage): void {
   if (usage.costNanos > 0) s.jobs.clearFlag(row, reservesFirst);
 }
 
-/** Reports whether `enforcePerJobLimit` would stop a job. */
-export function exceedsPerJobLimit(s: State, row: number): boolean {
-  const verdict = perJobVerdict(s, row);
-  return verdict === OnExceed.hold || verdict === OnExceed.reject;
-}
-
 /** Returns true if a running job or an ancestor has cost more than a per-job budget allows, which may stop the job. */
 export function enforcePerJobLimit(s: State, row: number): true | undefined {
   const verdict = perJobVerdict(s, row);
-  if (verdict === OnExceed.hold)
+  // A workflow that has passed a point of no return cannot be cancelled, so it is held instead.
+  const isPinned = verdict === OnExceed.reject && requestCancellation(s, row, { reason: "per-job budget exceeded" });
+  if (verdict === OnExceed.hold || isPinned)
     holdRunningJob(s, row, { kind: HoldKind.JOB_BUDGET, reason: `per-job budget exceeded for job "${s.jobId(row)}"` });
-  else if (verdict === OnExceed.reject)
-    requestCancellation(s, row, { reason: "per-job budget exceeded", isOverBudget: true });
   return verdict > 0 || undefined;
 }
 
@@ -165,7 +158,7 @@ export function chargeStep(s: State, row: number, usage: Usage, change?: Documen
 }
 
 /** A reservation that would exceed a limit. */
-interface Excess {
+export interface Excess {
   action: "hold" | "reject";
   step: string;
   nanos: number;
@@ -211,11 +204,10 @@ export function reserve(s: State, row: number, step: string, nanos: number): Den
 
 const namedLimitsMax = 5;
 
-/** Holds a running job until the amount fits or a person approves it. The attempt does not count. */
+/** Holds a suspended job until the amount fits or a person approves it. */
 export function holdForReservation(s: State, row: number, { step, nanos, message, keys }: Excess): void {
   updateFacts(s, row, { approvedNanos: 0, exceededLimits: encodeUtf8(keys.join("\n")) });
-  s.jobs.setAttempt(row, s.jobs.attempt(row) - 1);
-  holdRunningJob(s, row, { kind: HoldKind.RESERVATION, reason: message, step, amountUsd: usdOf(nanos) });
+  holdJob(s, row, { kind: HoldKind.RESERVATION, reason: message, step, amountUsd: usdOf(nanos) });
 }
 
 /**

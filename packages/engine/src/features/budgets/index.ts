@@ -29,7 +29,6 @@ import {
 import {
   hasAncestors,
   hasDescendants,
-  hasUnrecordedChildren,
   leaveFamily,
   purgedTotalsTable,
   totalsTable,
@@ -98,7 +97,7 @@ export const budgets = defineFeature({
     totalsTable,
     purgedTotalsTable,
   ],
-  jobFlags: [heldByBudget, overridesBudget, reservesFirst, hasDescendants, hasAncestors, hasUnrecordedChildren],
+  jobFlags: [heldByBudget, overridesBudget, reservesFirst, hasDescendants, hasAncestors],
   holds: budgetHolds,
   commands: [
     command(BudgetService.method.setBudget, setBudget),

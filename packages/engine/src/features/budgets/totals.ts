@@ -13,11 +13,9 @@ import {
   ancestorsOf,
   hasAncestors,
   hasDescendants,
-  hasUnrecordedChildren,
   joinFamily,
   leaveFamily,
   lineageOf,
-  markUnknown,
   maxCostOf,
   purgedTotalsTable,
   rowOfAncestor,
@@ -37,8 +35,8 @@ const request = new EnqueueRequestReader();
 export function archiveTotals(s: State, row: number, change: DocumentEdit | undefined): void {
   const totals = totalsOf(s, row);
   if (totals === undefined) return;
-  const { costNanos, agentCostNanos, approvals } = change?.facts ?? readDocument(s, row);
-  Object.assign(totals, { costNanos, agentCostNanos, maxCostNanos: maxCostOf(s, row), hadOwnApproval: approvals > 0 });
+  const { costNanos, agentCostNanos } = change?.facts ?? readDocument(s, row);
+  Object.assign(totals, { costNanos, agentCostNanos, maxCostNanos: maxCostOf(s, row) });
   const keys = jobBudgets(s, row)
     .filter((budget) => budget.perJobLimit >= 0 && budgetKey(budget).scope !== "global")
     .map(({ key }) => key);
@@ -53,9 +51,9 @@ export function archiveTotals(s: State, row: number, change: DocumentEdit | unde
 }
 
 export function encodeTotals(s: State, totals: Totals): Uint8Array {
-  const { descendantNanos, isUnknown, hasApproval, hasIntervention, hasIndependent } = totals;
+  const { descendantNanos, isUnknown, hasIndependent } = totals;
   const namespace = s.namespaceNames[totals.namespace];
-  const fields = { namespace, descendantNanos, isUnknown, hasApproval, hasIntervention, hasIndependent };
+  const fields = { namespace, descendantNanos, isUnknown, hasIndependent };
   return encode(ArchivedTotalsSchema, fields);
 }
 
@@ -70,12 +68,12 @@ export function releaseTotals(s: State, row: number): void {
 /** Reports whether the totals have something to remember that may be needed without the ancestor's record, or is not in it. */
 function mustOutliveFamily(s: State, totals: Totals): boolean {
   if (!totals.hasIndependent) return false;
-  if (totals.wasLimited || totals.hadOwnApproval || totals.hasApproval || totals.hasIntervention) return true;
+  if (totals.wasLimited) return true;
   return totals.costNanos + totals.descendantNanos > 0 && globalPerJobBudgets(s, totals.namespace).length > 0;
 }
 
 export function rejoinFamily(s: State, row: number, job: ArchivedJobReader): void {
-  const flags = job.jobFlags & (hasDescendants | hasAncestors | hasUnrecordedChildren);
+  const flags = job.jobFlags & (hasDescendants | hasAncestors);
   if (flags === 0) return;
   s.jobs.setFlag(row, flags);
   joinFamily(s, row, job.endedMs);
@@ -84,17 +82,15 @@ export function rejoinFamily(s: State, row: number, job: ArchivedJobReader): voi
   const archived = decode(ArchivedTotalsSchema, readFacts(s, row).totals);
   // The copy of an undeleted job can be older than the totals.
   totals.descendantNanos += Math.max(0, archived.descendantNanos - totals.archivedNanos);
-  totals.hasApproval ||= archived.hasApproval;
-  totals.hasIntervention ||= archived.hasIntervention;
   totals.hasIndependent ||= archived.hasIndependent;
-  if (archived.isUnknown || archived.namespace !== s.namespaceNames[totals.namespace]) markUnknown(totals);
+  if (archived.isUnknown || archived.namespace !== s.namespaceNames[totals.namespace]) totals.isUnknown = true;
 }
 
 /** Totals belong to one namespace, so they are unknown to a job that comes from another one. */
 export function followMove(s: State, row: number, from: Queue): void {
   joinFamily(s, row, 0);
   const totals = totalsOf(s, row);
-  if (totals !== undefined && totals.namespace !== from.namespace) markUnknown(totals);
+  if (totals !== undefined && totals.namespace !== from.namespace) totals.isUnknown = true;
 }
 
 export function purgeTotals(s: State, endedBeforeMs: number): void {

@@ -182,7 +182,7 @@ export const bulk = defineFeature({
       const row = liveJobRow(s, seq);
       const rules = row === -1 ? [] : holdsOf(s, row).map((hold) => rulesOf(s, hold));
       if (rules.length === 0) return false;
-      if (action === "cancel") return mayAskToCancel(s, row, false);
+      if (action === "cancel") return mayAskToCancel(s, row);
       if (action === "hold") return !rules.some(({ needsDecision }) => needsDecision);
       return !rules[0].needsIdFor?.includes(action === "approve" ? "approved" : "rejected");
     },

@@ -199,9 +199,10 @@ function stepEnded(s: State, row: number, state: number, change: DocumentEdit | 
     setState(s, chain, "failed");
     if (!spec.hasOnFailure || chain.addedOnFailure) return;
     chain.addedOnFailure = true;
-    const error = change?.failure
-      ? textOf(change.error ?? change.source.subarray(change.errorStart, change.errorEnd))
-      : "job rejected";
+    const error =
+      change?.failure || change?.error
+        ? textOf(change.error ?? change.source.subarray(change.errorStart, change.errorEnd))
+        : "job rejected";
     const passed = { failed_job_id: JSON.stringify(s.jobId(row)), failed_step: `${at}`, error: JSON.stringify(error) };
     addStep(spec.onFailureStart, spec.onFailureEnd, onFailureStep, passed);
   } else setState(s, chain, "cancelled");

@@ -17,8 +17,8 @@ import { unmetDependencies } from "../dependencies/graph.js";
 import { dependencyLinks, hasDependents } from "../dependencies/index.js";
 import { linksAtEndOfSequence } from "../sequences/index.js";
 import { inSequence, linksAhead, memberOf, moveAhead } from "../sequences/members.js";
-import { findCall } from "../steps/calls.js";
-import { parentThatWouldWait } from "../steps/continuation.js";
+import { needsChild, parentThatWouldWait } from "../steps/deadlocks.js";
+import { findOrigin } from "../steps/pins.js";
 import { explainWaiting, jobToRequeue } from "./explain.js";
 
 const request = new EnqueueRequestReader();
@@ -73,7 +73,11 @@ function goAheadOfWaiters(s: State, row: number): void {
 
 /** Reports whether a job may have a link to this one, other than through its sequence. */
 function isAwaited(s: State, row: number): boolean {
-  return findCall(s, row) !== undefined || hasDependents(s, s.queueOfJob(row).namespace, s.jobId(row));
+  const origin = findOrigin(s, row);
+  return (
+    (origin !== undefined && needsChild(origin.run, origin.step)) ||
+    hasDependents(s, s.queueOfJob(row).namespace, s.jobId(row))
+  );
 }
 
 function retryRefusal(s: State, job: ArchivedJobReader, r: EnqueueRequestReader, queue: Queue) {

@@ -11,7 +11,7 @@
 
 import type { LeaseCheck } from "../../core/hooks.js";
 import type { State } from "../../core/state.js";
-import { JobState } from "../../core/tables/job-table.js";
+import { clearedStates, JobState, jobStateNames } from "../../core/tables/job-table.js";
 import {
   priorities,
   type Queue,
@@ -55,7 +55,7 @@ export class Scheduler implements QueueScheduler {
   /** The number of jobs below the roots of woken jobs. */
   private resumedJobs = 0;
   /** The number of jobs with a ticket in each `JobState`, without the jobs that were cleared. */
-  readonly ticketsByState = new Int32Array(9);
+  readonly ticketsByState = new Int32Array(jobStateNames.length);
   /** The limits with a pattern that matches the queue, oldest first. See `patterns.ts`. */
   patternLimits: readonly Limit[] = [];
 
@@ -332,7 +332,7 @@ export class Scheduler implements QueueScheduler {
     this.roots.fill(none);
     this.pendingByRoot.fill(0);
     this.resumedJobs = 0;
-    this.ticketsByState[JobState.pending] = this.ticketsByState[JobState.scheduled] = 0;
+    for (const state of clearedStates) this.ticketsByState[state] = 0;
     const rows = kept.filter((row) => s.jobs.hasFlag(row, schedulerFlag));
     for (const row of rows) this.ticketsByState[s.jobs.state(row)]++;
     const inTree = rows.filter((row) => tickets.node.get(flow.ticketOf(row)) !== none);

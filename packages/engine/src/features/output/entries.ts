@@ -14,7 +14,7 @@ import { hasRoomForData } from "../../core/memory.js";
 import { addOwnedRecord, oldestOwnedRecord } from "../../core/owned-records.js";
 import type { State } from "../../core/state.js";
 import { defineTable } from "../../core/table.js";
-import { encode, noBytes, textOf } from "../../core/tables/bytes.js";
+import { encode, noBytes } from "../../core/tables/bytes.js";
 import { jobStateNames } from "../../core/tables/job-table.js";
 import { bytesOfValues, referencesOfOwnedRecord, releaseValues, storeValue } from "../../core/values.js";
 
@@ -102,8 +102,7 @@ export class OutputWriter {
     tail.blockBytes -= bytesOfValues(values);
   }
 
-  /** Stores the entries. A `position` replaces the one that the job's worker has sent before. */
-  save(position = textOf(tail.buf, tail.positionStart, tail.positionEnd)): void {
+  save(): void {
     const { s, row } = this;
     const { sealedSeq, lastSeq, blockBytes, fence, received } = tail;
     encodeOutputTail(encodedTail.reset(), {
@@ -112,7 +111,6 @@ export class OutputWriter {
       blockBytes,
       fence,
       received,
-      position,
       entries: entries.view(),
     });
     const record = oldestOwnedRecord(s, tails, row);
@@ -121,12 +119,6 @@ export class OutputWriter {
     s.jobs.setFlag(row, hasOutput);
     s.notifyWatchers(row);
   }
-}
-
-/** Returns the position of the text and data that a job's handler has written outside of steps. */
-export function outputPosition(s: State, row: number): string {
-  const r = s.jobs.hasFlag(row, hasOutput) ? oldestOwnedRecord(s, tails, row)?.read(tail) : undefined;
-  return r === undefined ? "" : textOf(r.buf, r.positionStart, r.positionEnd);
 }
 
 /** Tells the readers of a job's output that one of its steps is waiting for a person's answer. */

@@ -51,7 +51,7 @@ export const output = defineFeature({
 });
 
 /** Appends the entries of a chunk that are not stored yet, or returns why the chunk is rejected. */
-function appendChunk(s: State, { jobId, fence, offset, entries, position }: OutputChunk): Refusal | undefined {
+function appendChunk(s: State, { jobId, fence, offset, entries }: OutputChunk): Refusal | undefined {
   const row = leasedJob(s, jobId, Number(fence));
   if (typeof row !== "number") return row;
   const refusal = entries.map(entryRefusal).find((one) => one !== undefined);
@@ -60,7 +60,7 @@ function appendChunk(s: State, { jobId, fence, offset, entries, position }: Outp
   const alreadyStored = Math.max(0, writer.receive(offset + entries.length) - offset);
   for (const { kind, step, text, dataJson, level, reset } of entries.slice(alreadyStored))
     writer.add({ kind, step, text, dataJson, reset, level: level || (kind === OutputKind.LOG ? "info" : "") });
-  writer.save(alreadyStored < entries.length && position !== "" ? position : undefined);
+  writer.save();
   return undefined;
 }
 

@@ -98,7 +98,7 @@ function depthRefusal(s: State, r: EnqueueRequestReader, queue: Queue, inList: b
   if (max === 0 || !needsRoom(s, r, queue, inList)) return undefined;
   const added = inList ? (listed(s).jobs.get(queue) ?? 0) + 1 : 1;
   if (inList) listed(s).jobs.set(queue, added);
-  const depth = queue.pending + queue.blocked + queue.scheduled + queue.retrying;
+  const depth = queue.pending + queue.blocked + queue.scheduled + queue.retrying + queue.waiting;
   if (depth + added <= max) return undefined;
   const message = `Queue ${queue.ownName} is full: it has ${depth} waiting, and its maximum size is ${max}. Retry later, or raise the limit.`;
   // A second is short enough to keep a busy queue filled, and long enough that hours of retries cost little.

@@ -10,7 +10,7 @@ import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
 import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { commandFlags, quoted, refuse } from "@corvo/protocol";
+import { commandFlags, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { updateFacts } from "../../core/document.js";
 import { defineFeature } from "../../core/feature.js";
@@ -26,7 +26,6 @@ import type { Queue } from "../../core/tables/queues.js";
 import type { WaitLink } from "../../core/wait-links.js";
 import { requestCancellation } from "../../lifecycle/cancellation.js";
 import { textBytes } from "../../lifecycle/fetch.js";
-import { suspendedFlag } from "../../lifecycle/suspension.js";
 import {
   append,
   behindEarlierJob,
@@ -53,7 +52,7 @@ export const sequences = defineFeature({
   jobOptions: [EnqueueRequestSchema.field.flow],
   jobFlags: [inSequence],
   parkingCounters: [behindEarlierJob],
-  holds: [{ kind: HoldKind.FAILED_SEQUENCE, allowsCancel: true, ended: releaseFailedJob }],
+  holds: [{ kind: HoldKind.FAILED_SEQUENCE, allowsCancel: true, admitRelease, ended: releaseFailedJob }],
   queries: {
     /** Returns a number that is higher for later jobs of a sequence, or undefined if the job is not waiting in one. */
     sequencePosition(s, _tenant, job: { seq: number }): number | undefined {
@@ -115,6 +114,11 @@ export const sequences = defineFeature({
     check: checkSequences,
   },
 });
+
+/** Releasing a failed job retries it, so it is rejected if a retry would be. */
+function admitRelease(s: State, row: number): Refusal | undefined {
+  return s.hooks.admitFailedJob.first(s.jobs.flags(row), s, row);
+}
 
 /** Prepares a job that `hold_on_failure` has held to run again. */
 function releaseFailedJob(s: State, row: number, _hold: Hold, decision: Decision | undefined): void {
@@ -182,8 +186,7 @@ function explainSequence({ s, row }: ExplainSubject, reasons: Reason[]): void {
   }
   const id = s.jobId(first);
   const state = s.jobs.state(first);
-  const name =
-    state === JobState.scheduled && s.jobs.hasFlag(first, suspendedFlag) ? "suspended" : jobStateNames[state];
+  const name = jobStateNames[state];
   reasons.push({
     code,
     key,

@@ -1,128 +1,138 @@
-// A call has one child for life. A retry of the parent reopens the call, which is dormant if its child has finished. Once
-// the parent has a lease again, the leader logs a `ContinueCallCommand` for each dormant call, with the child's record from
-// the archive. A retry of the child itself reopens the call too, and is rejected if the parent could not use its outcome.
+// A step has one child for life, and an undo has one job. When a retried workflow needs such a job again, it may be in the
+// archive, which the engine cannot read. The step is then "dormant", and the leader logs a `ContinueCallCommand` with the
+// job's record. That command takes the result of a job that has completed, and lets any other job run again.
 
 import { ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { StoredUndoSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import type { ContinueCallCommand } from "@corvo/gen/corvo/internal/v1/log_pb.js";
-import { StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
+import { UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { formatJobId, isRefusal, quoted, type Refusal, refuse, rollbackName, Verb } from "@corvo/protocol";
-import { type AttachedValue, staleLookup } from "../../core/command.js";
+import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
+import { type AttachedValue, defer, staleLookup } from "../../core/command.js";
 import { enter, leave } from "../../core/lists.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { copyBytes, readValue, ValueUnreadable } from "../../core/read-values.js";
-import { findJob, isVisible, liveJobRow, tenantOfJob } from "../../core/resolve.js";
+import { findJob, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { encodeUtf8, numericKey, textOf } from "../../core/tables/bytes.js";
+import { defineTable } from "../../core/table.js";
+import { decode, encodeUtf8, noBytes, numericKey, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { JobState } from "../../core/tables/job-table.js";
-import type { Queue } from "../../core/tables/queues.js";
 import { isReference } from "../../core/tables/value-reference.js";
-import { serverTenant, type Tenant, tenantOf } from "../../core/tenant.js";
+import { serverTenant, type Tenant } from "../../core/tenant.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
-import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { dueOf, expiryOf } from "../../lifecycle/enqueue.js";
 import { archivedJob, revivalRefusal, revive } from "../../lifecycle/finished-jobs.js";
 import { isHeldForReview } from "../../lifecycle/holds.js";
-import { findTargetJob, type RetryOptions, retryOptions } from "../../lifecycle/job-commands.js";
-import { suspendedFlag } from "../../lifecycle/suspension.js";
-import { alignChildLater, failed, failedUndo, hasCallerWithUndo, outcomeOfChild, undosOfChild } from "./calls.js";
-import { cancelWithJob } from "./cancellation.js";
-import { failLaterIfDeadlocked, needsChild } from "./deadlocks.js";
-import { finishStep, isAwaited } from "./finish.js";
-import { changeStep, findStep, nameOf, readStep, withoutOutcome, workOfRow } from "./records.js";
-import { addRollback, markChildHasUndos, markChildUndone, requireUndo } from "./rollback.js";
-import { hasUndosLeft } from "./rollback-records.js";
-import { continuesUndoing, isFailedUndo, isWithdrawn } from "./selection.js";
-import {
-  continuationTable,
-  endDormancy,
-  findJournal,
-  findRun,
-  type Run,
-  type Step,
-  startEpoch,
-  stepsOf,
-  stepTable,
-} from "./tables.js";
-import { adviceOnUndos, unfinishedUndos } from "./unfinished-undos.js";
-import { indexAwaitedSteps } from "./waiting.js";
+import { findTargetJob } from "../../lifecycle/job-commands.js";
+import { expectChild, type Report, takeOutcome } from "./children.js";
+import { advanceSoon, undoJobEnded } from "./ending.js";
+import { reportToAncestors } from "./pins.js";
+import { childIdOf, findStep, nameOf, readStep, readStepFacts } from "./records.js";
+import { archivedWorkflow } from "./restore.js";
+import { endingOf, findRun, findRunBySeq, type Run, type Step, stepsOf, stepTable, undoTable } from "./tables.js";
+import { currentUndo, setUndoState } from "./undos.js";
+
+/** The work for the leader, in order. The key is the workflow's `seq`. `step` is a step's serial, or 0 for the undo job. */
+export const continuationTable = defineTable({ kind: 56, owner: "namespace", numbers: ["seq", "step"] });
 
 const request = new EnqueueRequestReader();
 const document = new JobDocumentReader();
 
-export function childIdOf(call: Step): string {
-  const { buf, childJobIdStart, childJobIdEnd } = readStep(call);
-  return textOf(buf, childJobIdStart, childJobIdEnd);
-}
-
-/** Looks up the child of a call, and returns the same as `findJob`. */
-export function findChild({ s, row }: Run, call: Step): number {
-  const id = encodeUtf8(childIdOf(call));
+/** Looks up a job that a workflow has enqueued, and returns the same as `findJob`. */
+export function findChild({ s, row }: Run, jobId: string): number {
+  const id = encodeUtf8(jobId);
   return findJob(s, id, 0, id.length, tenantOfJob(s, row));
 }
 
-/** Makes a failed or cancelled call wait for its child again. */
-export function reopenCall(run: Run, call: Step): void {
+/** Makes a step wait for its child again. With `resumes`, a child that is dead or cancelled runs again. */
+export function awaitChild(run: Run, step: Step, resumes: boolean): void {
+  const child = findChild(run, childIdOf(step));
+  expectChild(run, step);
+  if (child >= 0) attachChild(run, step, child);
+  else makeDormant(run, step, resumes);
+}
+
+/** Connects a step that expects its child with that child's row. */
+export function attachChild(run: Run, step: Step, child: number): void {
+  const { s } = run;
+  endDormancy(run, step);
+  step.childSeq = s.jobs.seq(child);
+  step.hasStoppedChild = s.jobs.hasFlag(child, cancellingFlag);
+  const own = findRun(s, child);
+  if (own !== undefined) reportToAncestors(own);
+}
+
+export function makeDormant(run: Run, step: Step, resumes: boolean): void {
   const { s, journal } = run;
-  // A replay must not wait for the steps that followed the failure before it delivers the new outcome.
-  const inserted = readStep(call).inserted || isFailedUndo(readStep(call));
-  if (isNeededByRollback(run, call)) changeStep(run, call, { state: StepState.OPEN });
-  else changeStep(run, call, { inserted, childUndoUnfinished: false, ...withoutOutcome });
-  const child = findChild(run, call);
-  call.isDormant = child < 0;
-  call.childSeq = s.foundSeq;
-  if (call.isDormant) journal.dormant++;
-  else {
-    const childJournal = findJournal(s, child);
-    if (childJournal !== undefined) childJournal.hasReportedUndos = false;
-    markChildUndone(run, call, false);
-    failLaterIfDeadlocked(run, call);
-  }
+  step.isDormant = true;
+  step.resumesChild = resumes;
+  const [{ namespace, seq }, { serial }] = [journal, step];
+  // A retried job gets its holds back later in the command, and its children must wait for them too.
+  const request = (): void => {
+    const [now, dormant] = [findRunBySeq(s, seq), stepTable.bySerial(s, serial)];
+    if (now && dormant && !isHeldForReview(s, now.row)) requestContinuation(now, dormant);
+  };
+  defer(s, { namespace, run: request });
 }
 
-/** Reports whether a call had an error before the rollback, which the replay must get again in order to reach the later undos. */
-function isNeededByRollback(run: Run, call: Step): boolean {
-  if (!run.journal.hasRollback) return false;
-  const { createdVersion } = readStep(findStep(run, rollbackName)!);
-  const r = readStep(call);
-  return r.finishedVersion < createdVersion && !isWithdrawn(r);
+/** Asks the leader to continue all dormant steps of a job. Children that share a sequence must return in their first order. */
+export function requestContinuations(run: Run): void {
+  const dormant = stepsOf(run).filter(({ isDormant }) => isDormant);
+  for (const step of dormant.sort((a, b) => readStep(a).createdVersion - readStep(b).createdVersion))
+    requestContinuation(run, step);
 }
 
-/** Asks the leader to continue the dormant calls of a job that has just been leased. */
-export function requestContinuation(s: State, row: number): void {
-  const journal = findJournal(s, row);
-  const seq = s.jobs.seq(row);
-  if (journal?.dormant) continuationTable.findOrAdd(s, journal.namespace, numericKey(seq)).seq = seq;
+function requestContinuation(run: Run, step: Step): void {
+  if (step.isDormant && step.continuation === 0) step.continuation = addContinuation(run, step.serial);
 }
 
-type DormantCall = Omit<ContinueCallCommand, "$typeName">;
+/** Asks the leader to continue the child of the step with this serial, or the job of the current undo if it is 0. */
+export function addContinuation({ s, journal: { namespace, seq } }: Run, step: number): number {
+  return Object.assign(continuationTable.add(s, namespace, numericKey(seq)), { seq, step }).serial;
+}
 
-/** Returns up to `max` calls for the leader to continue, except for those of the parents with these IDs. */
-export function callsToContinue(s: State, _tenant: Tenant, max: number, without: ReadonlySet<string>): DormantCall[] {
-  const found: DormantCall[] = [];
-  for (const { seq } of continuationTable.rows(s)) {
-    const row = liveJobRow(s, seq);
-    const parentId = s.jobId(row);
-    if (!isVisible(s, row) || without.has(parentId)) continue;
-    const dormant = stepsOf(s, findJournal(s, row)).filter(({ isDormant }) => isDormant);
-    // Children that share a sequence must return in their first order, whichever of them has finished last.
-    let afterStep = "";
-    for (const call of dormant.sort((a, b) => a.childSeq - b.childSeq)) {
-      const step = nameOf(readStep(call));
-      if (found.push({ jobId: childIdOf(call), parentId, step, afterStep }) >= max) return found;
-      afterStep = step;
-    }
+export function endDormancy({ s }: Run, step: Step): void {
+  if (!step.isDormant) return;
+  continuationTable.bySerial(s, step.continuation)?.remove();
+  step.continuation = 0;
+  step.isDormant = false;
+}
+
+export function continuationsOf({ s, journal }: Run) {
+  return continuationTable.count(s) === 0
+    ? []
+    : continuationTable.findAll(s, journal.namespace, numericKey(journal.seq));
+}
+
+type Continuation = Omit<ContinueCallCommand, "$typeName">;
+
+/** Returns up to `max` commands for the leader to log, except for the workflows with these IDs. */
+export function callsToContinue(s: State, _tenant: Tenant, max: number, without: ReadonlySet<string>): Continuation[] {
+  const found: Continuation[] = [];
+  const latestSteps = new Map<number, string>();
+  for (const { seq, step: serial } of continuationTable.rows(s)) {
+    const run = findRunBySeq(s, seq);
+    if (run === undefined || without.has(s.jobId(run.row))) continue;
+    const dormant = stepTable.bySerial(s, serial);
+    const jobId = dormant ? childIdOf(dormant) : currentUndo(run)!.load().jobId;
+    const step = dormant ? nameOf(dormant) : "";
+    if (found.push({ jobId, parentId: s.jobId(run.row), step, afterStep: latestSteps.get(seq) ?? "" }) >= max) break;
+    latestSteps.set(seq, step);
   }
   return found;
 }
 
-/** Reports whether the leader has yet to continue some of a job's calls. */
-export function awaitsContinuation(s: State, _tenant: Tenant, jobId: string): boolean {
+function findWorkflow(s: State, jobId: string): Run | undefined {
   const id = encodeUtf8(jobId);
   const row = findJob(s, id, 0, id.length, serverTenant);
-  const journal = row < 0 ? undefined : findJournal(s, row);
-  return Boolean(journal && continuationTable.find(s, journal.namespace, numericKey(s.jobs.seq(row))));
+  return row < 0 ? undefined : findRun(s, row);
+}
+
+/** Reports whether the leader has yet to continue some of a job's children. */
+export function awaitsContinuation(s: State, _tenant: Tenant, jobId: string): boolean {
+  const journal = findWorkflow(s, jobId)?.journal;
+  return Boolean(journal && continuationTable.find(s, journal.namespace, numericKey(journal.seq)));
 }
 
 /** Returns the result of a completed child if it is a value, which the leader must then attach to its command. */
@@ -139,91 +149,78 @@ function resultOf({ buf, documentStart, documentEnd }: ArchivedJobReader): Uint8
   return buf.subarray(resultJsonStart, resultJsonEnd);
 }
 
-/** Gives a dormant call its child's result, or runs the child again. The leader tries again after an error. */
+/** Applies a `ContinueCallCommand`. The leader tries again after an error, and a repeated command changes nothing. */
 export function continueCall(s: State, { jobId, parentId, step, afterStep }: ContinueCallCommand): Refusal | undefined {
-  const id = encodeUtf8(parentId);
-  const parent = findJob(s, id, 0, id.length, serverTenant);
-  const run = parent < 0 ? undefined : findRun(s, parent);
-  const call = findStep(run, step);
-  if (run === undefined || !call?.isDormant || childIdOf(call) !== jobId) return undefined;
-  // The leader proposes many calls at once, so an earlier one may have been rejected.
+  const run = findWorkflow(s, parentId);
+  if (run === undefined) return undefined;
+  s.tenant = tenantOfJob(s, run.row);
+  if (step === "") return continueUndo(run, jobId);
+  const dormant = findStep(run, step);
+  if (!dormant?.isDormant || childIdOf(dormant) !== jobId) return undefined;
+  // The leader proposes many commands at once, so an earlier one may have been rejected.
   if (findStep(run, afterStep)?.isDormant) return refuse("WRONG_STATE", "An earlier child has to continue first.");
-  s.tenant = tenantOfJob(s, parent);
-  const child = findTargetJob(s, s.command);
-  if (isRefusal(child) && child.reason !== "DATA_LOST") return child;
-  if (isRefusal(child) || child.state === 0) {
-    const problem = isRefusal(child) ? `${jobId} is damaged on disk, so its outcome is unknown` : "no longer exists";
-    const outcome = failed("CHILD_DELETED", `The child job ${problem}. ${adviceOnNewChild(run, call)}`);
-    finishStep(run, call, { ...outcome, childUndoUnfinished: readStep(call).blocksRollback });
-    return undefined;
-  }
-  const steps = archivedOwnedRecords(stepTable, archivedJob);
-  if (child.state === JobState.completed) return completeCall(run, call, steps);
-  return run.journal.hasRollback ? rollBackChild(run, call, steps) : retryChild(run, call, steps);
-}
-
-// In the next three functions, the call's child is `archivedJob`, and `steps` has its records.
-
-function completeCall(run: Run, call: Step, steps: Uint8Array[]): Refusal | undefined {
-  const result = run.s.command.resolve(resultOf(archivedJob));
-  if (result === undefined) return staleLookup;
-  const undos = undosOfChild(call, JobState.completed, steps);
-  if (hasUndosLeft(steps)) markChildHasUndos(run, call);
-  finishStep(run, call, { ...outcomeOfChild(run, JobState.completed, result), ...undos });
-  requireUndo(run, call);
+  const report = resumeOrReport(s, dormant.resumesChild && endingOf(run) === 0);
+  if (report === undefined || isRefusal(report)) return report;
+  // Losing the record of a child is nobody's decision, so it must not turn an outage into a rollback.
+  if (report.state === 0) Object.assign(report, lostJob("The child job no longer exists."));
+  if (report.state === JobState.dead) report.reason ||= readStepFacts(dormant).childReason;
+  takeOutcome(run, dormant, report);
   return undefined;
 }
 
-/** A rollback wants no more work from a child, so the child runs again only to undo its steps. */
-function rollBackChild(run: Run, call: Step, steps: Uint8Array[]): Refusal | undefined {
-  const { s } = run;
-  const wasUndoing = continuesUndoing(archivedJob, retryOptions(s.command));
-  if (readStep(call).detached || !(wasUndoing || hasUndosLeft(steps))) {
-    cancelWithJob(run, call, undosOfChild(call, archivedJob.state, steps));
-    return undefined;
-  }
-  const refusal = call.onlyChecksChild ? undefined : revivalRefusal(s, "retried");
-  if (isTemporary(refusal)) return refusal;
-  if (call.onlyChecksChild || refusal !== undefined) {
-    const error = `The child job has not undone its steps.${refusal ? ` ${refusal.message}` : ""}`;
-    finishStep(run, call, { state: StepState.FAILED, error, ...failedUndo(call) });
-    return undefined;
-  }
-  const row = revive(s, s.command, EventType.retried);
-  if (!wasUndoing) addRollback(findRun(s, row)!, { isRetry: true });
+function continueUndo(run: Run, jobId: string): Refusal | undefined {
+  const continuation = continuationsOf(run).find(({ step }) => step === 0);
+  if (continuation === undefined || currentUndo(run)?.load().jobId !== jobId) return undefined;
+  const report = resumeOrReport(run.s, true);
+  if (isRefusal(report)) return report;
+  continuation.remove();
+  if (report?.state === 0) {
+    // The undo has not happened, and a new job takes the place of the one that is gone.
+    run.journal.children--;
+    setUndoState(run, currentUndo(run)!, UndoState.RECORDED, "");
+    advanceSoon(run);
+  } else if (report !== undefined) undoJobEnded(run, jobId, report);
   return undefined;
 }
 
-function retryChild(run: Run, call: Step, steps: Uint8Array[]): Refusal | undefined {
-  const { s } = run;
+function lostJob(error: string): Report {
+  return { state: JobState.dead, text: encodeUtf8(error), obstacle: "is gone" };
+}
+
+/** Lets the job of the current command run again and returns undefined, or returns how that job has ended for good. */
+function resumeOrReport(s: State, resumes: boolean): Report | Refusal | undefined {
+  const job = findTargetJob(s, s.command);
+  if (isRefusal(job)) return job.reason === "DATA_LOST" ? lostJob("The job's record is damaged on disk.") : job;
+  if (job.row >= 0) return undefined; // It was undeleted, which has connected it with its parent.
+  if (job.state === 0) return { state: 0, text: noBytes };
+  const report = archivedReport(archivedJob);
+  if (job.state === JobState.completed) {
+    const text = s.command.resolve(resultOf(archivedJob));
+    return text === undefined ? staleLookup : { ...report, text };
+  }
+  if (!resumes) return report;
   const refusal = revivalRefusal(s, "retried");
-  if (isTemporary(refusal)) return refusal;
-  if (refusal === undefined) {
-    keepDelay(s, revive(s, s.command, EventType.retried));
-    return undefined;
-  }
-  const undos = undosOfChild(call, archivedJob.state, steps);
-  const fail = (reason: string, error: string) => finishStep(run, call, { ...failed(reason, error), ...undos });
-  // The child's own error would recommend a retry of the child, which its parent could not use.
-  const wasCancelled = archivedJob.state === JobState.cancelled;
-  const compensated = `It has compensated for ${wasCancelled ? "its cancellation" : "a failure"}.`;
-  const cause = refusal.field === "from_step" ? compensated : refusal.message;
-  const advice = adviceOnUndos(childIdOf(call), unfinishedUndos(steps));
-  if (wasCancelled && call.isCancelling) cancelWithJob(run, call, undos);
-  else if (advice === "" && refusal.reason === "DEADLOCK") fail("DEADLOCK", cause);
-  else fail("CHILD_DEAD", `The child job cannot continue. ${advice || `${cause} ${adviceOnNewChild(run, call)}`}`);
+  if (refusal === staleLookup || refusal?.reason === "MEMORY_FULL") return refusal;
+  if (refusal !== undefined) return { ...report, state: JobState.dead, text: encodeUtf8(refusal.message) };
+  keepDelay(s, revive(s, s.command, EventType.retried));
   return undefined;
 }
 
-function isTemporary(refusal: Refusal | undefined): boolean {
-  return refusal === staleLookup || refusal?.reason === "MEMORY_FULL";
-}
-
-/** The failure rolls back a job with undos, or its ancestors, and a retry from the call would then keep steps that were undone. */
-function adviceOnNewChild({ s, row, journal }: Run, call: Step): string {
-  if (journal.hadUndo || hasCallerWithUndo(s, row))
-    return "To start a new child, retry the workflow from the start once it has rolled back.";
-  return `To start a new child, retry the job from the step ${quoted(nameOf(readStep(call)))}.`;
+function archivedReport(job: ArchivedJobReader): Report {
+  const { facts, steps } = archivedWorkflow(job);
+  const order = new Map(steps.map(({ name, createdVersion }) => [name, createdVersion]));
+  const stored = job.state === JobState.completed ? archivedOwnedRecords(undoTable, job) : [];
+  const undos = stored.map((bytes) => decode(StoredUndoSchema, bytes));
+  const d = document.read(job.buf, job.documentStart, job.documentEnd);
+  return {
+    state: job.state,
+    text: noBytes,
+    reason: facts.reason,
+    resultError: textOf(job.buf, d.resultErrorStart, d.resultErrorEnd),
+    pin: textOf(job.buf, d.pointOfNoReturnStart, d.pointOfNoReturnEnd) || facts.earlierPin,
+    hasUndone: facts.hasUndone,
+    undos: undos.sort((a, b) => order.get(a.holder)! - order.get(b.holder)!),
+  };
 }
 
 /** Lets a child that was cancelled before its time wait for that time again. */
@@ -238,117 +235,4 @@ function keepDelay(s: State, row: number): void {
   jobs.setDueMs(row, dueMs);
   jobs.setExpireMs(row, expireMs);
   enter(s, row, queue, state === JobState.held ? state : JobState.scheduled);
-}
-
-/** The step that has enqueued a finished job. `run` is set while the parent is unfinished, and `call` while it has that step. */
-interface Origin {
-  parentId: string;
-  name: string;
-  isDetached: boolean;
-  run?: Run;
-  call?: Step;
-}
-
-export function originOf(s: State, job: ArchivedJobReader, queue: Queue): Origin | undefined {
-  const { buf } = job;
-  const { parentStepStart, parentStepEnd, detached } = document.read(buf, job.documentStart, job.documentEnd);
-  if (parentStepEnd === parentStepStart) return undefined;
-  const name = textOf(buf, parentStepStart, parentStepEnd);
-  const { parentIdStart, parentIdEnd } = request.read(buf, job.requestStart, job.requestEnd);
-  const parent = findJob(s, buf, parentIdStart, parentIdEnd, tenantOf(queue.namespace));
-  const run = parent < 0 ? undefined : findRun(s, parent);
-  const step = findStep(run, name);
-  const call = step && childIdOf(step) === formatJobId(job.createdMs, job.seq) ? step : undefined;
-  return { parentId: textOf(buf, parentIdStart, parentIdEnd), name, isDetached: detached !== 0, run, call };
-}
-
-/** Returns the options with which the current command lets a finished job run again. */
-export function optionsOfRevival(s: State, job: ArchivedJobReader, queue: Queue): RetryOptions {
-  const options = retryOptions(s.command);
-  const isForRollback = s.command.verb === Verb.CONTINUE_CALL && originOf(s, job, queue)?.run?.journal.hasRollback;
-  return isForRollback && !continuesUndoing(job, options) ? { ...options, keepSteps: true, rollsBack: true } : options;
-}
-
-/**
- * Reports whether a parent can take another outcome of a failed call. It must be suspended, because all that it has done is
- * then recorded. As for a retry of the parent, it must not have handled any failure since the call started.
- * A parent that is cancelling wants no more work from its children.
- */
-function canReopen({ s, row, journal }: Run, call: Step): boolean {
-  const { state, afterVersion } = readStep(call);
-  if (state !== StepState.FAILED || !s.jobs.hasFlag(row, suspendedFlag) || s.jobs.hasFlag(row, cancellingFlag))
-    return false;
-  const name = nameOf(readStep(call));
-  const later = stepsOf(s, journal, afterVersion);
-  s.work.archivedBytes += later.length * workOfRow;
-  return !later.some((step) => {
-    const { buf, handledVersion, trigger, triggerNameStart, triggerNameEnd } = readStep(step);
-    return (
-      handledVersion > 0 || (trigger === WaitTrigger.STEP && textOf(buf, triggerNameStart, triggerNameEnd) === name)
-    );
-  });
-}
-
-/** Returns why a finished child cannot be retried by itself. A detached child can always be retried. */
-export function childRetryRefusal(
-  s: State,
-  job: ArchivedJobReader,
-  queue: Queue,
-  options: RetryOptions,
-): Refusal | undefined {
-  const origin = originOf(s, job, queue);
-  if (origin === undefined || origin.isDetached) return undefined;
-  const { parentId, name, run, call } = origin;
-  const isParentHeld = run !== undefined && isHeldForReview(s, run.row);
-  const because = (problem: string): Refusal => {
-    const id = formatJobId(job.createdMs, job.seq);
-    const undos = unfinishedUndos(archivedOwnedRecords(stepTable, job));
-    const aboutUndos = undos.length > 0 && !isParentHeld ? ` ${adviceOnUndos(id, undos)}` : "";
-    const message = `Job "${id}" belongs to step ${quoted(name)} of job "${parentId}", ${problem}${aboutUndos}`;
-    return refuse("WRONG_STATE", message, { field: "job_id" });
-  };
-  // No parent needs the outcome of such a retry, and one that has finished could not ask for it.
-  if (!isParentHeld && continuesUndoing(job, options)) return undefined;
-  if (job.state === JobState.completed)
-    return because("and has completed. To repeat its work, retry that job from that step.");
-  if (run === undefined)
-    return because(
-      `which has finished or was deleted. Retry the workflow's topmost failed job instead, which continues this one. To find it, follow each job's "parent_id".`,
-    );
-  if (call === undefined) return because("which no longer needs it. Only a new child can do its work.");
-  if (isParentHeld) return because("which is held. Approve or reject that job first.");
-  if (call.isOpen || canReopen(run, call)) return undefined;
-  return because("which has already been given its failure. If that job fails too, retry that job instead.");
-}
-
-/** Returns the row of the parent that would wait for a finished child if that ran again, or -1. */
-export function parentThatWouldWait(s: State, job: ArchivedJobReader, queue: Queue): number {
-  const { run, call } = originOf(s, job, queue) ?? {};
-  if (run === undefined || call === undefined) return -1;
-  return (call.isOpen || canReopen(run, call)) && needsChild(run, call) ? run.row : -1;
-}
-
-/** Makes the parent wait for a child that runs again, if it still can. */
-export function reattachChild(s: State, row: number, job: ArchivedJobReader, queue: Queue): void {
-  const { run, call } = originOf(s, job, queue) ?? {};
-  if (run === undefined || call === undefined || !(call.isOpen || canReopen(run, call))) {
-    const journal = findJournal(s, row);
-    if (journal !== undefined) journal.hasReportedUndos = journal.hasRollback;
-    return;
-  }
-  if (!call.isOpen) awaitChildAgain(run, call);
-  endDormancy(run, call);
-  markChildUndone(run, call, false);
-  markStartedWorkflow(s, row);
-  if (call.isCancelling) alignChildLater(run, call);
-}
-
-/** Takes back the failure of a call whose job is in its queue, and has not acted on that failure. */
-export function awaitChildAgain(run: Run, call: Step): void {
-  reopenCall(run, call);
-  if (isAwaited(run, call)) {
-    run.journal.needed++;
-    indexAwaitedSteps(run);
-  }
-  startEpoch(run.s, run.journal); // Workers may have cached the failure.
 }

@@ -1,77 +1,97 @@
-// The calls in the relation of who waits for whom (`core/wait-links.ts`). A call that closes a cycle fails with `DEADLOCK`,
-// which the handler can catch. Deadlines do not excuse a cycle, because they can be a year away.
+// Children in the relation of who waits for whom (`core/wait-links.ts`). A step that would close a cycle is a mistake, and is
+// rejected before it acts. Deadlines do not excuse a cycle, because they can be a year away.
 
+import { type ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { StepKind } from "@corvo/gen/corvo/v1/step_pb.js";
-import { defer } from "../../core/command.js";
-import { isVisible, liveJobRow } from "../../core/resolve.js";
+import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { findJob, findQueue, isVisible, liveJobRow, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { describeCycle, type WaitLink, WaitSearch, workOfSkippedRow } from "../../core/wait-links.js";
-import { suspendedFlag } from "../../lifecycle/suspension.js";
-import { failed } from "./calls.js";
-import { childIdOf } from "./continuation.js";
-import { finishStep } from "./finish.js";
+import { textOf } from "../../core/tables/bytes.js";
+import { JobState } from "../../core/tables/job-table.js";
+import type { Queue } from "../../core/tables/queues.js";
+import { tenantOf } from "../../core/tenant.js";
+import { describeCycle, type WaitLink, WaitSearch } from "../../core/wait-links.js";
+import { linksAtEndOfSequence } from "../sequences/index.js";
+import { findChild } from "./continuation.js";
 import { oldestWait } from "./listeners.js";
-import { nameOf, readStep } from "./records.js";
-import { findRun, type Run, type Step, stepsOf, stepTable } from "./tables.js";
+import { isSuspended } from "./outcomes.js";
+import { childIdOf, findStep, nameOf, readStep } from "./records.js";
+import { endingOf, findRun, type Run, type Step, stepsOf } from "./tables.js";
+import { currentUndo } from "./undos.js";
+import type { Start } from "./update.js";
 
-/** Reports whether a job needs the outcome of a call. It needs that of a detached child only while it waits for it. */
-export function needsChild(run: Run, call: Step): boolean {
-  return !readStep(call).detached || isSuspendedOn(run, call) || isInRace(run, call);
+const request = new EnqueueRequestReader();
+const document = new JobDocumentReader();
+
+function isAwaited(run: Run, step: Step): boolean {
+  return step.isOpen || oldestWait(run, `child:${nameOf(step)}`) !== undefined;
 }
 
-function isSuspendedOn({ s, row, journal }: Run, call: Step): boolean {
-  return call.suspension === journal.suspension && s.jobs.hasFlag(row, suspendedFlag);
+/** Reports whether a job cannot finish before the child of a step has. A detached child counts only while it is awaited. */
+export function needsChild(run: Run, step: Step): boolean {
+  return step.hasChild && (!readStep(step).detached || isAwaited(run, step));
 }
 
-function isInRace(run: Run, call: Step): boolean {
-  return oldestWait(run, `step:${nameOf(readStep(call))}`) !== undefined;
-}
-
-/** Returns the link from a job to the child of one of its steps, if there is such a link. */
-function linkOf(run: Run, step: Step): WaitLink | undefined {
-  if (step.kind !== StepKind.CALL || !step.isOpen || !needsChild(run, step)) return undefined;
+function linkTo(run: Run, step: Step): WaitLink {
   const { s } = run;
   const child = step.isDormant ? -1 : liveJobRow(s, step.childSeq);
-  const isBlocking = isSuspendedOn(run, step) || (s.jobs.hasFlag(run.row, suspendedFlag) && isInRace(run, step));
+  const isBlocking = endingOf(run) !== 0 || (isSuspended(run) && isAwaited(run, step));
   return { kind: "call", id: childIdOf(step), row: child !== -1 && isVisible(s, child) ? child : -1, isBlocking };
 }
 
-export function listCalls(s: State, row: number, links: WaitLink[]): void {
+export function listChildren(s: State, row: number, links: WaitLink[]): void {
   const run = findRun(s, row);
   if (run === undefined) return;
-  s.work.archivedBytes += run.journal.steps * workOfSkippedRow;
-  for (const step of stepsOf(s, run.journal)) {
-    const link = linkOf(run, step);
-    if (link !== undefined) links.push(link);
+  for (const step of stepsOf(run)) if (needsChild(run, step)) links.push(linkTo(run, step));
+  const id = s.jobs.state(row) === JobState.rollingBack ? currentUndo(run)?.load().jobId : undefined;
+  if (id) links.push({ kind: "call", id, row: Math.max(-1, findChild(run, id)), isBlocking: true });
+}
+
+/** Returns the row of the job whose dormant step is asking for a finished child, or -1. */
+export function parentThatWouldWait(s: State, job: ArchivedJobReader, queue: Queue): number {
+  const { buf, parentStepStart, parentStepEnd } = document.read(job.buf, job.documentStart, job.documentEnd);
+  if (parentStepEnd === 0) return -1;
+  const { parentIdStart, parentIdEnd } = request.read(buf, job.requestStart, job.requestEnd);
+  const parent = findJob(s, buf, parentIdStart, parentIdEnd, tenantOf(queue.namespace));
+  const run = parent < 0 ? undefined : findRun(s, parent);
+  const step = findStep(run, textOf(buf, parentStepStart, parentStepEnd));
+  return step && childIdOf(step) === formatJobId(job.createdMs, job.seq) && needsChild(run!, step) ? parent : -1;
+}
+
+/** Returns the links that an encoded `EnqueueRequest` would have to the jobs of its sequence. */
+function linksOfNewJob(s: State, parent: number, job: Uint8Array): WaitLink[] {
+  const r = request.read(job);
+  const queue = r.hasFlow ? findQueue(s, job, r.queueStart, r.queueEnd, tenantOfJob(s, parent)) : undefined;
+  return queue === undefined ? [] : linksAtEndOfSequence(s, r, queue);
+}
+
+/** Returns an error if one of these new steps would make a job wait for a child that waits for the job. */
+export function deadlockRefusal(s: State, row: number, starts: Start[]): Refusal | undefined {
+  let search: WaitSearch | undefined;
+  for (const { name, position, common, child, detached, wait } of starts) {
+    const run = wait?.children.length ? findRun(s, row) : undefined;
+    const awaited = wait?.children.flatMap((one) => findStep(run, one) ?? []) ?? [];
+    const links = awaited.filter((step) => step.hasChild && readStep(step).detached).map((step) => linkTo(run!, step));
+    if (child && (!detached || common.kind === StepKind.CALL)) links.push(...linksOfNewJob(s, row, child));
+    if (links.length === 0) continue;
+    const cycle = (search ??= new WaitSearch(s, (link) => link.row === row)).find(links);
+    if (cycle === undefined) continue;
+    const message = `Step ${quoted(name)}: ${describe(s, row, cycle)} Give the child another queue or sequence key, or detach it and do not wait for it.`;
+    return refuse("DEADLOCK", message, { field: `start[${position}]` });
   }
+  return undefined;
 }
 
-/** The calls of one update have the same `Run`. They share a search, and therefore its results and its limit. */
-const searches = new WeakMap<Run, WaitSearch>();
-
-/** Fails a step if it is a call whose child waits for the job, and reports whether it did. */
-export function failIfDeadlocked(run: Run, step: Step): boolean {
-  const link = linkOf(run, step);
-  if (link === undefined) return false;
-  const { s, row } = run;
-  if (!searches.has(run)) searches.set(run, new WaitSearch(s, (one) => one.row === row));
-  const cycle = searches.get(run)!.find([link]);
-  if (cycle === undefined) return false;
-  const error = `The jobs would wait for each other for ever: ${describeCycle(s, s.jobId(row), cycle)}. Give the child another queue or sequence key, or detach it and do not wait for it.`;
-  finishStep(run, step, failed("DEADLOCK", error));
-  return true;
+/** Returns a sentence if an undo job could never start, because it would wait for the job that is rolling back. */
+export function undoDeadlock({ s, row }: Run, job: Uint8Array): string | undefined {
+  const cycle = new WaitSearch(s, (link) => link.row === row).find(linksOfNewJob(s, row, job));
+  return cycle && `It would be last in its sequence, so ${describe(s, row, cycle)}`;
 }
 
-/** Checks the steps that a job has begun to wait for. Only for a detached call does that add a link. */
-export function checkAwaitedCalls(run: Run, steps: Step[]): void {
-  for (const step of steps) if (step.kind === StepKind.CALL && readStep(step).detached) failIfDeadlocked(run, step);
-}
-
-/** Checks a call at the end of the command, because a retry reopens calls before the job is back in its queue. */
-export function failLaterIfDeadlocked(run: Run, { serial, namespace }: Step): void {
-  const check = (): void => {
-    const call = stepTable.bySerial(run.s, serial);
-    if (call !== undefined) failIfDeadlocked(run, call);
-  };
-  defer(run.s, { namespace, run: check });
+function describe(s: State, row: number, cycle: WaitLink[]): string {
+  const id = s.jobId(row);
+  const text = describeCycle(s, id, cycle);
+  const fromChild = cycle[0].kind === "call" ? text : text.replace(`job ${id}`, "the new job");
+  return `the jobs would wait for each other for ever: ${fromChild}.`;
 }

@@ -1,6 +1,6 @@
-// Tells users which steps a suspended job is waiting for, and what would finish them.
+// Tells users what a workflow is waiting for, and what would let it go on.
 
-import { StepKind, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepKind, UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { quoted } from "@corvo/protocol";
 import {
   type ExplainSubject,
@@ -11,84 +11,116 @@ import {
   ReasonCode,
 } from "../../core/reasons.js";
 import { textOf } from "../../core/tables/bytes.js";
+import { JobState, jobStateNames } from "../../core/tables/job-table.js";
+import { lastError } from "../../lifecycle/explain.js";
 import { approveCommand } from "../../lifecycle/holds.js";
-import { suspendedFlag } from "../../lifecycle/suspension.js";
-import { childIdOf } from "./continuation.js";
-import { isAwaited } from "./finish.js";
-import { listening, waitForSignal } from "./listeners.js";
-import { awaitedQuestion } from "./questions.js";
-import { findStep, nameOf, readStep, timestampMs } from "./records.js";
-import { stepsToUndo } from "./rollback-records.js";
-import { findJournal, findRun, type Run, type Step, stepsOf } from "./tables.js";
-import { recordsOf } from "./unfinished-undos.js";
+import { parkedFlag } from "../../lifecycle/suspension.js";
+import { runningFunctions } from "./functions.js";
+import { isSuspended } from "./outcomes.js";
+import { pinOf } from "./pins.js";
+import { childIdOf, findStep, nameOf, readStep, timestampMs } from "./records.js";
+import { unfinishedRefusal } from "./retry.js";
+import { endingOf, findRun, openStepsOf, type Run, type Step, stepsOf } from "./tables.js";
+import { currentUndo, describeUndo } from "./undos.js";
 
 const code = ReasonCode.waitsForStep;
 
-/** Gives one reason for each wait, starting with the question that holds the job, and one reason for all children. */
 export function explainSteps({ s, row }: ExplainSubject, reasons: Reason[]): void {
-  if (findJournal(s, row)?.hasRollback) reasons.push(explainRollback(recordsOf(s, row)));
-  if (!s.jobs.hasFlag(row, suspendedFlag)) return nameRunningStep(findRun(s, row), reasons);
-  const run = findRun(s, row)!;
-  const steps = stepsOf(s, run.journal);
-  const awaited = steps.filter((step) => isAwaited(run, step));
-  const question = awaitedQuestion(run);
-  const waits = awaited.filter(({ kind, serial }) => kind !== StepKind.CALL && serial !== question?.serial);
-  if (question !== undefined) waits.unshift(question);
-  reasons.push(...waits.slice(0, listedMax).map((wait) => explainWait(run, wait)));
-  const calls = awaited.filter(({ kind }) => kind === StepKind.CALL);
-  if (calls.length > 0) reasons.push(explainCalls(calls));
-  const taken = waits.slice(0, listedMax).flatMap((wait) => explainTakenSignal(run, wait, steps));
-  reasons.push(...new Map(taken.map((reason) => [reason.message, reason])).values());
-}
-
-function explainRollback(steps: Uint8Array[]): Reason {
-  const [name] = stepsToUndo(steps);
-  const message = name
-    ? `The job is rolling back its steps, and undoes step ${quoted(name)} next.`
-    : "The job has rolled back its steps.";
-  return { code: ReasonCode.cancelling, message, name };
-}
-
-/** The server knows of a running function only if the worker has announced it. */
-function nameRunningStep(run: Run | undefined, reasons: Reason[]): void {
+  const run = findRun(s, row);
+  if (run === undefined) return;
   const running = reasons.find((reason) => reason.code === ReasonCode.running);
-  const step = running && run && listening(run, "attempt").find((one) => one.begunFence === run.s.jobs.fence(run.row));
-  if (step) running.message += ` It is in step ${quoted(nameOf(readStep(step)))}.`;
+  const [step] = runningFunctions(run);
+  if (running && step) running.message += ` It is in step ${quoted(nameOf(step))}.`;
+  if (s.jobs.hasFlag(row, parkedFlag)) reasons.push(explainParked(run));
+  else if (endingOf(run) !== 0) reasons.unshift(explainEnding(run));
+  else if (isSuspended(run)) reasons.push(...explainOpenSteps(run));
 }
 
-/** Names another step that has taken a signal that a wait listens for, or that is ahead of it in line for that signal. */
-function explainTakenSignal(run: Run, wait: Step, steps: Step[]): Reason[] {
-  const { signals } = wait.load();
-  const code = ReasonCode.signalTaken;
-  for (const key of signals) {
-    const next = waitForSignal(run, key);
-    if (next === undefined || next.serial === wait.serial || isAwaited(run, next)) continue;
-    const name = nameOf(readStep(next));
-    const message = `The step ${quoted(name)} is also waiting for the signal ${quoted(key)}, and will take the next one.`;
-    return [{ code, message, name, key }];
+function explainParked(run: Run): Reason {
+  const id = run.s.jobId(run.row);
+  const detail = lastError(run.s, run.row);
+  const parked = { code: ReasonCode.parked, detail, remedy: `corvo retry ${id}` };
+  if (endingOf(run) !== 0) {
+    const { step: name, jobId } = describeUndo(currentUndo(run)!.load());
+    const message = `The job is parked, because the undo of step ${quoted(name)} has failed. A retry runs that undo again, and a retry with --skip-undo gives it up.`;
+    return { ...parked, message, name, jobIds: jobId ? [jobId] : [] };
   }
-  const taker = steps.findLast((step) => signals.includes(signalTakenBy(step)));
+  const refusal = unfinishedRefusal(run);
+  const cancel = `corvo cancel ${id}${pinOf(run) && " --undo-anyway"}`;
+  if (refusal !== undefined) return { ...parked, message: `The job is parked. ${refusal.message}`, remedy: cancel };
+  const message = `The job is parked, and nothing has been undone. When you have fixed the cause of its error, a retry continues it. To continue all parked jobs after a deploy, run \`corvo bulk retry --state parked\`.`;
+  return { ...parked, message };
+}
+
+function explainEnding(run: Run): Reason {
+  const ending = `The job will be ${jobStateNames[endingOf(run)]}`;
+  const reason = { code: ReasonCode.cancelling, message: `${ending} when its worker has stopped.` };
+  const undo = currentUndo(run)?.load();
+  if (undo?.state === UndoState.STARTED) {
+    const { step: name, jobId } = describeUndo(undo);
+    const message = `The job is rolling back, and job ${jobId} is undoing step ${quoted(name)}.`;
+    return { ...reason, message, name, jobIds: [jobId], remedy: `corvo explain ${jobId}` };
+  }
+  const jobIds = childIds(stepsOf(run).filter((step) => step.hasChild && !readStep(step).detached));
+  if (jobIds.length > 0) return { ...reason, message: `${ending} when its children have ended.`, jobIds };
+  return run.s.jobs.state(run.row) === JobState.held
+    ? {
+        ...reason,
+        message: `The job has begun to end, and its hold keeps it from becoming ${jobStateNames[endingOf(run)]}.`,
+      }
+    : reason;
+}
+
+/** Gives one reason for each wait, starting with the questions, and one reason for all calls. */
+function explainOpenSteps(run: Run): Reason[] {
+  const open = openStepsOf(run);
+  const calls = open.filter(({ kind }) => kind === StepKind.CALL);
+  const waits = open
+    .filter(({ kind }) => kind !== StepKind.CALL)
+    .sort((a, b) => Number(b.kind === StepKind.QUESTION) - Number(a.kind === StepKind.QUESTION))
+    .slice(0, listedMax);
+  const taken = waits.flatMap((wait) => explainTakenSignal(run, wait));
+  return [
+    ...waits.map((wait) => (wait.kind === StepKind.RUN ? explainFunction(wait) : explainWait(run, wait))),
+    ...(calls.length > 0 ? [explainCalls(calls)] : []),
+    ...new Map(taken.map((reason) => [reason.message, reason])).values(),
+  ];
+}
+
+function explainFunction(step: Step): Reason {
+  const { name, deadline, error } = step.load();
+  if (deadline === undefined)
+    return { code, message: `Step ${quoted(name)} is waiting for room in a budget.`, name, detail: "a budget" };
+  const message = `Step ${quoted(name)} runs again at ${formatTime(step.dueMs)}.${error && ` Its last error was: ${error}`}`;
+  return { code, message, name, detail: "its next attempt", untilMs: step.dueMs };
+}
+
+/** Names another step that has taken a signal that a wait listens for. */
+function explainTakenSignal(run: Run, wait: Step): Reason[] {
+  const { signals } = wait.load();
+  const taker =
+    signals.length === 0 ? undefined : stepsOf(run).findLast((step) => signals.includes(signalTakenBy(step)));
   if (taker === undefined) return [];
-  const r = readStep(taker);
-  const [name, atMs] = [nameOf(r), timestampMs(r.buf, r.finishedAtStart, r.finishedAtEnd)];
-  const key = signalTakenBy(taker);
+  const [name, key] = [nameOf(taker), signalTakenBy(taker)];
+  const { buf, finishedAtStart, finishedAtEnd } = readStep(taker);
+  const atMs = timestampMs(buf, finishedAtStart, finishedAtEnd);
   const message = `Step ${quoted(name)} took the last signal ${quoted(key)} at ${formatTime(atMs)}. A signal completes only one wait, so the job needs another.`;
-  return [{ code, message, name, key, atMs }];
+  return [{ code: ReasonCode.signalTaken, message, name, key, atMs }];
 }
 
 function signalTakenBy(step: Step): string {
-  const { buf, trigger, triggerNameStart, triggerNameEnd } = readStep(step);
-  return trigger === WaitTrigger.SIGNAL ? textOf(buf, triggerNameStart, triggerNameEnd) : "";
+  const { buf, signalStart, signalEnd } = readStep(step);
+  return textOf(buf, signalStart, signalEnd);
 }
 
 function explainWait(run: Run, wait: Step): Reason {
-  const { name, question, holdId, signals, steps } = wait.load();
+  const { name, question, holdId, signals, children } = wait.load();
   const id = run.s.jobId(run.row);
   const untilMs = wait.dueMs;
   const options = [
     ...(question === "" ? [] : [`an answer to ${JSON.stringify(question)}`]),
     ...signals.map((signal) => `the signal ${quoted(signal)}`),
-    ...steps.map((step) => `the step ${quoted(step)}`),
+    ...children.map((step) => `the child job of step ${quoted(step)}`),
   ];
   if (options.length === 0) {
     const message = `The job is sleeping in step ${quoted(name)} until ${formatTime(untilMs)}.`;
@@ -97,7 +129,7 @@ function explainWait(run: Run, wait: Step): Reason {
   if (options.length > listedMax) options.splice(listedMax, Infinity, `${options.length - listedMax} more`);
   const detail = options.join(" or ");
   const message = `The job is waiting in step ${quoted(name)} for ${detail}. The step times out at ${formatTime(untilMs)}.`;
-  const jobIds = childIds(steps.map((step) => findStep(run, step)!));
+  const jobIds = childIds(children.map((step) => findStep(run, step)!));
   const remedy = question === "" ? withName(`corvo job signal ${id}`, signals.at(0)) : approveCommand(id, holdId);
   return { code, message, name, detail, untilMs, jobIds, remedy };
 }
@@ -109,7 +141,7 @@ function withName(command: string, name: string | undefined): string | undefined
 }
 
 function explainCalls(calls: Step[]): Reason {
-  const name = nameOf(readStep(calls[0]));
+  const name = nameOf(calls[0]);
   const jobIds = childIds(calls);
   const detail = calls.length === 1 ? `the child job ${jobIds[0]}` : `${calls.length} child jobs`;
   const message =
@@ -120,6 +152,5 @@ function explainCalls(calls: Step[]): Reason {
 }
 
 function childIds(steps: Step[]): string[] {
-  const calls = steps.filter(({ kind, isOpen }) => kind === StepKind.CALL && isOpen).slice(0, listedMax);
-  return calls.map(childIdOf);
+  return steps.slice(0, listedMax).map(childIdOf);
 }

@@ -1,114 +1,105 @@
-// Steps that run a function on the worker: their beginning, their outcome and their attempts. Each function has its own
-// count of failures. When it has no attempts left, for whatever cause, the step fails and the job goes on, so that the
-// handler can undo its earlier steps.
+// Steps that run a function on the worker. The server records the start, says when to run, and counts the attempts. Between
+// attempts, and while it waits for money, the step is open and has a timer, like a sleep.
 
-import type { StepRecordInit } from "@corvo/gen/corvo/v1/step_fast.js";
-import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
-import { readDocument, updateFacts } from "../../core/document.js";
-import type { State } from "../../core/state.js";
-import { cutText, textOf } from "../../core/tables/bytes.js";
+import { StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { type DocumentEdit, readDocument } from "../../core/document.js";
+import { usdOf } from "../../core/money.js";
 import { storeValue } from "../../core/values.js";
-import { type CostWrite, chargeExecution, isReported, type Spending, saveOpenStep } from "./costs.js";
-import { finishStep, resetAttempts } from "./finish.js";
-import { listen, listening } from "./listeners.js";
-import { addStep, changeStep, readStep, toTimestamp, withoutOutcome } from "./records.js";
-import { findRun, type Run, type Step } from "./tables.js";
+import { backoffMs } from "../../lifecycle/fail.js";
+import { type Denial, reserve } from "../budgets/enforcement.js";
+import { chargeAttempt } from "./costs.js";
+import { stopListening } from "./listeners.js";
+import { cancelStep, failed, finishStep, wake } from "./outcomes.js";
+import { addPin, reportToAncestors, reviewPins } from "./pins.js";
+import { addStep, changeStep, deadlineOf, readStep, readStepFacts, type StepFields, toTimestamp } from "./records.js";
+import { endingOf, openStepsOf, type Run, type Step } from "./tables.js";
+import { addOwnUndo, noteResult } from "./undos.js";
+import type { Finish, Start } from "./update.js";
 
-export interface Outcome {
-  result: Uint8Array;
-  error: string;
-  errorReason: string;
-  isRetryable: boolean;
-  durationMs: number;
-}
+/** How long a step waits before it asks again for money that it did not get. */
+const reservationRetryMs = 1000;
 
-/** Opens the record of a function that is about to run. */
-export function beginFunction(run: Run, write: CostWrite, open: Step | undefined): void {
-  const isCurrent = open !== undefined && [0, readStep(open).maxAttempts].includes(write.maxAttempts);
-  (isCurrent ? open : saveOpenStep(run, write, open, {})).begunFence = run.s.jobs.fence(run.row);
-}
-
-/** Lets a failed or cancelled function run again, with all its attempts. */
-export function reopenFunction(run: Run, step: Step): void {
-  changeStep(run, step, { ...withoutOutcome, failures: 0 });
-  listen(run, step, "attempt");
-}
-
-export function recordOutcome(
-  run: Run,
-  write: CostWrite,
-  { result, error, errorReason, isRetryable, durationMs }: Outcome,
-  open: Step | undefined,
-  spending: Spending,
-): void {
+/** Records a function if it is new, and marks it as running if it may run. `denial` says why a budget is in its way. */
+export function startFunction(run: Run, start: Start, known: Step | undefined): { step: Step; denial?: Denial } {
   const { s, row } = run;
-  const { afterVersion, inserted } = write;
-  const maxAttempts = write.maxAttempts || (open ? readStep(open).maxAttempts : 0);
-  if (isRetryable && isReported(run, open)) return;
-  const failures = (open ? readStep(open).failures : 0) + Number(error !== "");
-  const fields: StepRecordInit = { error, errorReason, failures, maxAttempts, resultJson: storeValue(s, row, result) };
-  if (open || write.usage) Object.assign(fields, chargeExecution(run, open, write.usage, spending));
-  if (isRetryable && hasAttemptsLeft(run, failures, maxAttempts)) {
-    Object.assign(saveOpenStep(run, write, open, fields), { settledFence: s.jobs.fence(row), begunFence: 0 });
+  // A function that is marked as running is started again only if the response to an update was lost.
+  if (known !== undefined && (known.isRunning || deadlineOf(known) > s.logTimeMs)) return { step: known };
+  const nanos = known ? readStepFacts(known).reserveNanos : start.reserveNanos;
+  const denial = nanos > 0 ? reserve(s, row, start.name, nanos) : undefined;
+  if (denial !== undefined) {
+    const step = known ?? addFunction(run, start, {});
+    if (denial.action === "reject") finishStep(run, step, failed(FailureReason.EXHAUSTED, denial.message));
+    else step.dueMs = s.logTimeMs + reservationRetryMs;
+    return { step, denial };
+  }
+  const runs = (known ? readStep(known).runs : 0) + 1;
+  const fields: StepFields = { runs, reservedUsd: usdOf(nanos), deadline: undefined };
+  // The function can act from now on, so this is when its undo and its pin begin.
+  if (runs === 1) fields.irreversible = start.irreversible;
+  if (known !== undefined) changeStep(run, known, fields);
+  const step = known ?? addFunction(run, start, fields);
+  stopListening(run, step);
+  step.isRunning = true;
+  if (runs === 1 && (start.undo || start.irreversible)) {
+    if (start.undo) addOwnUndo(run, step, start.undo);
+    if (start.irreversible) addPin(run, start.name);
+    reportToAncestors(run);
+  }
+  return { step };
+}
+
+function addFunction(run: Run, { name, common, maxAttempts, reserveNanos }: Start, fields: StepFields): Step {
+  const key = `${run.s.jobId(run.row)}/${Math.max(1, readDocument(run.s, run.row).iteration)}/${name}`;
+  return addStep(run, name, Object.assign(fields, common, { key, maxAttempts, reserveNanos }));
+}
+
+/** Records how a run of a function has ended. */
+export function finishFunction(run: Run, step: Step, finish: Omit<Finish, "name" | "run">): void {
+  const { s, row } = run;
+  const { result, error, discard, retryAfterMs } = finish;
+  step.isRunning = false;
+  const cost = chargeAttempt(run, step, finish.usage);
+  if (result !== undefined) {
+    noteResult(run, step, result);
+    const resultJson = storeValue(s, row, result);
+    return finishStep(run, step, { ...cost, state: StepState.COMPLETED, resultJson, error: "" });
+  }
+  const { failures: before, maxAttempts, irreversible } = readStep(step);
+  const failures = error === undefined ? before : before + 1;
+  if (error !== undefined && (discard || failures >= (maxAttempts || s.jobs.maxRetries(row)))) {
+    const reason = discard ? FailureReason.DISCARDED : FailureReason.EXHAUSTED;
+    finishStep(run, step, { ...cost, ...failed(reason, error), failures });
+    if (discard && irreversible) reviewPins(run);
     return;
   }
-  fields.state = error === "" ? StepState.COMPLETED : StepState.FAILED;
-  if (open !== undefined) return finishStep(run, open, fields);
-  // Nothing can be waiting for a new step, so it is added in its final state.
-  fields.kind = StepKind.RUN;
-  fields.afterVersion = afterVersion;
-  fields.inserted = inserted;
-  fields.uncancellable = write.uncancellable;
-  fields.startedAt = toTimestamp(Math.max(0, s.logTimeMs - Math.max(0, durationMs)));
-  addStep(run, write.name, fields);
-  if (!inserted) resetAttempts(run);
+  const dueMs = s.logTimeMs + (retryAfterMs ?? backoffMs(s, row, failures));
+  changeStep(run, step, { ...cost, ...(error !== undefined && { error, failures }), deadline: toTimestamp(dueMs) });
+  if (endingOf(run) === 0) step.dueMs = Math.max(1, dueMs);
+  else cancelStep(run, step);
 }
 
-/** The job's own count also limits a step, because crashes before the last attempt are not counted for any step. */
-export function hasAttemptsLeft({ s, row }: Run, failures: number, maxAttempts: number): boolean {
-  const ofJob = s.jobs.maxRetries(row);
-  const counted = s.jobs.attempt(row) - readDocument(s, row).attemptsBefore;
-  return failures < (maxAttempts || ofJob) && counted < Math.max(maxAttempts, ofJob);
+/** Tells a job that one of its functions can try again. */
+export function announceAttempt(run: Run, step: Step): void {
+  changeStep(run, step, { deadline: undefined });
+  wake(run);
 }
 
-/** Fails the running functions that have a single attempt, because a release would otherwise repeat them. */
-export function failSingleAttempts(s: State, row: number): void {
-  const run = findRun(s, row);
-  if (run === undefined) return;
-  const isSingle = (step: Step): boolean => (readStep(step).maxAttempts || s.jobs.maxRetries(row)) <= 1;
-  const running = listening(run, "attempt").filter((step) => step.begunFence === s.jobs.fence(row));
-  for (const step of running.filter(isSingle))
-    failInterrupted(run, step, "The step was interrupted: its worker released the job, as it does at a shutdown");
+export function runningFunctions(run: Run): Step[] {
+  return openStepsOf(run).filter(({ isRunning }) => isRunning);
 }
 
-function failInterrupted(run: Run, step: Step, error: string): void {
-  const fields = { failures: readStep(step).failures + 1, error, errorReason: "INTERRUPTED", state: StepState.FAILED };
-  finishStep(run, step, { ...fields, ...chargeExecution(run, step, undefined, {}) });
+/** Uses one attempt of each function whose worker can no longer report it. */
+export function interruptFunctions(run: Run): void {
+  const error = "The step was interrupted, because its worker lost or gave up the job.";
+  for (const step of runningFunctions(run)) finishFunction(run, step, { error });
 }
 
-const interruptionBytesMax = 1024;
-
-/**
- * Counts a failing attempt for the functions that had begun and have no outcome, and fails those without attempts left.
- * Returns how many attempts the job has in total, which is more than usual while a step with more attempts is open.
- */
-export function interruptFunctions(s: State, row: number, cause: Uint8Array): number | undefined {
-  const run = findRun(s, row);
-  const open = run ? listening(run, "attempt") : [];
-  if (run === undefined || open.length === 0) return undefined;
-  const error = `The step was interrupted: ${textOf(cause, 0, cutText(cause, 0, cause.length, interruptionBytesMax))}`;
-  const steps = open.map((step) => {
-    const { failures, maxAttempts, inserted } = readStep(step);
-    const wasRunning = step.begunFence === s.jobs.fence(row);
-    const fails = wasRunning && !hasAttemptsLeft(run, failures + 1, maxAttempts);
-    return { step, failures: failures + 1, maxAttempts, inserted, wasRunning, fails };
-  });
-  for (const { step, failures, wasRunning, fails } of steps) {
-    if (fails) failInterrupted(run, step, error);
-    else if (wasRunning) changeStep(run, step, { failures, error, errorReason: "INTERRUPTED" });
+/** Forgets that functions are running, without using an attempt. Pass the `change` of a job that is finishing. */
+export function abandonFunctions(run: Run, change?: DocumentEdit): void {
+  for (const step of runningFunctions(run)) {
+    step.isRunning = false;
+    changeStep(run, step, chargeAttempt(run, step, undefined, change));
+    if (endingOf(run) !== 0) cancelStep(run, step);
   }
-  // The attempt that is ending does not count, because the handler has yet to receive the failure.
-  if (steps.some(({ fails, inserted }) => fails && !inserted))
-    updateFacts(s, row, { attemptsBefore: s.jobs.attempt(row) });
-  return steps.reduce((max, { fails, maxAttempts }) => Math.max(max, fails ? 1 : maxAttempts), s.jobs.maxRetries(row));
 }

@@ -1,86 +1,78 @@
-// Durable steps. A job records each step under a name, so that its handler can run again without repeating the work. A
-// step runs a function on the worker, waits for something, or calls a child job. While the job has nothing to do, it is
-// suspended and holds no worker. Start reading at `tables.ts` and `write.ts`.
+// Durable steps. A job records each step before it acts, so that its handler can run again without repeating the work. The
+// server decides when a function runs, when the job waits, and whether it is parked or rolls back. ARCHITECTURE.md has the
+// rules. Start reading at `tables.ts`, `write.ts` and `ending.ts`.
 
-import { putText, type Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { putRange, putText, type Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ContinueCallCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
-import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
-import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepKind, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { FetchBatchJobTag, HeartbeatJobResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { refuse, Verb } from "@corvo/protocol";
+import { type DocumentEdit, readDocument, updateFacts } from "../../core/document.js";
 import { command, defineFeature, internalCommand, onTimer, rawCommand } from "../../core/feature.js";
+import { enter, leave } from "../../core/lists.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
-import { tenantOfJob, tenantOfQueue, visibleJobRow } from "../../core/resolve.js";
+import { isVisible, tenantOfJob, tenantOfQueue, visibleJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { JobState } from "../../core/tables/job-table.js";
-import { noteIntervention } from "../../lifecycle/ancestors.js";
-import { isFinished } from "../../lifecycle/finished-jobs.js";
+import { type FinishedState, JobState } from "../../core/tables/job-table.js";
+import { parkedFlag } from "../../lifecycle/suspension.js";
 import { countReservation, uncountReservation } from "../budgets/reservations.js";
-import { outputPosition } from "../output/entries.js";
-import { alignChild, cancelOpenSteps, reportToParent } from "./calls.js";
-import {
-  cancelIfWithoutSteps,
-  deferCancellation,
-  findCancellation,
-  isCancellationDone,
-  noteInterruption,
-} from "./cancellation.js";
-import { carryOverRefusal } from "./carry-over.js";
+import { reportToParent } from "./children.js";
 import {
   awaitsContinuation,
   callsToContinue,
-  childRetryRefusal,
+  continuationTable,
   continueCall,
-  optionsOfRevival,
-  reattachChild,
-  requestContinuation,
+  requestContinuations,
   valuesToContinue,
 } from "./continuation.js";
-import { forfeitReservations } from "./costs.js";
-import { listCalls } from "./deadlocks.js";
+import { listChildren } from "./deadlocks.js";
+import { advanceSoon, deferCancellation, deferEnd, rest } from "./ending.js";
 import { explainSteps } from "./explain.js";
-import { failSingleAttempts, interruptFunctions } from "./functions.js";
+import { abandonFunctions, announceAttempt, interruptFunctions, runningFunctions } from "./functions.js";
 import { checkSteps } from "./invariants.js";
+import { forgetKeptChildren, keepForParent, keptChildTable, listKeptChildren } from "./kept-children.js";
+import { previewLiveRetry, previewRetry, valuesOfNewJob } from "./new-job.js";
+import { finishStep, isSuspended, wake } from "./outcomes.js";
 import { questionRules } from "./questions.js";
 import { archivedSteps, currentCursor, liveSteps } from "./read.js";
-import { explainRepetition } from "./repetition.js";
-import { clearSteps, removeUnhandledFailures, reviseSteps, revisionRefusal, reviveSteps } from "./retry.js";
-import { noteAbandonedChildren, rollbackAckRefusal, startRollback } from "./rollback.js";
-import { previewRetry, retryRefusal } from "./selection.js";
+import { clearJournal, closeJournal } from "./restore.js";
+import { admitRetry, handleRetry, reopen, reviveWorkflow, unfinishedRefusal, warnOfFinalFailure } from "./retry.js";
+import { deleteSignals, signalJob } from "./signals.js";
+import { stopLater, stopTable } from "./stopping.js";
 import {
-  cancellationTable,
-  carryOverTable,
-  continuationTable,
+  countdownTable,
+  endingOf,
   findJournal,
   findRun,
+  findRunBySeq,
   journalTable,
   listenerTable,
-  orphanTable,
+  openStepsOf,
   signalTable,
   startEpoch,
   stepTable,
+  undoTable,
   usesSteps,
 } from "./tables.js";
-import { awaitUndoingChildren } from "./undoing-children.js";
-import { revealUnfinishedUndos } from "./unfinished-undos.js";
-import { deleteSignals } from "./unread-signals.js";
 import { checkWaitingSteps, listWaitingSteps, restoreWaitingSteps } from "./waiting.js";
-import { signalJob, timeOut } from "./waits.js";
+import { atDeadline } from "./waits.js";
 import { writeSteps } from "./write.js";
 
 export const steps = defineFeature({
+  // A finishing job's rows are removed in this order, and are found through its journal.
   tables: [
-    journalTable,
     stepTable,
     signalTable,
-    carryOverTable,
+    undoTable,
+    journalTable,
     listenerTable,
-    orphanTable,
+    countdownTable,
+    stopTable,
     continuationTable,
-    cancellationTable,
+    keptChildTable,
   ],
   jobFlags: [usesSteps],
-  holds: [questionRules, { kind: HoldKind.REPETITION, needsDecision: true, explain: explainRepetition }],
+  holds: [questionRules],
   commands: [
     rawCommand(Verb.WRITE_STEPS, writeSteps),
     command(StepService.method.signalJob, signalJob),
@@ -92,6 +84,8 @@ export const steps = defineFeature({
     liveSteps,
     archivedSteps,
     previewRetry,
+    previewLiveRetry,
+    valuesOfNewJob,
     callsToContinue,
     awaitsContinuation,
     valuesToContinue,
@@ -103,83 +97,79 @@ export const steps = defineFeature({
   },
   properties: { hasCallsToContinue: (s): boolean => continuationTable.count(s) > 0 },
   timers: [
-    onTimer(stepTable, timeOut),
-    onTimer(orphanTable, (s, orphan) => {
-      alignChild(s, orphan.seq, orphan.force);
-      orphan.remove();
+    onTimer(stepTable, (s, step) => {
+      const run = findRunBySeq(s, step.jobSeq);
+      if (run === undefined) return;
+      if (step.kind === StepKind.RUN) announceAttempt(run, step);
+      else finishStep(run, step, atDeadline(step));
     }),
+    onTimer(journalTable, (s, { seq }) => {
+      const run = findRunBySeq(s, seq);
+      if (run !== undefined) advanceSoon(run);
+    }),
+    onTimer(stopTable, stopLater),
   ],
   hooks: {
     describeLease(s, row, out) {
       putCursor(s, row, out, FetchBatchJobTag.stepsCursor);
-      const position = outputPosition(s, row);
-      if (position !== "") putText(out, FetchBatchJobTag.outputPosition, position);
+      const { buf, undoingStart, undoingEnd } = readDocument(s, row);
+      if (undoingEnd > 0) putRange(out, FetchBatchJobTag.undoing, buf, undoingStart, undoingEnd);
     },
     describeRenewal: (s, row, out) => putCursor(s, row, out, HeartbeatJobResponseTag.stepsCursor),
     countSteps: (s, job) =>
       typeof job === "number" ? findJournal(s, job)?.steps : archivedOwnedRecords(stepTable, job).length,
-    admitRevision: revisionRefusal,
-    revised: reviseSteps,
     admitMove(s, row, target) {
       if (tenantOfQueue(s, target, 0, target.length) === tenantOfJob(s, row)) return undefined;
       const message = `Job "${s.jobId(row)}" cannot move to another namespace, because it has steps or signals. Choose a queue in the same namespace.`;
       return refuse("WRONG_STATE", message);
     },
     moving: uncountReservation,
-    moved(s, row, from) {
+    moved(s, row) {
       countReservation(s, row);
       s.waitingSteps.set(row, s.queueOfJob(row), s.waitingSteps.stepsOf(row));
-      if (from !== s.queueOfJob(row)) noteIntervention(s, row);
     },
-    leased: requestContinuation,
-    attemptFailing: interruptFunctions,
-    extendFinalError: revealUnfinishedUndos,
-    leaseEnded(s, row, change) {
-      forfeitReservations(s, row, change);
-      cancelIfWithoutSteps(s, row);
+    leased(s, row) {
+      const journal = findJournal(s, row);
+      if (journal !== undefined) journal.wasToldToStop = journal.hasNewOutcome = false;
     },
-    interrupted: noteInterruption,
-    cutShort: failSingleAttempts,
-    deferCancellation,
-    awaitUndoingChildren,
-    isCancellationDone,
-    startRollback,
-    admitAck: rollbackAckRefusal,
-    iterationEnded(s, row) {
-      cancelIfWithoutSteps(s, row);
+    excusesAttempt(s, row, isRelease) {
       const run = findRun(s, row);
-      if (!run?.journal.steps && !run?.journal.lastCarryOver) return undefined;
-      clearSteps(run);
+      return (isRelease ? run?.journal.wasToldToStop : run && runningFunctions(run).length > 0) || undefined;
+    },
+    leaseEnded,
+    extendFinalError: warnOfFinalFailure,
+    deferEnd,
+    deferCancellation,
+    holdsEnded,
+    iterationEnded(s, row) {
+      const run = findRun(s, row);
+      if (!run?.journal.steps) return undefined;
+      clearJournal(run);
+      forgetKeptChildren(s, row, "all");
       return true;
     },
-    jobEnded(s, row, state, change) {
-      const run = findRun(s, row);
-      if (run !== undefined && state !== JobState.completed) noteAbandonedChildren(run);
-      reportToParent(s, row, state, change);
-      if (run !== undefined) cancelOpenSteps(run);
-    },
+    jobEnded,
+    jobArchived: keepForParent,
     jobRemoved(s, row) {
       s.waitingSteps.remove(row);
+      forgetKeptChildren(s, row, "all");
+    },
+    admitFailedJob(s, row) {
       const run = findRun(s, row);
-      if (run !== undefined) findCancellation(run)?.remove();
-      run?.journal.remove();
+      return run && unfinishedRefusal(run);
     },
-    failedJobReleased: removeUnhandledFailures,
-    admitRetry(s, job, _request, _action, queue) {
-      if (!isFinished(job.state)) return undefined;
-      const options = optionsOfRevival(s, job, queue);
-      const asChild = s.command.verb === Verb.CONTINUE_CALL ? undefined : childRetryRefusal(s, job, queue, options);
-      return asChild ?? retryRefusal(job, options) ?? carryOverRefusal(job, options);
+    failedJobReleased(s, row) {
+      const run = findRun(s, row);
+      if (run !== undefined) reopen(run);
     },
-    revived(s, row, _request, job, queue) {
-      if (!isFinished(job.state)) return; // An undeleted job keeps all its steps. See `undelete/workflows.ts`.
-      reviveSteps(s, row, job, queue);
-      if (job.jobFlags & usesSteps) reattachChild(s, row, job, queue);
-    },
+    handleRetry,
+    admitRetry,
+    revived: (s, row, _request, job) => reviveWorkflow(s, row, job),
     restoredFromBackup(s) {
       for (const journal of journalTable.rows(s)) startEpoch(s, journal);
     },
-    listWaits: listCalls,
+    listWaits: listChildren,
+    listNeededRecords: listKeptChildren,
     explainJob: explainSteps,
     restored: restoreWaitingSteps,
     check(s) {
@@ -192,4 +182,36 @@ export const steps = defineFeature({
 function putCursor(s: State, row: number, out: Writer, tag: number): void {
   const cursor = currentCursor(s, row);
   if (cursor !== "") putText(out, tag, cursor);
+}
+
+function leaseEnded(s: State, row: number, change: DocumentEdit | undefined): void {
+  const run = findRun(s, row);
+  if (run === undefined) return;
+  // Only a job that is finishing has a `change`, and only one that is being deleted is not visible.
+  if (change !== undefined || !isVisible(s, row)) return abandonFunctions(run, change);
+  interruptFunctions(run);
+  if (endingOf(run) !== 0) advanceSoon(run);
+}
+
+function holdsEnded(s: State, row: number): true | undefined {
+  const run = findRun(s, row);
+  if (run === undefined) return undefined;
+  requestContinuations(run);
+  if (s.jobs.hasFlag(row, parkedFlag) || endingOf(run) !== 0) {
+    rest(run);
+    advanceSoon(run);
+  } else if (!isSuspended(run)) return undefined;
+  // A function without a timer was waiting for the money that a hold has asked for.
+  else if (openStepsOf(run).some(({ kind, dueMs }) => kind === StepKind.RUN && dueMs === 0)) wake(run);
+  else enter(s, row, leave(s, row), JobState.waiting);
+  return true;
+}
+
+function jobEnded(s: State, row: number, state: FinishedState | 0, change: DocumentEdit | undefined): void {
+  reportToParent(s, row, state, change);
+  const run = findRun(s, row);
+  if (run === undefined) return;
+  closeJournal(run);
+  if (change?.facts !== undefined) change.facts.ending = 0;
+  else if (endingOf(run) !== 0) updateFacts(s, row, { ending: 0 });
 }

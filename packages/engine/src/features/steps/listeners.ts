@@ -1,8 +1,16 @@
-// The index from a signal, a step or an answer to the open waits that it would complete.
+// The index from a signal, a child or an answer to the open waits that it would end.
 
-import { StepKind, type StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
-import { readStep, workOfRow } from "./records.js";
-import { keyOf, listenerTable, listRows, type Run, type Step, stepTable, type Topic } from "./tables.js";
+import {
+  countAsListed,
+  keyOf,
+  listenerTable,
+  listRows,
+  type Run,
+  type Step,
+  stepTable,
+  type Topic,
+  workOfRow,
+} from "./tables.js";
 
 export function listen(run: Run, wait: Step, topic: Topic): void {
   const listener = listenerTable.add(run.s, wait.namespace, keyOf(run, topic));
@@ -12,21 +20,15 @@ export function listen(run: Run, wait: Step, topic: Topic): void {
   run.s.work.archivedBytes += workOfRow;
 }
 
-/** Adds the listeners of an open step that has been copied from another job or server. */
-export function listenAgain(run: Run, step: Step, { kind, signals, steps, question }: StepRecord): void {
-  if (kind === StepKind.RUN) listen(run, step, "attempt");
-  for (const signal of signals) listen(run, step, `signal:${signal}`);
-  for (const other of steps) listen(run, step, `step:${other}`);
-  if (question !== "") listen(run, step, "answer");
-}
-
 /** Removes a step's listeners and its timer, if it has any. */
 export function stopListening({ s }: Run, step: Step): void {
+  if (step.dueMs !== 0) step.dueMs = 0;
+  if (step.lastListener === 0) return;
   for (const listener of listRows(s, listenerTable, step.lastListener)) {
     listener.remove();
     s.work.archivedBytes += workOfRow;
   }
-  step.lastListener = step.dueMs = 0;
+  step.lastListener = 0;
 }
 
 /** Returns the oldest open wait for a topic among those that match. That is nearly always the oldest of all. */
@@ -38,29 +40,12 @@ export function oldestWait(run: Run, topic: Topic, matches: (wait: Step) => bool
   return listening(run, topic).find(matches);
 }
 
-/** Returns all open steps that listen for a topic, oldest first. */
+/** Returns all open waits for a topic, oldest first. */
 export function listening(run: Run, topic: Topic): Step[] {
   const { s, journal } = run;
   const all = listenerTable.findAll(s, journal.namespace, keyOf(run, topic));
-  s.work.archivedBytes += all.length * workOfSkippedWait;
-  return all.map(({ step }) => stepTable.bySerial(s, step)!);
+  return countAsListed(s, all).map(({ step }) => stepTable.bySerial(s, step)!);
 }
-
-/**
- * Returns the open wait that gets a signal: the oldest of those that the handler has reached last. An earlier wait may be
- * the loser of a race, which some languages cannot cancel, and whose result nobody would look at.
- */
-export function waitForSignal(run: Run, name: string): Step | undefined {
-  let chosen: Step | undefined;
-  let latest = -1;
-  for (const wait of listening(run, `signal:${name}`)) {
-    const { afterVersion } = readStep(wait);
-    if (afterVersion > latest && isInTime(run, wait)) [chosen, latest] = [wait, afterVersion];
-  }
-  return chosen;
-}
-
-const workOfSkippedWait = 16;
 
 /** Reports whether a wait's deadline is still ahead. Anything that arrives later is too late, even before the next tick. */
 export function isInTime({ s }: Run, wait: Step): boolean {

@@ -1,53 +1,59 @@
 // Returns step records to workers and other readers. A cursor consists of an epoch and a version. Within one epoch
 // records are never removed, so a reader needs only the records that have changed since its version.
 
-import { putBytes, putRange } from "@corvo/gen/corvo/fast/runtime.js";
+import { create } from "@bufbuild/protobuf";
+import { beginMessage, endMessage, putBytes, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { type StoredUndo, StoredUndoSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
+import { encodeStepUpdateResult, StepRecordTag, StepUpdateResultTag } from "@corvo/gen/corvo/v1/step_fast.js";
 import {
-  encodeStepUpdateResult,
-  StepRecordReader,
-  StepRecordTag,
-  StepUpdateResultTag,
-} from "@corvo/gen/corvo/v1/step_fast.js";
-import { type ListStepsResponse, StepRecordSchema, UnreadSignalSchema } from "@corvo/gen/corvo/v1/step_pb.js";
+  type ListStepsResponse,
+  StepRecordSchema,
+  StepUndoSchema,
+  UnreadSignalSchema,
+} from "@corvo/gen/corvo/v1/step_pb.js";
 import { limits } from "@corvo/protocol";
 import type { JobRef } from "../../core/hooks.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { LazyValues, readValue, type ValueRange, ValueUnreadable } from "../../core/read-values.js";
 import { findSeq40 } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { decode, encodeUtf8, replaceField, textOf } from "../../core/tables/bytes.js";
+import { decode, encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { isReference } from "../../core/tables/value-reference.js";
 import type { Tenant } from "../../core/tenant.js";
-import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import type { ParsedId } from "../../lifecycle/reads.js";
-import { generationsIn } from "./carry-over.js";
-import { readStep, valueLength, versionOf } from "./records.js";
+import { putFieldsExcept, readStep, valueLength } from "./records.js";
 import {
-  carryOversOf,
-  carryOverTable,
   findJournal,
+  findRun,
   type Journal,
+  listRows,
+  type Run,
   type Step,
   signalsOf,
   signalTable,
   stepsOf,
   stepTable,
+  undosOf,
+  undoTable,
 } from "./tables.js";
+import { describeUndo } from "./undos.js";
 
 /** A response takes no further records once it has this many bytes. */
 const responseBytesMax = 2 * 1024 * 1024;
 /** A page has at most this many records, and a `WriteSteps` result this many more than its update has written. */
 const pageStepsMax = 2000;
+/** About what one undo adds to a response. */
+const undoBytes = 100;
 
-/** A position in the history of a job's steps. A job without steps or carry-overs has an empty epoch. */
+/** A position in the history of a job's steps. A job without steps has an empty epoch. */
 interface Position {
   epoch: string;
   version: number;
 }
 
 function latestPosition(journal: Journal | undefined): Position {
-  if (!journal?.steps && !journal?.lastCarryOver) return { epoch: "", version: 0 };
+  if (!journal?.steps) return { epoch: "", version: 0 };
   return { epoch: `${journal.epochFence}-${journal.epochSerial}-`, version: journal.version };
 }
 
@@ -59,47 +65,52 @@ function formatCursor({ epoch, version }: Position): string {
 function parseCursor(cursor: string, latest: Position): number | undefined {
   if (cursor === "") return 0;
   const isCurrent = latest.epoch !== "" && cursor.startsWith(latest.epoch);
-  const version = isCurrent ? Number(cursor.slice(latest.epoch.length).replace(cancellingMark, "")) : -1;
+  const version = isCurrent ? Number(cursor.slice(latest.epoch.length)) : -1;
   return Number.isInteger(version) && version >= 0 && version <= latest.version ? version : undefined;
 }
 
-/** A worker learns from a changed cursor that its job is cancelling. `ListSteps` does not say so, and omits the mark. */
-const cancellingMark = "-c";
-
-function cursorForWorker(s: State, row: number, position: Position): string {
-  const cursor = formatCursor(position);
-  return cursor !== "" && s.jobs.hasFlag(row, cancellingFlag) ? cursor + cancellingMark : cursor;
-}
-
 export function currentCursor(s: State, row: number): string {
-  return cursorForWorker(s, row, latestPosition(findJournal(s, row)));
+  return formatCursor(latestPosition(findJournal(s, row)));
 }
 
 /** Adds the records that have changed since a cursor to a `StepUpdateResult`. What does not fit is left to `ListSteps`. */
 export function putChanges(s: State, row: number, cursor: string, written: number): void {
   const { out } = s;
-  const journal = findJournal(s, row);
-  const latest = latestPosition(journal);
-  // Only the first page of `ListSteps` has the generations and the prefix of the keys, so a worker must not start without it.
-  let version = cursor === "" && journal?.lastCarryOver ? undefined : parseCursor(cursor, latest);
+  const run = findRun(s, row);
+  const latest = latestPosition(run?.journal);
+  let version = parseCursor(cursor, latest);
   if (version === undefined || latest.version - version > written + pageStepsMax || out.pos >= responseBytesMax)
-    return encodeStepUpdateResult(out, { cursor, version, hasMore: version !== latest.version });
-  for (const step of stepsOf(s, journal, version)) {
-    if (out.pos >= responseBytesMax || !putRecord(s, row, step)) break;
+    return encodeStepUpdateResult(out, { cursor, hasMore: version !== latest.version });
+  let hasMore = false;
+  for (const step of run ? listRows(s, stepTable, run.journal.lastStep, (one) => one.version > version!) : []) {
+    hasMore = out.pos >= responseBytesMax || !putRecord(run!, step);
+    if (hasMore) break;
     version = step.version;
   }
-  const hasMore = version < latest.version;
-  encodeStepUpdateResult(out, { cursor: cursorForWorker(s, row, { epoch: latest.epoch, version }), version, hasMore });
+  encodeStepUpdateResult(out, { cursor: formatCursor(hasMore ? { ...latest, version } : latest), hasMore });
+}
+
+/** Reports whether a field of a stored step belongs to `StepFacts`, which callers do not get. */
+function isPrivate(tag: number): boolean {
+  return tag >>> 3 >= 100;
 }
 
 /** Returns false if the step's result cannot be read. `ListSteps` then reports the damage. */
-function putRecord(s: State, row: number, step: Step): boolean {
+function putRecord({ s, row }: Run, step: Step): boolean {
   const { buf, start, end, resultJsonStart, resultJsonEnd } = readStep(step);
-  if (isReference(buf, resultJsonStart, resultJsonEnd)) {
-    const value = readValue(s, { seq: step.jobSeq, createdMs: s.jobs.createdMs(row) }, "result", buf, resultJsonStart);
-    if (value instanceof ValueUnreadable) return false;
-    putBytes(s.out, StepUpdateResultTag.steps, replaceField(step.bytes, StepRecordTag.resultJson, value));
-  } else putRange(s.out, StepUpdateResultTag.steps, buf, start, end);
+  const job = { seq: step.jobSeq, createdMs: s.jobs.createdMs(row) };
+  const value = isReference(buf, resultJsonStart, resultJsonEnd) && readValue(s, job, "result", buf, resultJsonStart);
+  if (value instanceof ValueUnreadable) return false;
+  const at = beginMessage(s.out, StepUpdateResultTag.steps, end - start);
+  putFieldsExcept(
+    s.out,
+    buf,
+    start,
+    end,
+    (tag) => isPrivate(tag) || (value !== false && tag === StepRecordTag.resultJson),
+  );
+  if (value !== false) putBytes(s.out, StepRecordTag.resultJson, value);
+  endMessage(s.out, at);
   return true;
 }
 
@@ -112,56 +123,62 @@ interface Source {
   latest: Position;
   stepsAfter(version: number): { version: number; bytes: Uint8Array }[];
   signals(): Uint8Array[];
-  carryOvers(): Uint8Array[];
+  undos(): StoredUndo[];
 }
 
 /** Returns a page of an unfinished job's steps, or undefined if the job is not in memory. */
 export function liveSteps(s: State, tenant: Tenant, id: ParsedId, cursor: string): StepPage | undefined {
   const row = findSeq40(s, tenant, id.createdMs, id.seq40);
   if (row < 0) return undefined;
-  const journal = findJournal(s, row);
+  const run = findRun(s, row);
   return readPage(s, cursor, {
     job: { seq: s.jobs.seq(row), createdMs: id.createdMs },
-    latest: latestPosition(journal),
-    stepsAfter: (version) => stepsOf(s, journal, version),
-    signals: () => signalsOf(s, journal).map(({ bytes }) => bytes),
-    carryOvers: () => carryOversOf(s, journal).map(({ bytes }) => bytes),
+    latest: latestPosition(run?.journal),
+    stepsAfter: (version) => (run ? stepsOf(run, version) : []),
+    signals: () => (run ? signalsOf(run).map(({ bytes }) => bytes) : []),
+    undos: () => (run ? undosOf(run).map((undo) => undo.load()) : []),
   });
 }
 
 /** Returns a page of the steps in a finished job's record. The caller must have checked that the tenant may see the job. */
 export function archivedSteps(s: State, _tenant: Tenant, record: Uint8Array, cursor: string): StepPage {
   const job = new ArchivedJobReader().read(record);
-  const reader = new StepRecordReader();
-  const steps = archivedOwnedRecords(stepTable, job).map((bytes) => ({
-    bytes,
-    version: versionOf(reader.read(bytes)),
-  }));
+  const steps = archivedOwnedRecords(stepTable, job).map((bytes, i) => ({ bytes, version: i + 1 }));
   const epoch = steps.length === 0 ? "" : `f${job.fence}-${job.endedIndex}-${job.endedMs}-`;
   return readPage(s, cursor, {
     job,
-    latest: { epoch, version: steps.at(-1)?.version ?? 0 },
+    latest: { epoch, version: steps.length },
     stepsAfter: (version) => steps.filter((step) => step.version > version),
     signals: () => archivedOwnedRecords(signalTable, job),
-    carryOvers: () => archivedOwnedRecords(carryOverTable, job),
+    undos: () => archivedOwnedRecords(undoTable, job).map((bytes) => decode(StoredUndoSchema, bytes)),
   });
 }
 
-function readPage(s: State, cursor: string, { job, latest, stepsAfter, signals, carryOvers }: Source): StepPage {
+function readPage(s: State, cursor: string, { job, latest, stepsAfter, signals, undos }: Source): StepPage {
   const values = new LazyValues(s, job);
   const from = parseCursor(cursor, latest);
   const steps: StepPage["steps"] = [];
   const unreadSignals: StepPage["unreadSignals"] = [];
   let version = from ?? 0;
   let size = 0;
-  for (const step of stepsAfter(version).slice(0, pageStepsMax)) {
+  const changed = stepsAfter(version);
+  const undosByStep = new Map<string, StoredUndo[]>();
+  for (const undo of changed.length > 0 ? undos() : []) {
+    if (!undosByStep.has(undo.holder)) undosByStep.set(undo.holder, []);
+    undosByStep.get(undo.holder)!.push(undo);
+  }
+  for (const step of changed.slice(0, pageStepsMax)) {
     if (size >= responseBytesMax) break;
     const { bytes } = step;
-    steps.push(decode(StepRecordSchema, bytes));
-    size += bytes.length + resolveLazily(values, steps.at(-1)!, "resultJson");
+    const w = new Writer(bytes.length);
+    putFieldsExcept(w, bytes, 0, bytes.length, isPrivate);
+    const record = decode(StepRecordSchema, w.view());
+    record.undos = (undosByStep.get(record.name) ?? []).map((undo) => create(StepUndoSchema, describeUndo(undo)));
+    steps.push(record);
+    size += bytes.length + resolveLazily(values, record, "resultJson") + record.undos.length * undoBytes;
     version = step.version;
   }
-  const hasMore = version < latest.version;
+  const hasMore = steps.length < changed.length;
   for (const bytes of hasMore ? [] : signals()) {
     const signal = decode(UnreadSignalSchema, bytes);
     // Signals can be this large only if `--max-payload-size` was raised. The later ones are then listed without values.
@@ -169,10 +186,8 @@ function readPage(s: State, cursor: string, { job, latest, stepsAfter, signals, 
     size += resolveLazily(values, signal, "valueJson");
     unreadSignals.push(signal);
   }
-  const next = formatCursor({ epoch: latest.epoch, version });
-  const restarted = from === undefined;
-  const generations = generationsIn(cursor === "" || restarted ? carryOvers() : []);
-  return { steps, unreadSignals, generations, cursor: next, version, hasMore, restarted, values: values.ranges };
+  const next = formatCursor(hasMore ? { ...latest, version } : latest);
+  return { steps, unreadSignals, cursor: next, hasMore, restarted: from === undefined, values: values.ranges };
 }
 
 /** If a field holds a reference, makes it return the value instead, and returns the value's length. */

@@ -1,37 +1,39 @@
-// Stores step records and unread signals, and keeps the journal's lists, counts and version in step with them. What a
-// change causes, such as waking the job, is in `finish.ts`.
+// Stores the records of steps, and keeps the journal's lists, size and version in step with them. What an outcome causes,
+// such as waking the job, is in `outcomes.ts`.
 
 import { putRaw, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import {
+  encodeStepFacts,
+  type StepFactsInit,
+  StepFactsReader,
+  StepFactsTag,
+} from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { type StepFacts, StepFactsSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
+import {
   encodeStepRecord,
-  encodeUnreadSignal,
   type StepRecordInit,
   StepRecordReader,
   StepRecordTag,
 } from "@corvo/gen/corvo/v1/step_fast.js";
-import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepKind, type StepRecord, StepRecordSchema, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
 import { limits } from "@corvo/protocol";
-import { fieldEnd, textOf, varintAt } from "../../core/tables/bytes.js";
+import { decode, fieldEnd, textOf, varintAt } from "../../core/tables/bytes.js";
 import { isReference, parseReference } from "../../core/tables/value-reference.js";
 import { markStartedWorkflow } from "../../lifecycle/clear.js";
-import {
-  endDormancy,
-  keyOf,
-  link,
-  type Run,
-  type Signal,
-  type Step,
-  signalTable,
-  stepTable,
-  unlink,
-} from "./tables.js";
+import { interruptWorker } from "../../lifecycle/leases.js";
+import { changedSteps, keyOf, openSteps, type Run, type Step, stepTable, workOfRow } from "./tables.js";
 
-/** Each row that a command changes counts as this many written bytes, so that `writtenBytesMax` limits their number. */
-export const workOfRow = 512;
+/** Some fields of a stored step. In a change, a field that is undefined is removed. */
+export type StepFields = StepRecordInit & StepFactsInit;
 
+/** A decoded step, for code that does not run for every step. */
+export type StoredStep = Omit<StepRecord, "$typeName"> & Omit<StepFacts, "$typeName">;
+
+const tags: Record<string, number> = { ...StepRecordTag, ...StepFactsTag };
 const w = new Writer(4096);
 const record = new StepRecordReader();
+const facts = new StepFactsReader();
 const timestamp = new TimestampReader();
 
 export function findStep(run: Run | undefined, name: string): Step | undefined {
@@ -43,18 +45,27 @@ export function readStep(step: Step): StepRecordReader {
   return step.read(record);
 }
 
-export function nameOf(r: StepRecordReader): string {
-  return textOf(r.buf, r.nameStart, r.nameEnd);
+/** Does the same for the fields that only the server knows. */
+export function readStepFacts(step: Step): StepFactsReader {
+  return step.read(facts);
 }
 
-/** Reports whether a rollback would undo a step. One that has only `undoVersion` became final when its job completed. */
-export function hasUndo(r: StepRecordReader): boolean {
-  return r.undoKeyEnd > r.undoKeyStart;
+export function decodeStep(bytes: Uint8Array): StoredStep {
+  return { ...decode(StepFactsSchema, bytes), ...decode(StepRecordSchema, bytes) };
 }
 
-/** Returns the version of a finished step's latest change. */
-export function versionOf(r: StepRecordReader): number {
-  return Math.max(r.handledVersion, r.finishedVersion, r.undoVersion, r.childCheckedVersion);
+export function nameOf(step: Step): string {
+  const { buf, nameStart, nameEnd } = readStep(step);
+  return textOf(buf, nameStart, nameEnd);
+}
+
+export function childIdOf(step: Step): string {
+  const { buf, childJobIdStart, childJobIdEnd } = readStep(step);
+  return textOf(buf, childJobIdStart, childJobIdEnd);
+}
+
+export function enqueuesChild({ kind }: { kind: number }): boolean {
+  return kind === StepKind.CALL || kind === StepKind.START;
 }
 
 export function toTimestamp(ms: number): { seconds: number; nanos: number } {
@@ -65,6 +76,12 @@ export function toTimestamp(ms: number): { seconds: number; nanos: number } {
 export function timestampMs(buf: Uint8Array, start: number, end: number): number {
   const { seconds, nanos } = timestamp.read(buf, start, end);
   return seconds * 1000 + Math.ceil(nanos / 1e6);
+}
+
+/** Returns a step's deadline in Unix milliseconds, or 0 if it has none. */
+export function deadlineOf(step: Step): number {
+  const { buf, deadlineStart, deadlineEnd } = readStep(step);
+  return timestampMs(buf, deadlineStart, deadlineEnd);
 }
 
 /** Returns what a result or signal counts towards its size limit. The cap lets the limit grow with `--max-payload-size`. */
@@ -82,109 +99,85 @@ export function hasRoom(run: Run | undefined, bytes: number): boolean {
 }
 
 /** Adds the record of a new step, which is open unless `fields` has another state. It fills in the rest of `fields`. */
-export function addStep(run: Run, name: string, fields: StepRecordInit): Step {
-  const { s, row, journal } = run;
+export function addStep(run: Run, name: string, fields: StepFields): Step {
   fields.name = name;
-  fields.afterVersion = Math.min(fields.afterVersion ?? 0, journal.version);
-  fields.createdVersion = ++journal.version;
-  fields.attempt = s.jobs.attempt(row);
-  fields.startedAt ??= toTimestamp(s.logTimeMs);
+  fields.createdVersion = run.journal.version + 1;
+  fields.startedAt = toTimestamp(run.s.logTimeMs);
   fields.state ??= StepState.OPEN;
-  stampFinish(run, fields);
-  encodeStepRecord(w.reset(), fields);
+  putFields(w.reset(), run, fields);
   return insertStep(run, name, w.view());
 }
 
-/** Adds an encoded record at the journal's current version. */
+/** Adds an encoded step. */
 export function insertStep(run: Run, name: string, bytes: Uint8Array): Step {
   const { s, row, journal } = run;
   const step = stepTable.add(s, journal.namespace, keyOf(run, name), bytes);
-  step.jobSeq = s.jobs.seq(row);
+  step.jobSeq = journal.seq;
+  step.kind = readStep(step).kind;
   if (journal.steps++ === 0) markStartedWorkflow(s, row);
-  append(run, step);
-  if (step.kind === StepKind.ROLLBACK) journal.hasRollback = true;
+  noteChange(run, step);
   return step;
 }
 
-/** Replaces some fields of a step's record. To finish a step, call `finishStep` instead. */
-export function changeStep(run: Run, step: Step, change: StepRecordInit): void {
+/** Replaces some fields of a step. To give it an outcome, call `finishStep` instead. */
+export function changeStep(run: Run, step: Step, change: StepFields): void {
   const { s, journal } = run;
-  journal.version++;
-  const keepsOutcome = journal.hasRollback && step.isOpen && change.state && readStep(step).finishedVersion > 0;
-  const fields = keepsOutcome ? withEarlierOutcome(run, step, change) : change;
-  if (!keepsOutcome) stampFinish(run, fields);
-  const replaced = Object.keys(fields).map((name): number => StepRecordTag[name as keyof StepRecordInit]);
+  const replaced = Object.keys(change).map((name) => tags[name]);
   const { buf, start, end } = readStep(step);
-  w.reset();
+  putFieldsExcept(w.reset(), buf, start, end, (tag) => replaced.includes(tag));
+  putFields(w, run, change);
+  step.bytes = w.view();
+  journal.lastStep = changedSteps.remove(s, journal.lastStep, step);
+  noteChange(run, step);
+}
+
+/** Copies the fields of an encoded message, apart from those whose tags match. */
+export function putFieldsExcept(
+  out: Writer,
+  buf: Uint8Array,
+  start: number,
+  end: number,
+  matches: (tag: number) => boolean,
+): void {
   for (let at = start, next = 0; at < end; at = next) {
     next = fieldEnd(buf, at, end);
-    if (!replaced.includes(varintAt(buf, at))) putRaw(w, buf, at, next);
+    if (!matches(varintAt(buf, at))) putRaw(out, buf, at, next);
   }
-  encodeStepRecord(w, fields);
-  step.bytes = w.view();
-  journal.lastStep = unlink(s, stepTable, journal.lastStep, step);
-  append(run, step);
 }
 
-/** Closes a call that `reopenCall` has left with its outcome. Only the news about its child's undos is recorded. */
-function withEarlierOutcome({ journal }: Run, call: Step, change: StepRecordInit): StepRecordInit {
-  const { error, errorReason } = call.load();
-  const state = errorReason === "JOB_CANCELLED" ? StepState.CANCELLED : StepState.FAILED;
-  return { ...change, state, error, errorReason, childCheckedVersion: journal.version };
+function putFields(out: Writer, { s, journal }: Run, fields: StepFields): void {
+  encodeStepRecord(out, fields);
+  encodeStepFacts(out, fields);
+  if (fields.state === StepState.COMPLETED || fields.state === StepState.FAILED)
+    encodeStepRecord(out, { finishedVersion: journal.version + 1, finishedAt: toTimestamp(s.logTimeMs) });
 }
 
-/** The fields that take a finished step's outcome away. */
-export const withoutOutcome: StepRecordInit = {
-  state: StepState.OPEN,
-  error: "",
-  errorReason: "",
-  finishedVersion: 0,
-  handledVersion: 0,
-  receivedVersion: 0,
-  finishedAt: undefined,
-};
-
-function stampFinish({ s, journal }: Run, fields: StepRecordInit): void {
-  if ((fields.state ?? StepState.OPEN) === StepState.OPEN) return;
-  fields.finishedVersion = journal.version;
-  fields.finishedAt = toTimestamp(s.logTimeMs);
-}
-
-/** Each signal or step that an open wait listens for counts this much towards `limits.stepsBytesMax`. */
+/** Each signal or child that an open wait listens for counts this much towards `limits.stepsBytesMax`. */
 export const listenerSize = 200;
 
 /** Makes a step the journal's latest change, and derives its columns from its record. */
-function append(run: Run, step: Step): void {
+function noteChange(run: Run, step: Step): void {
   const { s, journal } = run;
   const r = readStep(step);
-  step.kind = r.kind;
-  if (hasUndo(r)) journal.hadUndo = true;
-  step.isOpen = r.state === StepState.OPEN;
-  if (!step.isOpen) endDormancy(run, step);
-  step.version = journal.version;
-  const listeners = step.isOpen ? r.signalsCount + r.stepsCount : 0;
-  const inValue = countedSize(valueLength(r.buf, r.resultJsonStart, r.resultJsonEnd));
-  const size = r.end - r.start + inValue + listeners * listenerSize;
+  const isOpen = r.state === StepState.OPEN;
+  let size = r.end - r.start + countedSize(valueLength(r.buf, r.resultJsonStart, r.resultJsonEnd));
+  if (isOpen) size += (r.signalsCount + r.childrenCount) * listenerSize;
+  if (enqueuesChild(step)) {
+    const { buf, childResultJsonStart, childResultJsonEnd } = readStepFacts(step);
+    size += countedSize(valueLength(buf, childResultJsonStart, childResultJsonEnd));
+  }
   journal.size += size - step.size;
   step.size = size;
-  journal.lastStep = link(s, stepTable, journal.lastStep, step);
+  if (isOpen && !step.isOpen) journal.lastOpen = openSteps.append(s, journal.lastOpen, step);
+  if (!isOpen && step.isOpen) journal.lastOpen = openSteps.remove(s, journal.lastOpen, step);
+  step.isOpen = isOpen;
+  step.version = moveCursor(run);
+  journal.lastStep = changedSteps.append(s, journal.lastStep, step);
   s.work.archivedBytes += workOfRow;
 }
 
-/** Adds a signal behind all other unread signals. `stored` is its text or a reference to it. */
-export function addSignal(run: Run, name: string, stored: Uint8Array, sentMs: number): void {
-  const { s, journal } = run;
-  encodeUnreadSignal(w.reset(), { name, valueJson: stored, sentAt: toTimestamp(sentMs) });
-  const signal = signalTable.add(s, journal.namespace, keyOf(run, name), w.view());
-  signal.size = w.pos + countedSize(valueLength(stored));
-  journal.signals++;
-  journal.lastSignal = link(s, signalTable, journal.lastSignal, signal);
-  s.work.archivedBytes += workOfRow;
-}
-
-/** Removes an unread signal. The caller takes over its value. */
-export function removeSignal({ s, journal }: Run, signal: Signal): void {
-  journal.lastSignal = unlink(s, signalTable, journal.lastSignal, signal);
-  journal.signals--;
-  signal.remove();
+/** Gives the job a new version, and returns it. A worker that is running the job gets a notice. */
+export function moveCursor({ s, row, journal, isByWorker }: Run): number {
+  if (!isByWorker) interruptWorker(s, row);
+  return ++journal.version;
 }

@@ -1,322 +1,253 @@
-// Removes the steps that a retry or a revision runs again. `selection.ts` decides which steps those are.
+// A retry continues a workflow with the same keys and children. It opens the failed steps whose errors ended the handler,
+// and the steps that the job's end has cancelled. Nothing else that is recorded ever changes.
 
-import { putRaw, Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
-import {
-  encodeStepRecord,
-  StepRecordReader,
-  StepRecordTag,
-  UnreadSignalReader,
-} from "@corvo/gen/corvo/v1/step_fast.js";
-import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
-import { quoted, type Refusal, refuse } from "@corvo/protocol";
-import type { Revision } from "../../core/hooks.js";
-import { archivedOwnedRecords } from "../../core/owned-records.js";
+import { type ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { StepKind, StepState, UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { formatJobId, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
+import { readDocument, updateFacts } from "../../core/document.js";
+import type { End, JobRef, RetryOptions } from "../../core/hooks.js";
+import { makePending } from "../../core/lists.js";
 import type { State } from "../../core/state.js";
-import { replaceField, textOf } from "../../core/tables/bytes.js";
+import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
+import { EventType } from "../../core/tables/event-types.js";
 import { JobState } from "../../core/tables/job-table.js";
-import type { Queue } from "../../core/tables/queues.js";
-import { isReference, parseReference } from "../../core/tables/value-reference.js";
-import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
-import { totalsOf } from "../../lifecycle/ancestors.js";
-import { addHold, holdLater, holdsOf } from "../../lifecycle/holds.js";
-import type { RetryOptions } from "../../lifecycle/job-commands.js";
-import { endSuspension } from "../../lifecycle/suspension.js";
-import { alignChildLater, cancelOpenSteps } from "./calls.js";
-import { cancellingRefusal, findCancellation, forgetInterruption, startCancelling } from "./cancellation.js";
-import { clearCarryOvers, forgetDeadlines, renewKey, reviveCarryOvers } from "./carry-over.js";
-import { optionsOfRevival, reopenCall } from "./continuation.js";
-import { reopenFunction } from "./functions.js";
+import { markStartedWorkflow } from "../../lifecycle/clear.js";
+import { isFinished } from "../../lifecycle/finished-jobs.js";
+import { restoreHolds } from "../../lifecycle/holds.js";
+import { parkedFlag } from "../../lifecycle/suspension.js";
+import { addContinuation, attachChild, awaitChild } from "./continuation.js";
+import { advanceSoon, rest, stopEnding } from "./ending.js";
+import { forgetKeptChildren } from "./kept-children.js";
+import { retryAsNew } from "./new-job.js";
+import { finishStep } from "./outcomes.js";
+import { findOrigin, hasUndos, reportToAncestors, reviewPins } from "./pins.js";
 import {
-  addSignal,
   changeStep,
+  enqueuesChild,
   findStep,
-  insertStep,
-  nameOf,
   readStep,
-  removeSignal,
-  timestampMs,
-  versionOf,
-  workOfRow,
+  readStepFacts,
+  type StepFields,
+  type StoredStep,
 } from "./records.js";
-import { holdForRetry, holdForRevision } from "./repetition.js";
-import { forgetRollback, giveUpBlockingChildren } from "./rollback.js";
-import {
-  hasUndosLeft,
-  isUnfinishedWithUndo,
-  rollbackRetryRefusal,
-  startsOver,
-  stepsToUndo,
-} from "./rollback-records.js";
-import {
-  continuesChild,
-  hasChild,
-  hasLostWinner,
-  isCompletedFunction,
-  keepsOutdatedChild,
-  noSuchStep,
-  renewsCancelledKey,
-  repeatsSettledFailure,
-  type Selection,
-  selectContinued,
-  selectFrom,
-  selectNewKeys,
-  selectRepeated,
-  selectUnhandledFailures,
-  staysCancelling,
-} from "./selection.js";
-import {
-  findOrAddRun,
-  findRun,
-  type Run,
-  type Step,
-  signalsOf,
-  signalTable,
-  startEpoch,
-  stepsOf,
-  stepTable,
-  unlink,
-  usesSteps,
-} from "./tables.js";
-import { abandonedUndos, callContinuedBesideUndo, describeUndos, recordsOf } from "./unfinished-undos.js";
+import { archivedWorkflow, type History, liveWorkflow, restoreJournal } from "./restore.js";
+import { endingOf, findRun, type Run, type Step, stepsOf, updateWorkflow, usesSteps } from "./tables.js";
+import { currentUndo, setUndoState } from "./undos.js";
+import { outcomeOfChild, restartWait } from "./waits.js";
 
-const record = new StepRecordReader();
-const unread = new UnreadSignalReader();
+const document = new JobDocumentReader();
+const request = new EnqueueRequestReader();
 
-export function revisionRefusal(s: State, row: number, revision: Revision): Refusal | undefined {
-  const { hasNewInput, fromStep, fromStart, keepSteps } = revision;
-  const run = findRun(s, row);
-  // A job that is held instead of dying can start over once it has rolled back.
-  const hasRolledBack = run?.journal.hasRollback && startsOver(revision) && !hasUndosLeft(recordsOf(s, row));
-  const refusal = hasRolledBack ? undefined : cancellingRefusal(s, row, revision);
-  if (refusal !== undefined) return refusal;
-  if (fromStep !== "" && !findStep(run, fromStep)) return noSuchStep(s.jobId(row), fromStep);
-  const ofRollback = hasRolledBack ? rollbackRetryRefusal(s.jobId(row), recordsOf(s, row), revision) : undefined;
-  if (ofRollback !== undefined) return ofRollback;
-  const undoRefusal = run && (abandonedUndoRefusal(run, revision) ?? lostUndoRefusal(run, revision));
-  if (undoRefusal !== undefined) return undoRefusal;
-  if (!hasNewInput || fromStart || !run?.journal.steps) return undefined;
-  if (fromStep !== "" || keepSteps) return keptCallRefusal(run, fromStep);
-  const message = `Job "${s.jobId(row)}" has recorded steps, which may depend on its old payload or checkpoint. Choose which steps run again with "from_step" or "from_start", or set "keep_steps".`;
-  return refuse("REQUIRED", message, { field: "from_step" });
+/** Returns the steps that a retry opens again. */
+export function reopenedSteps({ facts, steps }: History): StoredStep[] {
+  const failed = new Set(facts.failedSteps);
+  return steps.filter(
+    ({ name, state }) => state === StepState.CANCELLED || (state === StepState.FAILED && failed.has(name)),
+  );
 }
 
-/** Rejects a revision that repeats a step before its undo has run, because the record with the key to undo would be lost. */
-function lostUndoRefusal(run: Run, { fromStep, fromStart }: Revision): Refusal | undefined {
-  if (fromStep === "" && !fromStart) return undefined;
-  const steps = recordsOf(run.s, run.row);
-  const isRepeated = selectRepeated(steps, { fromStep, fromStart, keepSteps: false });
-  const calls = steps.flatMap((bytes) => (record.read(bytes).blocksRollback ? nameOf(record) : []));
-  const lost = [...stepsToUndo(steps), ...calls].find((name) => isRepeated(readStep(findStep(run, name)!)));
-  if (lost === undefined) return undefined;
-  const message = `Job "${run.s.jobId(run.row)}" would repeat step ${quoted(lost)} without having undone it. Choose a later step, or roll the job back by cancelling it and then approving it.`;
-  return refuse("WRONG_STATE", message, { field: "from_step" });
-}
-
-/** A job that is held instead of dying must not start over either while one of its undos is unfinished. */
-function abandonedUndoRefusal({ s, row, journal }: Run, { fromStep, fromStart }: Revision): Refusal | undefined {
-  const hasFailed = holdsOf(s, row).some(({ kind }) => kind === HoldKind.FAILED_SEQUENCE);
-  if (!hasFailed || (fromStep === "" && !fromStart)) return undefined;
-  const steps = stepsOf(s, journal).map(({ bytes }) => bytes);
-  const undos = abandonedUndos(steps, selectRepeated(steps, { fromStep, fromStart, keepSteps: false }), fromStep);
-  if (undos.length === 0) return undefined;
-  const message = `Job "${s.jobId(row)}" may not have undone its earlier work, because ${describeUndos(undos)}. Approve the job to let it continue, or reject it and then choose the steps of a retry.`;
-  return refuse("WRONG_STATE", message, { field: "from_step" });
-}
-
-/** A job with new input cannot keep a child that is still working on the old input, or that may have got it approved. */
-function keptCallRefusal({ s, row, journal }: Run, fromStep: string): Refusal | undefined {
-  const steps = stepsOf(s, journal).map(({ bytes }) => bytes);
-  const isRepeated = fromStep === "" ? () => false : selectFrom(steps, fromStep);
-  const mayContinue = selectUnhandledFailures(steps);
-  const hasApproval = totalsOf(s, row)?.hasApproval;
-  for (const bytes of steps) {
-    const r = record.read(bytes);
-    const isOpen = r.state === StepState.OPEN || mayContinue(r);
-    if (r.kind !== StepKind.CALL || isRepeated(r) || !(isOpen || hasApproval)) continue;
-    const problem = isOpen ? "has not finished its work on" : "may have got an approval for";
-    const message = `The child job of step ${quoted(nameOf(r))} ${problem} the old payload or checkpoint. Run that step again with "from_step" or "from_start", or reject the job and enqueue a new one.`;
-    return refuse("WRONG_STATE", message, { field: "from_step" });
+/** Returns why one of the failures that have ended a handler has to stay, as a clause. */
+function obstacleOfFailures(history: History): string | undefined {
+  const latestStarts = new Map<string, StoredStep>();
+  for (const step of history.steps) {
+    // The calls of one `callAll` share a branch, and are one call that their group stands for.
+    if (step.name.includes("/", step.branch.length)) continue;
+    if (step.createdVersion > (latestStarts.get(step.branch)?.createdVersion ?? 0)) latestStarts.set(step.branch, step);
+  }
+  const byName = new Map(history.steps.map((step) => [step.name, step]));
+  for (const step of reopenedSteps(history).filter(({ state }) => state === StepState.FAILED)) {
+    const { childObstacle } = byName.get(step.child) ?? step;
+    if (childObstacle !== "") return `the child job of step ${quoted(step.name)} ${childObstacle}`;
+    const branches = ["", ...Array.from(step.branch.matchAll(/\//g), ({ index }) => step.branch.slice(0, index + 1))];
+    const later = branches
+      .map((branch) => latestStarts.get(branch))
+      .find((one) => one && one.createdVersion > step.finishedVersion);
+    if (later)
+      return `the handler has acted on the failure of step ${quoted(step.name)} by starting ${quoted(later.name)}`;
   }
   return undefined;
 }
 
-/**
- * Gives a retried job the steps that it keeps, and reopens the calls that continue their children. The signals that the
- * other steps had taken become unread again.
- */
-export function reviveSteps(s: State, row: number, job: ArchivedJobReader, queue: Queue): void {
-  if (job.jobFlags === 0) return;
-  const steps = archivedOwnedRecords(stepTable, job);
-  const options = optionsOfRevival(s, job, queue);
-  const isRepeated = selectRepeated(steps, options);
-  const isContinued = selectContinued(job, steps, options);
-  const removed = job.jobFlags & usesSteps ? restoreSteps(findOrAddRun(s, row), job, steps, options) : [];
-  const runsAgain: Selection = (r) => isRepeated(r) || isContinued(r);
-  const hold = holdForRetry(s, row, removed, {
-    hasCompleted: job.state === JobState.completed,
-    changesCourse: repeatsSettledFailure(steps, isRepeated) || renewsCancelledKey(steps, runsAgain, options),
-    overtakenCall: callContinuedBesideUndo(steps, isRepeated, isContinued),
-    hasOutdatedChild: keepsOutdatedChild(steps, options),
-  });
-  if (hold !== undefined) holdLater(s, row, hold);
+/** Returns why a child that is ending will never run again, as the end of a sentence about it. */
+export function obstacleOfChild(run: Run): string | undefined {
+  const { hasUndone, failedSteps } = run.journal.load();
+  if (hasUndone) return "has run an undo";
+  const obstacle = failedSteps.length === 0 ? undefined : obstacleOfFailures(liveWorkflow(run));
+  return obstacle && "has a failure that a retry cannot open again";
 }
 
-/** Returns the records that the job has lost. */
-function restoreSteps(run: Run, job: ArchivedJobReader, steps: Uint8Array[], options: RetryOptions): Uint8Array[] {
+/** Tells the reader of an error that is about to park a job if a retry cannot help. */
+export function warnOfFinalFailure(s: State, row: number, error: Uint8Array, end: End): Uint8Array | undefined {
+  const run = findRun(s, row)!;
+  if (end.reason !== FailureReason.EXHAUSTED || !hasUndos(run) || endingOf(run) !== 0) return undefined;
+  const { facts, steps } = liveWorkflow(run);
+  const obstacle = obstacleOfFailures({ facts: { ...facts, failedSteps: [...(end.failedSteps ?? [])] }, steps });
+  return obstacle === undefined
+    ? undefined
+    : encodeUtf8(`${textOf(error)} (You can only cancel this job, because ${obstacle}.)`);
+}
+
+function cannotContinue(id: string, obstacle: string, remedy: string): Refusal {
+  return refuse("WRONG_STATE", `Job "${id}" cannot continue, because ${obstacle}. ${remedy}`);
+}
+
+const startAgain = `To start again as a new job, retry it with "as_new" (--as-new).`;
+
+/** Returns why a parked job, or one that is held instead of dying, cannot continue. */
+export function unfinishedRefusal(run: Run): Refusal | undefined {
+  const id = run.s.jobId(run.row);
+  const history = liveWorkflow(run);
+  const hasRolledBack = endingOf(run) !== 0 && history.facts.hasUndone;
+  const obstacle = hasRolledBack ? "it has run an undo" : obstacleOfFailures(history);
+  return obstacle === undefined ? undefined : cannotContinue(id, obstacle, "You can only cancel it.");
+}
+
+/** Returns an error if a new job has taken the place of a finished one. */
+export function replacedRefusal(job: ArchivedJobReader): Refusal | undefined {
+  const { buf, retriedAsStart, retriedAsEnd } = document.read(job.buf, job.documentStart, job.documentEnd);
+  if (retriedAsEnd === 0) return undefined;
+  const message = `Job "${formatJobId(job.createdMs, job.seq)}" has already been retried as job "${textOf(buf, retriedAsStart, retriedAsEnd)}". Retry that job instead.`;
+  return refuse("WRONG_STATE", message);
+}
+
+/** Returns why a finished job cannot run again. Only its parent can ask for that if it is a child or an undo job. */
+export function finishedRefusal(job: ArchivedJobReader, isForParent: boolean): Refusal | undefined {
+  const replaced = replacedRefusal(job);
+  if (replaced !== undefined || (job.jobFlags & usesSteps) === 0) return replaced;
+  const id = formatJobId(job.createdMs, job.seq);
+  const { buf, parentStepStart, parentStepEnd, detached } = document.read(job.buf, job.documentStart, job.documentEnd);
+  if (parentStepEnd > 0 && !detached && !isForParent) {
+    const { parentIdStart, parentIdEnd } = request.read(buf, job.requestStart, job.requestEnd);
+    const owner = `step ${quoted(textOf(buf, parentStepStart, parentStepEnd))} of job "${textOf(buf, parentIdStart, parentIdEnd)}"`;
+    return refuse("WRONG_STATE", `Job "${id}" belongs to ${owner}. Retry that job instead.`, { field: "job_id" });
+  }
+  const history = archivedWorkflow(job);
+  if (history.steps.length === 0) return undefined;
+  if (job.state === JobState.completed) return cannotContinue(id, "it has completed", startAgain);
+  const obstacle = history.facts.hasUndone ? "it or one of its children has run an undo" : obstacleOfFailures(history);
+  return obstacle === undefined ? undefined : cannotContinue(id, obstacle, startAgain);
+}
+
+export function admitRetry(s: State, job: ArchivedJobReader): Refusal | undefined {
+  return isFinished(job.state) ? finishedRefusal(job, s.command.verb === Verb.CONTINUE_CALL) : undefined;
+}
+
+/** Returns why a retry of an unfinished job is rejected, if it is for a reason that concerns steps. */
+export function liveRetryRefusal(s: State, row: number, { asNew, skipUndo }: RetryOptions): Refusal | undefined {
+  const id = s.jobId(row);
+  if (asNew) {
+    const message = `Job "${id}" has not finished, so a new job cannot take its place. Cancel it first.`;
+    return refuse("WRONG_STATE", message, { field: "as_new" });
+  }
+  const isEnding = readDocument(s, row).ending !== 0;
+  if (s.jobs.state(row) === JobState.parked && isEnding) return undefined;
+  if (skipUndo) return noFailedUndo(id);
+  if (s.jobs.state(row) === JobState.parked) return unfinishedRefusal(findRun(s, row)!);
+  if (!isEnding || s.jobs.state(row) === JobState.held) return undefined;
+  return refuse("WRONG_STATE", `Job "${id}" has begun to end. Retry it when it has finished or is parked.`);
+}
+
+function noFailedUndo(id: string): Refusal {
+  const message = `Job "${id}" was not parked by an undo, so there is none to skip. Retry it without "skip_undo".`;
+  return refuse("WRONG_STATE", message, { field: "skip_undo" });
+}
+
+/** Handles the retries that plain jobs do not have: that of a parked job, and that as a new job. */
+export function handleRetry(s: State, row: number, options: RetryOptions): Refusal | JobRef | undefined {
+  if (row < 0 && options.skipUndo) return noFailedUndo(formatJobId(s.foundCreatedMs, s.foundSeq));
+  if (row < 0) return options.asNew ? retryAsNew(s, options.fromStep) : undefined;
+  const refusal = liveRetryRefusal(s, row, options);
+  if (refusal !== undefined || s.jobs.state(row) !== JobState.parked) return refusal;
+  const run = findRun(s, row)!;
+  s.emitJobEvent(EventType.retried, row);
+  s.jobs.clearFlag(row, parkedFlag);
+  if (endingOf(run) !== 0) continueRollback(run, options.skipUndo);
+  else {
+    makePending(s, row);
+    s.jobs.setAttempt(row, 0);
+    s.jobs.setFailedMs(row, 0);
+    updateFacts(s, row, { attemptsBefore: 0 });
+    reopen(run);
+  }
+  return { seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) };
+}
+
+function continueRollback(run: Run, skipsUndo = false): void {
+  const undo = currentUndo(run)!;
+  const hasJob = undo.load().jobId !== "";
+  setUndoState(run, undo, skipsUndo ? UndoState.SKIPPED : hasJob ? UndoState.STARTED : UndoState.RECORDED);
+  if (hasJob && !skipsUndo) {
+    run.journal.children++;
+    addContinuation(run, 0);
+  }
+  run.journal.hasAnnouncedRollback = false;
+  rest(run);
+  reportToAncestors(run);
+  advanceSoon(run);
+}
+
+/** Gives a finished or deleted job its steps back, and connects it with a parent that waits for it. */
+export function reviveWorkflow(s: State, row: number, job: ArchivedJobReader): void {
+  if ((job.jobFlags & usesSteps) === 0) return;
+  s.jobs.setFlag(row, usesSteps);
+  if (readDocument(s, row).parentStepEnd > 0) markStartedWorkflow(s, row);
+  const run = restoreJournal(s, row, job);
+  if (!isFinished(job.state)) return; // See `undelete/workflows.ts`.
+  const origin = findOrigin(s, row);
+  if (origin?.step.isDormant) attachChild(origin.run, origin.step, row);
+  if (run !== undefined) reopen(run);
+}
+
+const withoutOutcome: StepFields = {
+  state: StepState.OPEN,
+  error: "",
+  reason: 0,
+  failures: 0,
+  finishedVersion: 0,
+  finishedAt: undefined,
+  actor: "",
+  note: "",
+};
+
+/** Opens the steps that a retry continues, and resumes their children and those that the job's end has cancelled. */
+export function reopen(run: Run): void {
   const { s, row } = run;
-  const isRepeated = selectRepeated(steps, options);
-  const isContinued = selectContinued(job, steps, options);
-  reviveCarryOvers(run, job, steps, isRepeated, isContinued, options);
-  const removed: Uint8Array[] = [];
-  const continued: Step[] = [];
-  for (const bytes of steps) {
-    const r = record.read(bytes);
-    const isKept = !isContinued(r) && !isRepeated(r);
-    if (isKept || continuesChild(r, isRepeated, options) || (isUnfinishedWithUndo(r) && !startsOver(options))) {
-      run.journal.version = versionOf(r);
-      const isFinal = isKept && job.state === JobState.completed;
-      const step = insertStep(run, nameOf(r), isFinal ? asFinal(bytes) : bytes);
-      if (!isKept) continued.push(step);
-      continue;
-    }
-    removed.push(bytes);
-    const result = bytes.subarray(r.resultJsonStart, r.resultJsonEnd);
-    if (r.trigger === WaitTrigger.SIGNAL) returnSignal(run, r);
-    else if (isReference(result)) releaseValues(s, row, [parseReference(result)]);
+  const history = liveWorkflow(run);
+  const steps = reopenedSteps(history).sort((a, b) => a.createdVersion - b.createdVersion);
+  stopEnding(run);
+  forgetKeptChildren(s, row, "outdated");
+  updateWorkflow(run, { reason: 0, failedSteps: [], holds: [], ack: undefined, ignoresPins: false });
+  const failures = steps.filter(({ state }) => state === StepState.FAILED);
+  const failedChildren = failures.map(({ name, child }) => findStep(run, child || name)!).filter(enqueuesChild);
+  for (const step of failedChildren) forgetChildOutcome(run, step);
+  awaitChildren(run, new Set(failedChildren.map(({ serial }) => serial)));
+  for (const { name, state } of steps) reopenStep(run, findStep(run, name)!, state === StepState.FAILED);
+  reviewPins(run);
+  restoreHolds(s, row, history.facts.holds);
+}
+
+export function forgetChildOutcome(run: Run, step: Step): void {
+  changeStep(run, step, { childEndedVersion: 0, childEndedMs: 0, childError: "", childWasDeleted: false });
+}
+
+/** Makes a job wait for each child whose outcome it lacks. A detached one runs again only if it is in `resumed`. */
+export function awaitChildren(run: Run, resumed: ReadonlySet<number> = new Set()): void {
+  const steps = stepsOf(run).filter(
+    (step) => enqueuesChild(step) && !step.hasChild && !readStepFacts(step).childEndedVersion,
+  );
+  for (const step of steps.sort((a, b) => readStep(a).createdVersion - readStep(b).createdVersion))
+    awaitChild(run, step, resumed.has(step.serial) || !readStep(step).detached);
+}
+
+export function reopenStep(run: Run, step: Step, hasFailed: boolean): void {
+  if (step.kind === StepKind.RUN) changeStep(run, step, { ...withoutOutcome, deadline: undefined });
+  else if (step.kind === StepKind.CALL) {
+    changeStep(run, step, withoutOutcome);
+    if (!step.hasChild) finishStep(run, step, { ...outcomeOfChild(step), childError: "", childResultJson: "" });
+  } else {
+    changeStep(run, step, { ...withoutOutcome, child: "", childJobId: "" });
+    restartWait(run, step, hasFailed);
   }
-  for (const bytes of archivedOwnedRecords(signalTable, job)) restoreSignal(run, bytes);
-  forgetInterruption(run, run.journal.version + 1);
-  if (options.force && !startsOver(options)) giveUpBlockingChildren(run);
-  for (const step of continued) reopen(run, step);
-  if (staysCancelling(job, steps, options)) startCancelling(run);
-  for (const call of continued) if (!call.isCancelling && !call.isDormant) alignChildLater(run, call);
-  return removed;
-}
-
-/**
- * If an operator repeats the last step of a shipped order and it fails, the order must not be refunded. This returns a record
- * that has no undo, and to which newer code cannot add one.
- */
-function asFinal(bytes: Uint8Array): Uint8Array {
-  const { undoVersion, finishedVersion } = record.read(bytes);
-  const rest = replaceField(bytes, StepRecordTag.undoKey, "");
-  const w = new Writer(rest.length + 16);
-  putRaw(w, rest, 0, rest.length);
-  if (undoVersion === 0) encodeStepRecord(w, { undoVersion: finishedVersion });
-  return w.view();
-}
-
-function reopen(run: Run, step: Step): void {
-  if (step.kind === StepKind.RUN) reopenFunction(run, step);
-  else reopenCall(run, step);
-}
-
-/** Lets a job that was held instead of dying repeat the same steps as a retry. It would otherwise replay its failure. */
-export function removeUnhandledFailures(s: State, row: number): void {
-  const run = findRun(s, row);
-  const hold = run && holdForRetry(s, row, repeatSteps(run, selectUnhandledFailures, hasChild));
-  if (run !== undefined && findCancellation(run) !== undefined) startCancelling(run);
-  if (hold !== undefined) addHold(s, row, hold);
-}
-
-/** Removes the steps that a reviewer wants to run again. New input also voids all questions and their answers. */
-export function reviseSteps(s: State, row: number, { hasNewInput, fromStep, fromStart }: Revision): void {
-  const run = findRun(s, row);
-  if (run === undefined) return;
-  if (fromStep !== "" || fromStart) forgetDeadlines(run);
-  const steps = stepsOf(s, run.journal).map(({ bytes }) => bytes);
-  const isChosen = fromStep === "" ? () => fromStart : selectFrom(steps, fromStep);
-  const isRepeated: Selection = (r) => isChosen(r) || (hasNewInput && r.questionEnd > 0);
-  const getsNewKey = selectNewKeys(steps, { fromStep, fromStart, keepSteps: false });
-  const removed = repeatSteps(run, () => isRepeated, undefined, getsNewKey);
-  const hold = holdForRevision(s, row, removed);
-  if (hold !== undefined) addHold(s, row, hold);
-}
-
-/**
- * Removes some steps of a held job, together with the waits that depend on them, and returns their records. The steps that
- * `continues` accepts are reopened instead. The job is then no longer suspended.
- */
-export function repeatSteps(
-  run: Run,
-  select: typeof selectUnhandledFailures,
-  continues: Selection = () => false,
-  getsNewKey: Selection = isCompletedFunction,
-): Uint8Array[] {
-  const { s, row } = run;
-  const steps = stepsOf(s, run.journal);
-  s.work.archivedBytes += steps.length * workOfRow;
-  const isRepeated = select(steps.map(({ bytes }) => bytes));
-  const undone = new Set<string>();
-  const repeated = steps.filter((step) => {
-    const r = readStep(step);
-    const waitsInVain = step.isOpen && step.load().steps.some((name) => undone.has(name));
-    return (isRepeated(r) || hasLostWinner(r, undone) || waitsInVain) && undone.add(nameOf(r));
-  });
-  if (repeated.length === 0) return [];
-  const continued = repeated.filter((step) => continues(readStep(step)));
-  const removed = repeated.filter((step) => !continues(readStep(step)));
-  const records = removed.map(({ bytes }) => bytes);
-  endSuspension(s, row);
-  cancelOpenSteps(run, removed);
-  returnSignals(run, removed);
-  for (const step of removed) if (getsNewKey(readStep(step))) renewKey(run, nameOf(readStep(step)));
-  removeSteps(run, removed);
-  forgetInterruption(run, run.journal.version + 1);
-  for (const step of continued) reopen(run, step);
-  return records;
-}
-
-/** Makes the signals that these steps have taken unread again, ahead of the other unread signals. */
-export function returnSignals(run: Run, steps: Step[]): void {
-  const later = signalsOf(run.s, run.journal);
-  for (const step of steps) {
-    const r = record.read(step.bytes);
-    if (r.trigger !== WaitTrigger.SIGNAL) continue;
-    returnSignal(run, r);
-    changeStep(run, step, { resultJson: "" }); // The value now belongs to the signal.
-  }
-  for (const signal of later) {
-    const { bytes } = signal;
-    removeSignal(run, signal);
-    restoreSignal(run, bytes);
-  }
-}
-
-export function restoreSignal(run: Run, bytes: Uint8Array): void {
-  const r = unread.read(bytes);
-  const sentMs = timestampMs(bytes, r.sentAtStart, r.sentAtEnd);
-  addSignal(run, textOf(bytes, r.nameStart, r.nameEnd), bytes.subarray(r.valueJsonStart, r.valueJsonEnd), sentMs);
-}
-
-function returnSignal(run: Run, r: StepRecordReader): void {
-  const { buf } = r;
-  const value = buf.subarray(r.resultJsonStart, r.resultJsonEnd);
-  const sentMs = timestampMs(buf, r.finishedAtStart, r.finishedAtEnd);
-  addSignal(run, textOf(buf, r.triggerNameStart, r.triggerNameEnd), value, sentMs);
-}
-
-/** Removes all steps of a running job, so that it can use their names again. It keeps the unread signals. */
-export function clearSteps(run: Run): void {
-  cancelOpenSteps(run);
-  clearCarryOvers(run);
-  forgetInterruption(run);
-  removeSteps(run, stepsOf(run.s, run.journal));
-}
-
-/** Removes finished steps, and invalidates the job's cursors. */
-function removeSteps(run: Run, steps: Step[]): void {
-  const { s, row, journal } = run;
-  for (const step of steps) {
-    if (step.kind === StepKind.ROLLBACK) forgetRollback(run);
-    releaseValues(s, row, referencesOfOwnedRecord(stepTable, step));
-    journal.lastStep = unlink(s, stepTable, journal.lastStep, step);
-    journal.size -= step.size;
-    journal.steps--;
-    step.remove();
-  }
-  journal.version = stepTable.bySerial(s, journal.lastStep)?.version ?? 0;
-  startEpoch(s, journal);
 }

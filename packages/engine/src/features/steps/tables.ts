@@ -1,65 +1,78 @@
-// The tables of durable steps. A job that has steps or unread signals has one journal, from which both can be listed.
-// Steps and signals are found by their job and their name, so no operation on one of them depends on how many there are.
+// The tables of durable steps. A job that has steps or unread signals has one journal, from which its steps, signals and
+// undos can be listed. Each of those is found by its job and a name, so no operation on one of them depends on how many
+// there are. The values of the journal and its rows go into the archive with the job. `restore.ts` derives all else.
 
 import { putDouble, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { StepCarryOverSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
+import {
+  StepFactsSchema,
+  StoredUndoSchema,
+  type WorkflowFacts,
+  WorkflowFactsSchema,
+} from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { StepRecordSchema, UnreadSignalSchema } from "@corvo/gen/corvo/v1/step_pb.js";
+import { readDocument } from "../../core/document.js";
 import { jobFlag } from "../../core/feature.js";
 import { hasRecordsFlag } from "../../core/owned-records.js";
+import { isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { type AnyRow, defineTable, type RowIn, type Table } from "../../core/table.js";
 import { numericKey } from "../../core/tables/bytes.js";
 
-/** Marks the jobs that have a journal, and the children that a step has enqueued. */
+/** Marks the jobs that have a journal, and the children and undo jobs that a workflow has enqueued. */
 export const usesSteps = jobFlag(16);
 
+/** Each row that a command changes counts as this many written bytes, so that `writtenBytesMax` limits their number. */
+export const workOfRow = 512;
+/** The same for a row that a command only looks at. */
+const workOfListedRow = 32;
+
 /**
- * The key is the job's sequence number.
+ * The key is the job's sequence number. The timer continues the job's end if an entry had no time left for it.
  *
- * - `lastStep` and `lastSignal` are the serials at the ends of two linked lists. Steps are in the order of their latest
- *   change, and signals in the order in which they will be read. `lastCarryOver` ends the list of `carryOverTable`.
+ * - `lastStep`, `lastOpen`, `lastSignal` and `lastUndo` are the serials at the ends of linked lists. Steps are in the order
+ *   of their latest change, and all others in the order of their arrival.
  * - `epochFence` and `epochSerial` are part of every cursor. See `startEpoch`.
- * - `size` is the size of the steps, and counts towards `limits.stepsBytesMax`. Unread signals have their own room.
- * - `suspension` numbers the job's suspensions, and `needed` is how many more steps must finish before it resumes.
- * - `dormant` counts the steps with `isDormant`.
- * - `hasUncheckedCost` is set while a per-job budget has to wait for running steps before it may stop the job.
- * - `isForced` tells a job that is finishing to stop its children at once.
- * - `hadUndo` is set once a step has an undo, and `hasRollback` while one of the records has the kind `rollback`.
- * - `hasReportedUndos` marks a child that continues its rollback without its parent, which has been told that undos are left.
+ * - `size` is the size of the steps and undos, and counts towards `limits.stepsBytesMax`.
+ * - `children` counts what the job's end has to wait for: its children, its undo job, and the leases that outlive them.
+ * - `childrenWithUndos` counts the steps with `childHasUndos`.
+ * - `wasToldToStop` and `hasNewOutcome` describe the latest lease.
+ * - `isForced` tells a job that is finishing to stop its children without their undos.
  */
 export const journalTable = defineTable({
   kind: 25,
-  owner: "namespace",
-  numbers: ["lastStep", "lastSignal", "lastCarryOver", "epochFence", "epochSerial", "size", "suspension", "dormant"],
-  integers: ["version", "steps", "signals", "needed"],
-  flags: ["hasUncheckedCost", "isForced", "hadUndo", "hasRollback", "hasReportedUndos"],
+  owner: "job",
+  value: WorkflowFactsSchema,
+  relativeTimers: true,
+  rowsOfJob: (s, row): AnyRow[] => [findJournal(s, row) ?? []].flat(),
+  numbers: ["seq", "lastStep", "lastOpen", "lastSignal", "lastUndo", "epochFence", "epochSerial", "childrenWithUndos"],
+  integers: ["version", "steps", "size", "children"],
+  flags: ["wasToldToStop", "hasNewOutcome", "hasAnnouncedRollback", "isForced"],
 });
 export type Journal = RowIn<typeof journalTable>;
 
+/** One row for each suspended job that waits for several outcomes, which `count` counts down. The key is as for the journal. */
+export const countdownTable = defineTable({ kind: 59, owner: "namespace", integers: ["count"] });
+
 /**
- * The key is `keyOf` the step's name. The value is the record as the API returns it, and the timer is a wait's deadline.
+ * The key is `keyOf` the step's name. The value has the fields of both `StepRecord` and `StepFacts`. The timer is a wait's
+ * deadline, or the time at which a function may try again.
  *
  * - `version` is the journal's version at the step's latest change.
- * - `suspension` is the number of the latest suspension that waited for this step.
  * - `lastListener` is the serial of an open wait's last row in `listenerTable`.
- * - `openChildren` counts the calls in an open race whose children can still win it, apart from detached ones.
- * - `settledFence` is the fencing token of the latest lease under which a failed execution was charged.
- * - `begunFence` is the fencing token of the lease under which the step's function is running, if the worker has said so.
- * - `isDormant` marks an open call whose child has finished or is gone. See `continuation.ts`.
- * - `onlyChecksChild` marks a dormant call that only looks at how its child has ended, because nobody has asked for a retry.
- * - `wasUndeleted` marks a call whose child has finished while the job was deleted, until that child runs again.
- * - While the job is cancelling, `isCancelling` marks a call whose child is cancelled too, and `isProtected` a step that
- *   is uncancellable or may be undoing earlier work.
+ * - `isRunning` marks a function that a worker was told to run and has not reported.
+ * - `hasChild` is set until the job has learned how the step's child has ended. That child is `childSeq`, unless the step
+ *   `isDormant` and has the row `continuation` (see `continuation.ts`). With `resumesChild`, a dormant child runs again.
+ * - `childHasUndos` says that cancelling the child would run an undo, and `hasStoppedChild` that the job has asked for that.
  */
 export const stepTable = defineTable({
   kind: 26,
   owner: "job",
   value: StepRecordSchema,
-  valueFields: [StepRecordSchema.field.resultJson],
-  rowsOfJob: (s, row): AnyRow[] => stepsOf(s, findJournal(s, row)),
-  numbers: ["prev", "next", "jobSeq", "childSeq", "suspension", "lastListener", "settledFence", "begunFence"],
-  integers: ["version", "kind", "size", "openChildren"],
-  flags: ["isOpen", "isDormant", "onlyChecksChild", "isCancelling", "isProtected", "wasUndeleted"],
+  valueFields: [StepRecordSchema.field.resultJson, StepFactsSchema.field.childResultJson],
+  rowsOfJob: (s, row): AnyRow[] => listRows(s, stepTable, findJournal(s, row)?.lastStep),
+  numbers: ["prev", "next", "prevOpen", "nextOpen", "jobSeq", "childSeq", "lastListener", "continuation"],
+  integers: ["version", "kind", "size"],
+  flags: ["isOpen", "isRunning", "hasChild", "isDormant", "resumesChild", "childHasUndos", "hasStoppedChild"],
 });
 export type Step = RowIn<typeof stepTable>;
 
@@ -69,64 +82,35 @@ export const signalTable = defineTable({
   owner: "job",
   value: UnreadSignalSchema,
   valueFields: [UnreadSignalSchema.field.valueJson],
-  rowsOfJob: (s, row): AnyRow[] => signalsOf(s, findJournal(s, row)),
+  rowsOfJob: (s, row): AnyRow[] => listRows(s, signalTable, findJournal(s, row)?.lastSignal),
   numbers: ["prev", "next"],
   integers: ["size"],
 });
 export type Signal = RowIn<typeof signalTable>;
 
-/** What steps take over from their removed records (see `carry-over.ts`). The key is `keyOf` the step's name. */
-export const carryOverTable = defineTable({
+/** The key is `keyOf` the name of the step that holds the undo, and `order` is that step's `created_version`. */
+export const undoTable = defineTable({
   kind: 37,
   owner: "job",
-  value: StepCarryOverSchema,
-  rowsOfJob: (s, row): AnyRow[] => carryOversOf(s, findJournal(s, row)),
-  numbers: ["prev", "next"],
+  value: StoredUndoSchema,
+  rowsOfJob: (s, row): AnyRow[] => listRows(s, undoTable, findJournal(s, row)?.lastUndo),
+  numbers: ["prev"],
+  integers: ["order"],
+  flags: ["isSettled"],
 });
-type CarryOver = RowIn<typeof carryOverTable>;
+export type Undo = RowIn<typeof undoTable>;
 
-/**
- * One row for each thing that an open step listens for. The key is `keyOf` a `Topic`, and `step` is the step's serial.
- * Every open function listens for the end of the job's attempt.
- */
+/** One row for each thing that an open wait listens for. The key is `keyOf` a `Topic`, and `step` is the wait's serial. */
 export const listenerTable = defineTable({ kind: 28, owner: "namespace", numbers: ["prev", "step"] });
-export type Topic = `signal:${string}` | `step:${string}` | "answer" | "attempt";
-
-/** The children for which `alignChild` still has to run. Their timers are already due. */
-export const orphanTable = defineTable({
-  kind: 29,
-  owner: "namespace",
-  relativeTimers: true,
-  numbers: ["seq"],
-  flags: ["force"],
-});
-
-/**
- * One row for each job that is cancelling (see `cancellation.ts`). The key is the job's sequence number.
- *
- * - `version` is the journal's version at the request, and `fence` the last lease whose worker may not know of the request.
- * - `isRaised` says that a step has the outcome `JOB_CANCELLED`, and `handledVersion` when the first of them was handled.
- * - `allowance` is how many more steps are protected, if they follow the version `protectedAfter`. `renewals` counts the
- *   failures that have raised it since the request.
- * - `hasStartedUndos` says that a rollback no longer waits for any child.
- */
-export const cancellationTable = defineTable({
-  kind: 59,
-  owner: "namespace",
-  numbers: ["fence", "version", "handledVersion", "protectedAfter"],
-  integers: ["allowance", "renewals"],
-  flags: ["isRaised", "hasStartedUndos"],
-});
-export type Cancellation = RowIn<typeof cancellationTable>;
-
-/** The jobs whose dormant calls the leader has to continue. The key is the job's sequence number. */
-export const continuationTable = defineTable({ kind: 56, owner: "namespace", numbers: ["seq"] });
+export type Topic = `signal:${string}` | `child:${string}` | "answer";
 
 /** An unfinished job together with its journal. */
 export interface Run {
   readonly s: State;
   readonly row: number;
   readonly journal: Journal;
+  /** Set if the job's own worker makes the changes, which therefore needs no notice of them. */
+  readonly isByWorker?: boolean;
 }
 
 export function findJournal(s: State, row: number): Journal | undefined {
@@ -139,13 +123,29 @@ export function findRun(s: State, row: number): Run | undefined {
   return journal && { s, row, journal };
 }
 
+/** Returns undefined if the job has finished or is being deleted. */
+export function findRunBySeq(s: State, seq: number): Run | undefined {
+  const row = liveJobRow(s, seq);
+  return row !== -1 && isVisible(s, row) ? findRun(s, row) : undefined;
+}
+
 export function findOrAddRun(s: State, row: number): Run {
   const known = findRun(s, row);
   if (known !== undefined) return known;
   s.jobs.setFlag(row, usesSteps | hasRecordsFlag);
   const journal = journalTable.add(s, s.queueOfJob(row).namespace, numericKey(s.jobs.seq(row)));
+  journal.seq = s.jobs.seq(row);
   startEpoch(s, journal);
   return { s, row, journal };
+}
+
+export function updateWorkflow({ journal }: Run, changes: Partial<Omit<WorkflowFacts, "$typeName">>): void {
+  journal.save({ ...journal.load(), ...changes });
+}
+
+/** Returns the state in which a workflow is going to finish, or 0 if it has not begun to end. */
+export function endingOf({ s, row }: Run): number {
+  return readDocument(s, row).ending;
 }
 
 /**
@@ -157,41 +157,50 @@ export function startEpoch(s: State, journal: Journal): void {
   journal.epochSerial = s.entities.lastSerial;
 }
 
-/** Call this when a step finishes, or its child runs again. */
-export function endDormancy({ s, journal }: Run, step: Step): void {
-  if (!step.isDormant) return;
-  step.isDormant = step.onlyChecksChild = false;
-  if (--journal.dormant === 0) continuationTable.find(s, journal.namespace, numericKey(step.jobSeq))?.remove();
-}
-
 const key = new Writer(512);
 
 /** Returns the table key for a name within a job. The key is valid until the next call. */
-export function keyOf({ s, row }: Run, name: string): Uint8Array {
-  putDouble(key.reset(), 0, s.jobs.seq(row));
+export function keyOf({ journal }: Run, name: string): Uint8Array {
+  putDouble(key.reset(), 0, journal.seq);
   putText(key, 0, name);
   return key.view();
 }
 
 /** Returns the steps that have changed after a version, in the order of their latest change. */
-export function stepsOf(s: State, journal: Journal | undefined, afterVersion = 0): Step[] {
-  return listRows(s, stepTable, journal?.lastStep ?? 0, (step) => step.version > afterVersion);
+export function stepsOf({ s, journal }: Run, afterVersion = 0): Step[] {
+  return countAsListed(
+    s,
+    listRows(s, stepTable, journal.lastStep, (step) => step.version > afterVersion),
+  );
+}
+
+/** Returns the steps that have no outcome yet, in the order in which they were opened. */
+export function openStepsOf({ s, journal }: Run): Step[] {
+  const steps: Step[] = [];
+  for (let step = stepTable.bySerial(s, journal.lastOpen); step; step = stepTable.bySerial(s, step.prevOpen))
+    steps.push(step);
+  return countAsListed(s, steps.reverse());
 }
 
 /** Returns the unread signals, oldest first. */
-export function signalsOf(s: State, journal: Journal | undefined): Signal[] {
-  return listRows(s, signalTable, journal?.lastSignal ?? 0);
+export function signalsOf({ s, journal }: Run): Signal[] {
+  return countAsListed(s, listRows(s, signalTable, journal.lastSignal));
 }
 
-export function carryOversOf(s: State, journal: Journal | undefined): CarryOver[] {
-  return listRows(s, carryOverTable, journal?.lastCarryOver ?? 0);
+export function undosOf({ s, journal }: Run): Undo[] {
+  return countAsListed(s, listRows(s, undoTable, journal.lastUndo));
+}
+
+export function countAsListed<R>(s: State, rows: R[]): R[] {
+  s.work.archivedBytes += rows.length * workOfListedRow;
+  return rows;
 }
 
 /** Returns the end of a linked list in order, going back from the serial `last` for as long as the rows match. */
 export function listRows<R extends AnyRow & { prev: number }>(
   s: State,
   table: Table<R>,
-  last: number,
+  last = 0,
   matches: (row: R) => boolean = () => true,
 ): R[] {
   const rows: R[] = [];
@@ -199,21 +208,34 @@ export function listRows<R extends AnyRow & { prev: number }>(
   return rows.reverse();
 }
 
-type LinkedRow = AnyRow & { prev: number; next: number };
+/** A doubly linked list of rows. A list is known by the serial of its last row, and both methods return the new one. */
+class Links<Column extends string, R extends AnyRow & Record<Column, number>> {
+  constructor(
+    private readonly table: Table<R>,
+    private readonly prev: Column,
+    private readonly next: Column,
+  ) {}
 
-/** Appends a row to the list that ends at the serial `last`, and returns the list's new end. */
-export function link<R extends LinkedRow>(s: State, table: Table<R>, last: number, row: R): number {
-  row.prev = last;
-  if (last !== 0) table.bySerial(s, last)!.next = row.serial;
-  return row.serial;
+  append(s: State, last: number, row: R): number {
+    this.set(row, this.prev, last);
+    if (last !== 0) this.set(this.table.bySerial(s, last)!, this.next, row.serial);
+    return row.serial;
+  }
+
+  remove(s: State, last: number, row: R): number {
+    const [prev, next] = [row[this.prev], row[this.next]];
+    if (prev !== 0) this.set(this.table.bySerial(s, prev)!, this.next, next);
+    if (next === 0) return prev;
+    this.set(this.table.bySerial(s, next)!, this.prev, prev);
+    this.set(row, this.next, 0);
+    return last;
+  }
+
+  private set(row: Record<Column, number>, column: Column, serial: number): void {
+    row[column] = serial;
+  }
 }
 
-/** Takes a row out of the list that ends at the serial `last`, and returns the list's new end. */
-export function unlink<R extends LinkedRow>(s: State, table: Table<R>, last: number, row: R): number {
-  const { prev, next } = row;
-  if (prev !== 0) table.bySerial(s, prev)!.next = next;
-  if (next === 0) return prev;
-  table.bySerial(s, next)!.prev = prev;
-  row.next = 0;
-  return last;
-}
+export const changedSteps = new Links(stepTable, "prev", "next");
+export const openSteps = new Links(stepTable, "prevOpen", "nextOpen");
+export const unreadSignals = new Links(signalTable, "prev", "next");

@@ -7,37 +7,32 @@ import { query } from "../../core/feature.js";
 import { canAccess, findQueueNamed, isVisible } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { ensure } from "../../core/tables/invariant.js";
-import { JobState } from "../../core/tables/job-table.js";
-import type { Queue } from "../../core/tables/queues.js";
 import type { AwaitedStep, StepGroup } from "../../core/tables/waiting-steps.js";
 import { nameFor } from "../../core/tenant.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
-import { isAwaited } from "./finish.js";
 import { nameOf, readStep, timestampMs } from "./records.js";
-import { findRun, type Run, type Step, stepsOf } from "./tables.js";
+import { findRun, openStepsOf, type Run, type Step } from "./tables.js";
 
-/** Records which steps a suspended job is waiting for. `among` must include them all, and saves reading the others. */
-export function indexAwaitedSteps(run: Run, among?: Step[]): void {
-  const { s, row } = run;
+/** Records that a suspended job is waiting for its open steps. */
+export function indexAwaitedSteps({ s, row }: Run, open: Step[]): void {
   s.feed?.changed(row);
-  s.waitingSteps.set(row, s.queueOfJob(row), awaitedSteps(run, among));
+  s.waitingSteps.set(row, s.queueOfJob(row), open.map(describe));
 }
 
-function awaitedSteps(run: Run, among = stepsOf(run.s, run.journal)): AwaitedStep[] {
-  if (run.journal.needed <= 0 || !isVisible(run.s, run.row)) return [];
-  return among.filter((step) => isAwaited(run, step)).map(describe);
+function awaitedSteps(s: State, row: number): AwaitedStep[] {
+  return openStepsOf(findRun(s, row)!).map(describe);
 }
 
 function describe(step: Step): AwaitedStep {
-  const r = readStep(step);
-  return { name: nameOf(r), kind: kindOf(step), sinceMs: timestampMs(r.buf, r.startedAtStart, r.startedAtEnd) };
+  const { buf, startedAtStart, startedAtEnd } = readStep(step);
+  return { name: nameOf(step), kind: kindOf(step), sinceMs: timestampMs(buf, startedAtStart, startedAtEnd) };
 }
 
 function kindOf(step: Step): WaitKind {
   if (step.kind === StepKind.CALL) return WaitKind.CHILD;
-  const { questionEnd, stepsCount, signalsCount } = readStep(step);
-  if (questionEnd > 0) return WaitKind.QUESTION;
-  if (stepsCount > 0) return WaitKind.RACE;
+  if (step.kind === StepKind.QUESTION) return WaitKind.QUESTION;
+  const { childrenCount, signalsCount } = readStep(step);
+  if (childrenCount > 0) return childrenCount + signalsCount > 1 ? WaitKind.RACE : WaitKind.CHILD;
   return signalsCount > 0 ? WaitKind.SIGNAL : WaitKind.SLEEP;
 }
 
@@ -45,38 +40,20 @@ function isSuspended(s: State, row: number): boolean {
   return s.jobs.state(row) !== 0 && s.jobs.hasFlag(row, suspendedFlag) && isVisible(s, row);
 }
 
-/** Builds the index and the queues' counters again, after the tables were replaced. */
+/** Builds the index again, after the tables were replaced. */
 export function restoreWaitingSteps(s: State): void {
   s.waitingSteps.clear();
-  for (const queue of s.queues.bySerial.values()) queue.scheduledSuspended = 0;
-  for (let row = 0; row < s.jobs.rows; row++) {
-    if (!isSuspended(s, row)) continue;
-    const queue = s.queueOfJob(row);
-    s.waitingSteps.set(row, queue, awaitedSteps(findRun(s, row)!));
-    if (s.jobs.state(row) === JobState.scheduled) queue.scheduledSuspended++;
-  }
+  for (let row = 0; row < s.jobs.rows; row++)
+    if (isSuspended(s, row)) s.waitingSteps.set(row, s.queueOfJob(row), awaitedSteps(s, row));
 }
 
-/** Compares the index and the queues' counters with the jobs and their step records. */
+/** Compares the index with the jobs and their step records. */
 export function checkWaitingSteps(s: State): void {
   const text = (steps: AwaitedStep[]): string => `${steps.map((step) => JSON.stringify(step)).sort()}`;
-  const counts = new Map<Queue, { all: number; scheduled: number }>();
   for (let row = 0; row < s.jobs.rows; row++) {
-    const indexed = s.waitingSteps.stepsOf(row);
-    if (!isSuspended(s, row)) {
-      const isBeingDeleted = indexed.length > 0 && s.jobs.state(row) !== 0 && s.queueOfJob(row).destroyed;
-      ensure(indexed.length === 0 || isBeingDeleted, `row ${row} is indexed as waiting, but is not suspended`);
-      continue;
-    }
-    ensure(text(indexed) === text(awaitedSteps(findRun(s, row)!)), `row ${row} is indexed with the wrong steps`);
-    const { all = 0, scheduled = 0 } = counts.get(s.queueOfJob(row)) ?? {};
-    const isScheduled = s.jobs.state(row) === JobState.scheduled;
-    counts.set(s.queueOfJob(row), { all: all + 1, scheduled: scheduled + Number(isScheduled) });
-  }
-  for (const queue of s.queues.bySerial.values()) {
-    const { all = 0, scheduled = 0 } = counts.get(queue) ?? {};
-    const isRight = s.waitingSteps.jobsIn(queue) === all && queue.scheduledSuspended === scheduled;
-    ensure(isRight, `queue ${queue.name} miscounts its suspended jobs`);
+    if (s.jobs.state(row) !== 0 && s.queueOfJob(row).destroyed) continue;
+    const expected = isSuspended(s, row) ? awaitedSteps(s, row) : [];
+    ensure(text(s.waitingSteps.stepsOf(row)) === text(expected), `row ${row} is indexed with the wrong steps`);
   }
 }
 

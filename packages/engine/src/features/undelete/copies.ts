@@ -24,7 +24,6 @@ import { reservedByJob } from "../budgets/reservations.js";
 import { encodeTotals } from "../budgets/totals.js";
 import { unmetDependencyIds } from "../dependencies/index.js";
 import { inSequence, memberOf } from "../sequences/members.js";
-import { copyWorkflow } from "./workflows.js";
 
 declare module "../../core/state.js" {
   interface EngineOptions {
@@ -94,7 +93,6 @@ function copyUnfinished(s: State, row: number): CopyFields {
     sequencePosition: jobs.hasFlag(row, inSequence) && !memberOf(s, row).hasStarted ? memberOf(s, row).position : 0,
     queueSerial: queue.serial,
     queueRestrictions: restrictionsOf(s, queue),
-    ...copyWorkflow(s, row),
   };
 }
 

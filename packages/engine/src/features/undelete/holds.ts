@@ -21,15 +21,13 @@ export const undeleteHoldReasons = {
   [UndeleteCause.QUEUE_DELETED]:
     "The job's queue was paused or limited, and has lost those settings because it was deleted. Set them again, and then approve the job.",
   [UndeleteCause.ORPHANED]:
-    "The job's parent no longer waits for it. Undelete the parent if it was deleted too. If it is dead, retry it and then approve this job. A parent that has begun to roll back does not resume: both jobs undo their steps, and you then have to retry the parent from the start. If the first retry is rejected, or the parent has ended in another way, delete this job, or cancel and approve it if its undos still have to run.",
-  [UndeleteCause.STOPPED_CHILD]:
-    "The job was interrupted, failed or was cancelled while its parent was deleted. Approve it to let it run again, or reject it to fail its parent's step.",
+    "The job's parent no longer waits for it. Undelete the parent if it was deleted too. If it is parked or dead, retry it and then approve this job. Otherwise delete this job, or cancel and approve it if its undos still have to run.",
   [UndeleteCause.SUPERSEDED]:
     "A later job of the same sequence or schedule may have replaced this one. Approve it if it still has to run, and otherwise delete it.",
   [UndeleteCause.MISSING_DEPENDENCY]:
     "The job depends on a job that no longer exists. Approve it to go on without the dependencies that have failed or are gone. To wait for them, first undelete them, and retry those that are dead or cancelled.",
   [UndeleteCause.MISSING_CHILDREN]:
-    "The job waits for children that are still deleted. Undelete them too, or approve the job to let their steps fail, which rolls back a job with undos.",
+    "The job waits for children that are still deleted. Undelete them too, or approve the job to let their steps fail.",
 };
 type Cause = keyof typeof undeleteHoldReasons;
 

@@ -40,7 +40,7 @@ import { markAsCurrent } from "../../lifecycle/finish.js";
 import { addRowOf, isFinished, stateOfFinished } from "../../lifecycle/finished-jobs.js";
 import { holdsOf, rulesOf } from "../../lifecycle/holds.js";
 import { revokeLease } from "../../lifecycle/leases.js";
-import { suspendedFlag } from "../../lifecycle/suspension.js";
+import { parkedFlag, suspendedFlag } from "../../lifecycle/suspension.js";
 import { batchOfJob } from "../batches/index.js";
 import { heldByBudget, overridesBudget, reservesFirst, scheduleReview } from "../budgets/holds.js";
 import { releaseDependents, unmetDependencyIds } from "../dependencies/index.js";
@@ -52,20 +52,21 @@ import { usesSteps } from "../steps/tables.js";
 import { returnKeys } from "../unique-keys/index.js";
 import { type Copy, idsToLookUp, readCopy, restrictionsOf } from "./copies.js";
 import { holdFor, releasedJobs, withOutdatedHold } from "./holds.js";
-import { countReturnedChild, hasStoppedChildren, rejoinWorkflow, restoreWorkflow } from "./workflows.js";
+import { countReturnedChild, hasStoppedChildren, rejoinWorkflow } from "./workflows.js";
 
 /** Has one row for a namespace, with the index of the latest entry that has brought jobs back to it. */
 export const latestUndelete = defineTable({ kind: 62, owner: "namespace", numbers: ["index"] });
 
 /** The flags that no feature derives from a job's request or its records. */
-const copiedFlags = resumesAttempt | suspendedFlag | cancellingFlag | usesSteps | hasOutput | reservesFirst;
+const copiedFlags =
+  resumesAttempt | suspendedFlag | cancellingFlag | parkedFlag | usesSteps | hasOutput | reservesFirst;
 
 const writtenOff = perCommand(writtenOffJobs);
 
 const takenKeyNote = "Another job has taken one of the job's keys, and may repeat its work. Check that job.";
 /** The records of finished children are in the archive, so the command cannot tell which of these cases applies. */
 const stoppedChildrenNote =
-  "Some of the job's children have ended or begun to roll back. A child that has undone its steps cannot continue, so its step fails. A job with undos then rolls back and dies, and you have to retry it from the start. The other children continue, but those that were running or have failed are held first.";
+  "Some of the job's children have ended or begun to roll back. A child that has run an undo cannot continue, so its step fails. The other children continue.";
 
 interface Outcome {
   jobId: string;
@@ -217,7 +218,6 @@ function addUnfinished(s: State, copy: Copy, queue: Queue, isOutdated: boolean):
   if (jobs.hasFlag(row, inSequence)) returnToPosition(s, row, copy.sequencePosition);
   enter(s, row, queue, wasRunning ? JobState.pending : job.state);
   countJobMemory(s, row, 1);
-  restoreWorkflow(s, row, copy, job);
 
   for (const hold of holdsOf(s, row)) rulesOf(s, hold).added?.(s, row, hold);
   if (jobs.hasFlag(row, heldByBudget)) scheduleReview(s);
@@ -229,7 +229,6 @@ function addUnfinished(s: State, copy: Copy, queue: Queue, isOutdated: boolean):
   if (unmetDependencyIds(s, row).some((id) => isMissing(s, id))) holdFor(s, row, UndeleteCause.MISSING_DEPENDENCY);
   if (wasRunning) revokeLease(s, row);
   if (isOutdated) {
-    s.hooks.interrupted.each(jobs.flags(row), s, row);
     // The job may have made the reservation that a person had approved.
     updateFacts(s, row, { approvedNanos: 0 });
   }

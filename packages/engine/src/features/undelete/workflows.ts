@@ -1,193 +1,118 @@
-// Copies a job's steps, and connects a job that comes back with its parent and its children.
+// Connects a job that comes back with its parent and its children. Its steps have come back with its record.
 //
 // Jobs come back in the order of their IDs, so a parent comes before its children, and is held until the last of them has
-// arrived. A call whose child has finished meanwhile, as it does when the deletion cancels it, continues like after a retry.
+// arrived. A child that has finished meanwhile, as it does when the deletion cancels it, continues like after a retry.
 
-import type { CopiedColumns, JobCopy } from "@corvo/gen/corvo/internal/v1/job_copy_pb.js";
-import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { StepCarryOverSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
+import { type ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { UndeleteCause } from "@corvo/gen/corvo/v1/hold_pb.js";
-import { StepKind, StepRecordSchema, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
-import { Verb } from "@corvo/protocol";
+import { StepKind, UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { formatJobId } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { readDocument } from "../../core/document.js";
-import { perCommand } from "../../core/feature.js";
-import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { findJob, liveJobRow, notFound, visibleJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
-import { decode, encodeUtf8, numericKey, textOf } from "../../core/tables/bytes.js";
+import { numericKey, textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
-import { withoutIntervention } from "../../lifecycle/ancestors.js";
-import { cancellingFlag } from "../../lifecycle/cancellation.js";
-import { holdLater } from "../../lifecycle/holds.js";
-import { resume, suspendedFlag } from "../../lifecycle/suspension.js";
-import { alignChildLater, isCancelledByParent } from "../steps/calls.js";
-import { allSteps, cancelIfWithoutSteps, findCancellation } from "../steps/cancellation.js";
-import { awaitChildAgain, childIdOf, originOf } from "../steps/continuation.js";
-import { failLaterIfDeadlocked } from "../steps/deadlocks.js";
-import { listenAgain } from "../steps/listeners.js";
-import { changeStep, insertStep, nameOf, readStep } from "../steps/records.js";
-import { restoreSignal } from "../steps/retry.js";
-import { markChildUndone } from "../steps/rollback.js";
-import {
-  cancellationTable,
-  carryOverTable,
-  endDormancy,
-  findOrAddRun,
-  findRun,
-  keyOf,
-  link,
-  type Run,
-  type Step,
-  signalTable,
-  stepsOf,
-  stepTable,
-} from "../steps/tables.js";
+import { tenantOf } from "../../core/tenant.js";
+import { addContinuation, attachChild, awaitChild, findChild } from "../steps/continuation.js";
+import { advanceSoon, rest } from "../steps/ending.js";
+import { cancelStep, isSuspended } from "../steps/outcomes.js";
+import { findOrigin, findParent } from "../steps/pins.js";
+import { childIdOf, findStep, readStep, readStepFacts } from "../steps/records.js";
+import { awaitChildren, forgetChildOutcome, reopenStep } from "../steps/retry.js";
+import { stopChildren, stopSoon } from "../steps/stopping.js";
+import { endingOf, findRun, findRunBySeq, openStepsOf, type Run, type Step, stepsOf } from "../steps/tables.js";
+import { currentUndo } from "../steps/undos.js";
 import { indexAwaitedSteps } from "../steps/waiting.js";
-import { findHold, holdFor, holdWith, release } from "./holds.js";
-
-/** The columns that cannot be derived from the records. Copies have only their values, so add new names at the end. */
-const journalColumns = ["suspension", "needed", "hasUncheckedCost", "hadUndo"] as const;
-const stepColumns = [
-  ...["version", "dueMs", "childSeq", "suspension", "settledFence", "begunFence", "openChildren"],
-  ...["onlyChecksChild", "isCancelling", "isProtected"],
-] as const;
-const cancellationColumns = [
-  ...["fence", "version", "handledVersion", "protectedAfter", "allowance", "renewals", "isRaised", "hasStartedUndos"],
-] as const;
-
-type Columns<Name extends string> = Record<Name, number | boolean>;
-
-function copyColumns<Name extends string>(row: Columns<NoInfer<Name>>, names: readonly Name[]) {
-  return { values: names.map((name) => Number(row[name])) };
-}
-
-function setColumns<Name extends string>(row: Columns<NoInfer<Name>>, names: readonly Name[], copied: CopiedColumns) {
-  for (const [i, value] of copied.values.entries())
-    row[names[i]] = typeof row[names[i]] === "boolean" ? value !== 0 : value;
-}
-
-export function copyWorkflow(s: State, row: number) {
-  const run = findRun(s, row);
-  if (run === undefined) return undefined;
-  const cancellation = findCancellation(run);
-  return {
-    journal: copyColumns(run.journal, journalColumns),
-    steps: stepsOf(s, run.journal).map((step) => copyColumns(step, stepColumns)),
-    cancellation: cancellation && copyColumns(cancellation, cancellationColumns),
-  };
-}
-
-/** Gives a job, which is back in its queue, the steps and signals of its copy. */
-export function restoreWorkflow(s: State, row: number, copy: JobCopy, job: ArchivedJobReader): void {
-  if (copy.journal === undefined) return;
-  const run = findOrAddRun(s, row);
-  const { journal } = run;
-  setColumns(journal, journalColumns, copy.journal);
-  const steps = archivedOwnedRecords(stepTable, job).map((bytes, i) => {
-    const record = decode(StepRecordSchema, bytes);
-    const step = insertStep(run, record.name, bytes);
-    setColumns(step, stepColumns, copy.steps[i]);
-    journal.version = step.version;
-    if (step.isOpen) listenAgain(run, step, record);
-    return step;
-  });
-  // The copy's cost already includes these reservations.
-  for (const step of steps)
-    if (step.isOpen && readStep(step).reservedUsd > 0) changeStep(run, step, { reservedUsd: 0, costEstimated: true });
-  for (const bytes of archivedOwnedRecords(signalTable, job)) restoreSignal(run, bytes);
-  for (const bytes of archivedOwnedRecords(carryOverTable, job)) {
-    const added = carryOverTable.add(s, journal.namespace, keyOf(run, decode(StepCarryOverSchema, bytes).name), bytes);
-    journal.lastCarryOver = link(s, carryOverTable, journal.lastCarryOver, added);
-  }
-  if (copy.cancellation !== undefined)
-    setColumns(
-      cancellationTable.add(s, journal.namespace, numericKey(job.seq)),
-      cancellationColumns,
-      copy.cancellation,
-    );
-  if (s.jobs.hasFlag(row, suspendedFlag)) indexAwaitedSteps(run);
-  cancelIfWithoutSteps(s, row);
-}
+import { findHold, holdFor, release } from "./holds.js";
 
 /** Connects a job that has come back with its relatives. The holds for its own reasons must be in place. */
 export function rejoinWorkflow(s: State, row: number, job: ArchivedJobReader): void {
   joinParent(s, row, job);
   const run = findRun(s, row);
-  if (run !== undefined) joinChildren(run);
+  if (run === undefined) return;
+  for (const step of stepsOf(run)) forgetDeletion(run, step);
+  awaitChildren(run);
+  joinChildren(run);
+  if (isSuspended(run)) indexAwaitedSteps(run, openStepsOf(run));
+  if (endingOf(run) === 0) return;
+  for (const step of openStepsOf(run)) cancelStep(run, step);
+  stopChildren(run, { undoAnyway: run.journal.load().ignoresPins });
+  const undo = currentUndo(run)?.load();
+  if (undo?.state === UndoState.STARTED) {
+    run.journal.children++;
+    addContinuation(run, 0);
+  }
+  if (s.jobs.state(row) !== JobState.held) rest(run);
+  advanceSoon(run);
 }
 
 function joinParent(s: State, row: number, job: ArchivedJobReader): void {
-  const origin = originOf(s, job, s.queueOfJob(row));
-  if (origin === undefined) return;
-  const { run, call, isDetached } = origin;
-  if (run && call && canForgetDeletion(run, call)) awaitChildAgain(run, call);
-  if (run && call?.isDormant) {
-    call.childSeq = job.seq;
+  const { parentStepEnd, detached, undoingEnd } = readDocument(s, row);
+  if (parentStepEnd === 0) return;
+  const origin = findOrigin(s, row);
+  if (origin !== undefined) {
     countReturnedChild(s, job, s.queueOfJob(row));
-    endDormancy(run, call);
-    markChildUndone(run, call, false);
+    if (origin.step.isDormant) attachChild(origin.run, origin.step, row);
+    else forgetDeletion(origin.run, origin.step);
+    if (origin.step.hasChild && !detached && endingOf(origin.run) !== 0) {
+      origin.step.hasStoppedChild = true;
+      stopSoon(origin.run, job.seq, {});
+    }
   }
-  if (run && call?.isOpen && !findHold(s, run.row, UndeleteCause.ORPHANED)) adopt(run, call);
-  else if (!isDetached) holdFor(s, row, UndeleteCause.ORPHANED);
+  const parent = findParent(s, row);
+  const undo = undoingEnd > 0 && parent ? currentUndo(parent)?.load() : undefined;
+  const isNeeded = origin?.step.hasChild || (undo?.jobId === s.jobId(row) && undo.state === UndoState.STARTED);
+  if (!detached && (!isNeeded || findHold(s, parent!.row, UndeleteCause.ORPHANED)))
+    holdFor(s, row, UndeleteCause.ORPHANED);
 }
 
 function joinChildren(run: Run): void {
   const { s, row, journal } = run;
-  let missing = 0;
-  markStoppedCalls(s, row);
-  for (const call of allSteps(run)) {
-    if (canForgetDeletion(run, call)) awaitChildAgain(run, call);
-    if (!call.isOpen || call.kind !== StepKind.CALL) continue;
-    const id = encodeUtf8(childIdOf(call));
-    const child = findJob(s, id, 0, id.length);
-    if (child === notFound) missing++;
-    if (child >= 0) adopt(run, call);
-    else if (!call.isDormant) journal.dormant++;
-    call.isDormant = child < 0;
-    // After a restore, another job can have the child's sequence number.
-    if (child < 0 && liveJobRow(s, call.childSeq) !== -1) call.childSeq = 0;
-  }
-  // Dormant calls continue with the job's next lease. Its handler then suspends it again.
-  if (journal.dormant > 0 && s.jobs.hasFlag(row, suspendedFlag)) resume(s, row);
+  adoptChildren(run);
+  const missing = stepsOf(run).filter((step) => step.isDormant && findChild(run, childIdOf(step)) === notFound).length;
   if (missing === 0) return void release(s, row, UndeleteCause.MISSING_CHILDREN);
-  missingChildren.findOrAdd(s, journal.namespace, numericKey(s.jobs.seq(row))).count = missing;
-  withoutIntervention(s, row, () => holdFor(s, row, UndeleteCause.MISSING_CHILDREN));
+  missingChildren.findOrAdd(s, journal.namespace, numericKey(journal.seq)).count = missing;
+  holdFor(s, row, UndeleteCause.MISSING_CHILDREN);
 }
 
-/** Undoes what the absence of its parent has done to the unfinished child of an open call. */
-function adopt(run: Run, call: Step): void {
+/** Ends the holds that the absence of a job has given its children, unless the job may not be needed itself. */
+function adoptChildren(run: Run): void {
   const { s, row } = run;
-  failLaterIfDeadlocked(run, call);
   if (findHold(s, row, UndeleteCause.OUTDATED) || findHold(s, row, UndeleteCause.ORPHANED)) return;
-  const child = liveJobRow(s, call.childSeq);
-  release(s, child, UndeleteCause.ORPHANED);
-  if (s.jobs.hasFlag(child, cancellingFlag)) markStoppedCalls(s, child);
-  if (call.isCancelling || (s.jobs.hasFlag(child, cancellingFlag) && isCancelledByParent(s, child)))
-    alignChildLater(run, call);
+  for (const step of stepsOf(run))
+    if (step.hasChild && !step.isDormant && visibleJobRow(s, s.tenant, step.childSeq) !== -1)
+      release(s, liveJobRow(s, step.childSeq), UndeleteCause.ORPHANED);
 }
 
 /** Lets the unfinished children of a job continue at the end of the command, because one of the job's holds has ended. */
 export function adoptChildrenLater(s: State, row: number): void {
   const seq = s.jobs.seq(row);
-  const adoptAll = (): void => {
-    const run = liveJobRow(s, seq) === row ? findRun(s, row) : undefined;
-    for (const step of run ? allSteps(run) : [])
-      if (step.isOpen && !step.isDormant && visibleJobRow(s, s.tenant, step.childSeq) !== -1) adopt(run!, step);
+  const adopt = (): void => {
+    const run = findRunBySeq(s, seq);
+    if (run !== undefined) adoptChildren(run);
   };
-  defer(s, { namespace: s.queueOfJob(row).namespace, run: adoptAll });
+  defer(s, { namespace: s.queueOfJob(row).namespace, run: adopt });
 }
 
 /** Ends the hold of a parent if this job, finished or not, is the last of its deleted children to come back. */
 export function countReturnedChild(s: State, job: ArchivedJobReader, queue: Queue): void {
-  const { run, call } = originOf(s, job, queue) ?? {};
-  if (!run || !call?.isDormant || !findHold(s, run.row, UndeleteCause.MISSING_CHILDREN)) return;
-  const missing = findMissingChildren(s, run.row);
+  const { buf, parentStepStart, parentStepEnd } = new JobDocumentReader().read(
+    job.buf,
+    job.documentStart,
+    job.documentEnd,
+  );
+  const { parentIdStart, parentIdEnd } = new EnqueueRequestReader().read(buf, job.requestStart, job.requestEnd);
+  const parent = parentStepEnd === 0 ? -1 : findJob(s, buf, parentIdStart, parentIdEnd, tenantOf(queue.namespace));
+  const step = parent < 0 ? undefined : findStep(findRun(s, parent), textOf(buf, parentStepStart, parentStepEnd));
+  if (!step?.isDormant || childIdOf(step) !== formatJobId(job.createdMs, job.seq)) return;
+  const missing = findMissingChildren(s, parent);
   if (missing !== undefined && --missing.count > 0) return;
   missing?.remove();
-  release(s, run.row, UndeleteCause.MISSING_CHILDREN);
+  release(s, parent, UndeleteCause.MISSING_CHILDREN);
 }
 
 /** One row for each job that came back before some of its children. The key is the job's sequence number. */
@@ -198,65 +123,26 @@ export function findMissingChildren(s: State, row: number): RowIn<typeof missing
   return missingChildren.find(s, s.queueOfJob(row).namespace, numericKey(s.jobs.seq(row)));
 }
 
-/** Reports whether a job has come back waiting for children that have finished, or that are rolling back without being asked to. */
+/** Reports whether a job has come back waiting for children that have finished or are rolling back. */
 export function hasStoppedChildren(s: State, row: number): boolean {
   const run = findRun(s, row);
-  if (run === undefined || findHold(s, row, UndeleteCause.MISSING_CHILDREN)) return false;
-  return allSteps(run).some((call) => {
-    if (!call.isOpen || call.kind !== StepKind.CALL) return false;
-    if (call.isDormant) return true;
-    const child = liveJobRow(s, call.childSeq);
-    return !call.isCancelling && child !== -1 && findRun(s, child)?.journal.hasRollback;
-  });
+  if (run === undefined || endingOf(run) !== 0 || findHold(s, row, UndeleteCause.MISSING_CHILDREN)) return false;
+  return stepsOf(run).some(({ isDormant, hasStoppedChild }) => isDormant || hasStoppedChild);
 }
 
-/** Marks the calls below a job whose children have finished, because a deletion cancels descendants at every depth. */
-function markStoppedCalls(s: State, row: number): void {
-  const rows = new Set([row]);
-  for (const one of rows) {
-    const run = findRun(s, one);
-    for (const call of run ? allSteps(run) : []) {
-      // A retry that continues a failed call is an operator's own decision.
-      if (call.kind !== StepKind.CALL || readStep(call).state === StepState.FAILED) continue;
-      const id = encodeUtf8(childIdOf(call));
-      const child = findJob(s, id, 0, id.length);
-      if (child < 0) call.wasUndeleted = true;
-      else if (s.jobs.hasFlag(child, cancellingFlag)) rows.add(child);
-    }
-  }
-}
-
-/** Nobody has asked to retry a child that its undeleted parent continues, so it is held unless it was only waiting. */
-export function holdStoppedChild(s: State, row: number, job: ArchivedJobReader, queue: Queue): void {
-  const { run, call } = originOf(s, job, queue) ?? {};
-  if (!call?.wasUndeleted) return;
-  call.wasUndeleted = false;
-  markStoppedCalls(s, row);
-  const wasWaiting = job.state === JobState.cancelled && isCancelledByParent(s, row) && !readDocument(s, row).leaseLost;
-  if (s.command.verb === Verb.CONTINUE_CALL && !wasWaiting && !run!.journal.hasRollback)
-    holdLater(s, row, holdWith(UndeleteCause.STOPPED_CHILD));
-}
-
-/** What the handlers of jobs have acted on, by sequence number. One command can bring back hundreds of a job's children. */
-const reactions = perCommand(() => new Map<number, ReturnType<typeof reactionsOf>>());
-
-function reactionsOf(run: Run) {
-  const found = { handledVersion: 0, winners: new Set<string>() };
-  for (const step of allSteps(run)) {
-    const r = readStep(step);
-    found.handledVersion = Math.max(found.handledVersion, r.handledVersion);
-    if (r.trigger === WaitTrigger.STEP) found.winners.add(textOf(r.buf, r.triggerNameStart, r.triggerNameEnd));
-  }
-  return found;
-}
-
-/** Reports whether a call has failed because its child was deleted, and the parent has not acted on any failure since. */
-function canForgetDeletion(run: Run, call: Step): boolean {
+/** Lets a step wait for its child again if that child was deleted, and no handler can have seen the failure. */
+function forgetDeletion(run: Run, step: Step): void {
   const { s, row } = run;
-  const { buf, errorReasonStart, errorReasonEnd, finishedVersion } = readStep(call);
-  if (call.kind !== StepKind.CALL || textOf(buf, errorReasonStart, errorReasonEnd) !== "CHILD_DELETED") return false;
-  if (s.jobs.state(row) === JobState.active || s.jobs.hasFlag(row, cancellingFlag)) return false;
-  if (!reactions(s).has(call.jobSeq)) reactions(s).set(call.jobSeq, reactionsOf(run));
-  const { handledVersion, winners } = reactions(s).get(call.jobSeq)!;
-  return handledVersion < finishedVersion && !winners.has(nameOf(readStep(call)));
+  const { childWasDeleted, childEndedMs } = readStepFacts(step);
+  if (!childWasDeleted || endingOf(run) !== 0 || s.jobs.state(row) === JobState.active) return;
+  if (s.jobs.startedMs(row) >= childEndedMs) return;
+  const { name } = step.load();
+  const failures =
+    step.kind === StepKind.CALL
+      ? [step]
+      : stepsOf(run).filter((wait) => wait.kind === StepKind.WAIT && wait.load().child === name);
+  forgetChildOutcome(run, step);
+  awaitChild(run, step, !readStep(step).detached);
+  for (const failure of failures) reopenStep(run, failure, false);
+  if (isSuspended(run)) indexAwaitedSteps(run, openStepsOf(run));
 }

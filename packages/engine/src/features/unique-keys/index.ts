@@ -192,6 +192,11 @@ export function releaseUniqueKey(s: State, row: number): void {
   s.jobs.clearFlag(row, holdsKey);
 }
 
+/** Frees a key that a finished job still holds for its `unique_period`. */
+export function releaseKeyOfFinished(s: State, queue: Queue, key: Uint8Array): void {
+  locks.of(s).remove(locks.of(s).find(queue.serial, key));
+}
+
 export function takeUniqueKey(s: State, row: number, queue: Queue, r: EnqueueRequestReader): void {
   if (r.uniqueKeyEnd === r.uniqueKeyStart) return;
   const job = { seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) };

@@ -1804,7 +1804,7 @@ def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
         sequence=None if value.sequence is None else convert.not_empty("sequence", value.sequence),
         limit_name=None if value.limit_name is None else convert.not_empty("limit_name", value.limit_name),
         limit_key=value.limit_key,
-        hold_kind=None if value.hold_kind is None else [convert.one_of("hold_kind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition", "undeleted"]) for item in convert.items("hold_kind", convert.not_empty("hold_kind", value.hold_kind))],
+        hold_kind=None if value.hold_kind is None else [convert.one_of("hold_kind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "undeleted"]) for item in convert.items("hold_kind", convert.not_empty("hold_kind", value.hold_kind))],
         waiting_step=None if value.waiting_step is None else convert.not_empty("waiting_step", value.waiting_step),
         waiting_for=None if value.waiting_for is None else [convert.one_of("waiting_for", item, ["signal", "sleep", "question", "child", "race"]) for item in convert.items("waiting_for", convert.not_empty("waiting_for", value.waiting_for))],
         waiting_since_after=None if value.waiting_since_after is None else convert.timestamp("waiting_since_after", value.waiting_since_after),

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/job_copy.proto.
  */
 export const file_corvo_internal_v1_job_copy: GenFile = /*@__PURE__*/
-  fileDesc("CiBjb3J2by9pbnRlcm5hbC92MS9qb2JfY29weS5wcm90bxIRY29ydm8uaW50ZXJuYWwudjEi+AIKB0pvYkNvcHkSDgoGcmVjb3JkGAEgASgMEg4KBnZhbHVlcxgCIAMoDBIYCgZkdWVfbXMYAyABKAFCCIq1GAQyAm1zEhsKCWV4cGlyZV9tcxgEIAEoAUIIirUYBDICbXMSEQoJc3VzcGljaW9uGAUgASgNEhoKEnVubWV0X2RlcGVuZGVuY2llcxgGIAMoDBIZChFzZXF1ZW5jZV9wb3NpdGlvbhgHIAEoARIUCgxxdWV1ZV9zZXJpYWwYCCABKAESGgoScXVldWVfcmVzdHJpY3Rpb25zGAwgASgNEjEKB2pvdXJuYWwYCSABKAsyIC5jb3J2by5pbnRlcm5hbC52MS5Db3BpZWRDb2x1bW5zEi8KBXN0ZXBzGAogAygLMiAuY29ydm8uaW50ZXJuYWwudjEuQ29waWVkQ29sdW1ucxI2CgxjYW5jZWxsYXRpb24YCyABKAsyIC5jb3J2by5pbnRlcm5hbC52MS5Db3BpZWRDb2x1bW5zIh8KDUNvcGllZENvbHVtbnMSDgoGdmFsdWVzGAEgAygBQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
+  fileDesc("CiBjb3J2by9pbnRlcm5hbC92MS9qb2JfY29weS5wcm90bxIRY29ydm8uaW50ZXJuYWwudjEi3AEKB0pvYkNvcHkSDgoGcmVjb3JkGAEgASgMEg4KBnZhbHVlcxgCIAMoDBIYCgZkdWVfbXMYAyABKAFCCIq1GAQyAm1zEhsKCWV4cGlyZV9tcxgEIAEoAUIIirUYBDICbXMSEQoJc3VzcGljaW9uGAUgASgNEhoKEnVubWV0X2RlcGVuZGVuY2llcxgGIAMoDBIZChFzZXF1ZW5jZV9wb3NpdGlvbhgHIAEoARIUCgxxdWV1ZV9zZXJpYWwYCCABKAESGgoScXVldWVfcmVzdHJpY3Rpb25zGAwgASgNQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
 
 /**
  * Everything that is needed to add a job again under its own ID.
@@ -83,27 +83,6 @@ export type JobCopy = Message<"corvo.internal.v1.JobCopy"> & {
    * @generated from field: uint32 queue_restrictions = 12;
    */
   queueRestrictions: number;
-
-  /**
-   * The columns of the job's row in `journalTable`, if it has one.
-   *
-   * @generated from field: corvo.internal.v1.CopiedColumns journal = 9;
-   */
-  journal?: CopiedColumns | undefined;
-
-  /**
-   * The columns of the job's rows in `stepTable`, in the order of their records.
-   *
-   * @generated from field: repeated corvo.internal.v1.CopiedColumns steps = 10;
-   */
-  steps: CopiedColumns[];
-
-  /**
-   * The columns of the job's row in `cancellationTable`, if it has one.
-   *
-   * @generated from field: corvo.internal.v1.CopiedColumns cancellation = 11;
-   */
-  cancellation?: CopiedColumns | undefined;
 };
 
 /**
@@ -112,25 +91,4 @@ export type JobCopy = Message<"corvo.internal.v1.JobCopy"> & {
  */
 export const JobCopySchema: GenMessage<JobCopy> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_job_copy, 0);
-
-/**
- * The columns of a row that its record does not determine. `features/undelete/workflows.ts` lists their names.
- *
- * @generated from message corvo.internal.v1.CopiedColumns
- */
-export type CopiedColumns = Message<"corvo.internal.v1.CopiedColumns"> & {
-  /**
-   * The values of the columns, with 0 or 1 for a flag.
-   *
-   * @generated from field: repeated double values = 1;
-   */
-  values: number[];
-};
-
-/**
- * Describes the message corvo.internal.v1.CopiedColumns.
- * Use `create(CopiedColumnsSchema)` to create a new message.
- */
-export const CopiedColumnsSchema: GenMessage<CopiedColumns> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job_copy, 1);
 

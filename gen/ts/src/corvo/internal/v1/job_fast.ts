@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, endMessage, grown, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
+import { beginMessage, endMessage, grown, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.JobDocument. */
@@ -62,16 +62,17 @@ export class JobDocumentReader extends Reader {
   lineageEnd = 0;
   exceededLimitsStart = 0;
   exceededLimitsEnd = 0;
-  approvals = -0;
-  coveredByApproval = -0;
-  failedFence = -0;
-  failedFenceLo = -0;
-  failedFenceHi = -0;
   totalsStart = 0;
   totalsEnd = 0;
-  uncertainBefore = -0;
-  lingerMs = -0;
-  lateMs = -0;
+  ending = -0;
+  undoCount = -0;
+  undoneCount = -0;
+  pointOfNoReturnStart = 0;
+  pointOfNoReturnEnd = 0;
+  undoingStart = 0;
+  undoingEnd = 0;
+  retriedAsStart = 0;
+  retriedAsEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -126,16 +127,17 @@ export class JobDocumentReader extends Reader {
     this.lineageEnd = 0;
     this.exceededLimitsStart = 0;
     this.exceededLimitsEnd = 0;
-    this.approvals = 0;
-    this.coveredByApproval = 0;
-    this.failedFence = 0;
-    this.failedFenceLo = 0;
-    this.failedFenceHi = 0;
     this.totalsStart = 0;
     this.totalsEnd = 0;
-    this.uncertainBefore = 0;
-    this.lingerMs = 0;
-    this.lateMs = 0;
+    this.ending = 0;
+    this.undoCount = 0;
+    this.undoneCount = 0;
+    this.pointOfNoReturnStart = 0;
+    this.pointOfNoReturnEnd = 0;
+    this.undoingStart = 0;
+    this.undoingEnd = 0;
+    this.retriedAsStart = 0;
+    this.retriedAsEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -656,55 +658,6 @@ export class JobDocumentReader extends Reader {
           this.exceededLimitsEnd = pos += n;
           break;
         }
-        case 57: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 65536) !== 0) this.hasUnknown = true;
-          seen |= 65536;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.approvals = b;
-          } else {
-            this.pos = pos;
-            this.approvals = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 65: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 131072) !== 0) this.hasUnknown = true;
-          seen |= 131072;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.coveredByApproval = b;
-          } else {
-            this.pos = pos;
-            this.coveredByApproval = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 66: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 262144) !== 0) this.hasUnknown = true;
-          seen |= 262144;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.failedFence = this.failedFenceLo = short >> 2;
-            this.failedFenceHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.failedFence = this.hi * 4294967296 + this.lo;
-            this.failedFenceLo = this.lo;
-            this.failedFenceHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
         case 67: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -723,49 +676,103 @@ export class JobDocumentReader extends Reader {
           this.totalsEnd = pos += n;
           break;
         }
-        case 75: {
+        case 80: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1048576) !== 0) this.hasUnknown = true;
-          seen |= 1048576;
+          if ((seen & 65536) !== 0) this.hasUnknown = true;
+          seen |= 65536;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
-            this.lingerMs = b;
+            this.ending = b;
           } else {
             this.pos = pos;
-            this.lingerMs = this.varint32();
+            this.ending = this.varint32();
             pos = this.pos;
           }
           break;
         }
-        case 76: {
+        case 81: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2097152) !== 0) this.hasUnknown = true;
-          seen |= 2097152;
+          if ((seen & 131072) !== 0) this.hasUnknown = true;
+          seen |= 131072;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
-            this.lateMs = b;
+            this.undoCount = b;
           } else {
             this.pos = pos;
-            this.lateMs = this.varint32();
+            this.undoCount = this.varint32();
             pos = this.pos;
           }
           break;
         }
-        case 165: {
+        case 82: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 524288) !== 0) this.hasUnknown = true;
-          seen |= 524288;
+          if ((seen & 262144) !== 0) this.hasUnknown = true;
+          seen |= 262144;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
-            this.uncertainBefore = b;
+            this.undoneCount = b;
           } else {
             this.pos = pos;
-            this.uncertainBefore = this.varint32();
+            this.undoneCount = this.varint32();
             pos = this.pos;
           }
+          break;
+        }
+        case 83: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.pointOfNoReturnEnd !== 0) this.hasUnknown = true;
+          this.pointOfNoReturnStart = pos;
+          this.pointOfNoReturnEnd = pos += n;
+          break;
+        }
+        case 84: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.undoingEnd !== 0) this.hasUnknown = true;
+          this.undoingStart = pos;
+          this.undoingEnd = pos += n;
+          break;
+        }
+        case 85: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.retriedAsEnd !== 0) this.hasUnknown = true;
+          this.retriedAsStart = pos;
+          this.retriedAsEnd = pos += n;
           break;
         }
         default:
@@ -808,13 +815,13 @@ export const JobDocumentTag = {
   approvedNanos: 432,
   lineage: 442,
   exceededLimits: 450,
-  approvals: 456,
-  coveredByApproval: 520,
-  failedFence: 528,
   totals: 538,
-  uncertainBefore: 1320,
-  lingerMs: 600,
-  lateMs: 608,
+  ending: 640,
+  undoCount: 648,
+  undoneCount: 656,
+  pointOfNoReturn: 666,
+  undoing: 674,
+  retriedAs: 682,
 } as const;
 
 /** What `encodeJobDocument` writes. What is absent or zero is not written. */
@@ -848,13 +855,13 @@ export interface JobDocumentInit {
   approvedNanos?: number | bigint;
   lineage?: string | Uint8Array;
   exceededLimits?: string | Uint8Array;
-  approvals?: number;
-  coveredByApproval?: number;
-  failedFence?: number | bigint;
   totals?: string | Uint8Array;
-  uncertainBefore?: number;
-  lingerMs?: number;
-  lateMs?: number;
+  ending?: number;
+  undoCount?: number;
+  undoneCount?: number;
+  pointOfNoReturn?: string | Uint8Array;
+  undoing?: string | Uint8Array;
+  retriedAs?: string | Uint8Array;
 }
 
 let failuresOfJobDocument = 0;
@@ -895,13 +902,466 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.approvedNanos !== undefined && init.approvedNanos != 0) putInt64OrBigInt(w, 432, init.approvedNanos);
   if (init.lineage !== undefined && init.lineage.length > 0) putStringOrBytes(w, 442, init.lineage);
   if (init.exceededLimits !== undefined && init.exceededLimits.length > 0) putStringOrBytes(w, 450, init.exceededLimits);
-  if (init.approvals !== undefined && init.approvals !== 0) putUint32(w, 456, init.approvals);
-  if (init.coveredByApproval !== undefined && init.coveredByApproval !== 0) putUint32(w, 520, init.coveredByApproval);
-  if (init.failedFence !== undefined && init.failedFence != 0) putInt64OrBigInt(w, 528, init.failedFence);
   if (init.totals !== undefined && init.totals.length > 0) putStringOrBytes(w, 538, init.totals);
-  if (init.lingerMs !== undefined && init.lingerMs !== 0) putUint32(w, 600, init.lingerMs);
-  if (init.lateMs !== undefined && init.lateMs !== 0) putUint32(w, 608, init.lateMs);
-  if (init.uncertainBefore !== undefined && init.uncertainBefore !== 0) putUint32(w, 1320, init.uncertainBefore);
+  if (init.ending !== undefined && init.ending !== 0) putUint32(w, 640, init.ending);
+  if (init.undoCount !== undefined && init.undoCount !== 0) putUint32(w, 648, init.undoCount);
+  if (init.undoneCount !== undefined && init.undoneCount !== 0) putUint32(w, 656, init.undoneCount);
+  if (init.pointOfNoReturn !== undefined && init.pointOfNoReturn.length > 0) putStringOrBytes(w, 666, init.pointOfNoReturn);
+  if (init.undoing !== undefined && init.undoing.length > 0) putStringOrBytes(w, 674, init.undoing);
+  if (init.retriedAs !== undefined && init.retriedAs.length > 0) putStringOrBytes(w, 682, init.retriedAs);
+}
+
+/** Reads corvo.internal.v1.StepFacts. */
+export class StepFactsReader extends Reader {
+  timeoutMs = -0;
+  timeoutMsLo = -0;
+  timeoutMsHi = -0;
+  reserveNanos = -0;
+  reserveNanosLo = -0;
+  reserveNanosHi = -0;
+  childPinStart = 0;
+  childPinEnd = 0;
+  childEndedMs = -0;
+  childEndedMsLo = -0;
+  childEndedMsHi = -0;
+  childEndedVersion = -0;
+  childReason = -0;
+  childErrorStart = 0;
+  childErrorEnd = 0;
+  childResultJsonStart = 0;
+  childResultJsonEnd = 0;
+  childObstacleStart = 0;
+  childObstacleEnd = 0;
+  childWasDeleted = false;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.timeoutMs = 0;
+    this.timeoutMsLo = 0;
+    this.timeoutMsHi = 0;
+    this.reserveNanos = 0;
+    this.reserveNanosLo = 0;
+    this.reserveNanosHi = 0;
+    this.childPinStart = 0;
+    this.childPinEnd = 0;
+    this.childEndedMs = 0;
+    this.childEndedMsLo = 0;
+    this.childEndedMsHi = 0;
+    this.childEndedVersion = 0;
+    this.childReason = 0;
+    this.childErrorStart = 0;
+    this.childErrorEnd = 0;
+    this.childResultJsonStart = 0;
+    this.childResultJsonEnd = 0;
+    this.childObstacleStart = 0;
+    this.childObstacleEnd = 0;
+    this.childWasDeleted = false;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 100: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.timeoutMs = this.timeoutMsLo = short >> 2;
+            this.timeoutMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.timeoutMs = this.hi * 4294967296 + this.lo;
+            this.timeoutMsLo = this.lo;
+            this.timeoutMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 101: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.reserveNanos = this.reserveNanosLo = short >> 2;
+            this.reserveNanosHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.reserveNanos = this.hi * 4294967296 + this.lo;
+            this.reserveNanosLo = this.lo;
+            this.reserveNanosHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 102: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.childPinEnd !== 0) this.hasUnknown = true;
+          this.childPinStart = pos;
+          this.childPinEnd = pos += n;
+          break;
+        }
+        case 103: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.childEndedMs = this.childEndedMsLo = short >> 2;
+            this.childEndedMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.childEndedMs = this.hi * 4294967296 + this.lo;
+            this.childEndedMsLo = this.lo;
+            this.childEndedMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 104: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.childEndedVersion = b;
+          } else {
+            this.pos = pos;
+            this.childEndedVersion = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 105: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.childReason = b;
+          } else {
+            this.pos = pos;
+            this.childReason = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 106: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.childErrorEnd !== 0) this.hasUnknown = true;
+          this.childErrorStart = pos;
+          this.childErrorEnd = pos += n;
+          break;
+        }
+        case 107: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.childResultJsonEnd !== 0) this.hasUnknown = true;
+          this.childResultJsonStart = pos;
+          this.childResultJsonEnd = pos += n;
+          break;
+        }
+        case 108: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.childObstacleEnd !== 0) this.hasUnknown = true;
+          this.childObstacleStart = pos;
+          this.childObstacleEnd = pos += n;
+          break;
+        }
+        case 109: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.childWasDeleted = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.childWasDeleted = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.StepFacts for the put functions. */
+export const StepFactsTag = {
+  timeoutMs: 800,
+  reserveNanos: 808,
+  childPin: 818,
+  childEndedMs: 824,
+  childEndedVersion: 832,
+  childReason: 840,
+  childError: 850,
+  childResultJson: 858,
+  childObstacle: 866,
+  childWasDeleted: 872,
+} as const;
+
+/** What `encodeStepFacts` writes. What is absent or zero is not written. */
+export interface StepFactsInit {
+  timeoutMs?: number | bigint;
+  reserveNanos?: number | bigint;
+  childPin?: string | Uint8Array;
+  childEndedMs?: number | bigint;
+  childEndedVersion?: number;
+  childReason?: number;
+  childError?: string | Uint8Array;
+  childResultJson?: string | Uint8Array;
+  childObstacle?: string | Uint8Array;
+  childWasDeleted?: boolean;
+}
+
+/** Writes the fields of corvo.internal.v1.StepFacts, without a length before them. */
+export function encodeStepFacts(w: Writer, init: StepFactsInit): void {
+  if (init.timeoutMs !== undefined && init.timeoutMs != 0) putInt64OrBigInt(w, 800, init.timeoutMs);
+  if (init.reserveNanos !== undefined && init.reserveNanos != 0) putInt64OrBigInt(w, 808, init.reserveNanos);
+  if (init.childPin !== undefined && init.childPin.length > 0) putStringOrBytes(w, 818, init.childPin);
+  if (init.childEndedMs !== undefined && init.childEndedMs != 0) putInt64OrBigInt(w, 824, init.childEndedMs);
+  if (init.childEndedVersion !== undefined && init.childEndedVersion !== 0) putUint32(w, 832, init.childEndedVersion);
+  if (init.childReason !== undefined && init.childReason !== 0) putUint32(w, 840, init.childReason);
+  if (init.childError !== undefined && init.childError.length > 0) putStringOrBytes(w, 850, init.childError);
+  if (init.childResultJson !== undefined && init.childResultJson.length > 0) putStringOrBytes(w, 858, init.childResultJson);
+  if (init.childObstacle !== undefined && init.childObstacle.length > 0) putStringOrBytes(w, 866, init.childObstacle);
+  if (init.childWasDeleted !== undefined && init.childWasDeleted) putBool(w, 872, init.childWasDeleted);
+}
+
+/** Reads corvo.internal.v1.StoredUndo. */
+export class StoredUndoReader extends Reader {
+  holderStart = 0;
+  holderEnd = 0;
+  requestStart = 0;
+  requestEnd = 0;
+  undoingStart = 0;
+  undoingEnd = 0;
+  state = -0;
+  jobIdStart = 0;
+  jobIdEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.holderStart = 0;
+    this.holderEnd = 0;
+    this.requestStart = 0;
+    this.requestEnd = 0;
+    this.undoingStart = 0;
+    this.undoingEnd = 0;
+    this.state = 0;
+    this.jobIdStart = 0;
+    this.jobIdEnd = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.holderEnd !== 0) this.hasUnknown = true;
+          this.holderStart = pos;
+          this.holderEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.requestEnd !== 0) this.hasUnknown = true;
+          this.requestStart = pos;
+          this.requestEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.undoingEnd !== 0) this.hasUnknown = true;
+          this.undoingStart = pos;
+          this.undoingEnd = pos += n;
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.state = b;
+          } else {
+            this.pos = pos;
+            this.state = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.jobIdEnd !== 0) this.hasUnknown = true;
+          this.jobIdStart = pos;
+          this.jobIdEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.StoredUndo for the put functions. */
+export const StoredUndoTag = {
+  holder: 10,
+  request: 18,
+  undoing: 26,
+  state: 32,
+  jobId: 42,
+} as const;
+
+/** What `encodeStoredUndo` writes. What is absent or zero is not written. */
+export interface StoredUndoInit {
+  holder?: string | Uint8Array;
+  request?: string | Uint8Array;
+  undoing?: string | Uint8Array;
+  state?: number;
+  jobId?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.internal.v1.StoredUndo, without a length before them. */
+export function encodeStoredUndo(w: Writer, init: StoredUndoInit): void {
+  if (init.holder !== undefined && init.holder.length > 0) putStringOrBytes(w, 10, init.holder);
+  if (init.request !== undefined && init.request.length > 0) putStringOrBytes(w, 18, init.request);
+  if (init.undoing !== undefined && init.undoing.length > 0) putStringOrBytes(w, 26, init.undoing);
+  if (init.state !== undefined && init.state !== 0) putUint32(w, 32, init.state);
+  if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 42, init.jobId);
 }
 
 /** Reads corvo.internal.v1.IterationRecord. */

@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/job.proto.
  */
 export const file_corvo_internal_v1_job: GenFile = /*@__PURE__*/
-  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIr4GCgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJYXJ0aWZhY3RzGAcgAygMEhEKCWl0ZXJhdGlvbhgUIAEoDRIYChBhZ2VudF9jb3N0X25hbm9zGBUgASgEEhIKCmNvc3RfbmFub3MYFiABKAQSFwoPYXR0ZW1wdHNfYmVmb3JlGBcgASgNEhcKD2l0ZXJhdGlvbnNfa2VwdBgYIAEoDRIYChBpdGVyYXRpb25zX3RvdGFsGBkgASgNEhcKD2l0ZXJhdGlvbl9ieXRlcxgaIAEoDRIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhQKDGNhbmNlbF9jYXVzZRgiIAEoDRIUCgxyZXN1bHRfZXJyb3IYIyABKAwSEwoLcGFyZW50X3N0ZXAYJiABKAwSEAoIZGV0YWNoZWQYJyABKA0SDQoFaG9sZHMYMiABKAwSEwoLaG9sZHNfdG90YWwYMyABKA0SEwoLaG9sZHNfaW5kZXgYNCABKAQSFQoNYXBwcm92ZWRfc3RlcBg1IAEoDBIWCg5hcHByb3ZlZF9uYW5vcxg2IAEoBBIPCgdsaW5lYWdlGDcgASgMEhcKD2V4Y2VlZGVkX2xpbWl0cxg4IAEoDBIRCglhcHByb3ZhbHMYOSABKA0SGwoTY292ZXJlZF9ieV9hcHByb3ZhbBhBIAEoDRIUCgxmYWlsZWRfZmVuY2UYQiABKAQSDgoGdG90YWxzGEMgASgMEhkKEHVuY2VydGFpbl9iZWZvcmUYpQEgASgNEhEKCWxpbmdlcl9tcxhLIAEoDRIPCgdsYXRlX21zGEwgASgNOgaatRgCCAEiRgoNU3RlcENhcnJ5T3ZlchIMCgRuYW1lGAEgASgJEhIKCmdlbmVyYXRpb24YAiABKA0SEwoLZGVhZGxpbmVfbXMYAyABKAEimgEKDkFyY2hpdmVkVG90YWxzEhEKCW5hbWVzcGFjZRgBIAEoCRIYChBkZXNjZW5kYW50X25hbm9zGAIgASgBEhIKCmlzX3Vua25vd24YAyABKAgSFAoMaGFzX2FwcHJvdmFsGAQgASgIEhgKEGhhc19pbnRlcnZlbnRpb24YBSABKAgSFwoPaGFzX2luZGVwZW5kZW50GAYgASgIIh8KD0NvdmVyaW5nQnVkZ2V0cxIMCgRrZXlzGAEgAygJIikKCEhvbGRMaXN0Eh0KBWhvbGRzGAEgAygLMg4uY29ydm8udjEuSG9sZCJSCgdMaW5lYWdlEhEKCWFuY2VzdG9ycxgBIAMoARIOCgZxdWV1ZXMYAiADKAkSDAoEdGFncxgDIAMoCRIWCg5tYXhfY29zdF9uYW5vcxgEIAEoASKzAQoPSXRlcmF0aW9uUmVjb3JkEgoKAmlkGAEgASgNEhEKCWl0ZXJhdGlvbhgCIAEoDRIOCgZzdGF0dXMYAyABKA0SFwoPY2hlY2twb2ludF9qc29uGAQgASgMEhMKC2hvbGRfcmVhc29uGAUgASgMEhMKC3Jlc3VsdF9qc29uGAYgASgMEg0KBXVzYWdlGAcgASgMEhcKBWF0X21zGAggASgEQgiKtRgEMgJtczoGmrUYAggBIroBCgpKb2JGYWlsdXJlEg8KB2F0dGVtcHQYASABKA0SDQoFZXJyb3IYAiABKAwSEQoJYmFja3RyYWNlGAMgASgMEhcKBWF0X21zGAQgASgEQgiKtRgEMgJtcxIRCgl3b3JrZXJfaWQYBSABKAwSHwoNc3RhcnRlZF9hdF9tcxgGIAEoBEIIirUYBDICbXMSFgoOd29ya2VyX3ZlcnNpb24YByABKAwSDAoEa2luZBgIIAEoDToGmrUYAggBImAKDFJldm9rZWRMZWFzZRIRCgl3b3JrZXJfaWQYASABKAwSEAoIc2VxdWVuY2UYAiABKAESKwoFdW5pdHMYAyADKAsyHC5jb3J2by5pbnRlcm5hbC52MS5IZWxkVW5pdHMiNQoJSGVsZFVuaXRzEg0KBWxpbWl0GAEgASgBEgsKA2tleRgCIAEoDBIMCgRjb3N0GAMgASgNIqYDCgtBcmNoaXZlZEpvYhILCgNzZXEYASABKAQSHAoKY3JlYXRlZF9tcxgCIAEoBEIIirUYBDICbXMSDQoFc3RhdGUYAyABKA0SDQoFcXVldWUYBCABKAwSDwoHcmVxdWVzdBgFIAEoDBIQCghkb2N1bWVudBgGIAEoDBIPCgdhdHRlbXB0GAcgASgNEhwKCnN0YXJ0ZWRfbXMYCCABKARCCIq1GAQyAm1zEhoKCGVuZGVkX21zGAkgASgEQgiKtRgEMgJtcxIbCglmYWlsZWRfbXMYCiABKARCCIq1GAQyAm1zEhsKCWV4cGlyZV9tcxgLIAEoBEIIirUYBDICbXMSEQoJd29ya2VyX2lkGAwgASgMEhAKCGhvc3RuYW1lGA0gASgMEg0KBWZlbmNlGA4gASgEEhMKC2VuZGVkX2luZGV4GA8gASgEEhEKCW5hbWVzcGFjZRgQIAEoDBIRCglqb2JfZmxhZ3MYESABKA0SLwoHcmVjb3JkcxgUIAMoCzIeLmNvcnZvLmludGVybmFsLnYxLk93bmVkUmVjb3JkOgaatRgCCAEiLAoLT3duZWRSZWNvcmQSDAoEa2luZBgBIAEoDRIPCgdjb250ZW50GAIgASgMIi4KDVBhdXNlZFBhdHRlcm4SDQoFYWN0b3IYASABKAkSDgoGcmVhc29uGAIgASgJQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_hold]);
+  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIrQGCgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJYXJ0aWZhY3RzGAcgAygMEhEKCWl0ZXJhdGlvbhgUIAEoDRIYChBhZ2VudF9jb3N0X25hbm9zGBUgASgEEhIKCmNvc3RfbmFub3MYFiABKAQSFwoPYXR0ZW1wdHNfYmVmb3JlGBcgASgNEhcKD2l0ZXJhdGlvbnNfa2VwdBgYIAEoDRIYChBpdGVyYXRpb25zX3RvdGFsGBkgASgNEhcKD2l0ZXJhdGlvbl9ieXRlcxgaIAEoDRIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhQKDGNhbmNlbF9jYXVzZRgiIAEoDRIUCgxyZXN1bHRfZXJyb3IYIyABKAwSEwoLcGFyZW50X3N0ZXAYJiABKAwSEAoIZGV0YWNoZWQYJyABKA0SDQoFaG9sZHMYMiABKAwSEwoLaG9sZHNfdG90YWwYMyABKA0SEwoLaG9sZHNfaW5kZXgYNCABKAQSFQoNYXBwcm92ZWRfc3RlcBg1IAEoDBIWCg5hcHByb3ZlZF9uYW5vcxg2IAEoBBIPCgdsaW5lYWdlGDcgASgMEhcKD2V4Y2VlZGVkX2xpbWl0cxg4IAEoDBIOCgZ0b3RhbHMYQyABKAwSDgoGZW5kaW5nGFAgASgNEhIKCnVuZG9fY291bnQYUSABKA0SFAoMdW5kb25lX2NvdW50GFIgASgNEhoKEnBvaW50X29mX25vX3JldHVybhhTIAEoDBIPCgd1bmRvaW5nGFQgASgMEhIKCnJldHJpZWRfYXMYVSABKAw6Bpq1GAIIASKgAQoNV29ya2Zsb3dGYWN0cxIOCgZyZWFzb24YASABKA0SFAoMZmFpbGVkX3N0ZXBzGAIgAygJEgsKA2FjaxgDIAEoDBIdCgVob2xkcxgEIAMoCzIOLmNvcnZvLnYxLkhvbGQSEgoKaGFzX3VuZG9uZRgFIAEoCBIUCgxpZ25vcmVzX3BpbnMYBiABKAgSEwoLZWFybGllcl9waW4YByABKAkikwIKCVN0ZXBGYWN0cxIcCgp0aW1lb3V0X21zGGQgASgEQgiKtRgEMgJtcxIVCg1yZXNlcnZlX25hbm9zGGUgASgEEhEKCWNoaWxkX3BpbhhmIAEoCRIgCg5jaGlsZF9lbmRlZF9tcxhnIAEoBEIIirUYBDICbXMSGwoTY2hpbGRfZW5kZWRfdmVyc2lvbhhoIAEoDRIUCgxjaGlsZF9yZWFzb24YaSABKA0SEwoLY2hpbGRfZXJyb3IYaiABKAkSGQoRY2hpbGRfcmVzdWx0X2pzb24YayABKAkSFgoOY2hpbGRfb2JzdGFjbGUYbCABKAkSGQoRY2hpbGRfd2FzX2RlbGV0ZWQYbSABKAg6Bpq1GAIIASJlCgpTdG9yZWRVbmRvEg4KBmhvbGRlchgBIAEoCRIPCgdyZXF1ZXN0GAIgASgMEg8KB3VuZG9pbmcYAyABKAwSDQoFc3RhdGUYBCABKA0SDgoGam9iX2lkGAUgASgJOgaatRgCCAEiagoOQXJjaGl2ZWRUb3RhbHMSEQoJbmFtZXNwYWNlGAEgASgJEhgKEGRlc2NlbmRhbnRfbmFub3MYAiABKAESEgoKaXNfdW5rbm93bhgDIAEoCBIXCg9oYXNfaW5kZXBlbmRlbnQYBiABKAgiHwoPQ292ZXJpbmdCdWRnZXRzEgwKBGtleXMYASADKAkiKQoISG9sZExpc3QSHQoFaG9sZHMYASADKAsyDi5jb3J2by52MS5Ib2xkIlIKB0xpbmVhZ2USEQoJYW5jZXN0b3JzGAEgAygBEg4KBnF1ZXVlcxgCIAMoCRIMCgR0YWdzGAMgAygJEhYKDm1heF9jb3N0X25hbm9zGAQgASgBIrMBCg9JdGVyYXRpb25SZWNvcmQSCgoCaWQYASABKA0SEQoJaXRlcmF0aW9uGAIgASgNEg4KBnN0YXR1cxgDIAEoDRIXCg9jaGVja3BvaW50X2pzb24YBCABKAwSEwoLaG9sZF9yZWFzb24YBSABKAwSEwoLcmVzdWx0X2pzb24YBiABKAwSDQoFdXNhZ2UYByABKAwSFwoFYXRfbXMYCCABKARCCIq1GAQyAm1zOgaatRgCCAEiugEKCkpvYkZhaWx1cmUSDwoHYXR0ZW1wdBgBIAEoDRINCgVlcnJvchgCIAEoDBIRCgliYWNrdHJhY2UYAyABKAwSFwoFYXRfbXMYBCABKARCCIq1GAQyAm1zEhEKCXdvcmtlcl9pZBgFIAEoDBIfCg1zdGFydGVkX2F0X21zGAYgASgEQgiKtRgEMgJtcxIWCg53b3JrZXJfdmVyc2lvbhgHIAEoDBIMCgRraW5kGAggASgNOgaatRgCCAEiYAoMUmV2b2tlZExlYXNlEhEKCXdvcmtlcl9pZBgBIAEoDBIQCghzZXF1ZW5jZRgCIAEoARIrCgV1bml0cxgDIAMoCzIcLmNvcnZvLmludGVybmFsLnYxLkhlbGRVbml0cyI1CglIZWxkVW5pdHMSDQoFbGltaXQYASABKAESCwoDa2V5GAIgASgMEgwKBGNvc3QYAyABKA0ipgMKC0FyY2hpdmVkSm9iEgsKA3NlcRgBIAEoBBIcCgpjcmVhdGVkX21zGAIgASgEQgiKtRgEMgJtcxINCgVzdGF0ZRgDIAEoDRINCgVxdWV1ZRgEIAEoDBIPCgdyZXF1ZXN0GAUgASgMEhAKCGRvY3VtZW50GAYgASgMEg8KB2F0dGVtcHQYByABKA0SHAoKc3RhcnRlZF9tcxgIIAEoBEIIirUYBDICbXMSGgoIZW5kZWRfbXMYCSABKARCCIq1GAQyAm1zEhsKCWZhaWxlZF9tcxgKIAEoBEIIirUYBDICbXMSGwoJZXhwaXJlX21zGAsgASgEQgiKtRgEMgJtcxIRCgl3b3JrZXJfaWQYDCABKAwSEAoIaG9zdG5hbWUYDSABKAwSDQoFZmVuY2UYDiABKAQSEwoLZW5kZWRfaW5kZXgYDyABKAQSEQoJbmFtZXNwYWNlGBAgASgMEhEKCWpvYl9mbGFncxgRIAEoDRIvCgdyZWNvcmRzGBQgAygLMh4uY29ydm8uaW50ZXJuYWwudjEuT3duZWRSZWNvcmQ6Bpq1GAIIASIsCgtPd25lZFJlY29yZBIMCgRraW5kGAEgASgNEg8KB2NvbnRlbnQYAiABKAwiLgoNUGF1c2VkUGF0dGVybhINCgVhY3RvchgBIAEoCRIOCgZyZWFzb24YAiABKAlCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_hold]);
 
 /**
  * Variable data of a job outside its table row. It is written anew with each change.
@@ -227,27 +227,6 @@ export type JobDocument = Message<"corvo.internal.v1.JobDocument"> & {
   exceededLimits: Uint8Array;
 
   /**
-   * How many of the job's questions were approved, including those whose steps have been removed.
-   *
-   * @generated from field: uint32 approvals = 57;
-   */
-  approvals: number;
-
-  /**
-   * 1 if a person has released the job from a hold, or had approved something for its parent when the job was added.
-   *
-   * @generated from field: uint32 covered_by_approval = 65;
-   */
-  coveredByApproval: number;
-
-  /**
-   * The fencing token of the latest lease that the worker ended by reporting an error. Only jobs with records have it.
-   *
-   * @generated from field: uint64 failed_fence = 66;
-   */
-  failedFence: bigint;
-
-  /**
    * What the job's descendants had done when it last finished, as `ArchivedTotals`.
    *
    * @generated from field: bytes totals = 67;
@@ -255,25 +234,46 @@ export type JobDocument = Message<"corvo.internal.v1.JobDocument"> & {
   totals: Uint8Array;
 
   /**
-   * A function whose `after_version` is below this value may have run without a record, because a lease was interrupted.
+   * The `corvo.v1.JobState` that a workflow will have, from the moment that it begins to end. 0: it has not begun to.
    *
-   * @generated from field: uint32 uncertain_before = 165;
+   * @generated from field: uint32 ending = 80;
    */
-  uncertainBefore: number;
+  ending: number;
 
   /**
-   * How many milliseconds a worker waits for slow branches of the handler before it suspends the job.
+   * How many undos the workflow has.
    *
-   * @generated from field: uint32 linger_ms = 75;
+   * @generated from field: uint32 undo_count = 81;
    */
-  lingerMs: number;
+  undoCount: number;
 
   /**
-   * How late the step call came that has last raised `linger_ms`.
+   * How many of them have completed or were skipped.
    *
-   * @generated from field: uint32 late_ms = 76;
+   * @generated from field: uint32 undone_count = 82;
    */
-  lateMs: number;
+  undoneCount: number;
+
+  /**
+   * The name of the irreversible step that pins the workflow.
+   *
+   * @generated from field: bytes point_of_no_return = 83;
+   */
+  pointOfNoReturn: Uint8Array;
+
+  /**
+   * Undo jobs: the step that the job reverses, as a `corvo.v1.Undoing`.
+   *
+   * @generated from field: bytes undoing = 84;
+   */
+  undoing: Uint8Array;
+
+  /**
+   * The ID of the job that a retry has enqueued in place of this one.
+   *
+   * @generated from field: bytes retried_as = 85;
+   */
+  retriedAs: Uint8Array;
 };
 
 /**
@@ -284,39 +284,201 @@ export const JobDocumentSchema: GenMessage<JobDocument> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_job, 0);
 
 /**
- * What a step's next run takes over from records that a retry or a revision has removed.
+ * What a workflow remembers apart from its steps.
  *
- * @generated from message corvo.internal.v1.StepCarryOver
+ * @generated from message corvo.internal.v1.WorkflowFacts
  */
-export type StepCarryOver = Message<"corvo.internal.v1.StepCarryOver"> & {
+export type WorkflowFacts = Message<"corvo.internal.v1.WorkflowFacts"> & {
   /**
-   * The step's name.
+   * The `corvo.v1.FailureReason` with which the job ends.
    *
-   * @generated from field: string name = 1;
+   * @generated from field: uint32 reason = 1;
    */
-  name: string;
+  reason: number;
 
   /**
-   * How often the step's function was made to run again after it had completed.
+   * The failed steps whose errors ended the handler.
    *
-   * @generated from field: uint32 generation = 2;
+   * @generated from field: repeated string failed_steps = 2;
    */
-  generation: number;
+  failedSteps: string[];
 
   /**
-   * The deadline of a wait that was cancelled with its job, in Unix milliseconds, or 0.
+   * The `corvo.v1.AckRequest` with which the job completes once its children have ended.
    *
-   * @generated from field: double deadline_ms = 3;
+   * @generated from field: bytes ack = 3;
    */
-  deadlineMs: number;
+  ack: Uint8Array;
+
+  /**
+   * The holds that return when the job finishes or is retried.
+   *
+   * @generated from field: repeated corvo.v1.Hold holds = 4;
+   */
+  holds: Hold[];
+
+  /**
+   * Whether the job or a descendant has run an undo.
+   *
+   * @generated from field: bool has_undone = 5;
+   */
+  hasUndone: boolean;
+
+  /**
+   * Whether a person has allowed a rollback despite the job's pins.
+   *
+   * @generated from field: bool ignores_pins = 6;
+   */
+  ignoresPins: boolean;
+
+  /**
+   * A point of no return from an earlier iteration, which still pins the job's ancestors.
+   *
+   * @generated from field: string earlier_pin = 7;
+   */
+  earlierPin: string;
 };
 
 /**
- * Describes the message corvo.internal.v1.StepCarryOver.
- * Use `create(StepCarryOverSchema)` to create a new message.
+ * Describes the message corvo.internal.v1.WorkflowFacts.
+ * Use `create(WorkflowFactsSchema)` to create a new message.
  */
-export const StepCarryOverSchema: GenMessage<StepCarryOver> = /*@__PURE__*/
+export const WorkflowFactsSchema: GenMessage<WorkflowFacts> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_job, 1);
+
+/**
+ * What only the server knows about a step. A stored step has these fields and those of its `corvo.v1.StepRecord`, so the
+ * numbers start at 100.
+ *
+ * @generated from message corvo.internal.v1.StepFacts
+ */
+export type StepFacts = Message<"corvo.internal.v1.StepFacts"> & {
+  /**
+   * How long a wait lasts when a retry opens it again.
+   *
+   * @generated from field: uint64 timeout_ms = 100;
+   */
+  timeoutMs: bigint;
+
+  /**
+   * What a function reserves before each attempt, in billionths of a dollar.
+   *
+   * @generated from field: uint64 reserve_nanos = 101;
+   */
+  reserveNanos: bigint;
+
+  /**
+   * The point of no return that the step's child has passed.
+   *
+   * @generated from field: string child_pin = 102;
+   */
+  childPin: string;
+
+  /**
+   * When the child's outcome arrived, in Unix milliseconds. It is 0 if there is none, or the job's own end cancelled the child.
+   *
+   * @generated from field: uint64 child_ended_ms = 103;
+   */
+  childEndedMs: bigint;
+
+  /**
+   * The job's version at that time.
+   *
+   * @generated from field: uint32 child_ended_version = 104;
+   */
+  childEndedVersion: number;
+
+  /**
+   * The `corvo.v1.FailureReason` of a child that has failed.
+   *
+   * @generated from field: uint32 child_reason = 105;
+   */
+  childReason: number;
+
+  /**
+   * The error of a child that has failed.
+   *
+   * @generated from field: string child_error = 106;
+   */
+  childError: string;
+
+  /**
+   * The result of a child that has completed, as JSON text or a reference to a value.
+   *
+   * @generated from field: string child_result_json = 107;
+   */
+  childResultJson: string;
+
+  /**
+   * Why the child can never run again, as the end of a sentence about it.
+   *
+   * @generated from field: string child_obstacle = 108;
+   */
+  childObstacle: string;
+
+  /**
+   * Whether the child's outcome is its deletion, which an undelete can take back.
+   *
+   * @generated from field: bool child_was_deleted = 109;
+   */
+  childWasDeleted: boolean;
+};
+
+/**
+ * Describes the message corvo.internal.v1.StepFacts.
+ * Use `create(StepFactsSchema)` to create a new message.
+ */
+export const StepFactsSchema: GenMessage<StepFacts> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_job, 2);
+
+/**
+ * An undo of a workflow. The engine cannot read values when it enqueues the undo job, so all texts are inline.
+ *
+ * @generated from message corvo.internal.v1.StoredUndo
+ */
+export type StoredUndo = Message<"corvo.internal.v1.StoredUndo"> & {
+  /**
+   * The step of this job that has the undo, or whose child has handed it over.
+   *
+   * @generated from field: string holder = 1;
+   */
+  holder: string;
+
+  /**
+   * The undo job's `corvo.v1.EnqueueRequest`.
+   *
+   * @generated from field: bytes request = 2;
+   */
+  request: Uint8Array;
+
+  /**
+   * The step that is reversed, as a `corvo.v1.Undoing` without a job ID.
+   *
+   * @generated from field: bytes undoing = 3;
+   */
+  undoing: Uint8Array;
+
+  /**
+   * The number of a `corvo.v1.UndoState`.
+   *
+   * @generated from field: uint32 state = 4;
+   */
+  state: number;
+
+  /**
+   * The ID of the undo job, once it has been enqueued.
+   *
+   * @generated from field: string job_id = 5;
+   */
+  jobId: string;
+};
+
+/**
+ * Describes the message corvo.internal.v1.StoredUndo.
+ * Use `create(StoredUndoSchema)` to create a new message.
+ */
+export const StoredUndoSchema: GenMessage<StoredUndo> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_job, 3);
 
 /**
  * The totals of a job's descendants, which the job takes into the archive and brings back when it is retried.
@@ -346,20 +508,6 @@ export type ArchivedTotals = Message<"corvo.internal.v1.ArchivedTotals"> & {
   isUnknown: boolean;
 
   /**
-   * Whether a descendant's question was approved.
-   *
-   * @generated from field: bool has_approval = 4;
-   */
-  hasApproval: boolean;
-
-  /**
-   * Whether a descendant was moved, or had a hold that needs a decision.
-   *
-   * @generated from field: bool has_intervention = 5;
-   */
-  hasIntervention: boolean;
-
-  /**
    * Whether a descendant can run while the job is finished.
    *
    * @generated from field: bool has_independent = 6;
@@ -372,7 +520,7 @@ export type ArchivedTotals = Message<"corvo.internal.v1.ArchivedTotals"> & {
  * Use `create(ArchivedTotalsSchema)` to create a new message.
  */
 export const ArchivedTotalsSchema: GenMessage<ArchivedTotals> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 2);
+  messageDesc(file_corvo_internal_v1_job, 4);
 
 /**
  * The queue and tag budgets with a per-job limit that covered an ancestor when it finished.
@@ -393,7 +541,7 @@ export type CoveringBudgets = Message<"corvo.internal.v1.CoveringBudgets"> & {
  * Use `create(CoveringBudgetsSchema)` to create a new message.
  */
 export const CoveringBudgetsSchema: GenMessage<CoveringBudgets> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 3);
+  messageDesc(file_corvo_internal_v1_job, 5);
 
 /**
  * The holds of a job.
@@ -414,7 +562,7 @@ export type HoldList = Message<"corvo.internal.v1.HoldList"> & {
  * Use `create(HoldListSchema)` to create a new message.
  */
 export const HoldListSchema: GenMessage<HoldList> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 4);
+  messageDesc(file_corvo_internal_v1_job, 6);
 
 /**
  * What the cost of a child job counts against, apart from its own limits. It never changes.
@@ -456,7 +604,7 @@ export type Lineage = Message<"corvo.internal.v1.Lineage"> & {
  * Use `create(LineageSchema)` to create a new message.
  */
 export const LineageSchema: GenMessage<Lineage> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 5);
+  messageDesc(file_corvo_internal_v1_job, 7);
 
 /**
  * One iteration of an agent job, from its ack.
@@ -526,7 +674,7 @@ export type IterationRecord = Message<"corvo.internal.v1.IterationRecord"> & {
  * Use `create(IterationRecordSchema)` to create a new message.
  */
 export const IterationRecordSchema: GenMessage<IterationRecord> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 6);
+  messageDesc(file_corvo_internal_v1_job, 8);
 
 /**
  * One failed attempt.
@@ -596,7 +744,7 @@ export type JobFailure = Message<"corvo.internal.v1.JobFailure"> & {
  * Use `create(JobFailureSchema)` to create a new message.
  */
 export const JobFailureSchema: GenMessage<JobFailure> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 7);
+  messageDesc(file_corvo_internal_v1_job, 9);
 
 /**
  * What a lease keeps after its job has stopped being active. See `lifecycle/stopping.ts` in the engine.
@@ -631,7 +779,7 @@ export type RevokedLease = Message<"corvo.internal.v1.RevokedLease"> & {
  * Use `create(RevokedLeaseSchema)` to create a new message.
  */
 export const RevokedLeaseSchema: GenMessage<RevokedLease> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 8);
+  messageDesc(file_corvo_internal_v1_job, 10);
 
 /**
  * The part of a concurrency limit that a lease uses.
@@ -666,7 +814,7 @@ export type HeldUnits = Message<"corvo.internal.v1.HeldUnits"> & {
  * Use `create(HeldUnitsSchema)` to create a new message.
  */
 export const HeldUnitsSchema: GenMessage<HeldUnits> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 9);
+  messageDesc(file_corvo_internal_v1_job, 11);
 
 /**
  * A finished job: one record of an archive segment.
@@ -806,7 +954,7 @@ export type ArchivedJob = Message<"corvo.internal.v1.ArchivedJob"> & {
  * Use `create(ArchivedJobSchema)` to create a new message.
  */
 export const ArchivedJobSchema: GenMessage<ArchivedJob> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 10);
+  messageDesc(file_corvo_internal_v1_job, 12);
 
 /**
  * A row of a feature's table that belongs to one job.
@@ -834,7 +982,7 @@ export type OwnedRecord = Message<"corvo.internal.v1.OwnedRecord"> & {
  * Use `create(OwnedRecordSchema)` to create a new message.
  */
 export const OwnedRecordSchema: GenMessage<OwnedRecord> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 11);
+  messageDesc(file_corvo_internal_v1_job, 13);
 
 /**
  * The details of a paused pattern of queues.
@@ -862,5 +1010,5 @@ export type PausedPattern = Message<"corvo.internal.v1.PausedPattern"> & {
  * Use `create(PausedPatternSchema)` to create a new message.
  */
 export const PausedPatternSchema: GenMessage<PausedPattern> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 12);
+  messageDesc(file_corvo_internal_v1_job, 14);
 

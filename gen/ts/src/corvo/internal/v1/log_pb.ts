@@ -268,7 +268,7 @@ export type ContinueCallCommand = Message<"corvo.internal.v1.ContinueCallCommand
   parentId: string;
 
   /**
-   * The name of the parent's step.
+   * The name of the parent's step. It is empty for an undo job.
    *
    * @generated from field: string step = 3;
    */

@@ -25,8 +25,6 @@ export class OutputTailReader extends Reader {
   receivedHi = -0;
   entriesStart = 0;
   entriesEnd = 0;
-  positionStart = 0;
-  positionEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -48,8 +46,6 @@ export class OutputTailReader extends Reader {
     this.receivedHi = 0;
     this.entriesStart = 0;
     this.entriesEnd = 0;
-    this.positionStart = 0;
-    this.positionEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -175,24 +171,6 @@ export class OutputTailReader extends Reader {
           this.entriesEnd = pos += n;
           break;
         }
-        case 7: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.positionEnd !== 0) this.hasUnknown = true;
-          this.positionStart = pos;
-          this.positionEnd = pos += n;
-          break;
-        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -209,7 +187,6 @@ export const OutputTailTag = {
   fence: 32,
   received: 40,
   entries: 50,
-  position: 58,
 } as const;
 
 /** What `encodeOutputTail` writes. What is absent or zero is not written. */
@@ -220,7 +197,6 @@ export interface OutputTailInit {
   fence?: number | bigint;
   received?: number | bigint;
   entries?: string | Uint8Array;
-  position?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.internal.v1.OutputTail, without a length before them. */
@@ -231,5 +207,4 @@ export function encodeOutputTail(w: Writer, init: OutputTailInit): void {
   if (init.fence !== undefined && init.fence != 0) putInt64OrBigInt(w, 32, init.fence);
   if (init.received !== undefined && init.received != 0) putInt64OrBigInt(w, 40, init.received);
   if (init.entries !== undefined && init.entries.length > 0) putStringOrBytes(w, 50, init.entries);
-  if (init.position !== undefined && init.position.length > 0) putStringOrBytes(w, 58, init.position);
 }

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/output.proto.
  */
 export const file_corvo_internal_v1_output: GenFile = /*@__PURE__*/
-  fileDesc("Ch5jb3J2by9pbnRlcm5hbC92MS9vdXRwdXQucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIpMBCgpPdXRwdXRUYWlsEhIKCnNlYWxlZF9zZXEYASABKAQSEAoIbGFzdF9zZXEYAiABKAQSEwoLYmxvY2tfYnl0ZXMYAyABKA0SDQoFZmVuY2UYBCABKAQSEAoIcmVjZWl2ZWQYBSABKAQSDwoHZW50cmllcxgGIAEoDBIQCghwb3NpdGlvbhgHIAEoCToGmrUYAggBIjAKC091dHB1dEJsb2NrEhAKCGxhc3Rfc2VxGAEgASgEEg8KB2VudHJpZXMYAiABKAxCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options]);
+  fileDesc("Ch5jb3J2by9pbnRlcm5hbC92MS9vdXRwdXQucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIoEBCgpPdXRwdXRUYWlsEhIKCnNlYWxlZF9zZXEYASABKAQSEAoIbGFzdF9zZXEYAiABKAQSEwoLYmxvY2tfYnl0ZXMYAyABKA0SDQoFZmVuY2UYBCABKAQSEAoIcmVjZWl2ZWQYBSABKAQSDwoHZW50cmllcxgGIAEoDDoGmrUYAggBIjAKC091dHB1dEJsb2NrEhAKCGxhc3Rfc2VxGAEgASgEEg8KB2VudHJpZXMYAiABKAxCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options]);
 
 /**
  * The newest entries of a job's output, and what is needed to append to it.
@@ -62,13 +62,6 @@ export type OutputTail = Message<"corvo.internal.v1.OutputTail"> & {
    * @generated from field: bytes entries = 6;
    */
   entries: Uint8Array;
-
-  /**
-   * The `position` of the latest chunk that had one.
-   *
-   * @generated from field: string position = 7;
-   */
-  position: string;
 };
 
 /**

@@ -1,0 +1,281 @@
+// How a workflow ends. Only a decision starts a rollback, and whatever else keeps a job from going on parks it.
+//
+// Once a job has begun to end, it starts no more steps and needs no worker. `advance` waits until its lease has ended, then
+// until its children have, then runs its undos one at a time, and finishes the job.
+
+import { putRange, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { HoldListSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
+import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
+import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
+import { UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { AckRequestReader, AckRequestTag, encodeUndoing } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { commandFlags, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { defer } from "../../core/command.js";
+import { changeDocument, DocumentEdit, readFacts, updateFacts } from "../../core/document.js";
+import type { CancelRequest, End } from "../../core/hooks.js";
+import { assign, enter, leave } from "../../core/lists.js";
+import type { State } from "../../core/state.js";
+import { encode, encodeUtf8, noBytes, textOf } from "../../core/tables/bytes.js";
+import { EventType } from "../../core/tables/event-types.js";
+import { type FinishedState, JobState } from "../../core/tables/job-table.js";
+import { resumesAttempt } from "../../core/tables/queues.js";
+import { documentEdit } from "../../lifecycle/ack.js";
+import { cancellingFlag } from "../../lifecycle/cancellation.js";
+import { lastError } from "../../lifecycle/explain.js";
+import { recordFailure } from "../../lifecycle/fail.js";
+import { finish } from "../../lifecycle/finish.js";
+import { holdJob, holdsOf, removeHold } from "../../lifecycle/holds.js";
+import { Inheritance } from "../../lifecycle/inheritance.js";
+import { hasLease } from "../../lifecycle/leases.js";
+import { countRun } from "../../lifecycle/statistics.js";
+import { endSuspension, isWorkflow, parkedFlag } from "../../lifecycle/suspension.js";
+import { enqueueFor, type Report } from "./children.js";
+import { requestContinuations } from "./continuation.js";
+import { undoDeadlock } from "./deadlocks.js";
+import { cancelStep, isSuspended } from "./outcomes.js";
+import { hasUndos, pinOf, reportToAncestors } from "./pins.js";
+import { moveCursor } from "./records.js";
+import { mayEndNow, stopChildren } from "./stopping.js";
+import { endingOf, findRun, findRunBySeq, openStepsOf, type Run, type Undo, updateWorkflow } from "./tables.js";
+import { currentUndo, describeUndo, setUndoState } from "./undos.js";
+
+/** Decides what becomes of a workflow that its handler or a reviewer has ended, and returns its new state. */
+export function deferEnd(s: State, row: number, end: End): number | undefined {
+  const run = findRun(s, row);
+  if (run === undefined || !isWorkflow(s, row)) return undefined;
+  const { state, reason = 0, failedSteps = [], change } = end;
+  const isEnding = endingOf(run) !== 0;
+  if (change !== undefined && !isEnding && run.journal.children === 0) return undefined;
+  if (change !== undefined) keepAck(run, change, isEnding);
+  if (s.jobs.state(row) === JobState.active) moveTo(run, JobState.waiting);
+  if (isEnding) return advance(run);
+  updateWorkflow(run, { reason, failedSteps: [...failedSteps] });
+  if (state === JobState.dead && (reason === 0 || (reason === FailureReason.EXHAUSTED && hasUndos(run))))
+    return park(run);
+  if (state !== JobState.completed && hasUndos(run) && pinOf(run) !== "") return parkForPin(run);
+  beginEnding(run, state, false);
+  return advance(run);
+}
+
+/** Stores what an ack has reported. Its result counts only if the job is still going to complete. */
+function keepAck(run: Run, change: DocumentEdit, isCancelled: boolean): void {
+  const { s, row } = run;
+  const ack = change.ack!;
+  const w = new Writer(256);
+  putRange(w, AckRequestTag.resultJson, ack.buf, ack.resultJsonStart, ack.resultJsonEnd);
+  putRange(w, AckRequestTag.stepStatus, ack.buf, ack.stepStatusStart ?? 0, ack.stepStatusEnd ?? 0);
+  for (let i = 0; i < (ack.artifactsCount ?? 0); i++)
+    putRange(w, AckRequestTag.artifacts, ack.buf, ack.artifactsStart![i], ack.artifactsEnd![i]);
+  if (isCancelled) Object.assign(change, { resultEnd: 0, resultObject: false });
+  else updateWorkflow(run, { ack: w.view() });
+  if (isCancelled && change.facts !== undefined) change.facts.resultError = noBytes;
+  change.artifacts = undefined;
+  s.jobs.touch(row);
+  changeDocument(s, row, change);
+}
+
+/** Accepts or rejects the cancellation of a workflow. With `force`, the caller finishes the job at once. */
+export function deferCancellation(s: State, row: number, request: CancelRequest): true | Refusal | undefined {
+  const run = findRun(s, row);
+  if (run === undefined || !isWorkflow(s, row)) return undefined;
+  if (request.force) {
+    run.journal.isForced = true;
+    return undefined;
+  }
+  const [id, ending] = [s.jobId(row), endingOf(run)];
+  const undoAnyway = request.undoAnyway || run.journal.load().ignoresPins;
+  if (ending === JobState.completed)
+    return refuse(
+      "WRONG_STATE",
+      `Job "${id}" cannot be cancelled, because it completes as soon as its children have ended.`,
+    );
+  if (pinOf(run) !== "" && !undoAnyway) {
+    const message = `Job "${id}" cannot be cancelled, because the irreversible step ${quoted(pinOf(run))} has started. Use "undo_anyway" (--undo-anyway) to roll it back all the same, or "force" (--force) to stop it and leave its work in place.`;
+    return refuse("WRONG_STATE", message);
+  }
+  if (ending !== JobState.cancelled) {
+    const releaseReason = encodeUtf8(request.reason ?? "");
+    updateFacts(s, row, { releaseReason, cancelCause: request.cause });
+    s.emitJobEvent(EventType.cancelling, row);
+    s.events.setReason(releaseReason);
+  }
+  beginEnding(run, JobState.cancelled, undoAnyway);
+  advance(run);
+  return true;
+}
+
+function beginEnding(run: Run, ending: FinishedState, undoAnyway: boolean): void {
+  const { s, row } = run;
+  // A job that a failed undo has parked stays parked.
+  if (endingOf(run) === 0) s.jobs.clearFlag(row, parkedFlag);
+  updateFacts(s, row, { ending });
+  if (undoAnyway) updateWorkflow(run, { ignoresPins: true });
+  if (ending !== JobState.completed) s.jobs.setFlag(row, cancellingFlag);
+  if (isSuspended(run)) endSuspension(s, row);
+  moveCursor(run);
+  for (const step of openStepsOf(run)) if (!step.isRunning) cancelStep(run, step);
+  stopChildren(run, { undoAnyway });
+  requestContinuations(run);
+}
+
+/** Takes back the beginning of a job's end. The job must not have run an undo. */
+export function stopEnding(run: Run): void {
+  updateFacts(run.s, run.row, { ending: 0, cancelCause: 0 });
+  run.s.jobs.clearFlag(run.row, cancellingFlag);
+  run.journal.hasAnnouncedRollback = false;
+}
+
+/** Calls `advance` at the end of the command, or in a later entry if this one has ended enough jobs. */
+export function advanceSoon({ s, journal: { namespace, seq } }: Run): void {
+  const advanceNow = (): void => {
+    const run = findRunBySeq(s, seq);
+    if (run === undefined) return;
+    if (run.journal.children > 0 || mayEndNow(s, run.row)) advance(run);
+    else {
+      if (endingOf(run) !== 0 && s.jobs.state(run.row) !== JobState.active) rest(run);
+      run.journal.dueMs = Math.max(1, s.logTimeMs);
+    }
+  };
+  defer(s, { namespace, run: advanceNow });
+}
+
+/** Takes a job that has begun to end as far as it can go now, and returns its state. It is safe to call this at any time. */
+export function advance(run: Run): number {
+  const { s, row, journal } = run;
+  const ending = endingOf(run) as FinishedState | 0;
+  if (ending === 0 || s.jobs.state(row) === JobState.active) return s.jobs.state(row);
+  const isAlone = journal.children === 0 && !hasLease(s, journal.seq);
+  const undo = isAlone && ending !== JobState.completed ? currentUndo(run) : undefined;
+  if (isAlone && undo === undefined) return conclude(run, ending);
+  // A pinned child that could not be cancelled may have handed over undos since.
+  if (undo !== undefined && pinOf(run) !== "" && !journal.load().ignoresPins) {
+    stopEnding(run);
+    return parkForPin(run);
+  }
+  if (rest(run) === JobState.rollingBack && undo !== undefined) startUndo(run, undo);
+  return s.jobs.state(row);
+}
+
+/** The holds with which a person pauses a rollback. The others only keep a handler from running. */
+const pausingHolds = [HoldKind.OPERATOR, HoldKind.UNDELETED];
+
+/** Gives a job that is parked or ending the state for that, unless a hold pauses it. Returns its state. */
+export function rest(run: Run): number {
+  const { s, row, journal } = run;
+  const idle = holdsOf(s, row).filter(({ kind }) => !pausingHolds.includes(kind));
+  for (const hold of idle) removeHold(s, row, hold, "rejected");
+  if (idle.length > 0) updateWorkflow(run, { holds: [...idle, ...journal.load().holds] });
+  if (holdsOf(s, row).length > 0) return JobState.held;
+  const ofEnding = endingOf(run) === JobState.completed ? JobState.waiting : JobState.rollingBack;
+  const state = s.jobs.hasFlag(row, parkedFlag) ? JobState.parked : ofEnding;
+  if (s.jobs.state(row) !== state) moveTo(run, state);
+  if (state === JobState.rollingBack && !journal.hasAnnouncedRollback) {
+    journal.hasAnnouncedRollback = true;
+    s.emitJobEvent(EventType.rollingBack, row);
+  }
+  return state;
+}
+
+function moveTo({ s, row }: Run, state: number): void {
+  const queue = leave(s, row);
+  if (s.jobs.state(row) === JobState.active) countRun(s, row, queue);
+  assign(s, row, 0);
+  s.jobs.setDueMs(row, 0);
+  s.jobs.clearFlag(row, resumesAttempt);
+  enter(s, row, queue, state);
+}
+
+function startUndo(run: Run, undo: Undo): void {
+  const { s, row, journal } = run;
+  const { holder, request, undoing } = undo.load();
+  const w = new Writer(64);
+  encodeUndoing(w, { jobId: s.jobId(row) });
+  const facts = { parentStep: encodeUtf8(holder), undoing: Buffer.concat([w.view(), undoing]) };
+  const deadlock = undoDeadlock(run, request);
+  const job = deadlock ? -1 : enqueueFor(run, new Inheritance(s, row), request, facts);
+  if (job === -1) return failUndo(run, undo, `could not be enqueued. ${deadlock ?? "Its tags may be too large."}`);
+  journal.children++;
+  updateWorkflow(run, { hasUndone: true });
+  setUndoState(run, undo, UndoState.STARTED, s.jobId(job));
+}
+
+export function undoJobEnded(run: Run, jobId: string, { state, text }: Report): void {
+  const undo = currentUndo(run);
+  if (undo?.load().jobId !== jobId || undo.load().state !== UndoState.STARTED) return;
+  run.journal.children--;
+  if (state !== JobState.completed) {
+    const how = state === 0 ? "was deleted." : state === JobState.dead ? `is dead: ${textOf(text)}` : "was cancelled.";
+    return failUndo(run, undo, how);
+  }
+  setUndoState(run, undo, UndoState.COMPLETED);
+  reportToAncestors(run);
+  advanceSoon(run);
+}
+
+function failUndo(run: Run, undo: Undo, how: string): void {
+  setUndoState(run, undo, UndoState.FAILED);
+  const error = `The rollback has stopped, because the undo job of step ${quoted(describeUndo(undo.load()).step)} ${how}`;
+  parkWithError(run, error, FailureKind.ROLLBACK_BLOCKED);
+}
+
+function conclude(run: Run, state: FinishedState): number {
+  const { s, row, journal } = run;
+  const { reason, ack, holds: resting } = journal.load();
+  const holds = [...holdsOf(s, row), ...resting];
+  const hasHold = (kind: HoldKind): boolean => holds.some((hold: Hold) => hold.kind === kind);
+  const mayBeHeld = state === JobState.dead && !hasHold(HoldKind.REJECTED);
+  const hold = mayBeHeld ? s.hooks.holdFailedJob.first(s.jobs.flags(row), s, row) : undefined;
+  if (hold !== undefined) {
+    if (!holdsOf(s, row).some(({ kind }) => kind === hold.kind)) holdJob(s, row, hold);
+    return JobState.held;
+  }
+  updateWorkflow(run, { ack: noBytes, holds: [] });
+  updateFacts(s, row, { holds: encode(HoldListSchema, { holds }) });
+  const isCompleted = state === JobState.completed;
+  const change = isCompleted
+    ? documentEdit(new AckRequestReader().read(ack), commandFlags.absentResult)
+    : new DocumentEdit();
+  if (state === JobState.dead) Object.assign(change, { reason, error: encodeUtf8(lastError(s, row)) });
+  const [seq, createdMs, { releaseReason }] = [journal.seq, s.jobs.createdMs(row), readFacts(s, row)];
+  const event = isCompleted ? EventType.completed : state === JobState.dead ? EventType.dead : EventType.cancelled;
+  s.events.add(event, seq, createdMs, finish(s, row, state, change), s.logTimeMs);
+  if (state === JobState.cancelled) s.events.setReason(releaseReason);
+  return state;
+}
+
+/** Parks a job whose latest failure says why. */
+function park(run: Run): number {
+  const { s, row } = run;
+  if (isSuspended(run)) endSuspension(s, row);
+  s.jobs.setFlag(row, parkedFlag);
+  const state = rest(run);
+  s.emitJobEvent(EventType.parked, row);
+  s.events.setReason(encodeUtf8(lastError(s, row)));
+  return state;
+}
+
+export function parkWithError(run: Run, error: string, kind: FailureKind): number {
+  const { s, row } = run;
+  const { jobs } = s;
+  const worker = s.workers.byNumber[jobs.worker(row)];
+  const failure = {
+    failure: true,
+    kind,
+    error: encodeUtf8(error),
+    attempt: jobs.attempt(row),
+    atMs: s.logTimeMs,
+    worker,
+  };
+  const change = Object.assign(new DocumentEdit(), failure);
+  jobs.touch(row);
+  jobs.setFailedMs(row, s.logTimeMs);
+  changeDocument(s, row, change);
+  recordFailure(s, { seq: jobs.seq(row), createdMs: jobs.createdMs(row) }, s.queueOfJob(row), change, true);
+  return park(run);
+}
+
+function parkForPin(run: Run): number {
+  const error = `The job has given up, but was not rolled back, because the irreversible step ${quoted(pinOf(run))} has started. Retry the job, or cancel it with --undo-anyway or --force.`;
+  return parkWithError(run, error, FailureKind.ROLLBACK_BLOCKED);
+}

@@ -1,0 +1,60 @@
+// Keeps retention from deleting the dead and cancelled descendants of a parked job, because a retry of that job resumes them.
+
+import { readDocument } from "../../core/document.js";
+import type { NeededRecord } from "../../core/hooks.js";
+import { liveJobRow, recordState } from "../../core/resolve.js";
+import type { State } from "../../core/state.js";
+import { defineTable, type RowIn } from "../../core/table.js";
+import type { ArchivePlace } from "../../core/tables/archive.js";
+import { numericKey } from "../../core/tables/bytes.js";
+import { JobState } from "../../core/tables/job-table.js";
+import { lineageOf } from "../../lifecycle/ancestors.js";
+import { parkedFlag } from "../../lifecycle/suspension.js";
+import { findParent } from "./pins.js";
+import { countAsListed, type Run } from "./tables.js";
+
+/** Where the record of such a job is. The key is `ownerSeq`, which is its nearest unfinished ancestor. */
+export const keptChildTable = defineTable({
+  kind: 60,
+  owner: "namespace",
+  numbers: ["ownerSeq", "seq", "queueSerial", "segment", "offset", "state"],
+});
+type KeptChild = Pick<RowIn<typeof keptChildTable>, "seq" | "queueSerial" | "segment" | "offset" | "state">;
+
+function keep({ s, journal }: Run, { seq, queueSerial, segment, offset, state }: KeptChild): void {
+  const added = keptChildTable.add(s, journal.namespace, numericKey(journal.seq));
+  Object.assign(added, { ownerSeq: journal.seq, seq, queueSerial, segment, offset, state });
+}
+
+function keptBy(s: State, row: number) {
+  if (keptChildTable.count(s) === 0) return [];
+  return countAsListed(s, keptChildTable.findAll(s, s.queueOfJob(row).namespace, numericKey(s.jobs.seq(row))));
+}
+
+/** Hands a job that has just been archived to its parent, together with its own kept descendants. */
+export function keepForParent(s: State, row: number, state: number, place: ArchivePlace): void {
+  const parent = state === JobState.completed || readDocument(s, row).detached ? undefined : findParent(s, row);
+  if (parent === undefined) return;
+  keep(parent, { ...place, seq: s.jobs.seq(row), queueSerial: s.queueOfJob(row).serial, state });
+  for (const kept of keptBy(s, row)) if (isCurrent(s, kept)) keep(parent, kept);
+}
+
+/** Forgets the kept descendants of a job: all of them, or only those that have run again or were deleted. */
+export function forgetKeptChildren(s: State, row: number, which: "all" | "outdated"): void {
+  for (const kept of keptBy(s, row)) if (which === "all" || !isCurrent(s, kept)) kept.remove();
+}
+
+function isCurrent(s: State, { seq, queueSerial, state, segment, offset }: KeptChild): boolean {
+  return recordState(s, seq, s.queueBySerial(queueSerial), state, segment, offset) > 0;
+}
+
+export function listKeptChildren(s: State, needed: NeededRecord[]): void {
+  const isParked = (seq: number): boolean =>
+    liveJobRow(s, seq) !== -1 && s.jobs.hasFlag(liveJobRow(s, seq), parkedFlag);
+  for (const kept of keptChildTable.rows(s)) {
+    const { ownerSeq, seq, queueSerial, segment, offset, state } = kept;
+    const family = [ownerSeq, ...lineageOf(s, liveJobRow(s, ownerSeq)).ancestors];
+    if (family.some(isParked) && isCurrent(s, kept))
+      needed.push({ seq, queue: s.queueBySerial(queueSerial), segment, offset, state });
+  }
+}
