@@ -10,7 +10,7 @@ import { readDocument, updateFacts } from "../../core/document.js";
 import type { End, JobRef, RetryOptions } from "../../core/hooks.js";
 import { makePending } from "../../core/lists.js";
 import type { State } from "../../core/state.js";
-import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
+import { encodeUtf8, noBytes, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { markStartedWorkflow } from "../../lifecycle/clear.js";
@@ -218,7 +218,7 @@ export function reopen(run: Run): void {
   const steps = reopenedSteps(history).sort((a, b) => a.createdVersion - b.createdVersion);
   stopEnding(run);
   forgetKeptChildren(s, row, "outdated");
-  updateWorkflow(run, { reason: 0, failedSteps: [], holds: [], ack: undefined, ignoresPins: false });
+  updateWorkflow(run, { reason: 0, failedSteps: [], holds: [], ack: noBytes, ignoresPins: false });
   const failures = steps.filter(({ state }) => state === StepState.FAILED);
   const failedChildren = failures.map(({ name, child }) => findStep(run, child || name)!).filter(enqueuesChild);
   for (const step of failedChildren) forgetChildOutcome(run, step);
