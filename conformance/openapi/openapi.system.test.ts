@@ -55,12 +55,6 @@ test("the server serves the generated document", async () => {
   expect((await server.rest.get("/openapi.json")).json.paths).toEqual(document.paths);
 });
 
-test("the document allows a step's write to report a handled failure, but not together with another change", () => {
-  const schema = { $ref: "#/components/schemas/StepWrite" };
-  const writes = [{ handled: true }, { handled: true, run: {} }, { handled: false, run: {} }];
-  expect(writes.map((write) => api.accepts(schema, { name: "ship", ...write }))).toEqual([true, false, true]);
-});
-
 test.each([
   ["BackedUpJob", { job_id: `job_${"0".repeat(26)}` }, { state: "held" }, { state: null }],
   ["SetWebhookRequest", { url: "https://example.com" }, { events: ["*", "dead", "gap"] }, { events: ["faild"] }],

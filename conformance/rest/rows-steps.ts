@@ -3,15 +3,15 @@ import { aDeadJob, aFetchedJob, aJob, ghost } from "./given.js";
 import type { Row, World } from "./row.js";
 import { listWith, time } from "./shape.js";
 
-const steps = [{ name: "paid", wait: { signals: ["paid"] } }];
+const start = [{ name: "paid", kind: "wait", wait: { signals: ["paid"] } }];
 
 const aWaitingJob = async (world: World) => {
   const job = await aFetchedJob(world);
-  await world.rest.post("steps", { updates: [{ job_id: job.id, fence: job.fence, steps }] });
+  await world.rest.post("steps", { updates: [{ job_id: job.id, fence: job.fence, start }] });
   return job;
 };
 
-const update = { job_id: "{id}", fence: "{fence}", steps };
+const update = { job_id: "{id}", fence: "{fence}", start };
 const unread = { name: "paid" };
 const signal = { job_id: "{id}", name: "paid", value: { cents: 500 } };
 
@@ -23,9 +23,9 @@ export const stepRows: Row[] = [
       {
         what: "a wait and a suspension",
         given: aFetchedJob,
-        body: { updates: [{ ...update, suspend: { steps: ["paid"] } }] },
+        body: { updates: [{ ...update, suspend: {} }] },
         status: 200,
-        answers: { results: listWith({ state: "scheduled", version: 1 }) },
+        answers: { results: listWith({ action: "suspended" }) },
       },
       {
         what: "a lost lease",
@@ -50,11 +50,11 @@ export const stepRows: Row[] = [
     path: "/jobs/waiting-steps",
     cases: [
       {
-        what: "a queue without suspended jobs",
+        what: "a queue without waiting jobs",
         given: aDeadJob,
         at: "/jobs/waiting-steps?queue={queue}",
         status: 200,
-        answers: { steps: [], suspended: 0 },
+        answers: { steps: [], jobs: 0 },
       },
     ],
   },

@@ -4,6 +4,7 @@ import { ArchiveSegments } from "@corvo/storage";
 import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { serve, type TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
+import { call as callStep, run as runStep, writeSteps } from "./step-updates.js";
 
 let server: TestServer;
 let admin: Rest;
@@ -18,14 +19,13 @@ beforeAll(async () => {
   [app, worker] = [await withRole("app"), await withRole("worker")];
 });
 
-const call = (name: string, queue: string, detached = false) => ({ name, call: { job: { queue }, detached } });
+const call = (name: string, queue: string, detached = false) => callStep(name, { queue }, { detached });
 
 /** Fetches a job, records these steps, and returns the job's ID. It waits for a child that the leader is continuing. */
-async function run(queue: string, ...steps: object[]): Promise<string> {
-  const { job_id, fence } = await worker.take(queue);
-  const { json } = await worker.post("steps", { updates: [{ job_id, fence, steps }] });
-  expect(json.results[0].error).toBeUndefined();
-  return job_id;
+async function run(queue: string, ...start: object[]): Promise<string> {
+  const lease = await worker.take(queue);
+  await writeSteps(worker, lease, { start });
+  return lease.job_id;
 }
 
 const stepsOf = async (id: string) => (await admin.get(`jobs/${id}/steps`)).json.steps;
@@ -33,9 +33,11 @@ const stepsOf = async (id: string) => (await admin.get(`jobs/${id}/steps`)).json
 it("continues every level of a workflow, and recommends retrying only its root", async () => {
   await app.add("order");
   const root = await run("order", call("pay", "pay"));
-  const middle = await run("pay", { name: "charge", run: { result: 5 } }, call("ship", "ship"));
+  const middle = await run("pay", call("ship", "ship"));
   const leaf = await run("ship");
-  for (const id of [leaf, middle, root]) await worker.post(`fail/${id}`, { error: "no stock", final: true });
+  await worker.post(`fail/${leaf}`, { error: "no stock", final: true });
+  await worker.post(`fail/${middle}`, { error: "no stock", reason: "exhausted", failed_steps: ["ship"] });
+  await worker.post(`fail/${root}`, { error: "no stock", reason: "exhausted", failed_steps: ["pay"] });
 
   for (const id of [leaf, middle, root])
     expect((await app.get(`jobs/${id}/explain`)).json.reasons[0].remedy).toBe(`corvo retry ${root}`);
@@ -43,12 +45,10 @@ it("continues every level of a workflow, and recommends retrying only its root",
   expect((await app.get(`jobs/${root}/retry-preview`)).json.repeated_steps).toEqual([
     { name: "pay", kind: "call", state: "failed" },
   ]);
-  const fromStart = await app.get(`jobs/${root}/retry-preview?from_start=true`);
-  expect(fromStart.json.repeated_steps).toMatchObject([{ new_key: true }]);
 
   await admin.post("jobs/bulk", { action: "retry", job_ids: [leaf, middle, root] });
   expect([await run("order"), await run("pay"), await run("ship")]).toEqual([root, middle, leaf]);
-  expect(await stepsOf(middle)).toMatchObject([{ name: "charge", result: 5 }, { child_job_id: leaf }]);
+  expect(await stepsOf(middle)).toMatchObject([{ child_job_id: leaf }]);
 });
 
 it("continues more children than fit into one round of the leader", async () => {
@@ -65,10 +65,10 @@ it("continues more children than fit into one round of the leader", async () => 
 it("adds a new child to a sequence only after the children that its parent continues", async () => {
   const job = { queue: "entry", flow: { sequence: { key: "ledger" } } };
   await app.add("ledger");
-  const parent = await run("ledger", ...Array.from({ length: 200 }, (_, i) => ({ name: `old/${i}`, call: { job } })));
+  const parent = await run("ledger", ...Array.from({ length: 200 }, (_, i) => callStep(`old/${i}`, job)));
   await app.post(`jobs/${parent}/cancel`, { force: true });
   await app.post(`jobs/${parent}/retry`);
-  await run("ledger", { name: "new", call: { job } });
+  await run("ledger", callStep("new", job));
   const children = (await stepsOf(parent)).map((step: { child_job_id: string }) => step.child_job_id).sort();
   for (const child of children) {
     const { job_id, fence } = await worker.take("entry");
@@ -90,7 +90,7 @@ it("gives a parent the large result of a detached child that has completed in th
   expect((await stepsOf(parent)).find(({ name }: { name: string }) => name === "render")).toMatchObject({ result });
 });
 
-it("does not let an application replace a rejected child that has outlived its parent", async () => {
+it("does not let an application run a rejected child that has outlived its parent", async () => {
   await app.add("claim");
   const parent = await run("claim", call("refund", "refund", true), call("notify", "notify"));
   await app.post(`jobs/${parent}/cancel`, { force: true });
@@ -103,9 +103,6 @@ it("does not let an application replace a rejected child that has outlived its p
   await run("notify");
   await server.idle();
   expect(await admin.job(child)).toMatchObject({ state: "held", holds: [{ kind: "rejected" }] });
-  await app.post(`jobs/${parent}/cancel`, { force: true });
-  await app.post(`jobs/${parent}/retry`, { from_start: true });
-  expect(await admin.job(parent)).toMatchObject({ state: "held", holds: [{ kind: "repetition" }] });
 });
 
 it("does not let an application exceed a parent's maximum cost by cancelling it", async () => {
@@ -114,36 +111,19 @@ it("does not let an application exceed a parent's maximum cost by cancelling it"
   await app.post(`jobs/${parent}/cancel`, { force: true });
   const { child_job_id } = (await stepsOf(parent)).find(({ name }: { name: string }) => name === "a");
   expect((await app.post(`jobs/${child_job_id}/retry`)).json.reason).toBe("WRONG_STATE");
-  await run("free", { name: "llm", reserve_usd: 5 }, { name: "llm", run: { usage: { cost_usd: 5 } } });
-  const second = await run("free", { name: "llm", reserve_usd: 5 });
+  const start = [runStep("llm", { reserve_usd: 5 })];
+  await run("free", ...start);
+  const lease = await worker.take("free");
+  await writeSteps(worker, lease, { start, suspend: {} });
+  const second = lease.job_id;
   expect(await admin.job(second)).toMatchObject({ holds: [{ kind: "reservation" }] });
 });
 
-it("does not let an application compute an amount again while a later step keeps the old one", async () => {
-  await app.add("quote");
-  const id = await run("quote", { name: "amount", run: { result: 5 } }, { name: "copy", run: { result: 5 } });
-  await app.post(`jobs/${id}/cancel`, { force: true });
-  const options = { from_step: "amount", keep_steps: true };
-  expect((await app.post(`jobs/${id}/retry`, options)).status).toBe(403);
-  expect(await admin.job(id)).toMatchObject({ state: "cancelled" });
-  expect((await admin.post(`jobs/${id}/retry`, options)).status).toBe(200);
-});
-
-it("does not let an application charge again after a failed refund", async () => {
-  await app.add("order");
-  const refund = { name: "refund", uncancellable: true, run: { error: "the bank is down" } };
-  const id = await run("order", { name: "charge", run: { result: 5 } }, refund);
-  await app.post(`jobs/${id}/cancel`, { force: true });
-  const options = { from_start: true, force: true };
-  expect((await app.post(`jobs/${id}/retry`, options)).status).toBe(403);
-  expect((await admin.post(`jobs/${id}/retry`, options)).status).toBe(200);
-});
-
 it("keeps the order of a sequence while the first child's record waits for its repair", async () => {
-  const inSequence = (name: string) => ({ name, call: { job: { queue: "post", flow: { sequence: { key: "k" } } } } });
+  const inSequence = (name: string) => callStep(name, { queue: "post", flow: { sequence: { key: "k" } } });
   await app.add("ledger");
   const parent = await run("ledger", inSequence("first"), inSequence("second"));
-  await worker.post(`fail/${parent}`, { error: "no stock", final: true });
+  await app.post(`jobs/${parent}/cancel`, { force: true });
   await server.advance(1000);
   await app.post(`jobs/${parent}/retry`);
   const find = vi.spyOn(ArchiveSegments.prototype, "find").mockRejectedValueOnce(new JobDamaged(1, undefined));
@@ -151,7 +131,7 @@ it("keeps the order of a sequence while the first child's record waits for its r
 
   const { job_id, fence } = await worker.take("ledger");
   const addThird = async () =>
-    (await worker.post("steps", { updates: [{ job_id, fence, steps: [inSequence("third")] }] })).json.results[0];
+    (await worker.post("steps", { updates: [{ job_id, fence, start: [inSequence("third")] }] })).json.results[0];
   expect(await addThird()).toMatchObject({ action: "resend", error: { reason: "UNAVAILABLE" } });
   await server.advance(1000);
   expect((await addThird()).error).toBeUndefined();

@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { type CodeqClient, type CodeqServer, serveCodeq, staticToken, testTokens, withSearch } from "./codeq-server.js";
 import { Receiver } from "./receiver.js";
+import { signal, suspendAt, writeSteps } from "./step-updates.js";
 
 let server: CodeqServer;
 let producer: CodeqClient;
@@ -133,6 +134,15 @@ describe("access", () => {
 });
 
 describe("administrators", () => {
+  test("see a workflow that is waiting or parked as in progress", async () => {
+    const ids = [await producer.add("flow"), await producer.add("flow")];
+    const queue = (await server.rest.job(ids[0])).queue;
+    await suspendAt(server.rest, await server.rest.take(queue), signal("paid"));
+    await writeSteps(server.rest, await server.rest.take(queue), { park: "a mistake" });
+    expect((await admin.get("admin/queues/flow")).json).toMatchObject({ inProgress: 2, delayed: 0, dlq: 0 });
+    for (const id of ids) expect((await producer.get(`tasks/${id}`)).json.status).toBe("IN_PROGRESS");
+  });
+
   test("see queues by place, and delete finished tasks only after their retention", async () => {
     await producer.add("Tidy", { priority: 2 });
     const id = await producer.add("tidy", { delaySeconds: 3600 });

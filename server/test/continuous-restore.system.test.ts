@@ -10,6 +10,7 @@ import { damageArchive, findInArchive } from "./damage-archive.js";
 import { AdminRest, fillEverything } from "./everything.js";
 import { temporaryDirectory } from "./harness.js";
 import { complete } from "./sharded.js";
+import { completeStep, discard } from "./step-updates.js";
 
 beforeEach(cleanUpFromHere);
 
@@ -81,15 +82,14 @@ test("a job that was undoing its steps is restored in the middle of that rollbac
   const { rest, stop } = await bucket.serve();
   await rest.add("orders", { max_retries: 0 });
   const { job_id, fence } = await rest.take("orders");
-  for (const write of [{ begin: true, undo_key: "payment-1" }, { run: { result: "x".repeat(5000) } }])
-    await rest.post("steps", { updates: [{ job_id, fence, steps: [{ name: "charge", ...write }] }] });
-  await rest.post(`fail/${job_id}`, { fence, error: "out of stock" });
+  await completeStep(rest, { job_id, fence }, "charge", "x".repeat(5000), { undo: { queue: "refunds" } });
+  await discard(rest, { job_id, fence }, "out of stock");
   const before = await rest.get(`jobs/${job_id}/steps`);
-  expect(before.text).toContain("~rollback");
+  expect(before.json.steps[0].undos).toMatchObject([{ state: "started" }]);
   await stop();
   const restored = await bucket.serve({ "restore-if-empty": "true" });
   expect((await restored.rest.get(`jobs/${job_id}/steps`)).json.steps).toEqual(before.json.steps);
-  expect((await restored.rest.take("orders")).job_id).toBe(job_id);
+  expect(await restored.rest.take("refunds")).toMatchObject({ undoing: { job_id } });
 });
 
 test("a changed, missing or swapped object is named, and leaves no directory", async () => {

@@ -222,8 +222,8 @@ test("a retried parent does not wait for a child whose record is lost", async ()
   const { rest } = server;
   await rest.add("order");
   const { job_id: parent, fence } = await rest.take("order");
-  const steps = [{ name: "pay", call: { job: { queue: "pay" } } }];
-  await rest.post("steps", { updates: [{ job_id: parent, fence, steps }] });
+  const steps = [{ name: "pay", kind: "call", child: { queue: "pay" } }];
+  await rest.post("steps", { updates: [{ job_id: parent, fence, start: steps }] });
   const { job_id: child } = await rest.take("pay");
   for (const id of [child, parent]) await rest.post(`fail/${id}`, { error: "no stock", final: true });
   await backUp(server);

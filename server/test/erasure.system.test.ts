@@ -110,8 +110,8 @@ test.each(["1", "2"])("what a job and its reviewers wrote is erased with the job
     const id = await rest.add(queue, { agent: { max_iterations: 9 } });
     const { fence } = await rest.take(queue);
     await post("heartbeat", { jobs: { [id]: { progress: { message: text("progress") } } } });
-    const steps = [{ name: "review", wait: { question: text("question") } }];
-    await post("steps", { updates: [{ job_id: id, fence, steps, suspend: { steps: ["review"] } }] });
+    const start = [{ name: "review", kind: "question", wait: { question: text("question") } }];
+    await post("steps", { updates: [{ job_id: id, fence, start, suspend: {} }] });
     await post(`jobs/${id}/approve`, { hold_id: (await rest.job(id)).holds[0].id, note: text("answer") });
     await post(`jobs/${id}/hold`, { note: text("hold") });
     await post(`jobs/${id}/reject`, { revise: true, note: text("revision") });

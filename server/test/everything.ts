@@ -1,4 +1,5 @@
 import { Rest } from "./rest.js";
+import { completeStep, signal, writeSteps } from "./step-updates.js";
 
 /** A client with a credential, for servers that require authentication. */
 export class AdminRest extends Rest {
@@ -54,11 +55,8 @@ export async function fillEverything(rest: Rest): Promise<{ jobs: Record<string,
   await post(`jobs/${jobs.cancelled}/cancel`);
   jobs.active = await rest.add("work", { payload: { long: "x".repeat(5000) } });
   const { fence } = await rest.take("work", 3600);
-  const steps = [
-    { name: "large", run: { result: "x".repeat(5000) } },
-    { name: "paid", wait: { signals: ["paid"] } },
-  ];
-  await post("steps", { updates: [{ job_id: jobs.active, fence, steps }] });
+  await completeStep(rest, { job_id: jobs.active, fence }, "large", "x".repeat(5000), { undo: { queue: "undo" } });
+  await writeSteps(rest, { job_id: jobs.active, fence }, { start: [signal("paid")] });
   await post("signals", { job_id: jobs.active, name: "unread" });
   jobs.held = await rest.add("work");
   await post(`jobs/${jobs.held}/hold`);

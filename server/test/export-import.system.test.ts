@@ -8,6 +8,7 @@ import { rateLimited } from "../src/auth/token-buckets.js";
 import { ReadTurns } from "../src/rpc/read-turns.js";
 import { clients, serve as serveWith } from "./harness.js";
 import type { Rest } from "./rest.js";
+import { completeStep, discard } from "./step-updates.js";
 
 /** Exports and imports do not use the search index. */
 const serve = (flags: Record<string, string> = {}) => serveWith({ "read-view": "false", ...flags });
@@ -36,7 +37,8 @@ const fates: Record<keyof JobRecord, "same" | "related" | "history"> = {
   values: "history",
   unreadable: "history",
   lineage: "history",
-  ...{ stepCount: "same", parentStep: "same", suspended: "same", cancelling: "history" },
+  ...{ stepCount: "same", parentStep: "same", awaited: "same", ending: "history", retriedAs: "history" },
+  ...{ undoCount: "history", undoneCount: "history", pointOfNoReturn: "history", undoing: "history" },
   ...{ queue: "same", state: "same", payload: "same", priority: "same", tags: "same", checkpoint: "same" },
   ...{ maxRetries: "same", retryBackoff: "same", retryBaseDelayMs: "same", retryMaxDelayMs: "same", agent: "same" },
   ...{ uniqueKey: "same", callbackUrl: "same", traceparent: "same", scheduledMs: "same", expireMs: "same" },
@@ -314,20 +316,29 @@ it("the header chooses the namespace of an import, also if it says default", asy
 
 async function writeStep(rest: Rest, step: object): Promise<string> {
   const { job_id, fence } = await rest.take("flow", 60);
-  await rest.post("steps", { updates: [{ job_id, fence, steps: [{ name: "first", ...step }] }] });
+  await rest.post("steps", { updates: [{ job_id, fence, start: [{ name: "first", ...step }] }] });
   return job_id;
 }
 
 /** Each of these turns the job in the queue `flow` into a workflow. The number says how many jobs belong to it. */
 const workflows: [string, number, (rest: Rest, id: string) => Promise<unknown>][] = [
-  ["a step", 1, (rest) => writeStep(rest, { run: {} })],
+  ["a step", 1, (rest) => writeStep(rest, { kind: "run" })],
   ["an unread signal", 1, (rest, job_id) => rest.post("signals", { job_id, name: "paid" })],
-  ["a step's child", 2, (rest) => writeStep(rest, { call: { job: { queue: "child" }, detached: true } })],
-  ["a finished job's step", 1, async (rest) => rest.post(`ack/${await writeStep(rest, { run: {} })}`, {})],
+  ["a step's child", 2, (rest) => writeStep(rest, { kind: "call", child: { queue: "child" }, detached: true })],
+  ["a finished job's step", 1, async (rest) => rest.post(`ack/${await writeStep(rest, { kind: "patch" })}`, {})],
+  [
+    "an undo job",
+    2,
+    async (rest) => {
+      const lease = await rest.take("flow", 60);
+      await completeStep(rest, lease, "first", 1, { undo: { queue: "undo" } });
+      await discard(rest, lease, "no stock");
+    },
+  ],
   [
     "a step's finished child",
     2,
-    (rest) => writeStep(rest, { call: { job: { queue: "child" } } }).then(() => complete(rest, "child")),
+    (rest) => writeStep(rest, { kind: "call", child: { queue: "child" } }).then(() => complete(rest, "child")),
   ],
 ];
 

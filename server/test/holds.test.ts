@@ -3,6 +3,7 @@ import { HoldKindSchema } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { beforeAll, expect, it } from "vitest";
 import { serve, type TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
+import { call, question, run, signal, writeSteps } from "./step-updates.js";
 
 let server: TestServer;
 let rest: Rest;
@@ -17,13 +18,12 @@ beforeAll(async () => {
 /** Starts a job, sends one update of its steps, and returns its ID. */
 async function jobWith(queue: string, update: object, options = {}): Promise<string> {
   await rest.add(queue, options);
-  const { job_id, fence } = await rest.take(queue);
-  const { json } = await rest.post("steps", { updates: [{ job_id, fence, ...update }] });
-  expect(json.results[0].error).toBeUndefined();
-  return job_id;
+  const lease = await rest.take(queue);
+  await writeSteps(rest, lease, update);
+  return lease.job_id;
 }
 
-const asking = { steps: [{ name: "refund", wait: { question: "Refund Ada $5?" } }], suspend: { steps: ["refund"] } };
+const asking = { start: [question("refund", "Refund Ada $5?")], suspend: {} };
 
 it("does not let an application run a rejected job, and neither does an import", async () => {
   const id = await app.add("rejected");
@@ -42,7 +42,7 @@ it("does not let an application run a rejected job, and neither does an import",
 it("answers no question and grants no reservation in bulk", async () => {
   await rest.post("budgets", { scope: "queue", target: "bulk", daily_usd: 5 });
   const question = await jobWith("bulk", asking);
-  const reservation = await jobWith("bulk", { steps: [{ name: "draft", reserve_usd: 6 }] });
+  const reservation = await jobWith("bulk", { start: [run("draft", { reserve_usd: 6 })], suspend: {} });
   const request = { action: "approve", filter: { queue: "bulk" } };
   expect((await rest.post("jobs/bulk/preview", request)).json).toMatchObject({ count: 2, eligible: 0 });
   expect((await rest.post("jobs/bulk", request)).json).toMatchObject({ affected: 0, skipped: { wrong_state: 2 } });
@@ -65,9 +65,9 @@ it("skips a job that has got another hold since the preview of a bulk approval",
   expect((await rest.job(job_ids[0])).state).toBe("held");
 });
 
-it("finds, counts and previews jobs by their kinds of hold and by suspension", async () => {
+it("finds, counts and previews jobs by their kinds of hold", async () => {
   const queue = "kinds";
-  const waiting = { steps: [{ name: "paid", wait: { signals: ["paid"] } }], suspend: { steps: ["paid"] } };
+  const waiting = { start: [signal("paid")], suspend: {} };
   const [asks, both] = [await jobWith(queue, asking), await jobWith(queue, asking)];
   const [waits, woken] = [await jobWith(queue, waiting), await jobWith(queue, waiting)];
   const [delayed, dead] = [await rest.add(queue, { delay_ms: 60_000 }), await rest.add(queue)];
@@ -75,30 +75,28 @@ it("finds, counts and previews jobs by their kinds of hold and by suspension", a
   await rest.post(`jobs/${dead}/reject`);
   const found = async (filter: object) =>
     (await rest.post("jobs/search", { queue, order: "asc", ...filter })).json.jobs.map(({ id }: { id: string }) => id);
-  expect(await found({ suspended: true })).toEqual([asks, both, waits, woken]);
+  expect(await found({ waiting_for: ["question", "signal"] })).toEqual([asks, both, waits, woken]);
   await rest.post("signals", { job_id: woken, name: "paid" });
-  expect(await found({ suspended: false })).toEqual([woken, delayed, dead]);
+  expect(await found({ waiting_for: ["signal"] })).toEqual([waits]);
   expect(await found({ hold_kind: ["question"] })).toEqual([asks]);
   expect(await found({ hold_kind: ["operator", "rejected"] })).toEqual([both, woken]);
-  const { counts } = (await rest.post("jobs/count", { filter: { queue }, by: ["hold_kind", "suspended"] })).json;
-  expect(counts.map(Object.values).join(" ")).toBe(
-    "hold_kind,operator,2 hold_kind,question,1 suspended,false,3 suspended,true,3",
-  );
+  const { counts } = (await rest.post("jobs/count", { filter: { queue }, by: ["hold_kind"] })).json;
+  expect(counts.map(Object.values).join(" ")).toBe("hold_kind,operator,2 hold_kind,question,1");
 
   // An approval would end the operator's hold on `both`, which the filter does not name.
   const request = { action: "approve", filter: { queue, hold_kind: ["question"] } };
   for (const filter of [request.filter, { ...request.filter, payload_contains: "{" }])
     expect((await rest.post("jobs/bulk/preview", { ...request, filter })).json.groups).toEqual([
-      { queue, state: "held", count: 1, hold_kind: "question", suspended: true },
+      { queue, state: "held", count: 1, hold_kind: "question" },
     ]);
   expect((await rest.post("jobs/bulk", request)).json.affected).toBe(0);
-  const unsuspended = { action: "delete", filter: { queue, state: ["scheduled"], suspended: false } };
-  expect((await rest.post("jobs/bulk/preview", unsuspended)).json.sample).toEqual([delayed]);
+  const scheduled = { action: "delete", filter: { queue, state: ["scheduled"] } };
+  expect((await rest.post("jobs/bulk/preview", scheduled)).json.sample).toEqual([delayed]);
 
   expect((await rest.post(`queues/${queue}/clear`)).json).toEqual({ status: "cleared", kept: 1 });
-  expect(await found({ state: ["scheduled"] })).toEqual([waits]);
+  expect(await found({ state: ["scheduled", "waiting"] })).toEqual([waits]);
   await rest.post(`queues/${queue}/clear`, { include_workflows: true });
-  expect(await found({ state: ["scheduled"] })).toEqual([]);
+  expect(await found({ state: ["scheduled", "waiting"] })).toEqual([]);
 });
 
 it("accepts every kind of hold in a filter, and no other word", async () => {
@@ -125,11 +123,11 @@ it("keeps a question out of the events and the audit log, which outlive its job"
 
 it("deletes a customer's child jobs by tag, and keeps the budget of a tag that a child has replaced", async () => {
   await rest.post("budgets", { scope: "tag", target: "kind:order", daily_usd: 5 });
-  const steps = [{ name: "ship", call: { job: { queue: "child", tags: { kind: "parcel" } }, detached: true } }];
-  await jobWith("parent", { steps }, { tags: { customer: "c42", kind: "order" } });
+  const start = [call("ship", { queue: "child", tags: { kind: "parcel" } }, { detached: true })];
+  await jobWith("parent", { start }, { tags: { customer: "c42", kind: "order" } });
   const { job_id, fence, tags } = await rest.take("child");
   expect(tags).toEqual({ customer: "c42", kind: "parcel" });
-  await rest.post("steps", { updates: [{ job_id, fence, steps: [{ name: "llm", reserve_usd: 100 }] }] });
+  await writeSteps(rest, { job_id, fence }, { start: [run("llm", { reserve_usd: 100 })], suspend: {} });
   expect(await rest.job(job_id)).toMatchObject({ holds: [{ kind: "reservation", amount_usd: 100 }] });
   const { json } = await rest.post("jobs/bulk", { action: "delete", filter: { tags: { customer: "c42" } } });
   expect(json.affected).toBe(2);

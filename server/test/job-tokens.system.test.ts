@@ -49,8 +49,8 @@ describe.each([oneShard, apart])("$name", (layout) => {
 
   test("a token reads questions only if it was created for that", async () => {
     const job = await runningJob(app);
-    const steps = [{ name: "review", wait: { question: "Is this fraud?" } }];
-    await app.post("steps", { updates: [{ job_id: job.id, fence: job.fence, steps }] });
+    const start = [{ name: "review", kind: "question", wait: { question: "Is this fraud?" } }];
+    await app.post("steps", { updates: [{ job_id: job.id, fence: job.fence, start }] });
     await job.write(["public"]);
     const lines = async (options: object) =>
       entriesIn((await read(browser, job, await job.token(options))).text).map(lineOf);

@@ -76,7 +76,7 @@ const requests: Record<string, () => Init | Promise<Init>> = {
   Release: active,
   Heartbeat: async () => ({ jobs: { [(await active()).jobId]: {} }, worker: { workerId: fresh() } }),
   AppendOutput: async () => ({ chunks: [{ ...(await lease()), entries: [{ kind: OutputKind.TEXT }] }] }),
-  WriteSteps: async () => ({ updates: [{ ...(await lease()), steps: [{ name: "step", run: {} }] }] }),
+  WriteSteps: async () => ({ updates: [{ ...(await lease()), start: [{ name: "step", kind: "run" }] }] }),
   DeleteSignals: async () => ({ ...(await active()), name: "paid" }),
   SignalJob: async () => ({ ...(await active()), name: "paid" }),
   Fetch: worker,

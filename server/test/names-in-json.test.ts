@@ -26,8 +26,8 @@ it("a commit's child cannot have a chain or dependencies in JSON text", async ()
   await rest.add("parent");
   const { job_id, fence } = await rest.take("parent");
   for (const chain_config of [{ steps: [{ queue: "own" }, { queue: "acme::mail" }] }, { depends_on: [job_id] }]) {
-    const steps = [{ name: "child", call: { job: { queue: "own", chain_config } } }];
-    const { json } = await rest.post("steps", { updates: [{ job_id, fence, steps }] });
+    const start = [{ name: "child", kind: "call", child: { queue: "own", chain_config } }];
+    const { json } = await rest.post("steps", { updates: [{ job_id, fence, start }] });
     expect(json).toMatchObject({ results: [{ error: { field: expect.stringMatching(/chain|depends_on/) } }] });
   }
 });

@@ -73,14 +73,14 @@ it("records a job's creator only if it is the sender, however the job is enqueue
   const { fence } = await rest.take("created");
   for (const creator of ["caller_other", own]) {
     const job = { queue: "created", creator };
-    const steps = [{ name: "child", call: { job } }];
+    const start = [{ name: "child", kind: "call", child: job }];
     const frame = async function* () {
       yield { requestId: 1n, enqueues: [job] };
     };
     const { value } = await server.rpc.worker.streamLifecycle(frame())[Symbol.asyncIterator]().next();
     const responses = [
       await rest.post("enqueue/batch", { jobs: [job] }),
-      await rest.post("steps", { updates: [{ job_id: parent, fence, steps }] }),
+      await rest.post("steps", { updates: [{ job_id: parent, fence, start }] }),
       await rest.call("PUT", "schedules/created", { cron: "@yearly", job }),
     ];
     for (const text of [...responses.map((one) => one.text), value.enqueueErrors[0]?.message ?? ""])

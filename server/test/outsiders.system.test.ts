@@ -50,17 +50,20 @@ async function populate(rest: Rest, name: string, text: string): Promise<Known> 
   await send(`limits/${name}.unused`, { queues: [name] }, "PUT");
   const active = await start({ unique_key: name, flow: { group: text, limits: [{ name, key: text }] } });
   await send("heartbeat", { jobs: { [active.job_id]: { progress: data, checkpoint: data } } });
-  await send("steps", { updates: [{ ...active, steps: [{ name: text, run: { result: data } }] }] });
+  await send("steps", {
+    updates: [{ ...active, start: [{ name: text, kind: "run", undo: { queue: name, payload: data } }] }],
+  });
+  await send("steps", { updates: [{ ...active, finish: [{ name: text, run: 1, result: data }] }] });
   await send("output", { chunks: [{ ...active, entries: [{ text }] }] });
   await send(`fail/${(await start({ max_retries: 1 })).job_id}`, { error: text, backtrace: text });
   await send(`ack/${(await start()).job_id}`, { result: data, usage: { cost_usd: 1, model: text } });
   const agent = await start({ agent: { max_iterations: 9 } });
   await send(`ack/${agent.job_id}`, { agent_status: "hold", hold_reason: text, checkpoint: data });
   const steps = [
-    { name, wait: { question: text } },
-    { name: text, call: { job: { queue: name, payload: data } } },
+    { name, kind: "question", wait: { question: text } },
+    { name: text, kind: "call", child: { queue: name, payload: data } },
   ];
-  await send("steps", { updates: [{ ...(await start()), steps, suspend: { steps: [name] } }] });
+  await send("steps", { updates: [{ ...(await start()), start: steps, suspend: {} }] });
   const { batch_id } = await send("batch", { callback_queue: name, callback_payload: data });
   await add({ batch_id, parent_id: active.job_id, depends_on: [active.job_id] });
   const chained = await add({ chain: { steps: [{ queue: name }, { queue: name, payload: data }] } });
@@ -121,7 +124,7 @@ function samples({ name, fences }: Known, id: string): Record<string, JsonValue 
     "HeartbeatRequest.jobs": { [id]: { progress_json: "{}" } },
     "SetCallbackSecretRequest.secret": name,
     "SetWebhookRequest.enabled": false,
-    "StepUpdate.steps": [{ name: "added", run: {} }],
+    "StepUpdate.start": [{ name: "added", kind: "run" }],
   };
 }
 

@@ -41,6 +41,6 @@ it("a wrong state is about the job, a stale fence about the fence", async () => 
   const late = await server.rest.post(`ack/${id}`, { fence: fence + 1 });
   expect([late.status, late.json.code, late.json.field]).toEqual([409, "STALE_FENCE", "fence"]);
   // A field that the command itself sets stays.
-  const wrong = await server.rest.post(`jobs/${id}/retry`, { from_start: true });
-  expect(wrong.json.field).toBe("from_start");
+  const wrong = await server.rest.post(`jobs/${id}/retry`, { as_new: true });
+  expect(wrong.json.field).toBe("as_new");
 });

@@ -1,7 +1,8 @@
 // Durable steps over REST: what the server adds to the engine, such as validation, permissions, shards and the archive.
 import { beforeAll, describe, expect, it } from "vitest";
-import type { TestServer } from "./harness.js";
+import { serve, type TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
+import { call, completeStep, question, run, signal, sleep, startJob, suspendAt, writeSteps } from "./step-updates.js";
 import { layouts } from "./tenant-layouts.js";
 
 describe.each(layouts)("$name", (layout) => {
@@ -20,11 +21,7 @@ describe.each(layouts)("$name", (layout) => {
     rest = await withKey({ name: "alice" });
   });
 
-  async function start(queue: string, options = {}) {
-    await rest.add(queue, options);
-    const { job_id, fence } = await rest.take(queue, 600);
-    return { job_id, fence };
-  }
+  const start = (queue: string, options = {}) => startJob(rest, queue, options);
 
   async function write(updates: object[], client = rest) {
     const { status, json, text } = await client.post("steps", { updates });
@@ -33,21 +30,14 @@ describe.each(layouts)("$name", (layout) => {
   }
 
   const stepsOf = async (id: string) => (await rest.get(`jobs/${id}/steps`)).json;
-  const run = { name: "run", run: { result: 1 } };
-  const call = (job: object) => ({ name: "call", call: { job } });
 
   it("wakes a waiting fetch, and keeps large results and signals after the job has finished", async () => {
     const large = "x".repeat(5000);
     const job = await start("order", { unique_key: "order-1" });
-    const steps = [
-      { name: "run", run: { result: large } },
-      call({ queue: "ship" }),
-      { name: "paid", wait: { signals: ["paid"] } },
-      { name: "nap", wait: { timeout_ms: 1000 } },
-    ];
-    const [written] = await write([{ ...job, steps, suspend: { steps: ["call", "paid", "nap"], count: 3 } }]);
-    expect(written).toMatchObject({ state: "scheduled", steps: [{ result: large }, { state: "open" }, {}, {}] });
-    expect(await rest.job(job.job_id)).toMatchObject({ suspended: true, step_count: 4 });
+    await completeStep(rest, job, "run", large);
+    const written = await suspendAt(rest, job, call("call", { queue: "ship" }), signal("paid"), sleep("nap", 1000));
+    expect(written).toMatchObject({ action: "suspended", steps: [{ state: "open" }, {}, {}] });
+    expect(await rest.job(job.job_id)).toMatchObject({ state: "waiting", step_count: 4 });
 
     expect((await rest.post("queues/ship/retention", { completed_ms: 0 })).status).toBe(200);
     const child = await rest.take("ship");
@@ -67,49 +57,49 @@ describe.each(layouts)("$name", (layout) => {
     await rest.post(`ack/${job.job_id}`, {});
     expect((await rest.job(job.job_id)).step_count).toBe(4);
     expect(await stepsOf(job.job_id)).toMatchObject({
-      steps: [{ result: large }, { result: large }, { result: large }, { trigger: "timeout" }],
+      steps: [{ result: large }, { result: large }, { result: large }, { state: "completed" }],
       unread_signals: [{ name: "unread", value: large }],
     });
-    expect((await rest.post(`jobs/${job.job_id}/retry`, { from_step: "paid" })).status).toBe(200);
-    expect((await stepsOf(job.job_id)).unread_signals).toMatchObject([
-      { name: "paid", value: large },
-      { name: "unread" },
-    ]);
+    const { new_job_id } = (await rest.post(`jobs/${job.job_id}/retry`, { as_new: true, from_step: "paid" })).json;
+    expect((await stepsOf(new_job_id)).steps).toMatchObject([{ result: large }, { result: large }]);
   });
 
   it("rejects each bad update by itself, and names its step", async () => {
     const [bad, good] = [await start("mixed"), await start("mixed")];
     const mistakes = [
-      ["TOO_LARGE", "steps[1].run.result_json", { run: { result: "x".repeat(300_000) } }],
-      ["INVALID_VALUE", "steps[1]", { run: {}, wait: {} }],
-      ["INVALID_VALUE", "steps[1].wait.question", { wait: { question: "?", signals: ["s"] } }],
-      ["INVALID_VALUE", "steps[1].call.job.unique_key", call({ queue: "c", unique_key: "k" })],
-      ["INVALID_VALUE", "steps[1].call.job.expire_after", call({ queue: "c", expire_after: "soon" })],
-      ["NOT_FOUND", "call.job.flow.limits[0].name", call({ queue: "c", flow: { limits: [{ name: "none" }] } })],
-      ["TOO_LARGE", "steps[1]", { wait: { deadline: "9000-01-01T00:00:00Z" } }],
+      ["INVALID_VALUE", "start[1].wait", run("wrong", { wait: {} })],
+      ["INVALID_VALUE", "start[1].child.unique_key", call("wrong", { queue: "c", unique_key: "k" })],
+      ["INVALID_VALUE", "start[1].undo.unique_key", run("wrong", { undo: { queue: "c", unique_key: "k" } })],
+      ["INVALID_VALUE", "start[1].child.expire_after", call("wrong", { queue: "c", expire_after: "soon" })],
+      ["NOT_FOUND", "child.flow.limits[0].name", call("wrong", { queue: "c", flow: { limits: [{ name: "none" }] } })],
     ] as const;
-    const updates = mistakes.map(([, , step]) => ({ ...bad, steps: [run, { ...step, name: "wrong" }] }));
-    expect(await write([...updates, { ...good, steps: [run] }])).toMatchObject([
+    const updates = mistakes.map(([, , step]) => ({ ...bad, start: [run("right"), step] }));
+    expect(await write([...updates, { ...good, start: [run("right")] }])).toMatchObject([
       ...mistakes.map(([reason, field]) => ({
+        action: "park",
         error: { reason, field, message: expect.stringMatching(/^Step "wrong": /) },
       })),
-      { state: "active", steps: [{ name: "run", result: 1 }] },
+      { run: ["right"] },
     ]);
-    expect((await rest.post("steps", { updates: [{ ...bad, steps: [run] }], validate_only: true })).status).toBe(200);
+    expect(
+      (await rest.post("steps", { updates: [{ ...bad, start: [run("right")] }], validate_only: true })).status,
+    ).toBe(200);
     expect((await stepsOf(bad.job_id)).steps).toEqual([]);
   });
 
-  it("lets a caller add only the children that it could enqueue, and hides steps from other namespaces", async () => {
+  it("lets a caller add only the children and undos that it could enqueue, and hides steps from other namespaces", async () => {
     const job = await start("guarded");
     await root.post("auth/roles", { name: "stepper", permissions: [{ resource: "steps", actions: ["write"] }] });
     const updates = [
-      { ...job, steps: [call({ queue: "secret" })] },
-      { ...job, steps: [run] },
+      { ...job, start: [call("child", { queue: "secret" })] },
+      { ...job, start: [run("charge", { undo: { queue: "secret" } })] },
+      { ...job, start: [run("right")] },
     ];
     for (const key of [{ role: "stepper" }, { role: "worker", queue_scope: "guarded" }])
       expect(await write(updates, await withKey({ name: key.role, ...key }))).toMatchObject([
         { error: { code: "permission_denied" } },
-        { state: "active" },
+        { error: { code: "permission_denied" } },
+        { run: ["right"] },
       ]);
     const stranger = await withKey({ name: "stranger", namespace: "umbrella" });
     expect(await write([job], stranger)).toEqual([
@@ -122,27 +112,17 @@ describe.each(layouts)("$name", (layout) => {
     }
   });
 
-  it.each([false, true])("cancels jobs with steps in bulk, at once only with force (async: %s)", async (async) => {
-    const job = await start(`undo-${async}`);
-    const [{ cursor }] = await write([{ ...job, steps: [run] }]);
-    const cancel = (more: object) =>
-      rest.post("jobs/bulk", { action: "cancel", job_ids: [job.job_id], async, ...more });
-    await cancel({ note: "wrong address" });
-    await expect.poll(() => rest.job(job.job_id)).toMatchObject({ state: "active", cancelling: true });
-    const { jobs } = (await rest.post("heartbeat", { jobs: { [job.job_id]: { fence: job.fence } } })).json;
-    expect(jobs[job.job_id].steps_cursor).not.toBe(cursor);
-    expect(await write([{ ...job, cursor }])).toMatchObject([
-      { cancelling: true, cursor: jobs[job.job_id].steps_cursor },
-    ]);
-    expect((await cancel({ action: "delete", force: true })).text).toContain("`force` can only be used");
-    await cancel({ force: true });
-    await expect.poll(() => rest.job(job.job_id)).toMatchObject({ state: "cancelled" });
+  it("enqueues an undo in the namespace of its workflow", async () => {
+    const job = await start("charged");
+    const { steps } = await completeStep(rest, job, "charge", 1, { undo: { queue: "refund" } });
+    expect(steps[0].undos).toMatchObject([{ queue: "refund" }]);
+    await rest.post(`fail/${job.job_id}`, { error: "no stock", reason: "discarded" });
+    expect(await rest.take("refund")).toMatchObject({ undoing: { job_id: job.job_id, name: "charge", result: 1 } });
   });
 
   it("shows questions in searches, and answers them by their IDs", async () => {
     const job = await start("review");
-    const steps = ["first", "second", "third"].map((name) => ({ name, wait: { question: `${name}?` } }));
-    await write([{ ...job, steps, suspend: { steps: ["first", "second", "third"], count: 3 } }]);
+    await suspendAt(rest, job, ...["first", "second", "third"].map((name) => question(name, `${name}?`)));
     await server.idle();
     const { jobs } = (await rest.post("jobs/search", { queue: "review", state: ["held"] })).json;
     expect(jobs).toMatchObject([{ hold_reason: "first?", held_at: expect.any(String) }]);
@@ -152,11 +132,26 @@ describe.each(layouts)("$name", (layout) => {
     await rest.post(`jobs/${job.job_id}/reject`, { hold_id: first, note: "too dear" });
     await rest.post(`jobs/${job.job_id}/approve`, { hold_id: second });
     const answers = (await stepsOf(job.job_id)).steps as Record<string, unknown>[];
-    expect(answers.map(({ name, approved = false, actor, note = "" }) => [name, approved, actor, note])).toEqual([
-      ["third", true, "alice", "fine"],
-      ["first", false, "alice", "too dear"],
-      ["second", true, "alice", ""],
+    expect(answers.map(({ name, state, actor, note = "" }) => [name, state, actor, note])).toEqual([
+      ["third", "completed", "alice", "fine"],
+      ["first", "failed", "alice", "too dear"],
+      ["second", "completed", "alice", ""],
     ]);
     expect((await rest.job(job.job_id)).state).toBe("pending");
   });
+});
+
+it("forces a replay after each outcome only if the server was started for that", async () => {
+  const forcing = await serve({}, undefined, { configure: (options) => ({ ...options, forceReplay: true }) });
+  expect(await completeStep(forcing.rest, await startJob(forcing.rest, "q"), "first")).toMatchObject({
+    action: "stop",
+  });
+
+  const { rest } = await serve();
+  const job = await startJob(rest, "q");
+  await writeSteps(rest, job, { start: [run("first")] });
+  const request = { updates: [{ ...job, finish: [{ name: "first", run: 1 }] }], force_replay: true };
+  const rpc = await rest.post("/corvo.v1.StepService/WriteSteps", request, { "content-type": "application/json" });
+  expect([rpc.status, rpc.text]).toEqual([400, expect.stringContaining("--force-replay")]);
+  expect((await rest.post("steps", request)).text).not.toContain('"stop"');
 });

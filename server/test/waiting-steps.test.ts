@@ -1,13 +1,9 @@
-// What operators see of suspended jobs: a queue's counts, the list of steps, searches, bulk actions and metrics.
+// What operators see of waiting workflows: a queue's counts, the list of steps, searches, bulk actions and metrics.
 import { beforeAll, describe, expect, it } from "vitest";
 import type { TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
+import { call, question, signal, sleep, startJob, suspendAt } from "./step-updates.js";
 import { layouts } from "./tenant-layouts.js";
-
-const signal = (name: string) => ({ name, wait: { signals: [name] } });
-const sleep = (name: string) => ({ name, wait: { timeout_ms: 3_600_000 } });
-const question = (name: string) => ({ name, wait: { question: "Go on?" } });
-const child = (name: string, queue: string) => ({ name, call: { job: { queue, max_retries: 1 } } });
 
 describe.each(layouts)("$name", (layout) => {
   let server: TestServer;
@@ -27,11 +23,9 @@ describe.each(layouts)("$name", (layout) => {
 
   /** Adds a job that waits for all of these steps. */
   async function suspend(queue: string, ...steps: { name: string }[]): Promise<string> {
-    await rest.add(queue);
-    const { job_id, fence } = await rest.take(queue, 600);
-    const update = { job_id, fence, steps, suspend: { steps: steps.map(({ name }) => name), count: steps.length } };
-    expect((await rest.post("steps", { updates: [update] })).json.results[0].error).toBeUndefined();
-    return job_id;
+    const lease = await startJob(rest, queue);
+    await suspendAt(rest, lease, ...steps);
+    return lease.job_id;
   }
 
   async function rows(queue: string, client = rest): Promise<string[]> {
@@ -57,13 +51,13 @@ describe.each(layouts)("$name", (layout) => {
     await rest.add(queue, { delay_ms: 60_000 });
     await server.advance(1000);
 
-    expect((await rest.get("queues/order")).json).toMatchObject({ scheduled: 3, held: 1, suspended: 3, delayed: 1 });
+    expect((await rest.get("queues/order")).json).toMatchObject({ scheduled: 1, held: 1, waiting: 2 });
     expect(await rows(queue)).toEqual([
       "order paid-user* signal 3 10000 2000",
       "order nap sleep 1 10000 10000",
       "order review question 1 1000 1000",
     ]);
-    expect((await rest.get("jobs/waiting-steps?limit=1")).json).toMatchObject({ suspended: 3, omitted: 2 });
+    expect((await rest.get("jobs/waiting-steps?limit=1")).json).toMatchObject({ jobs: 3, omitted: 2 });
 
     expect(await search({ waiting_step: "paid-user*" })).toEqual([first, second, third]);
     expect(await search({ waiting_step: "paid-user23" })).toEqual([second]);
@@ -79,7 +73,7 @@ describe.each(layouts)("$name", (layout) => {
       ...["signal 3", "question 1", "sleep 1"],
     ]);
 
-    // A job that stays suspended leaves the step that has finished.
+    // A job that goes on waiting leaves the step that has finished.
     await rest.post("signals", { job_id: first, name: "paid-user1" });
     await rest.post("signals", { job_id: second, name: "paid-user22" });
     expect(await search({ waiting_step: "paid-user*" })).toEqual([second, third]);
@@ -90,7 +84,6 @@ describe.each(layouts)("$name", (layout) => {
     const labels = '{queue="acme::order",step="paid-user*",waiting_for="signal"}';
     expect(metrics).toContain(`corvo_step_waiting_jobs${labels} 2\n`);
     expect(metrics).toContain(`corvo_step_longest_wait_seconds${labels} 2\n`);
-    expect(metrics).toContain('corvo_queue_suspended_jobs{queue="acme::order"} 3\n');
 
     const cancelled = await rest.post("jobs/bulk", { action: "delete", filter: { waiting_step: "paid-user*" } });
     expect(cancelled.json).toMatchObject({ affected: 2 });
@@ -98,7 +91,7 @@ describe.each(layouts)("$name", (layout) => {
   });
 
   it("follows children, holds, moves and a cleared queue", async () => {
-    const parts = Array.from({ length: 101 }, (_, i) => child(`translate/${i}`, "part"));
+    const parts = Array.from({ length: 101 }, (_, i) => call(`translate/${i}`, { queue: "part" }));
     const id = await suspend("book", ...parts);
     expect(await rows("book")).toEqual(["book translate/* child 1 0 0"]);
     expect(await search({ waiting_step: "translate/*" })).toEqual([id]);
@@ -106,7 +99,7 @@ describe.each(layouts)("$name", (layout) => {
     expect(await search({ waiting_step: "translate/100" })).toEqual([id]);
 
     await rest.post(`jobs/${id}/hold`, {});
-    expect((await rest.get("queues/book")).json).toMatchObject({ scheduled: 0, held: 1, suspended: 1 });
+    expect((await rest.get("queues/book")).json).toMatchObject({ waiting: 0, held: 1 });
     await rest.post(`jobs/${id}/approve`, {});
     await rest.post(`jobs/${id}/move`, { queue: "shelf" });
     expect([await rows("book"), await rows("shelf")]).toEqual([[], ["shelf translate/* child 1 0 0"]]);
@@ -134,7 +127,7 @@ describe.each(layouts)("$name", (layout) => {
     const scoped = await withKey({ name: "bob", role: "readonly", queue_scope: "open" });
     const stranger = await withKey({ name: "eve", namespace: "globex" });
     expect(await rows("", scoped)).toEqual(["open rest sleep 1 0 0"]);
-    expect((await scoped.get("jobs/waiting-steps")).json.suspended).toBe(1);
+    expect((await scoped.get("jobs/waiting-steps")).json.jobs).toBe(1);
     expect(await rows("", stranger)).toEqual([]);
     for (const client of [scoped, stranger])
       for (const queue of ["secret", "acme::secret"])

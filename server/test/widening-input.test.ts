@@ -107,7 +107,6 @@ test.each<[string, unknown]>([
   ["attempt_max", null],
   ["limit_key", null],
   ["hold_kind", []],
-  ["suspended", null],
   ["waiting_step", ""],
   ["waiting_for", []],
   ["waiting_since_before", null],

@@ -863,8 +863,8 @@ compare("delayed jobs include retries, but not waiting parents", ["`queue.getJob
   await Promise.all([queue.add("a", 2, { delay: hour }), corvo.enqueue("q", 2, { delayMs: hour }), addFlow()]);
   corvoWorker().handle("q.parent", (_, context) => context.callAll("parts", "q", [1]));
   await reaches((await corvo.enqueue("q.parent", 0)).id, "scheduled");
-  const { scheduled, retrying, suspended } = await corvo.countQueues("q*");
-  both((await queue.getJobCounts()).delayed, scheduled + retrying - suspended, 2);
+  const { scheduled, retrying } = await corvo.countQueues("q*");
+  both((await queue.getJobCounts()).delayed, scheduled + retrying, 2);
 });
 
 compare("a prefix finds all names", ["`queue.getJobs`"], async () => {

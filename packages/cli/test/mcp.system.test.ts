@@ -17,6 +17,7 @@ import { serve, type TestServer, temporaryDirectory } from "../../../server/test
 import { corvo } from "../../../server/test/process.js";
 import { Rest } from "../../../server/test/rest.js";
 import { withoutSearch } from "../../../server/test/small-files.js";
+import { completeStep } from "../../../server/test/step-updates.js";
 import { waitForResult } from "../src/mcp/job-tools.js";
 import { runCli } from "./support/run-cli.js";
 
@@ -76,15 +77,15 @@ async function startTaskWithQuestion(tasks: TasksClientExtension): Promise<strin
   const outcome = await tasks.callTool({ name: "research", arguments: { topic: "crows" } });
   const { job_id, fence } = await rest.take("research");
   expect(outcome).toMatchObject({ task: { taskId: job_id, status: "working" } });
-  const steps = [{ name: "review", wait: { question: "Buy the paper?" } }];
-  await rest.post("steps", { updates: [{ job_id, fence, steps, suspend: { steps: ["review"] } }] });
+  const start = [{ name: "review", kind: "question", wait: { question: "Buy the paper?" } }];
+  await rest.post("steps", { updates: [{ job_id, fence, start, suspend: {} }] });
   return job_id;
 }
 
 test("by default an agent can find out why a job failed, and can change nothing", async () => {
   await rest.add("mail", { payload: "x".repeat(100_000) });
   const { job_id, fence } = await rest.take("mail");
-  await rest.post("steps", { updates: [{ job_id, fence, steps: [{ name: "render", run: { result: 1 } }] }] });
+  await completeStep(rest, { job_id, fence }, "render");
   await rest.post(`fail/${job_id}`, { error: "SMTP timeout", final: true });
   await server.idle();
   const client = await connect(overStdio());
@@ -97,8 +98,8 @@ test("by default an agent can find out why a job failed, and can change nothing"
   expect(await json("overview")).toMatchObject({ jobs: { dead: 1 }, needs_attention: [{ name: "mail" }] });
   expect(await json("list_queues")).toMatchObject([{ name: "mail" }]);
   expect(await json("search_jobs", { state: ["dead"], hold_kind: ["question"] })).toMatchObject({ jobs: [] });
-  expect(await json("count_jobs", { filter: { state: ["dead"] }, by: ["suspended"] })).toMatchObject({
-    counts: [{ value: "false", count: 1 }],
+  expect(await json("count_jobs", { filter: { state: ["dead"] }, by: ["queue"] })).toMatchObject({
+    counts: [{ value: "mail", count: 1 }],
   });
   expect(await json("search_jobs", { state: ["dead"] })).toMatchObject({ jobs: [{ id: job_id }] });
   expect(await json("explain_job", { job_id })).toMatchObject({ state: "dead" });
@@ -124,9 +125,9 @@ test("with the flags, an agent operates jobs and queues, and gets a job's result
   await call(client, "resume_queue", { name: "orders" });
   const { fence, ...taken } = await rest.take("orders");
   expect(taken).toMatchObject({ job_id, payload: { id: 7 } });
-  await rest.post("steps", { updates: [{ job_id, fence, steps: [{ name: "charge", run: {} }] }] });
+  await completeStep(rest, { job_id, fence }, "charge");
   await rest.post(`ack/${job_id}`, { fence });
-  expect(await call(client, "retry_job", { job_id })).toMatch(/^error: .*has completed.*from_start.*from_step/);
+  expect(await call(client, "retry_job", { job_id })).toMatch(/^error: .*has completed.*as.new/);
 
   expect(await call(client, "research", {})).toMatch(/^error: .*topic/s);
   const result = call(client, "research", { topic: "crows" });
@@ -171,11 +172,11 @@ test("tasks ask only callers who may approve, and belong to the key that created
   await operator.update(id, { hold_earlier: { action: "decline" } });
   await operator.update(id, { [key]: { action: "accept", content: { approve: true, note: "Go on" } } });
   expect((await rest.get(`jobs/${id}/steps`)).json.steps).toMatchObject([
-    { approved: true, actor: "operator", note: "Go on" },
+    { state: "completed", actor: "operator", note: "Go on" },
   ]);
   const { fence } = await rest.take("research");
-  const steps = [{ name: "more", call: { job: { queue: "research", payload: {} } } }];
-  await rest.post("steps", { updates: [{ job_id: id, fence, steps }] });
+  const start = [{ name: "more", kind: "call", child: { queue: "research", payload: {} } }];
+  await rest.post("steps", { updates: [{ job_id: id, fence, start }] });
   const child = await rest.take("research");
   await expect(operator.cancel(child.job_id)).rejects.toMatchObject({ code: -32602 });
   await rest.post(`fail/${id}`, { error: "The paper is gone", final: true });

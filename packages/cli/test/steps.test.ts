@@ -1,42 +1,52 @@
 // Steps, signals and output on the command line, against a real server.
 import { beforeAll, expect, test } from "vitest";
 import { serve, type TestServer } from "../../../server/test/harness.js";
-import { withoutSearch } from "../../../server/test/small-files.js";
+import {
+  call,
+  completeStep,
+  exhaustStep,
+  question,
+  signal,
+  sleep,
+  startJob,
+  suspendAt,
+  writeSteps,
+} from "../../../server/test/step-updates.js";
 import { exitCodes } from "../src/core/failure.js";
 import { runCli, shellWords } from "./support/run-cli.js";
 
 let server: TestServer;
 beforeAll(async () => {
-  server = await serve(withoutSearch);
+  server = await serve();
 });
 
 const corvo = (line: string) => runCli(shellWords(line), { env: { CORVO_SERVER: server.url } });
 
-async function runningJob(queue: string) {
-  await server.rest.add(queue, { unique_key: "1042" });
-  return fetched(queue);
+const runningJob = (queue: string) => startJob(server.rest, queue, { unique_key: "1042" });
+
+/** Starts the order of the documentation, which reserves stock and charges a card in two branches. */
+async function preparedOrder(queue: string) {
+  const lease = await startJob(server.rest, queue);
+  await writeSteps(server.rest, lease, { start: [{ name: "prepare", kind: "group" }] });
+  for (const [branch, name, undo] of [
+    ["prepare/stock/", "reserve", "release"],
+    ["prepare/money/", "charge", "refund"],
+  ])
+    await completeStep(server.rest, lease, branch + name, null, { branch, undo: { queue: `${queue}.${undo}` } });
+  return lease;
 }
 
-async function fetched(queue: string) {
-  const { job_id, fence } = await server.rest.take(queue);
-  return { job_id, fence };
-}
-
-test("an operator sees what a job waits for, signals it, answers it, and retries it from a step", async () => {
+test("an operator sees what a job waits for, signals it and answers it", async () => {
   const lease = await runningJob("orders");
   const id = lease.job_id;
-  const steps = [
-    { name: "payment", wait: { signals: ["paid"] } },
-    { name: "quote", run: { result: 40, duration_ms: 250 } },
-    { name: "review", wait: { question: "Ship it?" } },
-  ];
-  await server.rest.post("steps", { updates: [{ ...lease, steps }] });
+  await completeStep(server.rest, lease, "quote", 40);
+  await writeSteps(server.rest, lease, { start: [signal("paid"), question("review", "Ship it?")] });
   expect((await corvo(`job steps ${id}`)).out).toMatch(
-    /waiting for signal paid until .*\nquote +run +completed +250ms +40\n.*asking "Ship it\?" until/,
+    /quote +completed +40\n.*waiting for signal paid until .*\n.*asking "Ship it\?" until/,
   );
 
   expect((await corvo("job signal --queue orders 1042 paid 12345678901234567890")).out).toContain(
-    "received by step payment",
+    "received by step paid",
   );
   expect((await corvo(`job signal ${id} late`)).out).toContain("kept until a step waits for it");
   const [holdId] = /hold_\w+/.exec((await corvo(`job steps ${id}`)).err)!;
@@ -48,112 +58,108 @@ test("an operator sees what a job waits for, signals it, answers it, and retries
   expect((await corvo(`job steps ${id} -o json`)).out).toContain("12345678901234567890");
   expect((await corvo(`job delete-signals ${id} late`)).out).toBe(`Unread signals deleted from ${id}: 1\n`);
   expect((await corvo(`job steps ${id}`)).err).toBe("");
-
-  await corvo(`job ack ${id}`);
-  expect((await corvo(`job signal ${id} late`)).code).toBe(exitCodes.wrongState);
-  await corvo(`retry ${id} --from-step review`);
-  expect((await corvo(`job steps ${id} -o name`)).out).toBe("payment\nquote\n");
 });
 
-test("a retry says whether a call continues its child, and asks before it starts a new one", async () => {
-  const lease = await runningJob("parents");
+test("an operator follows a rollback, and gives up the undo that has parked it", async () => {
+  const lease = await preparedOrder("shop");
   const id = lease.job_id;
-  await server.rest.post("steps", {
-    updates: [{ ...lease, steps: [{ name: "pay", call: { job: { queue: "pay" } } }] }],
-  });
-  await corvo(`cancel ${id} --force`);
-  expect((await corvo(`retry ${id} --dry-run`)).out).toContain("Continues its child: pay (cancelled)");
-  const child = (await server.rest.get(`jobs/${id}/steps`)).json.steps[0].child_job_id;
-  expect((await corvo(`retry ${child}`)).err).toMatch(new RegExp(`hint: .* corvo explain ${child}\n$`));
-  const options = { env: { CORVO_SERVER: server.url }, tty: true, typed: "n" };
-  expect(await runCli(["retry", id, "--from-start"], options)).toMatchObject({
-    err: expect.stringContaining("Starts a new child: pay (cancelled)"),
-    asked: [expect.stringContaining("Run 1 child job again")],
-  });
-});
-
-test("a refunded order needs a choice, and the operator sees which steps run again before they do", async () => {
-  const lease = await runningJob("shop");
-  const id = lease.job_id;
-  const steps = [
-    { name: "charge", run: {} },
-    { name: "ship", after_version: 1, run: { error: "no stock" } },
-    { name: "ship", handled: true },
-    { name: "refund", after_version: 3, run: {} },
-  ];
-  for (const step of steps) await server.rest.post("steps", { updates: [{ ...lease, steps: [step] }] });
-  await server.rest.post(`fail/${id}`, { error: "no stock", final: true });
-
-  const rejected = { code: exitCodes.wrongState, err: expect.stringMatching(/"ship".*--from-start.*--from-step/) };
-  expect(await corvo(`retry ${id}`)).toMatchObject(rejected);
-  expect(await corvo(`retry ${id} --dry-run`)).toMatchObject(rejected);
-  const bulk = await runCli(["bulk", "retry", "--yes"], { env: { CORVO_SERVER: server.url }, stdin: id });
-  expect(bulk.err).toContain("skipped: 1 with completed or compensated steps");
-  expect((await server.rest.get(`jobs/${id}/explain`)).json.reasons).toMatchObject([
-    { message: expect.stringContaining("no stock. A plain retry"), remedy: `corvo job steps ${id}` },
+  const details = async () => (await corvo("list --queue shop")).out;
+  await suspendAt(server.rest, lease, sleep("nap", 1000), signal("packed"));
+  expect(await details()).toMatch(/waiting .* for sleep nap\n/);
+  await corvo(`cancel ${id}`);
+  expect((await corvo(`job steps ${id}`)).out.split("\n").slice(0, 3)).toEqual([
+    expect.stringMatching(/^STEP +STATE +UNDO +DETAILS$/),
+    expect.stringMatching(/^prepare\/stock\/reserve +completed +queued next/),
+    expect.stringMatching(/^prepare\/money\/charge +completed +job_\w+ is pending: No worker .* shop.refund/),
   ]);
 
-  expect((await corvo(`retry ${id} --from-step ship`)).err).toContain('would rely on step "charge"');
-  expect((await corvo(`retry ${id} --from-step ship --force --dry-run`)).out).toContain(
-    "  Run again with a new key: ship (failed), refund (completed)\n  Kept: charge (completed)\n  If a later step has undone",
+  await corvo(`job ack ${(await server.rest.take("shop.refund")).job_id}`);
+  expect(await details()).toMatch(/rolling_back .* 1 of 2 undone\n/);
+  const release = (await server.rest.take("shop.release")).job_id;
+  await server.rest.post(`fail/${release}`, { error: "no such item", final: true });
+  expect(await details()).toMatch(/parked .* 1 of 2 undone: .*no such item/);
+  expect((await corvo(`job steps ${id}`)).out).toMatch(new RegExp(`${release} is dead.*\\n.*undone by job_`));
+
+  await corvo(`retry ${id} --skip-undo`);
+  expect(await details()).toMatch(/cancelled .* rolled back\n/);
+  expect((await corvo(`job steps ${id}`)).out).toMatch(/reserve +completed +skipped/);
+});
+
+test("an order that has shipped is rolled back or deleted only on request", async () => {
+  const lease = await preparedOrder("shipped");
+  const id = lease.job_id;
+  await completeStep(server.rest, lease, "ship", 1, { irreversible: true });
+  await suspendAt(server.rest, lease, signal("delivered"));
+  expect((await corvo(`job steps ${id}`)).out).toMatch(
+    /charge +completed +shipped.refund.*\nship +completed +point of no return/,
   );
+
+  expect(await corvo(`cancel ${id}`)).toMatchObject({
+    code: exitCodes.wrongState,
+    err: expect.stringContaining('"ship"'),
+  });
+  expect((await corvo(`cancel ${id} --undo-anyway`)).out).toContain("cancelling");
+  expect((await corvo(`job delete ${id}`)).code).toBe(exitCodes.wrongState);
+  expect((await corvo(`job delete ${id} --force`)).code).toBe(0);
+});
+
+test("an operator finds parked workflows by their error, and continues them", async () => {
+  const leases = [await preparedOrder("outage"), await preparedOrder("outage")];
+  for (const lease of leases) await exhaustStep(server.rest, lease, "pack", "the warehouse is down");
+  expect((await corvo("doctor")).out).toContain("2 workflows are parked in queue outage");
+  expect((await corvo(`wait ${leases[0].job_id} --for parked`)).err).toContain("is parked: the warehouse is down");
+  const { out } = await corvo("error parked");
+  expect(out).toMatch(/outage +2 +the warehouse is down\n/);
+  const [group] = /v1:\w+(?= +outage)/.exec(out)!;
+  expect((await corvo(`bulk retry --state parked --error-group ${group}`)).out).toContain("Affected: 2 jobs");
+});
+
+test("a retry as a new job first lists the steps that run again", async () => {
+  const lease = await runningJob("again");
+  const id = lease.job_id;
+  for (const name of ["quote", "charge"]) await completeStep(server.rest, lease, name);
+  await corvo(`job ack ${id}`);
+  expect(await corvo(`retry ${id}`)).toMatchObject({
+    code: exitCodes.wrongState,
+    err: expect.stringContaining("--as-new"),
+  });
+
   const answer = (typed: string) =>
-    runCli(["retry", id, "--from-start"], { env: { CORVO_SERVER: server.url }, tty: true, typed });
+    runCli(["retry", id, "--as-new", "--from-step", "charge"], { env: { CORVO_SERVER: server.url }, tty: true, typed });
   expect(await answer("n")).toMatchObject({
     code: exitCodes.failed,
-    err: expect.stringContaining("new key: charge (completed), ship (failed), refund (completed)"),
-    asked: [expect.stringContaining("Run 2 completed steps and 1 failed or cancelled step again")],
+    err: expect.stringContaining("  Run again: charge (completed)\n  Kept: quote (completed)\n"),
+    asked: [expect.stringContaining("Repeat 1 step that was not undone")],
   });
-  expect((await corvo(`job steps ${id} -o name`)).out).toBe("charge\nship\nrefund\n");
-  expect((await answer("y")).code).toBe(0);
-  expect((await corvo(`job steps ${id}`)).out).toBe("No steps\n");
+  const [newId] = /(?<=retried as )job_\w+/.exec((await answer("y")).out)!;
+  expect((await corvo(`job steps ${newId} -o name`)).out).toBe("quote\n");
+  expect(JSON.parse((await corvo(`inspect ${id}`)).out).retried_as).toBe(newId);
 });
 
-test("an order whose refund has failed starts over only by force", async () => {
-  const lease = await runningJob("unrefunded");
+test("a dry run shows the call that a retry continues, and a child points to its parent", async () => {
+  const lease = await runningJob("parents");
   const id = lease.job_id;
-  const steps = [
-    { name: "charge", run: {} },
-    { name: "ship", after_version: 1, run: { error: "no stock" } },
-    { name: "ship", handled: true },
-    { name: "refund", after_version: 3, run: { error: "declined" } },
-  ];
-  for (const step of steps) await server.rest.post("steps", { updates: [{ ...lease, steps: [step] }] });
-  await server.rest.post(`fail/${id}`, { error: "no stock", final: true });
-
-  expect((await corvo(`explain ${id}`)).out).toContain('"refund"');
-  expect(await corvo(`retry ${id} --from-start`)).toMatchObject({
-    code: exitCodes.wrongState,
-    err: expect.stringMatching(/"refund".*--keep-steps.*--force/),
-  });
-  expect((await corvo(`retry ${id} --force`)).err).toContain("no effect by itself");
-  expect(await corvo(`retry ${id} --from-start --force`)).toMatchObject({
-    code: 0,
-    err: expect.stringContaining("new key: charge (completed)"),
-  });
+  const { steps } = await suspendAt(server.rest, lease, call("pay", { queue: "pay" }));
+  await corvo(`cancel ${id} --force`);
+  expect((await corvo(`retry ${id} --dry-run`)).out).toContain("Run again: pay (cancelled)");
+  const child = steps[0].child_job_id;
+  expect((await corvo(`retry ${child}`)).err).toMatch(new RegExp(`hint: .* corvo explain ${child}\n$`));
 });
 
-test("explain says where a cancellation has stopped a job that undid nothing", async () => {
-  const lease = await runningJob("stopped");
-  const id = lease.job_id;
-  await server.rest.post("steps", { updates: [{ ...lease, steps: [{ name: "charge", run: {} }] }] });
-  await corvo(`cancel ${id}`);
-  await server.rest.post("steps", {
-    updates: [{ ...lease, steps: [{ name: "refund", after_version: 1, begin: true }] }],
-  });
-  await server.rest.post(`fail/${id}`, { error: "cancelled", final: true });
-  expect((await server.rest.get(`jobs/${id}/explain`)).json.summary).toMatch(/"refund".*undid nothing.*"charge"/);
+test("enqueue --wait fails if the job has completed without its result", async () => {
+  const waiting = corvo("enqueue renders {} --wait");
+  await server.rest.post(`ack/${(await server.rest.take("renders")).job_id}`, { result_error: "it is too large" });
+  expect(await waiting).toMatchObject({ code: exitCodes.failed, out: "", err: expect.stringContaining("too large") });
 });
 
 test("a reviewer reads a question without its control characters, and copies the command that answers it", async () => {
   const lease = await runningJob("refunds");
   const id = lease.job_id;
-  const question = "Refund \u202e5\u009b\u001b[8m000?";
-  const steps = [{ name: "review", wait: { question } }];
-  await server.rest.post("steps", { updates: [{ ...lease, steps, suspend: { steps: ["review"] } }] });
+  const text = "Refund \u202e5\u009b\u001b[8m000?";
+  await suspendAt(server.rest, lease, question("review", text));
   const inspected = (await corvo(`inspect ${id}`)).out;
   const [hold] = JSON.parse(inspected).holds;
-  expect(hold.reason).toBe(question);
+  expect(hold.reason).toBe(text);
   expect(inspected).toContain("Refund \\u202e5\\u009b");
   const approve = `approve ${id} --hold-id ${hold.id}`;
   for (const command of ["explain", "job steps", "logs", "wait --for held"]) {
@@ -168,8 +174,6 @@ test("a reviewer reads a question without its control characters, and copies the
   await corvo(`hold ${id}`);
   expect(await corvo(approve)).toMatchObject({ code: 0, err: expect.stringContaining("still held") });
   expect(await corvo(approve)).toMatchObject(rejected);
-  expect(await corvo(`reject ${id} --revise --from-start --note again`)).toMatchObject({ code: 0, err: "" });
-  expect((await corvo(`job steps ${id}`)).out).toBe("No steps\n");
 });
 
 test("logs joins streamed text, removes control characters, and follows a job until it finishes", async () => {
@@ -200,44 +204,13 @@ test("logs joins streamed text, removes control characters, and follows a job un
 });
 
 test("workflows and queues show the jobs that are waiting at a step", async () => {
-  const steps = [{ name: "remind-7", wait: { timeout_ms: 3_600_000 } }];
-  const update = { ...(await runningJob("trials")), steps, suspend: { steps: ["remind-7"] } };
-  await server.rest.post("steps", { updates: [update] });
+  await suspendAt(server.rest, await runningJob("trials"), sleep("remind-7"));
   await server.advance(90_000);
   expect((await corvo("job waiting-steps --queue trials")).out).toBe(
     "QUEUE   STEP      WAITING FOR  JOBS  LONGEST  TYPICAL\ntrials  remind-*  sleep           1      90s      90s\n",
   );
   const lines = (await corvo("queues")).out.split("\n");
-  const cell = (title: string) => lines.find((line) => line.startsWith("trials"))![lines[0].indexOf(title) + 8];
-  expect([cell("SCHEDULED"), cell("SUSPENDED")]).toEqual(["0", "1"]);
-});
-
-test("an operator sees what a stopped rollback has left, and what a retry would run", async () => {
-  const lease = await runningJob("trips");
-  const id = lease.job_id;
-  const steps = ["hotel", "flight"].map((name) => ({ name, begin: true, undo_key: name }));
-  await server.rest.post("steps", { updates: [{ ...lease, steps }] });
-  await server.rest.post(`fail/${id}`, { error: "no seats", final: true });
-  await corvo(`cancel ${id} --force`);
-  expect(await corvo(`job steps ${id}`)).toMatchObject({
-    out: expect.stringMatching(/~rollback +rollback +started .* after this error: no seats/),
-    err: "Not undone yet: hotel, flight\n",
-  });
-  expect((await corvo(`retry ${id} --dry-run`)).out).toMatch(/flight~undo.*hotel~undo/s);
-});
-
-test("an operator sees why the undo of a call did not run", async () => {
-  const lease = await runningJob("purchases");
-  const call = { name: "payment", call: { job: { queue: "charges", payload: {} } }, undo_key: "payment" };
-  await server.rest.post("steps", { updates: [{ ...lease, steps: [call] }] });
-  const child = await fetched("charges");
-  await server.rest.post("steps", { updates: [{ ...child, steps: [{ name: "charge", begin: true, undo_key: "k" }] }] });
-  await server.rest.post(`release/${child.job_id}`, { cancel: true });
-  const undo = { name: "charge~undo", run: {} };
-  await server.rest.post("steps", { updates: [{ ...(await fetched("charges")), steps: [undo] }] });
-  for (const { job_id } of [child, lease]) await server.rest.post(`fail/${job_id}`, { error: "declined", final: true });
-  expect(await corvo(`job steps ${lease.job_id}`)).toMatchObject({
-    out: expect.stringMatching(/payment~undo +run +skipped .* the child's work was already undone/),
-    err: "",
-  });
+  const cell = (title: string) =>
+    lines.find((line) => line.startsWith("trials"))![lines[0].indexOf(title) + title.length - 1];
+  expect([cell("SCHEDULED"), cell("WAITING")]).toEqual(["0", "1"]);
 });

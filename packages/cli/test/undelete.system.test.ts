@@ -10,6 +10,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { backupKey, dayMs } from "../../../server/test/backup-bucket.js";
 import { serve, serveInRealTime, type TestServer, temporaryDirectory } from "../../../server/test/harness.js";
 import type { Rest } from "../../../server/test/rest.js";
+import { completeStep, signal, suspendAt } from "../../../server/test/step-updates.js";
 import { runCli, type Surroundings, shellWords } from "./support/run-cli.js";
 
 const large = "x".repeat(5000);
@@ -55,12 +56,9 @@ async function addOrders(rest: Rest) {
   await rest.post(`fail/${dead}`, { error: "declined" });
   const waiting = await rest.add("orders", { payload: large });
   const { fence } = await rest.take("orders", 60);
-  const steps = [
-    { name: "charge", run: { result: large } },
-    { name: "paid", wait: { signals: ["paid"], timeout_ms: 3_600_000 } },
-  ];
-  await rest.post("steps", { updates: [{ job_id: waiting, fence, steps, suspend: { steps: ["paid"] } }] });
-  expect((await rest.job(waiting)).state).toBe("scheduled");
+  await completeStep(rest, { job_id: waiting, fence }, "charge", large);
+  await suspendAt(rest, { job_id: waiting, fence }, signal("paid"));
+  expect((await rest.job(waiting)).state).toBe("waiting");
   return { dead, waiting };
 }
 
@@ -218,18 +216,20 @@ async function chargedOrder() {
   const url = `file://${temporaryDirectory()}`;
   const live = await serveInRealTime({ "backup-url": url, "backup-key": backupKey });
   const [order, charge] = [defineJob("orders"), defineJob("charges")];
+  const undo = defineJob<string>("undos");
   const effects: string[] = [];
   const record = (effect: string) => () => void effects.push(effect);
   const client = connectClient({ url: live.url });
   const worker = new Worker(client, { shutdownSignals: false, onEvent() {} });
   worker.handle(order, async (_, job) => {
-    await job.step("reserve", record("reserve"), { undo: record("release") });
-    await job.call("payment", charge, {}, { undo() {} });
+    await job.step("reserve", record("reserve"), { undo: { job: undo, payload: "release" } });
+    await job.call("payment", charge, {});
   });
   worker.handle(charge, async (_, job) => {
-    await job.step("charge", record("charge"), { undo: record("refund") });
+    await job.step("charge", record("charge"), { undo: { job: undo, payload: "refund" } });
     if (!effects.includes("refund")) await job.sleep("settle", dayMs);
   });
+  worker.handle(undo, (effect) => record(effect)());
   const running = worker.run();
   onTestFinished(async () => {
     worker.stop();
@@ -237,7 +237,7 @@ async function chargedOrder() {
     client.close();
   });
   const parent = (await client.enqueue(order, {})).id;
-  await whenFound(live.rest, { queue: "charges", state: ["scheduled"] }, 1);
+  await whenFound(live.rest, { queue: "charges", state: ["waiting"] }, 1);
   const child: string = (await live.rest.get(`jobs/${parent}/steps`)).json.steps[1].child_job_id;
   return {
     ...{ parent, child, effects, rest: live.rest },
@@ -248,42 +248,16 @@ async function chargedOrder() {
   };
 }
 
-const refundedAndRepeated = ["reserve", "charge", "refund", "release", "reserve", "charge"];
-
-test("an order whose child was deleted finishes its rollback and starts again, as the child's hold says", async () => {
-  const { parent, child, effects, undeleteAll, corvo, until } = await chargedOrder();
-  await corvo("queue delete charges --confirm");
-  await until(parent, "dead");
-
-  expect((await undeleteAll()).err).toMatch(/retry it and then approve this job.* does not resume.* from the start/);
-  expect((await corvo(`explain ${parent}`)).out).toContain("The rollback has stopped");
-  expect((await corvo(`retry ${parent} --dry-run`)).out).toMatch(/reserve~undo.*does not resume the job/s);
-  await corvo(`retry ${parent}`);
-  await corvo(`approve ${child}`);
-  await until(parent, "dead");
-  expect((await corvo(`retry ${parent} --from-start`)).err).toContain(`corvo approve ${parent}`);
-  await corvo(`approve ${parent}`);
-
-  await until(parent, "completed");
-  expect(effects).toEqual(refundedAndRepeated);
-});
-
-test("a deleted order whose child has rolled back dies, and the advice starts it again", async () => {
+test("a deleted order whose child has rolled back comes back, and can run again only as a new job", async () => {
   const { parent, child, effects, rest, undeleteAll, corvo, until } = await chargedOrder();
   await corvo("queue delete orders --confirm");
   await until(child, "cancelled");
 
-  expect((await undeleteAll()).err).toMatch(/undone its steps cannot continue.* rolls back and dies/);
-  await whenFound(rest, { state: ["dead"] }, 1);
-  const explained = (await rest.get(`jobs/${parent}/explain`)).json.reasons[0].message;
-  expect(explained).toMatch(/from the start once it has rolled back.*--from-start/);
-  const where = `'queue:orders state:dead error~"from the start once it has rolled back"'`;
-  const ids = (await corvo(`search --where ${where} -o name`)).out;
-  const preview = (await corvo("retry - --from-start --dry-run", ids)).out;
-  expect(preview).toContain("Run again with a new key: reserve (completed)\n  Starts a new child: payment (failed)\n");
-  expect(preview).not.toContain("~");
-  await corvo("retry - --from-start", ids);
+  await undeleteAll();
+  await until(parent, "dead");
+  expect((await corvo(`retry ${parent}`)).err).toContain("--as-new");
+  await corvo(`retry ${parent} --as-new`);
 
-  await until(parent, "completed");
-  expect(effects).toEqual(refundedAndRepeated);
+  await until((await rest.job(parent)).retried_as, "completed");
+  expect(effects).toEqual(["reserve", "charge", "refund", "release", "reserve", "charge"]);
 });

@@ -19,8 +19,8 @@ const inSequence = { flow: { sequence: { key: "k" } } };
 /** Runs the next job of a queue until it waits for a child in each of the other queues. Returns the children's IDs. */
 async function callChildren(queue: string, ...childQueues: string[]): Promise<string[]> {
   const { job_id, fence } = await admin().take(queue);
-  const steps = childQueues.map((name) => ({ name, call: { job: { queue: name } } }));
-  await admin().post("steps", { updates: [{ job_id, fence, steps, suspend: { steps: childQueues } }] });
+  const start = childQueues.map((name) => ({ name, kind: "call", child: { queue: name } }));
+  await admin().post("steps", { updates: [{ job_id, fence, start, suspend: { count: start.length } }] });
   const recorded: { child_job_id: string }[] = (await admin().get(`jobs/${job_id}/steps`)).json.steps;
   return recorded.map((step) => step.child_job_id);
 }

@@ -172,7 +172,7 @@ describe("the document refuses what the server refuses", () => {
     ["CommitRequest", { keep: true }, { keep: true, result: 1 }],
     ["RejectJobRequest", { revise: true, payload: null }, { payload: null }],
     ["RejectJobRequest", { revise: true, note: "n" }, { revise: true }],
-    ["RejectJobRequest", { revise: true, note: "n", from_step: "a" }, { from_step: "a" }],
+    ["RetryJobRequest", { as_new: true, from_step: "a" }, { from_step: "a" }],
     ["BulkRequest", { action: "retry", filter: { priority: "high" } }, { action: "retry", filter: { priority: "hi" } }],
     ["BulkRequest", { action: "retry", unchanged: true, token: "t" }, { action: "retry", unchanged: true }],
   ])("%s %j", (name, valid, invalid) => {
