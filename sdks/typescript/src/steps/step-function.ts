@@ -82,6 +82,7 @@ export class StepFunction {
   /** Runs one attempt. Never rejects. */
   async run(record: StepRecord): Promise<Finish | Mistake> {
     const step = new RunningStep(this.host, record);
+    if (record.runs > 1) this.host.openOutput().restart(record.name);
     const ending = await this.context.runInAsyncScope(this.call, this, step).then(
       (result) => this.onResult(result),
       async (thrown) => this.onError(await this.host.askOnError(thrown), step),

@@ -58,6 +58,10 @@ export class Output implements JobOutput {
     }
   }
 
+  restart(step: string): void {
+    this.started.delete(step);
+  }
+
   data(step: string, value: unknown): void {
     const dataJson = this.serialized(step, () => jsonText(value ?? null, "value"), entryBytesMax);
     if (dataJson) this.add({ kind: OutputKind.DATA, step, text: "", dataJson });
@@ -109,7 +113,7 @@ export class Output implements JobOutput {
     const last = this.buffer.at(-1);
     const continues =
       entry.kind === OutputKind.TEXT && last?.entry.kind === entry.kind && last.entry.step === entry.step;
-    if (continues && last.bytes + bytes <= entryBytesMax) {
+    if (continues && this.started.has(entry.step) && last.bytes + bytes <= entryBytesMax) {
       last.entry.text += entry.text;
       last.bytes += bytes;
     } else {
