@@ -21,7 +21,7 @@ export const bulkActions: Readonly<Record<string, Verb>> = {
 
 /** For each bulk action, the values of `JobState` in which it can change any job. */
 export const bulkFits: Readonly<Record<string, readonly number[]>> = {
-  retry: [4, 5, 6, 7, 8, 11],
+  retry: [4, 5, 6, 7, 8, 9, 11],
   delete: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11],
   cancel: [1, 2, 5, 8, 9, 10, 11],
   move: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11],

@@ -200,7 +200,11 @@ export class ViewStore {
             this.forget(f64[double]);
           break;
         case FeedKind.clear:
-          this.forgetAll("WHERE queue = ? AND state IN (1, 8) AND epoch < ?", f64[double], i32[(double << 1) + 2]);
+          this.forgetAll(
+            "WHERE queue = ? AND state IN (1, 8, 9, 10, 11) AND epoch < ?",
+            f64[double],
+            i32[(double << 1) + 2],
+          );
           break;
         case FeedKind.destroy:
           this.forgetAll("WHERE queue = ?", f64[double]);

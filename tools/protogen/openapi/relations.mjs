@@ -101,21 +101,7 @@ const completes = {
   anyOf: [given("agent_status"), { properties: { ack_status: notUnfinished } }],
 };
 
-const someObject = { type: "object" };
-/** A step's write has exactly one of these fields, unless it only declares an undo. */
-const stepChanges = {
-  ...every("run wait call settle", someObject),
-  reserve_usd: { type: "number", exclusiveMinimum: 0 },
-  ...every("begin handled cancel", { const: true }),
-  skip_signal: { type: "string", minLength: 1 },
-};
-const changesWithoutUndo = {
-  ...every("run wait settle", someObject),
-  ...every("handled cancel", { const: true }),
-  skip_signal: someText,
-  call: { ...someObject, properties: { detached: { const: true } }, required: ["detached"] },
-};
-/** A child is always a new job that belongs only to its step. */
+/** A child or an undo is always a new job that belongs only to its step. */
 const ofChild = {
   ...whole,
   ...dependent,
@@ -173,6 +159,7 @@ export const relations = {
     whenGiven("from_step", { properties: { as_new: { const: true } }, required: ["as_new"] }),
     when("as_new", true, { properties: { skip_undo: { not: { const: true } } } }),
   ],
+  CancelJobRequest: [when("force", true, { properties: { undo_anyway: { not: { const: true } } } })],
   SignalJobRequest: [
     { anyOf: [given("job_id"), { allOf: [given("queue"), given("unique_key")] }] },
     implies(given("job_id"), { properties: every("queue unique_key", noText) }),
@@ -191,22 +178,18 @@ export const relations = {
     eachJob({ ...whole, ...dependent }),
     when("keep", true, { properties: { result: { type: "null" }, agent_status: { enum: ["", null] } } }),
   ],
-  StepUpdate: [oneOf({ fence: { not: zero } })],
-  StepWrite: [
-    { oneOf: [...oneOf(stepChanges).anyOf, { ...given("undo_key"), not: oneOf(stepChanges) }] },
-    implies(given("undo_key"), { not: oneOf(changesWithoutUndo), properties: { name: { maxLength: 250 } } }),
-  ],
+  StepUpdate: [oneOf({ fence: { not: zero } }), whenGiven("park", { properties: { suspend: { type: "null" } } })],
+  StepStart: [{ properties: { child: { properties: ofChild }, undo: { properties: ofChild } } }],
   // A result counts as given even if it is `null`.
-  StepOutcome: [
-    implies(given("error"), { not: { required: ["result"] } }),
-    implies(given("error_reason"), given("error")),
-    implies({ required: ["retryable"], properties: { retryable: { const: true } } }, given("error")),
+  StepFinish: [
+    oneOf({ run: { not: zero } }),
+    implies(oneOf({ error: { type: "string" }, retry_after_ms: someNumber }), { not: { required: ["result"] } }),
+    when("discard", true, oneOf({ error: { type: "string" } })),
   ],
   StepWait: [
     whenGiven("deadline", { properties: { timeout_ms: { type: "null" } } }),
-    implies(given("question"), { properties: every("signals steps", noItems) }),
+    implies(given("question"), { properties: every("signals children", noItems) }),
   ],
-  StepCall: [oneOf({ job: { ...someObject, properties: ofChild } })],
   PutScheduleRequest: [{ properties: { job: { properties: ofSchedule } } }],
   DeclareSchedulesRequest: [
     oneOf({ schedules: { type: "array", minItems: 1 }, allow_empty: { const: true } }),

@@ -198,6 +198,9 @@ const listsByState = {
   held: [List.held],
   retrying: [List.retrying],
   scheduled: [List.scheduled],
+  waiting: [List.waiting],
+  rolling_back: [List.rollingBack],
+  parked: [List.parked],
 };
 
 export interface MeasuredQueue {

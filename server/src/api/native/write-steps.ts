@@ -1,7 +1,7 @@
 // Handles `WriteSteps`, with which workers save the step results of their jobs. One request carries updates for many
 // jobs, and an invalid update must not fail the others. A rejected update is therefore left out of the Raft command,
 // and its error is added to the engine's response afterwards.
-import { beginMessage, endMessage, putBytes, putRange, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { beginMessage, endMessage, putBool, putBytes, putRange, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { WriteStepsRequestRules } from "@corvo/gen/corvo/field-rules.js";
 import {
   StepStartReader,
@@ -29,6 +29,11 @@ import type { RpcDeps } from "../../rpc/deps.js";
 import { toRpcError } from "../../util/messages.js";
 
 const rule = commandRule(Verb.WRITE_STEPS);
+const forcedByCaller = refuse(
+  "INVALID_VALUE",
+  'Only the server can set "force_replay". Remove the field, and start the server with corvo dev --force-replay.',
+  { field: "force_replay" },
+);
 const utf8 = new TextDecoder();
 const request = new WriteStepsRequestReader();
 const update = new StepUpdateReader();
@@ -47,6 +52,7 @@ export function writeStepsHandler(deps: RpcDeps): UnaryHandler {
     async handle(call, bytes) {
       const whole = validate(deps, call, rule, bytes);
       if (isRefusal(whole) && !isAboutOneUpdate(whole, bytes)) throw toRpcError(whole);
+      if (request.read(bytes).forceReplay) throw toRpcError(forcedByCaller);
       const checked = isRefusal(whole) ? split(deps, call, bytes) : [whole];
       const parents = checked.flatMap(parentsOfChildren);
       // When a parent job is retried, the engine puts its earlier child jobs back into their queues. Wait until that
@@ -54,12 +60,13 @@ export function writeStepsHandler(deps: RpcDeps): UnaryHandler {
       // must then be queued first.
       if (parents.length > 0 && deps.replica.engine.hasCallsToContinue)
         for (const id of new Set(parents)) await deps.replica.whenContinued(id);
-      const children = parents.length;
-      const noChildren = children > 0 ? (enqueueDenial(deps, call) ?? enqueueRefusal(deps, call, children)) : undefined;
+      // An undo is a job too, so it needs the permission to enqueue. It counts against no rate limit, since few ever run.
+      const addsJobs = checked.some((part) => !isRefusal(part) && part.addsJobs);
+      const noJobs = addsJobs ? (enqueueDenial(deps, call) ?? enqueueRefusal(deps, call, parents.length)) : undefined;
       const admit = (part: Part): Part => {
         if (isRefusal(part)) return part;
         if (!part.addsJobs) return diskRefusal(deps, call, part.body.length) ?? part;
-        return noChildren ?? overtakingRefusal(deps, part) ?? part;
+        return noJobs ?? overtakingRefusal(deps, part) ?? part;
       };
       if (!isRefusal(whole) && admit(whole) === whole) return submit(deps, call, whole);
 
@@ -89,13 +96,15 @@ function overtakingRefusal({ replica: { engine } }: RpcDeps, part: Part): Refusa
 }
 
 function submit(deps: RpcDeps, call: Call, valid: ValidRequest): Promise<Uint8Array> {
-  return submitValid(
-    deps,
-    call,
-    rule,
-    { command: toCommand(deps, call, rule.verb, valid.body, valid), valid },
-    shortCopy,
-  );
+  const body = deps.options.forceReplay ? withForcedReplay(valid.body) : valid.body;
+  return submitValid(deps, call, rule, { command: toCommand(deps, call, rule.verb, body, valid), valid }, shortCopy);
+}
+
+/** The option is written into each command, so that the log replays in the same way on a server without it. */
+function withForcedReplay(body: Uint8Array): Uint8Array {
+  const w = new Writer(8);
+  putBool(w, WriteStepsRequestTag.forceReplay, true);
+  return Buffer.concat([body, w.view()]);
 }
 
 /**

@@ -4,7 +4,7 @@
 import { hash } from "node:crypto";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { Reads } from "@corvo/engine";
-import { type BulkTaskRecord, bulkOutcomeNames, JobState, jobStateNames } from "@corvo/engine";
+import { type BulkTaskRecord, bulkOutcomeNames, jobStateNames } from "@corvo/engine";
 import {
   type BulkStartCommand,
   BulkStartCommandSchema,
@@ -16,7 +16,6 @@ import { SearchFilterSchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import {
   bulkActions,
   bulkBlockJobs,
-  bulkFits,
   commandFlags,
   failpoint,
   formatJobId,
@@ -46,7 +45,7 @@ import {
 } from "../../features/bulk/choose.js";
 import { type BulkWork, Outcome, runChunk } from "../../features/bulk/chunks.js";
 import { describeAction } from "../../features/bulk/describe.js";
-import { actionsOnHolds, countDryRun } from "../../features/bulk/dry-run.js";
+import { type Action, countDryRun, isEligible } from "../../features/bulk/dry-run.js";
 import { Previews, previewMs } from "../../features/bulk/previews.js";
 import { progressOf, taskMessage } from "../../features/bulk/progress.js";
 import { decisions, submitChecked } from "../../rpc/changes.js";
@@ -144,7 +143,7 @@ async function bulk(deps: BulkContext, call: Call, request: pb.BulkRequest): Pro
     call.addHeader("corvo-validate-only", "true");
     const { archive, engine } = deps.replica;
     const leave = deps.open.bulkActions.enter(call);
-    const counts = await countDryRun(call, readsOf(deps, call), archive, request.action, chosen).finally(leave);
+    const counts = await countDryRun(call, readsOf(deps, call), archive, request, chosen).finally(leave);
     deps.guard.checkUnchanged(call);
     return { ...counts, damagedJobIds: chosen.damagedJobIds, logIndex: BigInt(engine.appliedIndex) };
   }
@@ -275,15 +274,12 @@ async function runBlocks(
 async function preview(
   deps: BulkContext,
   call: Call,
-  { action, filter, minIndex }: pb.PreviewBulkRequest,
+  { action, force, filter, minIndex }: pb.PreviewBulkRequest,
 ): Promise<MessageInitShape<typeof pb.PreviewBulkResponseSchema>> {
   if (!Object.hasOwn(bulkActions, action)) throw unknownAction(action);
   const { lastFence } = deps.replica.engine;
   const selection = await select(deps, call, filter ?? create(SearchFilterSchema), Number(minIndex));
-  const dependsOnHolds = actionsOnHolds.includes(action);
-  let eligible = dependsOnHolds ? await countEligibleHeldJobs(deps, call, selection, action) : 0;
-  for (const [, state, count] of selection.groups)
-    if (bulkFits[action].includes(state) && !(dependsOnHolds && state === JobState.held)) eligible += count;
+  const eligible = await countEligible(deps, call, selection, { action, force });
   const nowMs = deps.clock.nowMs();
   setLogIndex(call, selection.index);
   return {
@@ -303,20 +299,18 @@ async function preview(
   };
 }
 
-/**
- * Counts the selected jobs that are on hold and to which `action` can be applied. That depends on why each job is held.
- */
-async function countEligibleHeldJobs(
+/** Counts the selected jobs that the action would change. */
+async function countEligible(
   deps: BulkContext,
   call: Call,
   { seqs, states }: Selection,
-  action: string,
+  action: Action,
 ): Promise<number> {
   const reads = readsOf(deps, call);
   const turn = new Turn(principalOf(call));
   let count = 0;
   for (let i = 0; i < seqs.length; i++) {
-    if (states[i] === JobState.held && reads.holdsAllow(seqs[i], action)) count++;
+    if (isEligible(reads, action, seqs[i], states[i])) count++;
     if (i % bulkBlockJobs === 0) await turn.end();
   }
   return count;

@@ -1,5 +1,5 @@
 // Counts the jobs that a bulk action would change or skip, without changing anything. The count considers only each
-// job's state and, if the job is on hold, the reason for the hold.
+// job's state, its holds, and whether it is a workflow whose work the action would leave in place.
 
 import { JobState, type Reads } from "@corvo/engine";
 import { bulkBlockJobs, bulkFits, formatJobId, parseJobId } from "@corvo/protocol";
@@ -12,22 +12,32 @@ import type { Chosen } from "./by-ids.js";
  * The bulk actions for which a dry run must look at why a job is on hold. The job's state alone does not tell whether
  * one of these actions would affect it.
  */
-export const actionsOnHolds: readonly string[] = ["cancel", "hold", "approve", "reject"];
+const actionsOnHolds: readonly string[] = ["cancel", "hold", "approve", "reject"];
+
+export interface Action {
+  action: string;
+  force: boolean;
+}
+
+/** Reports whether a bulk action would change the job with this sequence number and state. */
+export function isEligible(reads: Reads, { action, force }: Action, seq: number, state: number): boolean {
+  const dependsOnHolds = state === JobState.held && actionsOnHolds.includes(action);
+  if (!(dependsOnHolds ? reads.holdsAllow(seq, action) : bulkFits[action].includes(state))) return false;
+  return force || (action !== "cancel" && action !== "delete") || !reads.needsForce(seq, action);
+}
 
 export async function countDryRun(
   call: Call,
   reads: Reads,
   archive: FinishedJobs,
-  action: string,
+  action: Action,
   { seqs, times, states, unknown }: Chosen,
 ) {
   let found = 0;
   let affected = 0;
   const count = (i: number, state: number): void => {
-    const dependsOnHolds = state === JobState.held && actionsOnHolds.includes(action);
-    const fits = dependsOnHolds ? reads.holdsAllow(seqs[i], action) : bulkFits[action].includes(state);
     found++;
-    if (fits && (states === undefined || states[i] === state)) affected++;
+    if (isEligible(reads, action, seqs[i], state) && (states === undefined || states[i] === state)) affected++;
   };
   const turn = new Turn(principalOf(call));
   for (let from = 0; from < seqs.length && !call.aborted; from += bulkBlockJobs) {

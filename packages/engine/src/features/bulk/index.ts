@@ -186,6 +186,13 @@ export const bulk = defineFeature({
       if (action === "hold") return !rules.some(({ needsDecision }) => needsDecision);
       return !rules[0].needsIdFor?.includes(action === "approve" ? "approved" : "rejected");
     },
+    /** Reports whether a workflow's undos or its point of no return make a bulk action fail without `force`. */
+    needsForce(s, _tenant, seq: number, action: "cancel" | "delete"): boolean {
+      const row = liveJobRow(s, seq);
+      if (row === -1) return false;
+      const { undoCount, undoneCount, pointOfNoReturnStart, pointOfNoReturnEnd } = readDocument(s, row);
+      return action === "delete" ? undoneCount < undoCount : pointOfNoReturnEnd > pointOfNoReturnStart;
+    },
     /** Returns an encoded `BulkBlock`, which is empty if the block does not exist. */
     bulkBlock: (s, _tenant, serial: number, number: number): Uint8Array =>
       findBlock(s, tasks.bySerial(s, serial), number)?.bytes ?? noBytes,
