@@ -232,6 +232,11 @@ export const plantedInFlow: Record<string, InjectedBug> = {
     for (const job of state.sequenced) job.takesMerges ||= job.flow?.sequence?.mode === "replace" && job.attempt > 0;
     return run(command);
   }),
+  "a revoked lease that frees its limits at once": foundBy(1, ({ state }, command, run) => {
+    const outcome = run(command);
+    for (const lease of state.revoked) lease.units = [];
+    return outcome;
+  }),
   "a sequence that continues while its first job is retrying": foundBy(1, ({ state }, command, run) => {
     const outcome = run(command);
     for (const job of [...state.sequenced]) if (job.state === "retrying") leaveSequence(state, job);

@@ -8,6 +8,7 @@ import type {
   AckItem,
   BulkCommand,
   Command,
+  FetchFrom,
   Grant,
   HeartbeatUpdate,
   JobRecord,
@@ -83,6 +84,7 @@ export class Invariants {
 
   observe(command: Command, outcome: Outcome): void {
     this.#namespace = command.namespace ?? "";
+    for (const { jobId } of reportsIn(command)) if (this.#jobs.has(jobId)) this.#job(jobId).revokedIn = undefined;
     if (this.#requests.isReplay(command, outcome, this.#nowMs) || outcome.kind === "refused") return;
     switch (command.verb) {
       case "enqueue":
@@ -100,15 +102,15 @@ export class Invariants {
         this.#workflows.sealed(command.batchId);
         break;
       case "fetch":
-        if (outcome.kind === "fetched" && outcome.job) this.#granted(outcome.job, command.queues);
+        if (outcome.kind === "fetched" && outcome.job) this.#granted(outcome.job, command);
         break;
       case "fetchBatch":
-        if (outcome.kind === "fetchedBatch") for (const grant of outcome.jobs) this.#granted(grant, command.queues);
+        if (outcome.kind === "fetchedBatch") for (const grant of outcome.jobs) this.#granted(grant, command);
         break;
       case "lifecycle":
         if (outcome.kind !== "frame") break;
         this.#completedAll(command.acks, outcome.ackStatuses);
-        for (const grant of outcome.jobs) this.#granted(grant, command.queues);
+        for (const grant of outcome.jobs) this.#granted(grant, command);
         this.#addedAll(command.enqueues, outcome);
         break;
       case "ack":
@@ -151,8 +153,9 @@ export class Invariants {
         break;
       case "heartbeat":
         if (outcome.kind !== "extended") break;
-        for (const [jobId, { status, budgetExceeded }] of Object.entries(outcome.jobs)) {
-          if (status === "ok") this.#renewed(jobId, command.jobs[jobId], budgetExceeded);
+        for (const [jobId, { reason, stop, budgetExceeded }] of Object.entries(outcome.jobs)) {
+          if (reason === "") this.#renewed(jobId, command.jobs[jobId], budgetExceeded);
+          else if (stop) this.#extend(this.#job(jobId), command.jobs[jobId]);
         }
         break;
       case "bulk":
@@ -253,7 +256,7 @@ export class Invariants {
     return job;
   }
 
-  #granted(grant: Grant, asked: readonly string[]): void {
+  #granted(grant: Grant, { queues: asked, stopGraceMs: graceMs = 30_000 }: FetchFrom): void {
     const { jobId, fence, attempt } = grant;
     const job = this.#job(jobId, grant);
     job.queue ||= grant.queue;
@@ -270,6 +273,7 @@ export class Invariants {
       !job.active || job.leaseEndsMs < this.#servingMs || this.#cancelled.has(jobId),
       `leases: ${jobId} was leased while it was leased`,
     );
+    assert(!job.revokedIn || job.leaseEndsMs < this.#servingMs, `leases: ${jobId} was leased before it had stopped`);
     if (job.anew && attempt === 1) job.attempt = job.before = 0;
     assert(attempt === job.attempt + 1, `attempts: ${jobId}: attempt ${attempt} after ${job.attempt}`);
     // A job that is held after its last attempt starts at the first attempt again.
@@ -280,7 +284,7 @@ export class Invariants {
     this.#lastFence = fence;
     const leaseMs = grant.leaseDuration * 1_000;
     const timeoutMs = Math.ceil(durationMs(grant.agent?.iterationTimeout ?? "") ?? 0) || Infinity;
-    const iterationEndsMs = this.#servingMs + Math.min(timeoutMs, grant.timeLimitMs ?? Infinity);
+    const graceEndsMs = this.#servingMs + Math.min(timeoutMs, grant.timeLimitMs ?? Infinity) + graceMs;
     this.#budgets.granted(grant, job, this.#nowMs);
     Object.assign(job, {
       active: true,
@@ -290,13 +294,17 @@ export class Invariants {
       attempt,
       fence,
       leaseMs,
-      iterationEndsMs,
-      leaseEndsMs: Math.min(this.#servingMs + leaseMs, iterationEndsMs),
+      graceMs,
+      graceEndsMs,
+      revokedIn: undefined,
+      leaseEndsMs: Math.min(this.#servingMs + leaseMs, graceEndsMs),
     });
     // An expired lease may still count as active until the next tick, so only certain ones are counted.
     const superseded = new Set([...this.#cancelled].map((id) => this.#jobs.get(id)));
     const sure = [...this.#jobs.values()].filter(
-      (one) => one.queue === grant.queue && one.active && one.leaseEndsMs >= this.#servingMs && !superseded.has(one),
+      (one) =>
+        one.leaseEndsMs >= this.#servingMs &&
+        (one.revokedIn === grant.queue || (one.queue === grant.queue && one.active && !superseded.has(one))),
     );
     assert(
       queue.max === 0 || sure.length <= queue.max,
@@ -359,18 +367,32 @@ export class Invariants {
     if (dead) this.#releaseKey(jobId);
   }
 
-  #renewed(jobId: string, { fence, usage, leaseDuration }: HeartbeatUpdate, budgetExceeded: boolean): void {
+  #renewed(jobId: string, update: HeartbeatUpdate, budgetExceeded: boolean): void {
+    const { fence, usage } = update;
     const job = this.#lease(jobId, fence ?? 0);
     this.#budgets.reported(job, usage, this.#nowMs);
     if (budgetExceeded) Object.assign(job, { active: false, maybe: true, dueMs: 0 });
+    this.#extend(job, update);
+  }
+
+  #extend(job: JobHistory, { leaseDuration }: HeartbeatUpdate): void {
     const leaseMs = leaseDuration ? leaseDuration * 1_000 : Math.max(60_000, job.leaseMs);
-    job.leaseEndsMs = Math.min(this.#servingMs + leaseMs, job.iterationEndsMs);
+    job.leaseEndsMs = Math.min(this.#servingMs + leaseMs, job.graceEndsMs);
   }
 
   /** Records a successful command of an operator. */
   #operated(command: Command): void {
     if ("jobId" in command) {
       const job = this.#job(command.jobId);
+      if (
+        job.active &&
+        ["cancel", "hold", "retry", "delete"].includes(command.verb) &&
+        !this.#cancelled.has(command.jobId)
+      ) {
+        job.revokedIn = job.queue;
+        job.graceEndsMs = Math.min(job.graceEndsMs, this.#servingMs + job.graceMs);
+        job.leaseEndsMs = Math.min(job.leaseEndsMs, job.graceEndsMs);
+      }
       if (command.verb === "retry" || command.verb === "requeue") {
         this.#workflows.again(command.jobId);
         if (job.key) this.#held.set(job.key, { jobId: command.jobId });
@@ -413,6 +435,7 @@ export class Invariants {
       for (const queue of this.#queues.keys()) if (isDeleted(queue)) this.#queues.delete(queue);
       for (const job of this.#jobs.values())
         if (isDeleted(job.queue)) Object.assign(job, { active: false, done: true });
+      for (const job of this.#jobs.values()) if (job.revokedIn && isDeleted(job.revokedIn)) job.revokedIn = undefined;
       // The keys of the queue are removed with it. A job that was moved elsewhere takes its key again only if it is
       // retried after the queue has been created again.
       for (const job of this.#jobs.values()) if (job.key && isDeleted(job.key.split(" ")[0])) job.mayLackKey = true;
@@ -428,6 +451,13 @@ export class Invariants {
     }
     return queue;
   }
+}
+
+/** Returns the outcomes that a command reports. Each of them can end a revoked lease. */
+function reportsIn(command: Command): readonly { jobId: string }[] {
+  if (command.verb === "ackBatch") return command.items;
+  if (command.verb === "lifecycle") return command.acks;
+  return "jobId" in command && ["ack", "fail", "release", "commit"].includes(command.verb) ? [command] : [];
 }
 
 function assert(holds: boolean, breach: string): asserts holds {

@@ -33,8 +33,11 @@ export interface JobHistory {
   leaseMs: number;
   /** When the lease expires, in serving time. */
   leaseEndsMs: number;
-  /** When an agent's iteration times out, in serving time. The lease cannot last longer. */
-  iterationEndsMs: number;
+  graceMs: number;
+  /** When the grace period after a request to stop ends, in serving time. The lease cannot last longer. */
+  graceEndsMs: number;
+  /** The queue in which the job's lease was revoked, until its worker may have reported an outcome. */
+  revokedIn?: string;
   /** The log time before which the job must not be leased. */
   dueMs: number;
   /** Whether `dueMs` comes from a delay. */
@@ -59,7 +62,8 @@ export const unknownJob: JobHistory = {
   done: false,
   leaseMs: 0,
   leaseEndsMs: 0,
-  iterationEndsMs: Infinity,
+  graceMs: 0,
+  graceEndsMs: Infinity,
   dueMs: 0,
   delayed: false,
   heldDueMs: 0,

@@ -103,6 +103,7 @@ const flowOutcomes = [
   "merged by collect",
   "held on failure",
   "time limit exceeded",
+  ...["cancelled", "retried", "held", "deleted"].map((cause) => `lease revoked, ${cause}`),
 ];
 
 test("engine and model agree on limits, groups and sequences", async () => {

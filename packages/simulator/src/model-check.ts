@@ -131,6 +131,7 @@ export async function checkProgram(
       }
       coverage.entries++;
       if (player.model.state.budgetHeld.length > 0) count(coverage.outcomes, "held for a budget");
+      for (const { cause } of model.state.revoked) count(coverage.outcomes, `lease revoked, ${cause}`);
       for (const key of allKeys(model.state))
         count(coverage.outcomes, `key ${key.saver ? "saving room" : stateOf(model.state, key)}`);
       compare(subject, player, entry);
@@ -150,7 +151,11 @@ export async function checkProgram(
       running?.since.push({ index, apply, answered: undefined });
       events.check(subject, (id) => model.state.jobs.get(id));
     }
-    if (rejected.length > 0 && !running && rng.oneIn(5)) await checkRejected(subject, player, rejected, coverage);
+    // A rejected outcome does have an effect on a revoked lease.
+    const harmless = rejected.filter(
+      (one) => !("jobId" in one && model.state.revoked.some(({ job }) => job.id === one.jobId)),
+    );
+    if (rejected.length > 0 && !running && rng.oneIn(5)) await checkRejected(subject, player, harmless, coverage);
     rejected.length = 0;
     if (rng.oneIn(30)) running?.since.push(checkPurge(subject, player, rng.pick([0, 1, 1_000, 60_000])));
     if (!running && rng.oneIn(20)) running = { cut: subject.cut(), since: [], left: rng.pick([0, 0, 1, 3, 10]) };
@@ -184,7 +189,7 @@ function countWorkflowOutcomes(model: Model, outcomes: Map<string, number>): voi
   for (const { status, items, affected, createdMs, endedMs } of model.bulkTasks())
     if (affected > 0 && affected < items.length && createdMs !== endedMs) count(outcomes, `bulk task ${status}`);
   for (const { errors } of model.state.jobs.values())
-    if (errors.some(({ error }) => error === "time limit exceeded")) count(outcomes, "time limit exceeded");
+    if (errors.some(({ kind }) => kind === "time_limit")) count(outcomes, "time limit exceeded");
   for (const { dependsOn, startedMs } of model.state.jobs.values())
     if (dependsOn.length > 0 && startedMs) count(outcomes, "dependent started");
 }

@@ -10,6 +10,7 @@ import {
   jobStateNames,
 } from "@corvo/engine";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
+import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { formatJobId, readBulkBlock } from "@corvo/protocol";
 import type { BulkTaskRecord, JobRecord, JobState, QueueRecord } from "./model/command.js";
 import { actionOf } from "./wire/commands.js";
@@ -58,7 +59,13 @@ export function plainJob(record: EngineJob, iterations: readonly IterationInfo[]
     completedMs: given(record.completedMs),
     failedMs: given(record.failedMs),
     cancelledMs: given(record.cancelledMs),
-    errors: record.failures.map(({ attempt: at, error, backtrace, atMs }) => ({ attempt: at, error, backtrace, atMs })),
+    errors: record.failures.map(({ attempt: at, kind, error, backtrace, atMs }) => ({
+      attempt: at,
+      kind: FailureKind[kind].toLowerCase(),
+      error,
+      backtrace,
+      atMs,
+    })),
     agent: record.agent,
     holdReason: record.holdReason,
     holds: record.holds.map(({ kind, id }) => `${HoldKind[kind].toLowerCase()} ${id}`),

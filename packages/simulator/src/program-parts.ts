@@ -115,12 +115,13 @@ export function randomJob(rng: Rng): JobToAdd {
 }
 
 export function randomFrom(rng: Rng): FetchFrom {
-  return {
+  const from = {
     queues: some(rng, 1, 3, () => rng.pick([...queues, "nobody's"])),
     workerId: rng.pick(["w1", "w2", ""]),
     hostname: rng.pick(["host1", ""]),
     leaseDuration: rng.pick([0, -1, 1, 1, 2, 60, 100, 86_400]),
   };
+  return from.workerId === "w2" ? { ...from, stopGraceMs: 1_500 } : from;
 }
 
 /** Returns a batch fetch. The workers with the two longest leases prefetch jobs. */

@@ -118,6 +118,7 @@ export function addJob(state: State, given: NewJob, of?: JobOrigin): { jobId: st
     met: new Set(),
     fence: 0,
     leaseLost: false,
+    graceMs: 0,
     flow: given.flow,
     timeLimitMs: given.timeLimitMs || undefined,
     uses: [],

@@ -35,7 +35,6 @@ export function endIteration(
   const { iteration } = job;
   job.agentCostNanos += nanos(item.usage?.costUsd ?? 0);
   job.note = "";
-  job.iterationEndsServingMs = undefined;
   job.attemptsBefore = job.attempt;
   const continues = word === "continue" || word === "hold";
   const held = continues ? holdAfter(state, job, item, word) : undefined;

@@ -5,6 +5,7 @@ import type { BudgetRecord, CommandOf, Outcome, UsageReport } from "./command.js
 import { endHold, type Hold, hold, isBudgetHold } from "./holds.js";
 import { cancelJob } from "./operator-verbs.js";
 import type { Handlers, Job, State } from "./state.js";
+import { revokeLease } from "./stopping.js";
 import { namespaceOf, ownNameOf } from "./workflows.js";
 
 export const budgetCommands: Handlers = { setBudget, deleteBudget };
@@ -143,7 +144,7 @@ function isAncestorOverLimit(state: State, job: Job): boolean {
 }
 
 export function holdForBudget(state: State, job: Job, content: Omit<Hold, "id">): void {
-  job.leaseLost ||= job.state === "active";
+  revokeLease(state, job, "held");
   hold(state, job, content);
 }
 

@@ -125,6 +125,14 @@ export interface AckItem {
   limits?: LimitReport[];
 }
 
+/** What a heartbeat answers for one job. `stop` is a `StopCause` in lower case. */
+export interface Renewal {
+  status: "ok" | "cancel";
+  reason: string;
+  budgetExceeded: boolean;
+  stop?: string;
+}
+
 export interface FetchFrom {
   queues: string[];
   workerId: string;
@@ -132,6 +140,8 @@ export interface FetchFrom {
   leaseDuration: number;
   /** Only batches and frames have this. If it is undefined, every job can start immediately. */
   freeSlots?: number;
+  /** It must be the same in all fetches of a worker. */
+  stopGraceMs?: number;
 }
 
 export interface HeartbeatUpdate {
@@ -397,7 +407,7 @@ export type Outcome =
   | { kind: "outputAppended"; errors: string[] }
   | { kind: "stepsWritten"; results: StepUpdateResult[] }
   | { kind: "released"; status: string }
-  | { kind: "extended"; jobs: Record<string, { status: "ok" | "cancel"; reason: string; budgetExceeded: boolean }> }
+  | { kind: "extended"; jobs: Record<string, Renewal> }
   | { kind: "budget"; budget: BudgetRecord }
   | { kind: "limit"; limit: LimitRecord }
   | { kind: "limitKey"; key: LimitKeyRecord }

@@ -1,7 +1,7 @@
 // Who waits for whom in the model. Unlike the engine, it follows every link, and has neither shortcuts nor a limit.
 
 import type { Outcome } from "./command.js";
-import { sequenceOf } from "./sequences.js";
+import { awaitsLease, sequenceOf } from "./sequences.js";
 import type { Job, State } from "./state.js";
 import { ended } from "./workflows.js";
 
@@ -48,7 +48,7 @@ export function retryWouldDeadlock(state: State, job: Job): boolean {
 /** Moves a job that has just joined its sequence directly ahead of another job. */
 export function goAhead(state: State, job: Job, other: Job): void {
   state.sequenced.splice(state.sequenced.indexOf(other), 0, state.sequenced.pop()!);
-  job.isBehind = sequenceOf(state, job)[0] !== job;
+  job.isBehind = sequenceOf(state, job)[0] !== job || awaitsLease(state, job);
   other.isBehind = true;
 }
 

@@ -7,6 +7,7 @@ import { hold } from "./holds.js";
 import { claimStatus } from "./lease.js";
 import { applyReports, strayReport } from "./limits.js";
 import type { Job, State } from "./state.js";
+import { endReportedLease } from "./stopping.js";
 
 const delayMsMax = 366 * 86_400_000;
 
@@ -18,12 +19,13 @@ export function accepted(status: AckStatus): boolean {
 export function failAttempt(
   state: State,
   job: Job,
+  kind: string,
   error: string,
   backtrace: string,
   { retryAfterMs, final }: { retryAfterMs?: number; final?: boolean } = {},
 ): number {
   const remaining = final ? 0 : Math.max(0, job.maxRetries - (job.attempt - job.attemptsBefore));
-  state.noteFailure(job, error, backtrace);
+  state.noteFailure(job, kind, error, backtrace);
   job.suspicion = undefined;
   state.queue(job.queue).failed++;
   if (remaining === 0 && job.flow?.sequence?.holdOnFailure) {
@@ -59,6 +61,7 @@ interface Settled {
  */
 export function acknowledge(state: State, item: AckItem, keepAbsentResult: boolean, frameOf?: string): Settled {
   const job = state.jobs.get(item.jobId);
+  endReportedLease(state, item.jobId, item.fence, frameOf);
   const lease = claimStatus(state, job, item.fence, frameOf);
   if (!job || lease !== "acked") return { status: lease };
   const word = agentWord(item.agentStatus);

@@ -8,6 +8,7 @@ import { groupOf, nextJob, takeTurn } from "./groups.js";
 import { leaseMsDefault } from "./lease.js";
 import { chargeStart, patternLimits, saveRoom, stopSaving } from "./limits.js";
 import type { Job, State } from "./state.js";
+import { requestStop } from "./stopping.js";
 
 /** Identifies a worker. Workers with the same ID in two namespaces are different workers. */
 export function workerKey(id: string, queue: string): string {
@@ -76,9 +77,9 @@ export function grant(state: State, from: FetchFrom, countMax: number): Grant[] 
       job.startedMs = state.nowMs;
       job.expiryOver = true;
       job.leaseMs = leaseDuration * 1_000;
-      // A timeout starts at the fetch, and heartbeats do not extend it.
-      job.iterationEndsServingMs = state.servingMs + timeoutOf(job).ms;
-      job.leaseEndsServingMs = Math.min(state.servingMs + job.leaseMs, job.iterationEndsServingMs ?? Infinity);
+      job.graceMs = from.stopGraceMs ?? 30_000;
+      job.stop = timeoutOf(job).ms < Infinity ? requestStop(state, job, timeoutOf(job).ms) : undefined;
+      job.leaseEndsServingMs = Math.min(state.servingMs + job.leaseMs, job.stop?.untilMs ?? Infinity);
       if (queue.rateLimit > 0) queue.grantsMs.push(state.nowMs);
       grants.push(grantOf(job));
     }

@@ -115,7 +115,10 @@ const jobsOf = (state: State, key: Key): Job[] => state.unfinished().filter((job
 const holdersOf = (state: State, key: Key): Job[] =>
   state.unfinished().filter((job) => job.state === "active" && (costOf(job, key) > 0 || shares(state, job, key)));
 const sum = (numbers: number[]): number => numbers.reduce((total, one) => total + one, 0);
-const unitsUsed = (state: State, key: Key): number => sum(holdersOf(state, key).map((job) => costOf(job, key) || 1));
+const revokedUnits = (state: State, key: Key): number =>
+  sum(state.revoked.flatMap(({ units }) => units).map((use) => (use.key === key ? use.cost : 0)));
+const unitsUsed = (state: State, key: Key): number =>
+  sum(holdersOf(state, key).map((job) => costOf(job, key) || 1)) + revokedUnits(state, key);
 
 /** A job that costs more than the whole capacity runs alone. */
 function hasRoom(state: State, key: Key, cost: number): boolean {
@@ -270,7 +273,11 @@ export function opensMs(state: State, key: Key): number {
 export function keysInUse(state: State, limit: Limit): Key[] {
   return [...limit.keys.values()].filter(
     (key) =>
-      isShared(key) || key.own || key.spent > 0 || key.pausedUntilMs > state.nowMs || jobsOf(state, key).length > 0,
+      isShared(key) ||
+      key.own ||
+      key.spent > 0 ||
+      key.pausedUntilMs > state.nowMs ||
+      jobsOf(state, key).length + revokedUnits(state, key) > 0,
   );
 }
 

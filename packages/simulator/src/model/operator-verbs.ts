@@ -13,6 +13,7 @@ import { freed } from "./schedules.js";
 import { joinSequence, leaveSequence } from "./sequences.js";
 import type { Handlers } from "./state.js";
 import { idempotencyLock, type Job, priorityOf, type State } from "./state.js";
+import { revokeLease } from "./stopping.js";
 import { ended, revived } from "./workflows.js";
 
 export const operatorCommands: Handlers = {
@@ -98,7 +99,7 @@ const steps: Record<PlainVerb, (state: State, job: Job) => string> = {
       job.attempt = job.attemptsBefore = 0;
       runAgain(state, job);
     } else {
-      job.leaseLost ||= job.state === "active";
+      revokeLease(state, job, "retried");
       if (job.expireMs !== undefined && !job.expiryOver) job.expireMs = state.nowMs + job.expireAfterMs!;
       state.makePending(job);
     }
@@ -117,11 +118,12 @@ const steps: Record<PlainVerb, (state: State, job: Job) => string> = {
     return wasActive ? "cancelling" : "cancelled";
   },
   hold(state, job) {
-    job.leaseLost ||= job.state === "active";
+    revokeLease(state, job, "held");
     hold(state, job, { kind: "operator", reason: "" });
     return "held";
   },
   delete(state, job) {
+    revokeLease(state, job, "deleted");
     state.remove(job);
     return "deleted";
   },
@@ -130,7 +132,7 @@ const steps: Record<PlainVerb, (state: State, job: Job) => string> = {
 export function cancelJob(state: State, job: Job, reason = ""): void {
   if (reason) job.releaseReason = reason;
   state.stopReviewing(job);
-  job.leaseLost ||= job.state === "active";
+  revokeLease(state, job, "cancelled");
   state.leaveLine(job);
   job.state = "cancelled";
   job.leaseEndsServingMs = job.dueMs = undefined;

@@ -27,6 +27,8 @@ export interface IterationRecord {
 export interface JobError {
   attempt: number;
   error: string;
+  /** A `FailureKind` in lower case. */
+  kind: string;
   backtrace: string;
   atMs: number;
 }

@@ -29,7 +29,7 @@ export function joinSequence(state: State, job: Job): void {
     if (!state.swept.includes(last)) break;
     leaveSequence(state, last);
   }
-  job.isBehind = sequenceOf(state, job).length > 0;
+  job.isBehind = sequenceOf(state, job).length > 0 || awaitsLease(state, job);
   state.sequenced.push(job);
 }
 
@@ -40,13 +40,22 @@ export function leaveSequence(state: State, job: Job): void {
   if (!state.sequenced.includes(job)) return;
   const wasFirst = sequenceOf(state, job)[0] === job;
   state.sequenced.splice(state.sequenced.indexOf(job), 1);
-  if (!wasFirst) return;
-  state.endings.push(() => {
-    const [first] = sequenceOf(state, { queue, flow });
-    if (!first?.isBehind) return;
-    first.isBehind = false;
-    if (first.state === "pending" && !state.swept.includes(first)) state.makePending(first);
-  });
+  if (wasFirst) state.endings.push(() => letFirstStart(state, { queue, flow }));
+}
+
+/** Reports whether a handler that was asked to stop is still running a job of this sequence. */
+export function awaitsLease(state: State, given: Sequenced): boolean {
+  return state.revoked.some(
+    ({ queue, job }) =>
+      state.queues.get(queue.name) === queue && isSameSequence({ queue: queue.name, flow: job.flow }, given),
+  );
+}
+
+export function letFirstStart(state: State, given: Sequenced): void {
+  const [first] = sequenceOf(state, given);
+  if (!first?.isBehind || awaitsLease(state, given)) return;
+  first.isBehind = false;
+  if (first.state === "pending" && !state.swept.includes(first)) state.makePending(first);
 }
 
 /** Predicts whether a request will be merged, after the `earlier` requests of its list have been executed. */

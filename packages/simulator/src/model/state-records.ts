@@ -35,7 +35,7 @@ export function jobRecord(state: State, job: Job): JobRecord {
     completedMs: job.completedMs,
     failedMs: job.failedMs,
     cancelledMs: job.cancelledMs,
-    errors: job.errors.map(({ attempt, error, backtrace, atMs }) => ({ attempt, error, backtrace, atMs })),
+    errors: job.errors.map((error) => ({ ...error })),
     agent: job.agent && { ...job.agent, iteration: job.iteration, totalCostUsd: job.agentCostNanos / 1e9 },
     holdReason: job.state === "held" ? job.holds[0].reason : "",
     holds: job.holds.filter((one) => !ended(job) || needsDecision(one)).map(({ kind, id }) => `${kind} ${id}`),
@@ -51,7 +51,7 @@ export function jobRecord(state: State, job: Job): JobRecord {
     chainId: shownChainId(job.chainId),
     chainStep: job.chainStep,
     chainConfig: chainConfig(job),
-    waits: ended(job) ? 0 : waitsFor(job) + Number(job.isBehind ?? false),
+    waits: ended(job) ? 0 : waitsFor(job) + Number(job.isBehind ?? false) + Number(state.hasRevokedLease(job)),
     fence: job.state === "active" ? job.fence : 0,
   };
 }

@@ -24,6 +24,7 @@ import { addOutput } from "./output.js";
 import { matches, type Pattern } from "./patterns.js";
 import { freed, type Schedule } from "./schedules.js";
 import { leaveSequence } from "./sequences.js";
+import type { RevokedLease, StopRequest } from "./stopping.js";
 import {
   type Batch,
   type Chain,
@@ -71,8 +72,10 @@ export interface Job {
   leaseMs: number;
   /** The serving time at which the lease expires. It is set only while the job is active. */
   leaseEndsServingMs?: number;
-  /** The serving time at which the attempt reaches its time limit, or an agent's iteration times out. */
-  iterationEndsServingMs?: number;
+  /** The time limit or iteration timeout of the latest attempt. */
+  stop?: StopRequest;
+  /** The grace period of the latest attempt's worker. */
+  graceMs: number;
   /** When a scheduled or retrying job is due. The job keeps this time while it is held. */
   dueMs?: number;
   /** When the job expires unless it is fetched. */
@@ -268,6 +271,7 @@ export class State {
   groupsDestroyedMs?: number;
   /** The unfinished jobs that have a sequence, in the order in which they joined it. */
   readonly sequenced: Job[] = [];
+  readonly revoked: RevokedLease[] = [];
 
   get servingMs(): number {
     return this.nowMs - this.pausedMs;
@@ -317,7 +321,9 @@ export class State {
 
   /** Returns how many leases a queue's pause, concurrency limit and rate limit allow now. The queue may be empty. */
   roomIn({ name, paused, maxConcurrency, rateLimit, rateWindowMs, grantsMs }: Queue): number {
-    const byConcurrency = maxConcurrency > 0 ? maxConcurrency - this.jobsOf(name, "active").length : Infinity;
+    const revoked = this.revoked.filter(({ queue }) => queue === this.queues.get(name));
+    const running = this.jobsOf(name, "active").length + revoked.length;
+    const byConcurrency = maxConcurrency > 0 ? maxConcurrency - running : Infinity;
     const recent = grantsMs.filter((at) => at >= this.nowMs - rateWindowMs);
     const byRate = rateLimit > 0 ? rateLimit - recent.length : Infinity;
     return paused || this.isPausedByPattern(name) ? 0 : Math.max(0, Math.min(byConcurrency, byRate));
@@ -329,10 +335,14 @@ export class State {
     job.state = "pending";
     job.dueMs = undefined;
     this.endLease(job);
-    if (waitsFor(job) > 0 || job.isBehind) return;
+    if (waitsFor(job) > 0 || job.isBehind || this.hasRevokedLease(job)) return;
     job.pendingSinceMs = this.nowMs;
     const { lines, arrivals } = this.queue(job.queue);
     for (const line of [lines[job.priority], arrivals]) line[place === "last" ? "push" : "unshift"](job);
+  }
+
+  hasRevokedLease(job: Job): boolean {
+    return this.revoked.some((lease) => lease.job === job);
   }
 
   /** Removes the job from its line, if it is in one. Call it before the state or queue of a job changes. */
@@ -419,8 +429,8 @@ export class State {
     this.ended(job, "failed", { error });
   }
 
-  noteFailure(job: Job, error: string, backtrace: string): void {
-    job.errors.push({ attempt: job.attempt, error, backtrace, atMs: this.nowMs });
+  noteFailure(job: Job, kind: string, error: string, backtrace = ""): void {
+    job.errors.push({ attempt: job.attempt, kind, error, backtrace, atMs: this.nowMs });
     if (job.errors.length > failuresKept) job.errors.shift();
   }
 

@@ -8,6 +8,7 @@ import { timeoutOf } from "./grant.js";
 import { groupOf } from "./groups.js";
 import { scheduleDue, scheduleDueMs } from "./schedules.js";
 import type { Job, State } from "./state.js";
+import { stopTimers } from "./stopping.js";
 import { ended } from "./workflows.js";
 
 /**
@@ -24,7 +25,7 @@ export function tick(state: State): void {
     const { job, kind } = next;
     if (kind === "expiry") {
       const error = "job expired";
-      state.noteFailure(job, error, "");
+      state.noteFailure(job, "expired", error);
       state.die(job, error);
     } else if (kind === "lease") endLease(state, job);
     else promote(state, job);
@@ -36,21 +37,21 @@ export function failDependents(state: State, { dependency: jobId = "" }: { depen
   const error = `The job depends on job ${jobId}, which was deleted or purged. Enqueue the job again without that dependency.`;
   for (const job of [...state.jobs.values()]) {
     if (ended(job) || job.state === "held" || !job.dependsOn.includes(jobId) || job.met.has(jobId)) continue;
-    state.noteFailure(job, error, "");
+    state.noteFailure(job, "dependency_missing", error);
     state.die(job, error);
   }
   return { kind: "silent" };
 }
 
-/** Fails an attempt because its lease has expired or it has timed out. */
+/** Fails an attempt because its lease has expired or its grace period is over. */
 function endLease(state: State, job: Job): void {
   job.leaseLost = true;
-  if (job.leaseEndsServingMs! >= (job.iterationEndsServingMs ?? Infinity)) {
-    failAttempt(state, job, timeoutOf(job).error, "");
+  if (job.leaseEndsServingMs! >= (job.stop?.untilMs ?? Infinity)) {
+    failAttempt(state, job, "time_limit", timeoutOf(job).error, "");
     return;
   }
   const expiredBefore = job.suspicion !== undefined;
-  const attemptsLeft = failAttempt(state, job, "lease expired: the worker stopped responding", "");
+  const attemptsLeft = failAttempt(state, job, "lease_expired", "lease expired: the worker stopped responding", "");
   if (job.state !== "held") job.suspicion = expiredBefore || attemptsLeft === 1 ? "isolated" : "suspect";
 }
 
@@ -60,7 +61,7 @@ function promote(state: State, job: Job): void {
 }
 
 /**
- * Fires the timers of budgets, schedules and bulk tasks. If two are due at the same time, the older object goes first.
+ * Fires the timers of everything else. If two are due at the same time, the older object goes first.
  */
 function tickOthers(state: State): void {
   foldBuckets(state);
@@ -97,6 +98,7 @@ function moments(state: State): Moment[] {
       made: task.made,
       come: () => forgetBulkTask(state, task),
     })),
+    ...stopTimers(state),
     { atMs: state.releaseMs ?? Infinity, made: state.releaseMade, come: () => releaseDue(state) },
   ];
 }

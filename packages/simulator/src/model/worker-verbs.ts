@@ -4,7 +4,7 @@ import { addItem, addJob } from "./add.js";
 import { refusalOf, refusalOfAll } from "./admit.js";
 import { replayed } from "./agent.js";
 import { charge, enforcePerJobBudget, fetchRefusal, isReport } from "./budgets.js";
-import type { CommandOf, EnqueueStatus, NewJob, Outcome } from "./command.js";
+import type { CommandOf, EnqueueStatus, NewJob, Outcome, Renewal } from "./command.js";
 import { accepted, acknowledge, endAsCancelled, failAttempt } from "./end-attempt.js";
 import { grant, withStartNow, workerKey } from "./grant.js";
 import { hold } from "./holds.js";
@@ -13,6 +13,7 @@ import { claimStatus, leaseMsDefault, leaseRefusal, leaseStatus } from "./lease.
 import { applyReports, strayReport } from "./limits.js";
 import { addOutput, appendOutput } from "./output.js";
 import type { Handlers, State } from "./state.js";
+import { endReportedLease, findRevokedLease, isOverTimeLimit, renewRevokedLease } from "./stopping.js";
 import { completeWhenDone, ended, follow, openBatch } from "./workflows.js";
 
 export const workerCommands: Handlers = {
@@ -130,13 +131,15 @@ function addToFrame(state: State, given: NewJob): { jobId: string; status: Enque
 /** Fails an attempt. `max_retries` counts all attempts, including the first. */
 function fail(state: State, command: CommandOf<"fail">): Outcome {
   const job = state.jobs.get(command.jobId);
+  endReportedLease(state, command.jobId, command.fence);
   const status = leaseStatus(job, command.fence);
   if (!job || status !== "acked")
     return leaseRefusal(status, command.jobId, `job ${command.jobId} is not active (state=${job?.state})`);
   const stray = strayReport(job, command.limits);
   if (stray) return stray;
   applyReports(state, job, command.limits);
-  const remaining = failAttempt(state, job, command.error, command.backtrace, command);
+  const kind = isOverTimeLimit(state, job) && !command.final ? "time_limit" : "handler";
+  const remaining = failAttempt(state, job, kind, command.error, command.backtrace, command);
   return remaining === 0
     ? { kind: "failed", status: job.state as "dead" | "held", attemptsRemaining: 0 }
     : { kind: "failed", status: "retrying", nextAttemptMs: job.dueMs, attemptsRemaining: remaining };
@@ -144,6 +147,7 @@ function fail(state: State, command: CommandOf<"fail">): Outcome {
 
 /** Executes a commit atomically: first all checks, then the new jobs, then the job itself. */
 function commit(state: State, command: CommandOf<"commit">): Outcome {
+  if (!command.keep) endReportedLease(state, command.jobId, command.fence);
   const job = state.jobs.get(command.jobId);
   const status = claimStatus(state, job, command.fence);
   if (status === "not_found")
@@ -178,7 +182,7 @@ function commit(state: State, command: CommandOf<"commit">): Outcome {
     );
     return { ...response, state: "completed" };
   }
-  job.leaseEndsServingMs = Math.min(state.servingMs + job.leaseMs, job.iterationEndsServingMs ?? Infinity);
+  job.leaseEndsServingMs = Math.min(state.servingMs + job.leaseMs, job.stop?.untilMs ?? Infinity);
   if (command.checkpoint) job.checkpoint = command.checkpoint;
   const worker = state.workers.get(workerKey(job.workerId, job.queue));
   if (worker) worker.lastHeartbeatMs = state.nowMs;
@@ -190,6 +194,7 @@ function commit(state: State, command: CommandOf<"commit">): Outcome {
  * goes to the back instead.
  */
 function release(state: State, command: CommandOf<"release">): Outcome {
+  endReportedLease(state, command.jobId, command.fence);
   const job = state.jobs.get(command.jobId);
   const status = claimStatus(state, job, command.fence);
   if (status === "not_found")
@@ -224,21 +229,23 @@ function release(state: State, command: CommandOf<"release">): Outcome {
 
 /** Renews leases. By default, a lease then lasts 60 seconds, or as long as it did at the fetch if that is longer. */
 function heartbeat(state: State, command: CommandOf<"heartbeat">): Outcome {
-  const responses: Record<string, { status: "ok" | "cancel"; reason: string; budgetExceeded: boolean }> = {};
+  const responses: Record<string, Renewal> = {};
   let workerSeen = false;
   for (const [jobId, update] of Object.entries(command.jobs)) {
     const job = state.jobs.get(jobId);
     const status = claimStatus(state, job, update.fence);
+    const { leaseDuration = 0 } = update;
+    const renewedMs = (leaseMs: number): number =>
+      state.servingMs + (leaseDuration > 0 ? leaseDuration * 1_000 : Math.max(leaseMsDefault, leaseMs));
     if (!job || status !== "acked") {
-      responses[jobId] = { status: "cancel", reason: status, budgetExceeded: false };
+      const revoked = findRevokedLease(state, jobId, update.fence);
+      if (revoked) renewRevokedLease(state, revoked, renewedMs(revoked.leaseMs));
+      responses[jobId] = { status: "cancel", reason: status, budgetExceeded: false, stop: revoked?.cause };
       continue;
     }
-    responses[jobId] = { status: "ok", reason: "", budgetExceeded: false };
-    const { leaseDuration = 0 } = update;
-    job.leaseEndsServingMs = Math.min(
-      state.servingMs + (leaseDuration > 0 ? leaseDuration * 1_000 : Math.max(leaseMsDefault, job.leaseMs)),
-      job.iterationEndsServingMs ?? Infinity,
-    );
+    const stop = isOverTimeLimit(state, job) ? "time_limit" : undefined;
+    responses[jobId] = { status: stop ? "cancel" : "ok", reason: "", budgetExceeded: false, stop };
+    job.leaseEndsServingMs = Math.min(renewedMs(job.leaseMs), job.stop?.untilMs ?? Infinity);
     if (update.progress && update.progress !== job.progress) addOutput(job, "progress", update.progress);
     if (update.progress) job.progress = update.progress;
     if (update.checkpoint) job.checkpoint = update.checkpoint;

@@ -22,7 +22,7 @@ export function decodeOutcome(verb: Verb, bytes: Uint8Array): Outcome {
   const response = decodePlain(method.output, bytes);
   const convert = converters[verb] as ((response: unknown) => Outcome) | undefined;
   if (convert) return convert(response);
-  const { status = "", decision: _forAuditLog, holdReason: _alsoInJob, resolvedJobId: _ofKey, ...fields } = response;
+  const { status = "", decision: _forAuditLog, holdReason: _alsoInJob, resolvedJobId: _ofKey, newJobId: _asNew, ...fields } = response;
   return { kind: "done", status: status as string, ...(Object.keys(fields).length > 0 && { fields }) };
 }
 
@@ -72,7 +72,10 @@ const converters: { [V in Verb]?: (response: ResponseOf<V>) => Outcome } = {
   appendOutput: ({ results }) => ({ kind: "outputAppended", errors: results.map(({ error }) => error?.reason ?? "") }),
   release: ({ status }) => ({ kind: "released", status }),
   heartbeat: ({ jobs }) => {
-    const entries = Object.entries(jobs).map(([id, job]) => [id, pick(job, "status", "reason", "budgetExceeded")]);
+    const entries = Object.entries(jobs).map(([id, job]) => [
+      id,
+      { ...pick(job, "status", "reason", "budgetExceeded"), stop: job.stop.replace("unspecified", "") || undefined },
+    ]);
     return { kind: "extended", jobs: Object.fromEntries(entries) };
   },
   lifecycle: (response) => ({
