@@ -109,6 +109,14 @@ export const workerRows: readonly Row[] = [
         answers: { status: "ok" },
       },
       {
+        what: "a result together with result_error",
+        given: aFetchedJob,
+        at: "/ack/{id}",
+        body: { result: 1, result_error: "too large" },
+        status: 400,
+        error: /result_error/,
+      },
+      {
         what: "a wrong step_status",
         given: aChainJob,
         at: "/ack/{id}",
@@ -226,6 +234,17 @@ export const workerRows: readonly Row[] = [
         body: { jobs: { "{id}": {} } },
         status: 200,
         answers: { jobs: { "{id}": { status: "cancel" } } },
+      },
+      {
+        what: "a job that was cancelled while it ran",
+        given: async (world) => {
+          const fetched = await aFetchedJob(world);
+          await world.rest.post(`jobs/${fetched.id}/cancel`, {});
+          return fetched;
+        },
+        body: { jobs: { "{id}": {} } },
+        status: 200,
+        answers: { jobs: { "{id}": { status: "cancel", stop: "cancelled" } } },
       },
       {
         ...unreadable,

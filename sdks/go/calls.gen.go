@@ -1523,7 +1523,7 @@ const (
 	// A worker fetched a job and started an attempt.
 	EventTypeStarted EventType = "started"
 
-	// A job was completed.
+	// A job was completed. If its result could not be stored, the data has `result_error`.
 	EventTypeCompleted EventType = "completed"
 
 	// An attempt failed. A `retrying` or `dead` event follows.

@@ -433,6 +433,16 @@ describe("where deliveries may go", () => {
   });
 });
 
+it("a callback says that its job's result could not be stored", async () => {
+  const { rest, stop } = await serve({ "read-view": "false", "webhook-allow-private": "true" });
+  const to = await receiver();
+  await rest.add("q", { callback_url: to.url });
+  await rest.post(`ack/${(await rest.take("q")).job_id}`, { result_error: "too large" });
+  const [{ json }] = await to.until((all) => all.length > 0);
+  expect(json.event).toMatchObject({ type: "completed", data: { result_error: "too large" } });
+  await stop();
+});
+
 it.each(["1", "2"])("signs every callback with its namespace's secret (%s shards)", async (shards) => {
   const flags = { "read-view": "false", "webhook-allow-private": "true", "raft-shards": shards };
   const first = await serve(flags);

@@ -3,7 +3,7 @@
 export { valueBytesMin } from "./core/limits.js";
 export { nanosPerUsd } from "./core/money.js";
 export { foreignName } from "./core/placement.js";
-export { damagedJobPrefix, type ValueRange, type ValueReader, ValueUnreadable } from "./core/read-values.js";
+export { type ValueRange, type ValueReader, ValueUnreadable } from "./core/read-values.js";
 export { type Reason, ReasonCode, type SlotsOf } from "./core/reasons.js";
 export { fenceFloorAt } from "./core/restored-fences.js";
 export { snapshotArchiveEnd } from "./core/snapshot/format.js";

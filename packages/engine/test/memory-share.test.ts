@@ -165,15 +165,17 @@ test("the jobs of default alone may grow beyond the limit by a third", () => {
   for (let i = 0; i < 10; i++) enqueue(bench, "default");
   const { bytes } = send(bench, "default", Verb.FETCH, (w) => encodeFetchRequest(w, { queues: ["mail"] }));
   const { jobId } = fromBinary(FetchResponseSchema, bytes!);
-  const beat = (size: number): string => {
+  /** Returns the size of the stored progress. Progress without room is dropped, and the lease is still renewed. */
+  const beat = (size: number): number => {
     const value = { jobs: { [jobId]: { progressJson: JSON.stringify({ at: "x".repeat(size) }) } } };
     const body = toBinary(HeartbeatRequestSchema, create(HeartbeatRequestSchema, value));
-    return bench.apply({ verb: Verb.HEARTBEAT, namespace: "default", body }).refusal?.field?.split(".").pop() ?? "ok";
+    expect(bench.apply({ verb: Verb.HEARTBEAT, namespace: "default", body }).refusal).toBeUndefined();
+    return bench.job(jobId)!.progress.length;
   };
   bench.freeMemoryBytes = -20_000;
-  expect(beat(1000)).toBe("ok");
+  expect(beat(1000)).toBe(1009);
   bench.freeMemoryBytes = -30_000;
-  expect(beat(2000)).toBe("progress_json");
+  expect(beat(2000)).toBe(1009);
 });
 
 test("events for the webhooks of a namespace take no memory that it does not have", () => {

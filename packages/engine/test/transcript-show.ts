@@ -30,6 +30,7 @@ export function showJob(job: JobRecord): string {
     parts.push(`agent=${job.agent.iteration}/${job.agent.maxIterations} cost=${job.agent.totalCostUsd}`);
   if (job.costUsd > 0 && job.agent === undefined) parts.push(`cost=${job.costUsd}`);
   if (job.holdReason !== "") parts.push(`hold="${job.holdReason.replace(/job_[0-9a-f]{26}/g, "it")}"`);
+  if (job.resultError !== "") parts.push(`result_error="${job.resultError}"`);
   if (job.releases > 0) parts.push(`releases=${job.releases}`);
   if (job.releaseReason !== "") parts.push(`because="${job.releaseReason}"`);
   if (job.revisionNote !== "") parts.push(`note="${job.revisionNote}" revisions=${job.revisions}`);

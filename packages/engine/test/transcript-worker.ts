@@ -55,6 +55,7 @@ export function workerLine(
   const { bench, names, given, told, requestId } = tools;
   const id = names.jobId(words[0] ?? "");
   const fetcher = {
+    stopGraceMs: args.has("grace") ? Number(args.get("grace")) : undefined,
     queues: list(args.get("queue")),
     workerId: args.get("worker"),
     hostname: args.get("host"),
@@ -128,6 +129,7 @@ export function workerLine(
             encodeAckRequest(w, {
               jobId: id,
               resultJson: args.get("result"),
+              resultError: args.get("result_error"),
               checkpointJson: args.get("checkpoint"),
               agentStatus: args.get("agent_status"),
               stepStatus: args.get("step_status"),
@@ -247,7 +249,7 @@ export function workerLine(
           return Object.entries(r.jobs)
             .map(
               ([one, said]) =>
-                `${names.job(one)}: ${said.status}${said.reason === "" ? "" : ` ${said.reason}`}${said.budgetExceeded ? " budget_exceeded" : ""}${leaseOf(said.leaseExpiresAt)}`,
+                `${names.job(one)}: ${said.status}${said.reason === "" ? "" : ` ${said.reason}`}${said.stop ? ` stop=${pb.StopCause[said.stop].toLowerCase()}` : ""}${said.budgetExceeded ? " budget_exceeded" : ""}${leaseOf(said.leaseExpiresAt)}`,
             )
             .join(", ");
         },

@@ -47,6 +47,8 @@ export const commandFlags = {
   lowDisk: 128,
   /** The caller lacks the permission `queues:configure`. Only the commands that change a limit have this flag. */
   cannotConfigureQueues: 256,
+  /** The leader itself fails the job, because the job's data is damaged on every node. */
+  damagedJob: 512,
 } as const;
 
 /** A command to write to the log. `body` is the validated request, and the strings can be empty. */

@@ -1,5 +1,6 @@
 // Groups job errors that have the same cause. Two errors belong to the same group if their first lines are equal once
 // IDs, addresses and numbers have been replaced by placeholders. The engine and the search index must agree on this.
+import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { trimAscii } from "./ascii.js";
 
 /** Version of the rule that groups errors. It is part of a group's ID, so that old links stay valid. */
@@ -44,8 +45,11 @@ function withoutAddresses(line: string): string {
   return text.includes("://") ? text.replace(/\b[a-zA-Z][a-zA-Z0-9+.-]*(:\/\/[^ \t-\r<>]+)?/g, as("<url>")) : text;
 }
 
-/** Returns the ID of an error group, given its queue and the result of `errorWords`. */
-export function errorCause(queue: string, words: string): string {
+/**
+ * Returns the ID of an error group, given its queue, its kind and the result of `errorWords`. All expired leases of a
+ * queue are one group, whatever their text.
+ */
+export function errorCause(queue: string, kind: FailureKind, words = ""): string {
   let low = 0x811c9dc5;
   let high = 0x9e3779b9;
   const add = (code: number): void => {
@@ -54,8 +58,8 @@ export function errorCause(queue: string, words: string): string {
     high = (high ^ (high >>> 13)) >>> 0;
   };
   for (let i = 0; i < queue.length; i++) add(queue.charCodeAt(i));
-  add(0x1f);
-  for (let i = 0; i < words.length; i++) add(words.charCodeAt(i));
+  add(kind === FailureKind.HANDLER ? 0x1f : kind);
+  if (kind !== FailureKind.LEASE_EXPIRED) for (let i = 0; i < words.length; i++) add(words.charCodeAt(i));
   return `${errorCauseVersion}:${high.toString(16).padStart(8, "0")}${low.toString(16).padStart(8, "0")}`;
 }
 

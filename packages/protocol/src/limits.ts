@@ -50,6 +50,8 @@ export const limits = {
   leaseMsDefault: 60_000,
   /** The longest lease that a worker can ask for. Heartbeats can extend a lease any number of times. */
   leaseMsMax: rules.FetchRequestRules.leaseDuration.max * 1000,
+  /** How long a lease lasts after a request to stop, unless its fetch has said otherwise. */
+  stopGraceMsDefault: 30_000,
   /** How long a fetch waits for a job by default. */
   longPollMsDefault: 30_000,
   /** The longest time that a fetch can wait for a job. */

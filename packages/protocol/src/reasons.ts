@@ -240,6 +240,3 @@ export type Reason = keyof typeof table;
 
 /** All reasons. An individual `RpcError` can override its REST status and code. */
 export const reasons: Readonly<Record<Reason, ErrorStatus>> = table;
-
-/** The error that is recorded for an attempt whose lease has expired. */
-export const leaseExpiredError = "lease expired: the worker stopped responding";

@@ -1,7 +1,7 @@
 // Decides what happens when a value (a large payload, checkpoint or result) cannot be read from this node's archive. It
 // chooses the error for the caller, and the fate of a job that was leased but could not be sent to its worker.
 
-import { damagedJobPrefix, damageRefusal, type UndeliveredJob, type ValueUnreadable } from "@corvo/engine";
+import { damageRefusal, type UndeliveredJob, type ValueUnreadable } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeFailRequest, encodeReleaseRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, type Refusal, refuse, Verb } from "@corvo/protocol";
@@ -48,8 +48,9 @@ export function commandForUndelivered({ problem, fence }: UndeliveredJob, losses
     const reason = `the leader could not read the job's ${field}`;
     encodeReleaseRequest(w, { jobId, fence, reason, delayMs: retryDelayMs, unstarted: true });
   } else {
-    const error = `${damagedJobPrefix}, so its ${field} cannot be read (${(problem.cause as Error)?.message ?? "the value is missing"}). There is no intact copy, so enqueue the job again or get it from a backup.`;
+    const error = `The job's data on the server's disk is damaged, so its ${field} cannot be read (${(problem.cause as Error)?.message ?? "the value is missing"}). There is no intact copy, so enqueue the job again or get it from a backup.`;
     encodeFailRequest(w, { jobId, fence, error, final: true });
   }
-  return { ...internalCommand(isLost ? Verb.FAIL : Verb.RELEASE, w.copy()), flags: commandFlags.allNamespaces };
+  const flags = commandFlags.allNamespaces | (isLost ? commandFlags.damagedJob : 0);
+  return { ...internalCommand(isLost ? Verb.FAIL : Verb.RELEASE, w.copy()), flags };
 }

@@ -106,14 +106,14 @@ export function factsOfDocument(bytes: Buffer, start: number, end: number, queue
     return isEmpty ? noDocument : { ...noDocument, hold, cost, agent, ...undos };
   }
   let errors = "";
-  let last = "";
+  let cause = "";
   for (let i = d.failuresCount - 1; i >= 0 && errors.length < errorCharsMax; i--) {
     const f = failure.read(bytes, d.failuresStart[i], d.failuresEnd[i]);
     const error = bytes.toString("utf8", f.errorStart, f.errorEnd);
-    if (i === d.failuresCount - 1) errors = last = error;
-    else errors += errorSeparator + error;
+    errors += cause === "" ? error : errorSeparator + error;
+    cause ||= errorCause(queue, f.kind, errorWords(error));
   }
-  return { cause: errorCause(queue, errorWords(last)), errors, hold, cost, agent, ...undos };
+  return { cause, errors, hold, cost, agent, ...undos };
 }
 
 export const noDocument: DocumentFacts = {

@@ -1,7 +1,8 @@
 // Exposes the Prometheus metrics that codeQ's dashboards and alerts expect.
 
 import type { Reads } from "@corvo/engine";
-import { errorCause, leaseExpiredError, namespaceIn } from "@corvo/protocol";
+import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
+import { errorCause, namespaceIn } from "@corvo/protocol";
 import { Turn } from "@corvo/transport";
 import { Counter, Gauge, Registry } from "prom-client";
 import { subscriptionIn, subscriptionPrefix, tenantPrefix } from "../features/subscriptions/store.js";
@@ -126,7 +127,7 @@ export class CodeqMetrics {
       this.subscriptions.inc({ command }, ofAll.get(tenantPrefix(queue.name)) ?? 0);
       this.addDepth(command, countsOf(queue));
       const owner = engine.reads({ flags: 0, namespace: namespaceIn(queue.name) });
-      const expired = owner.errorGroup(errorCause(queue.name, leaseExpiredError))?.failures ?? 0;
+      const expired = owner.errorGroup(errorCause(queue.name, FailureKind.LEASE_EXPIRED))?.failures ?? 0;
       if (expired > 0) this.expired.inc({ command }, expired);
       await turn.end();
     }

@@ -2,7 +2,7 @@
 // that have no matching job field are stored in the job's tags.
 
 import { type JobBrief, type JobRecord, JobState } from "@corvo/engine";
-import { leaseExpiredError } from "@corvo/protocol";
+import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { StoredJson } from "../features/artifacts/stored-json.js";
 import { isEnded, type Outcome, outcomeOf } from "../features/artifacts/stored-outcome.js";
 import { isoTime, wholeSeconds } from "../util/times.js";
@@ -93,12 +93,12 @@ function statusOf(state: number): { status: string; lastKnownLocation: string } 
 
 /** Returns a task's error message, or an empty string if it has none. */
 function errorOf(record: JobRecord, outcome?: Outcome): string {
-  if (record.state === JobState.completed) return (outcome ?? outcomeOf(record)).error ?? "";
+  if (record.state === JobState.completed) return (outcome ?? outcomeOf(record)).error ?? record.resultError;
   if (record.state === JobState.cancelled)
     return (outcome ?? outcomeOf(record)).error ?? (record.releaseReason || "cancelled");
   if (record.state !== JobState.dead) return "";
-  const last = record.failures.at(-1)?.error ?? "";
-  return last === leaseExpiredError ? "LEASE_EXPIRED" : last;
+  const last = record.failures.at(-1);
+  return last?.kind === FailureKind.LEASE_EXPIRED ? "LEASE_EXPIRED" : (last?.error ?? "");
 }
 
 /** Converts a codeQ priority to a Corvo priority, or the reverse. codeQ's highest priority is 9, and Corvo's is 0. */

@@ -36,7 +36,7 @@ const (
 	EventType_EVENT_TYPE_ENQUEUED EventType = 1
 	// A worker fetched a job and started an attempt.
 	EventType_EVENT_TYPE_STARTED EventType = 2
-	// A job was completed.
+	// A job was completed. If its result could not be stored, the data has `result_error`.
 	EventType_EVENT_TYPE_COMPLETED EventType = 3
 	// An attempt failed. A `retrying` or `dead` event follows.
 	EventType_EVENT_TYPE_FAILED EventType = 4

@@ -103,7 +103,7 @@ const (
 	ExplainReasonCode_EXPLAIN_REASON_CODE_CANCELLING ExplainReasonCode = 27
 	// The handler of the job in `job_ids`, which can be this job, has been asked to stop and is still running on the
 	// worker in `workers`. Its lease ends at the time given in `until` at the latest.
-	ExplainReasonCode_EXPLAIN_REASON_CODE_HANDLER_STOPPING ExplainReasonCode = 40
+	ExplainReasonCode_EXPLAIN_REASON_CODE_HANDLER_STOPPING ExplainReasonCode = 29
 	// The workflow is parked until a person retries or cancels it. `detail` is its error.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_PARKED ExplainReasonCode = 28
 )
@@ -139,7 +139,7 @@ var (
 		25: "EXPLAIN_REASON_CODE_DEADLOCK",
 		26: "EXPLAIN_REASON_CODE_SIGNAL_TAKEN",
 		27: "EXPLAIN_REASON_CODE_CANCELLING",
-		40: "EXPLAIN_REASON_CODE_HANDLER_STOPPING",
+		29: "EXPLAIN_REASON_CODE_HANDLER_STOPPING",
 		28: "EXPLAIN_REASON_CODE_PARKED",
 	}
 	ExplainReasonCode_value = map[string]int32{
@@ -171,7 +171,7 @@ var (
 		"EXPLAIN_REASON_CODE_DEADLOCK":               25,
 		"EXPLAIN_REASON_CODE_SIGNAL_TAKEN":           26,
 		"EXPLAIN_REASON_CODE_CANCELLING":             27,
-		"EXPLAIN_REASON_CODE_HANDLER_STOPPING":       40,
+		"EXPLAIN_REASON_CODE_HANDLER_STOPPING":       29,
 		"EXPLAIN_REASON_CODE_PARKED":                 28,
 	}
 )
@@ -701,7 +701,7 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	"\x1cEXPLAIN_REASON_CODE_DEADLOCK\x10\x19\x12$\n" +
 	" EXPLAIN_REASON_CODE_SIGNAL_TAKEN\x10\x1a\x12\"\n" +
 	"\x1eEXPLAIN_REASON_CODE_CANCELLING\x10\x1b\x12(\n" +
-	"$EXPLAIN_REASON_CODE_HANDLER_STOPPING\x10(\x12\x1e\n" +
+	"$EXPLAIN_REASON_CODE_HANDLER_STOPPING\x10\x1d\x12\x1e\n" +
 	"\x1aEXPLAIN_REASON_CODE_PARKED\x10\x1c2\x98\x01\n" +
 	"\x0eExplainService\x12\x85\x01\n" +
 	"\n" +

@@ -122,8 +122,9 @@ class WorkerService(Protocol):
 
     async def heartbeat(self, request: HeartbeatRequest, ctx: RequestContext[HeartbeatRequest, HeartbeatResponse], /) -> HeartbeatResponse:
         """
-        Extends the leases of running jobs, and saves their progress and checkpoints. If the worker has lost the lease on a
-        job, the response has the status `cancel` for that job, and the worker should stop running it.
+        Extends the leases of running jobs, and saves their progress and checkpoints. If the worker is asked to stop a job,
+        or has lost its lease, the response has the status `cancel` for that job. Progress for which the server has no room
+        is dropped.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -615,8 +616,9 @@ class WorkerServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> HeartbeatResponse:
         """
-        Extends the leases of running jobs, and saves their progress and checkpoints. If the worker has lost the lease on a
-        job, the response has the status `cancel` for that job, and the worker should stop running it.
+        Extends the leases of running jobs, and saves their progress and checkpoints. If the worker is asked to stop a job,
+        or has lost its lease, the response has the status `cancel` for that job. Progress for which the server has no room
+        is dropped.
         """
         return await self.execute_unary(
             request=request,
@@ -792,8 +794,9 @@ class WorkerServiceSync(Protocol):
 
     def heartbeat(self, request: HeartbeatRequest, ctx: RequestContext[HeartbeatRequest, HeartbeatResponse], /) -> HeartbeatResponse:
         """
-        Extends the leases of running jobs, and saves their progress and checkpoints. If the worker has lost the lease on a
-        job, the response has the status `cancel` for that job, and the worker should stop running it.
+        Extends the leases of running jobs, and saves their progress and checkpoints. If the worker is asked to stop a job,
+        or has lost its lease, the response has the status `cancel` for that job. Progress for which the server has no room
+        is dropped.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1283,8 +1286,9 @@ class WorkerServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> HeartbeatResponse:
         """
-        Extends the leases of running jobs, and saves their progress and checkpoints. If the worker has lost the lease on a
-        job, the response has the status `cancel` for that job, and the worker should stop running it.
+        Extends the leases of running jobs, and saves their progress and checkpoints. If the worker is asked to stop a job,
+        or has lost its lease, the response has the status `cancel` for that job. Progress for which the server has no room
+        is dropped.
         """
         return self.execute_unary(
             request=request,

@@ -205,8 +205,9 @@ class WorkerServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def Heartbeat(self, request, context):
-        """Extends the leases of running jobs, and saves their progress and checkpoints. If the worker has lost the lease on a
-        job, the response has the status `cancel` for that job, and the worker should stop running it.
+        """Extends the leases of running jobs, and saves their progress and checkpoints. If the worker is asked to stop a job,
+        or has lost its lease, the response has the status `cancel` for that job. Progress for which the server has no room
+        is dropped.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -14,7 +14,7 @@ const crashingQueuesMax = 10;
 const recentMs = 10 * 60_000;
 const crashRunbook = "docs/operations/troubleshooting.md#workers-are-crashing";
 
-const isExpiry = (error = ""): boolean => error.startsWith("lease expired");
+const isExpiry = ({ kind }: { kind?: string }): boolean => kind === "lease_expired";
 
 export async function queueChecks(session: Session, groups: readonly ShardStatus[] = []): Promise<Finding[]> {
   // With several shards, a request sees only one namespace.
@@ -37,7 +37,7 @@ async function inNamespace(session: Session, headers: Headers): Promise<Finding[
     const overview = await session.client.call("poll", { watch: { topics: ["overview"] } }, { headers });
     const items = overview.body.state?.attention?.items ?? [];
     const { groups } = (await session.client.call("listErrorGroups", { limit: 1000 }, { headers })).body;
-    const expiries = groups.filter(({ words, state }) => isExpiry(words) && state !== "resolved" && state !== "muted");
+    const expiries = groups.filter((group) => isExpiry(group) && group.state !== "resolved" && group.state !== "muted");
     const isExplained = ({ error_group }: Attention) => expiries.some(({ id }) => id === error_group);
     const findings = items.filter((item) => !isExplained(item)).flatMap(attentionFindings);
     for (const group of expiries.slice(0, crashingQueuesMax)) {
@@ -115,7 +115,7 @@ async function checkExpiredLeases(
   // The job may have been deleted since.
   const response = await session.client.call("getJob", { job_id: id }, { headers }).catch(() => undefined);
   const job: Partial<Job> = response?.body ?? {};
-  const expired = job.errors?.filter(({ error }) => isExpiry(error)).length ?? 0;
+  const expired = job.errors?.filter(isExpiry).length ?? 0;
   const isDead = job.state === "dead";
   if (isDead || (expired > 1 && job.state !== "completed" && job.state !== "cancelled"))
     return [

@@ -63,7 +63,7 @@ const optionFlags = new RequestFlags(methods.enqueue.fields, {
         "run the job as an AI agent loop, and hold it for approval once it has cost more than this many US dollars (default: no limit)",
     },
     time_limit_ms: {
-      description: "fail an attempt that runs longer than this, for example 5m; the maximum is 24h (default: no limit)",
+      description: "stop an attempt that runs longer than this, for example 5m; the maximum is 24h (default: no limit)",
     },
     creator: { description: "record yourself as the job's creator; pass the caller_id from corvo whoami -o json" },
     batch_id: { flag: "batch", description: "add the job to this open batch (see corvo batch create)" },

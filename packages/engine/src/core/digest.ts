@@ -47,6 +47,7 @@ function digest(s: State, seed: number): number {
       worker.lastSeenMs,
       worker.startedMs,
       worker.fetchedFence,
+      worker.stopGraceMs,
       worker.jobs,
     ]);
     for (const queue of worker.queues)

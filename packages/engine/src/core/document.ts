@@ -19,6 +19,7 @@ import {
   JobFailureReader,
   JobFailureTag,
 } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, limits, type Refusal, refuse } from "@corvo/protocol";
 import type { Acknowledgement } from "./hooks.js";
@@ -45,12 +46,13 @@ export function factsIn(d: JobDocumentReader) {
     iterationsKept: d.iterationsKept,
     iterationsTotal: d.iterationsTotal,
     iterationBytes: d.iterationBytes,
-    attemptDeadlineMs: d.attemptDeadlineMs,
     revisionNote: copy(d.revisionNoteStart, d.revisionNoteEnd),
     revisions: d.revisions,
     leaseLost: d.leaseLost,
     releases: d.releases,
     releaseReason: copy(d.releaseReasonStart, d.releaseReasonEnd),
+    cancelCause: d.cancelCause,
+    resultError: copy(d.resultErrorStart, d.resultErrorEnd),
     holds: copy(d.holdsStart, d.holdsEnd),
     holdsTotal: d.holdsTotal,
     holdsIndex: d.holdsIndex,
@@ -139,6 +141,7 @@ export class DocumentEdit {
   failure = false;
   /** The number of failures to keep, including the new one. */
   failuresKeptMax: number = limits.failuresKeptMax;
+  kind = FailureKind.HANDLER;
   attempt = 0;
   errorStart = 0;
   errorEnd = 0;
@@ -158,6 +161,7 @@ export class DocumentEdit {
     this.errorStart = this.errorEnd = this.backtraceStart = this.backtraceEnd = 0;
     this.error = this.worker = undefined;
     this.startedMs = this.reason = 0;
+    this.kind = FailureKind.HANDLER;
     this.failuresKeptMax = limits.failuresKeptMax;
     this.storedCheckpoint = this.storedResult = undefined;
     this.facts = this.artifacts = this.ack = undefined;
@@ -232,7 +236,7 @@ export function writeEdited(
   else if (d.progressJsonEnd !== 0)
     putRange(w, JobDocumentTag.progressJson, old, d.progressJsonStart, d.progressJsonEnd);
   if (change.resultEnd !== 0 || change.resultObject) writeResult(w, s, row, change, to);
-  else if (d.resultJsonEnd !== 0)
+  else if (d.resultJsonEnd !== 0 && !change.facts?.resultError.length)
     putOldText(w, JobDocumentTag.resultJson, s, row, old, d.resultJsonStart, d.resultJsonEnd, to);
   for (let i = firstKept(d, change); i < d.failuresCount; i++)
     putOldFailure(w, s, row, old, d.failuresStart[i], d.failuresEnd[i], to);
@@ -325,6 +329,7 @@ function writeFailure(w: Writer, s: State, row: number, change: DocumentEdit, to
   if (change.backtraceEnd !== 0)
     putNewText(w, JobFailureTag.backtrace, s, row, change.source, change.backtraceStart, change.backtraceEnd, to);
   putUint64(w, JobFailureTag.atMs, change.atMs);
+  putUint32(w, JobFailureTag.kind, change.kind);
   const { worker, startedMs } = change;
   if (worker !== undefined && worker.idBytes > 0) putRange(w, JobFailureTag.workerId, worker.name, 0, worker.idBytes);
   if (startedMs !== 0) putUint64(w, JobFailureTag.startedAtMs, startedMs);

@@ -6,8 +6,10 @@
 
 import type { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import type { RevokedLease } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import type { ServerSetting } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import type { Hold } from "@corvo/gen/corvo/v1/hold_pb.js";
+import type { CancelCause, FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import type { JobKey, Refusal } from "@corvo/protocol";
 import type { ArtifactRanges, DocumentEdit } from "./document.js";
@@ -41,6 +43,8 @@ export interface Acknowledgement extends Reports, Partial<ArtifactRanges> {
   jobIdEnd: number;
   resultJsonStart: number;
   resultJsonEnd: number;
+  resultErrorStart: number;
+  resultErrorEnd: number;
   checkpointJsonStart: number;
   checkpointJsonEnd: number;
   agentStatusStart: number;
@@ -68,6 +72,7 @@ export interface End {
 
 /** Why and how a job is to be cancelled. */
 export interface CancelRequest {
+  readonly cause: CancelCause;
   /** The text to store with the job and in its event. */
   readonly reason?: string;
   /** Whether the job and its children stop at once. */
@@ -104,6 +109,8 @@ export interface FetchFields {
   hostnameStart: number;
   hostnameEnd: number;
   leaseDuration: number;
+  hasStopGraceMs: boolean;
+  stopGraceMs: number;
   hasFreeSlots?: boolean;
   freeSlots?: number;
 }
@@ -136,7 +143,7 @@ export interface OptionHooks {
 
 /** Hooks that run for jobs with one of the feature's `jobFlags`. */
 export interface JobHooks {
-  /** Returns how long an attempt may run despite heartbeats, and the error that it then gets. The shortest limit wins. */
+  /** Returns when a handler is asked to stop, and the error that it gets if it does not. The shortest limit wins. */
   timeLimit(s: State, row: number): { ms: number; error: string } | undefined;
   /** Returns true if a worker must start the job at once, and must not prefetch it. */
   forbidsPrefetch(s: State, row: number): true | undefined;
@@ -147,8 +154,8 @@ export interface JobHooks {
   needsPayload(s: State, row: number): true | undefined;
   leased(s: State, row: number): void;
   /**
-   * The job has stopped being active, for whatever reason. If the job is finishing, this runs before `jobEnded`, and the
-   * facts in `change` will replace the stored ones.
+   * The job's lease has ended, for whatever reason. After a revoked lease, the job is no longer active. If the job is
+   * finishing, this runs before `jobEnded` even if a revoked lease goes on, and the facts in `change` replace the stored ones.
    */
   leaseEnded(s: State, row: number, change?: DocumentEdit): void;
   /** Returns true if a feature takes over a cancellation, or the error with which it rejects it. Otherwise the job finishes at once. */
@@ -210,6 +217,10 @@ export interface EngineHooks {
   blocksQueue(s: State, queue: Queue, nowMs: number): true | undefined;
   /** Runs once for each queue of a fetch. It can return a check that sees each job before it is leased. */
   beforeLease(s: State, queue: Queue): LeaseCheck | undefined;
+  /** An active job is being taken from its worker. Add to `lease` what must stay in use until the handler has stopped. */
+  leaseRevoked(s: State, row: number, lease: RevokedLease): void;
+  /** The handler of a revoked lease has stopped, or was given up. Its job may have finished, or may no longer exist. */
+  revokedLeaseEnded(s: State, seq: number, lease: RevokedLease): void;
   /** Returns why a heartbeat that reports usage for this job is rejected. */
   admitUsage(s: State, row: number): Refusal | undefined;
   /** Records the `UsageReport` of a running job. Returns true if the job is over budget. It may hold or cancel the job. */
@@ -222,7 +233,7 @@ export interface EngineHooks {
   progressReported(s: State, row: number, progress: Uint8Array): void;
   /** A heartbeat has brought a `stream_delta` for a running job. */
   textStreamed(s: State, row: number, text: Uint8Array): void;
-  attemptFailed(s: State, job: JobRef, queue: Queue, error: Uint8Array, isDead: boolean): void;
+  attemptFailed(s: State, job: JobRef, queue: Queue, error: Uint8Array, isDead: boolean, kind: FailureKind): void;
   /** Returns why a finished or deleted job cannot run again. `action` is "retried", "requeued" or "undeleted". */
   admitRetry(
     s: State,
@@ -365,6 +376,8 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   admitFetch: "engine",
   blocksQueue: "engine",
   beforeLease: "engine",
+  leaseRevoked: "engine",
+  revokedLeaseEnded: "engine",
   admitUsage: "engine",
   recordUsage: "engine",
   admitReports: "engine",

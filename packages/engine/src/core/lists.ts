@@ -1,8 +1,7 @@
 // State transitions of unfinished jobs. Each job is in exactly one list of its queue. To change its state, call `leave`
 // and then `enter`, which also maintain the timers, the state hash and the wake-ups of waiting fetches.
 
-import type { DocumentEdit } from "./document.js";
-import type { ParkingCounter } from "./feature.js";
+import { type ParkingCounter, parkingCounter } from "./feature.js";
 import { isVisible } from "./resolve.js";
 import type { State } from "./state.js";
 import { EventType } from "./tables/event-types.js";
@@ -10,6 +9,9 @@ import { ensure } from "./tables/invariant.js";
 import { JobState, Suspicion } from "./tables/job-table.js";
 import { listOf, priorities, type Queue, resumesAttempt } from "./tables/queues.js";
 import { Hashed } from "./tables/rolling-hash.js";
+
+/** Parks a job while a handler that was asked to stop is still running it. See `lifecycle/stopping.ts`. */
+export const behindOwnLease = parkingCounter(15, 1);
 
 /**
  * Appends a job to the list for its new state, and starts the timers of that state. The job must not be in a list, and
@@ -100,10 +102,11 @@ export function enterFirst(s: State, row: number, queue: Queue): void {
   entered(s, row, queue, JobState.pending, list);
 }
 
-/** Tells the features if a job that is about to change its state has a lease. */
-export function announceLeaseEnd(s: State, row: number, change?: DocumentEdit): void {
+/** Tells the features if a job's change of state ends its lease. A revoked lease ends later. */
+function announceLeaseEnd(s: State, row: number): void {
   const flags = s.jobs.flags(row);
-  if (flags !== 0 && s.jobs.state(row) === JobState.active) s.hooks.leaseEnded.each(flags, s, row, change);
+  if (flags !== 0 && s.jobs.state(row) === JobState.active && timesParked(s, row, behindOwnLease) === 0)
+    s.hooks.leaseEnded.each(flags, s, row);
 }
 
 function entered(s: State, row: number, queue: Queue, state: number, list: number): void {

@@ -63,9 +63,6 @@ export function readValue(
   return new ValueUnreadable(formatJobId(job.createdMs, job.seq), field, place, cause);
 }
 
-/** The error of a job that has failed because one of its values is damaged starts with this text. */
-export const damagedJobPrefix = "The job's data on the server's disk is damaged";
-
 /**
  * Resolves the references in a record that a query returns. A value is read when its property is first used, so a caller
  * that does not need the payload does not pay for it.

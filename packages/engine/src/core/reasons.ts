@@ -35,6 +35,7 @@ export const ReasonCode = {
   signalTaken: 26,
   cancelling: 27,
   parked: 28,
+  handlerStopping: 29,
 } as const;
 
 /** One reason why a job is not running. Times are Unix milliseconds. The proto says which fields each code sets. */

@@ -10,16 +10,18 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, isRefusal, limits, type Refusal, refuse, rejectAsInvalid } from "@corvo/protocol";
 import { type Command, isWorkSpent, listTooLong } from "../core/command.js";
-import { type ArtifactRanges, type DocumentEdit, edit } from "../core/document.js";
+import { type ArtifactRanges, type DocumentEdit, edit, readDocument, updateFacts } from "../core/document.js";
 import { type Acknowledged, type Acknowledgement, always } from "../core/hooks.js";
+import { noteBytesMax } from "../core/limits.js";
 import { findClaimedJob, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { noBytes, textOf } from "../core/tables/bytes.js";
+import { cutText, noBytes, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState } from "../core/tables/job-table.js";
 import { cancellingFlag } from "./cancellation.js";
 import { finish } from "./finish.js";
 import { applyReports, isStaleLease, staleFence } from "./leases.js";
+import { endReportedLease } from "./stopping.js";
 
 /** The values of `corvo.v1.AckOutcome`. */
 export const AckOutcome = {
@@ -56,6 +58,7 @@ export function ack(s: State, c: Command): Refusal | undefined {
   if (r.jobIdEnd === r.jobIdStart) return refuse("REQUIRED", "job_id is required", { field: "job_id" });
   const id = (): string => textOf(c.buf, r.jobIdStart, r.jobIdEnd);
   const row = findClaimedJob(s, c.buf, r.jobIdStart, r.jobIdEnd);
+  if (row < 0 || s.jobs.state(row) !== JobState.active) endReportedLease(s, r);
   if (row === notFound || (row < 0 && c.isLookedUp && !c.hasRecord))
     return rejectAsInvalid("NOT_FOUND", `job ${id()} not found`);
   if (row < 0 || s.jobs.state(row) !== JobState.active)
@@ -116,8 +119,10 @@ export function ackItem(
 ): number | Refusal {
   if (r.jobIdEnd === r.jobIdStart) return refuse("REQUIRED", "job_id is required", { field: "job_id" });
   const row = findClaimedJob(s, r.buf, r.jobIdStart, r.jobIdEnd);
-  if (row === notFound) return AckOutcome.notFound;
-  if (row < 0 || s.jobs.state(row) !== JobState.active) return AckOutcome.notActive;
+  if (row < 0 || s.jobs.state(row) !== JobState.active) {
+    endReportedLease(s, r, workerStart, workerEnd);
+    return row === notFound ? AckOutcome.notFound : AckOutcome.notActive;
+  }
   if (isStaleLease(s, row, r, workerStart, workerEnd)) {
     s.measured.staleFences++;
     return AckOutcome.staleFence;
@@ -134,6 +139,10 @@ export function acknowledge(s: State, row: number, r: Acknowledgement, flags: nu
   const mask = r.hasUsage || r.agentStatusEnd > r.agentStatusStart ? always : s.jobs.flags(row);
   const refusal = (mask === 0 ? undefined : hooks.admitAck.first(mask, s, row, r)) ?? applyReports(s, row, r);
   if (refusal !== undefined) return refusal;
+  if (r.resultErrorEnd > r.resultErrorStart && !s.jobs.hasFlag(row, cancellingFlag)) {
+    const end = cutText(r.buf, r.resultErrorStart, r.resultErrorEnd, noteBytesMax);
+    updateFacts(s, row, { resultError: r.buf.slice(r.resultErrorStart, end) });
+  }
   const change = documentEdit(r, flags);
   if (mask !== 0) {
     hooks.recordAck.each(mask, s, row, r, change);
@@ -153,13 +162,20 @@ export function documentEdit(r: Acknowledgement, flags: number): DocumentEdit {
   if (r.resultJsonEnd > r.resultJsonStart) {
     change.resultStart = r.resultJsonStart;
     change.resultEnd = r.resultJsonEnd;
-  } else change.resultObject = (flags & commandFlags.absentResult) === 0;
+  } else change.resultObject = (flags & commandFlags.absentResult) === 0 && r.resultErrorEnd === r.resultErrorStart;
   if (r.checkpointJsonEnd > r.checkpointJsonStart) {
     change.checkpointStart = r.checkpointJsonStart;
     change.checkpointEnd = r.checkpointJsonEnd;
   }
   if (r.artifactsCount) change.artifacts = r as ArtifactRanges;
   return change;
+}
+
+/** Returns why the ack that is completing a job has no result, or an empty string. */
+export function resultErrorOf(s: State, row: number): string {
+  if (s.jobs.document(row) === 0) return "";
+  const { buf, resultErrorStart, resultErrorEnd } = readDocument(s, row);
+  return textOf(buf, resultErrorStart, resultErrorEnd);
 }
 
 /** Completes an active job, unless it is a workflow that was cancelled or has to wait for its children. */
@@ -170,8 +186,10 @@ export function complete(s: State, row: number, change: DocumentEdit): void {
   const createdMs = s.jobs.createdMs(row);
 
   const attempt = s.jobs.attempt(row);
+  const resultError = resultErrorOf(s, row);
   const worker = s.workers.byNumber[s.jobs.worker(row)];
   const queue = finish(s, row, JobState.completed, change);
   s.events.add(EventType.completed, seq, createdMs, queue, s.logTimeMs);
   s.events.setAttempt(attempt, worker);
+  if (resultError !== "") s.setEventData({ result_error: resultError });
 }

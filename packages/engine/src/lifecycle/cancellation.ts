@@ -15,7 +15,7 @@ export const cancellingFlag = jobFlag(26);
 /** Cancels a job now or later, unless it has passed a point of no return. */
 export function requestCancellation(s: State, row: number, request: CancelRequest): Refusal | undefined {
   const deferred = s.hooks.deferCancellation.first(s.jobs.flags(row), s, row, request);
-  if (deferred === undefined) cancelJob(s, row, request.reason);
+  if (deferred === undefined) cancelJob(s, row, request.cause, request.reason);
   return deferred === true ? undefined : deferred;
 }
 

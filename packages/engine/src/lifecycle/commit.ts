@@ -27,9 +27,10 @@ import { textOf } from "../core/tables/bytes.js";
 import { JobState, jobStateNames } from "../core/tables/job-table.js";
 import { acknowledge, stateOf } from "./ack.js";
 import { addJobs, type CheckedJobs, checkJobs } from "./enqueue-list.js";
-import { type ProgressReport, progressRefusal, recordHeartbeat, recordUsage, renewLease } from "./heartbeat.js";
+import { checkpointRefusal, type ProgressReport, recordHeartbeat, recordUsage, renewLease } from "./heartbeat.js";
 import { Inheritance } from "./inheritance.js";
 import { applyReports, isStaleLease, staleFence } from "./leases.js";
+import { endReportedLease } from "./stopping.js";
 
 const reader = new CommitRequestReader();
 const job = new EnqueueRequestReader();
@@ -46,10 +47,16 @@ export function commit(s: State, c: Command): Refusal | undefined {
   if (r.jobsCount > limits.itemsMax) return listTooLong("jobs", r.jobsCount);
   const id = (): string => textOf(c.buf, r.jobIdStart, r.jobIdEnd);
   const row = findClaimedJob(s, c.buf, r.jobIdStart, r.jobIdEnd);
+  if (!r.keep && (row < 0 || s.jobs.state(row) !== JobState.active)) endReportedLease(s, r);
   if (row === notFound) return refuse("NOT_FOUND", `job ${id()} not found`);
   if (row < 0 || s.jobs.state(row) !== JobState.active) return refuse("WRONG_STATE", `job ${id()} is not active`);
   if (isStaleLease(s, row, r)) return staleFence(s, id(), r);
-  if (r.keep && (r.agentStatusEnd > r.agentStatusStart || r.resultJsonEnd > r.resultJsonStart)) {
+  if (
+    r.keep &&
+    (r.agentStatusEnd > r.agentStatusStart ||
+      r.resultJsonEnd > r.resultJsonStart ||
+      r.resultErrorEnd > r.resultErrorStart)
+  ) {
     return refuse(
       "INVALID_VALUE",
       'A request with "keep" leaves the job running, so it cannot include "result" or "agent_status". Remove those fields, or omit "keep" to complete the job.',
@@ -62,7 +69,7 @@ export function commit(s: State, c: Command): Refusal | undefined {
   const jobs = inheritance && (writeChildren(r, inheritance) ?? checkJobs(s, children.read(w.view())));
   if (jobs !== undefined && isRefusal(jobs)) return jobs;
   const refusal = r.keep
-    ? (progressRefusal(s, row, progressIn(r)) ?? applyReports(s, row, r))
+    ? (checkpointRefusal(s, row, progressIn(r)) ?? applyReports(s, row, r))
     : dryRun(s, s.logTimeMs, () => refusalOf(s, row, r, c.flags));
   if (refusal !== undefined) return refusal;
   // Add the children first, while their parent still exists.

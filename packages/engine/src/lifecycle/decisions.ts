@@ -4,7 +4,7 @@
 import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { ApproveJobRequestReader, RejectJobRequestReader } from "@corvo/gen/corvo/v1/job_fast.js";
 import { ApproveJobResponseSchema, RejectJobResponseSchema } from "@corvo/gen/corvo/v1/job_pb.js";
-import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { FailureReason, StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isJobKey, isRefusal, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { type Command, respondWithStatus } from "../core/command.js";
 import { changeDocument, edit, readFacts } from "../core/document.js";
@@ -19,7 +19,7 @@ import { JobState, jobStateNames } from "../core/tables/job-table.js";
 import { finish } from "./finish.js";
 import { addHold, continueAfterHold, eventDataOf, holdJob, holdsOf, removeHold, renewHolds, rulesOf } from "./holds.js";
 import { explainEvent, findTargetJob, jobNotFound, type TargetJob } from "./job-commands.js";
-import { revokeLease } from "./leases.js";
+import { revokeLease } from "./stopping.js";
 import { isWorkflow } from "./suspension.js";
 
 /** The kinds of hold that belong to no feature. */
@@ -47,7 +47,7 @@ function holdForOperator(s: State, c: Command): Refusal | undefined {
   if (isRefusal(job)) return job;
   const { row } = job;
   if (row < 0 || holdsOf(s, row).some((hold) => rulesOf(s, hold).needsDecision)) return cannotBe(job, "held");
-  if (job.state === JobState.active) revokeLease(s, row);
+  revokeLease(s, row, StopCause.HELD);
   holdJob(s, row, { kind: HoldKind.OPERATOR });
   explainEvent(s, c);
   if (s.needsResponse) respondWithStatus(s.out, "held");

@@ -62,6 +62,7 @@ const passing: ReadonlySet<number> = new Set([
   ReasonCode.scheduled,
   ReasonCode.retryBackoff,
   ReasonCode.expires,
+  ReasonCode.handlerStopping,
 ]);
 
 /** Explains why an unfinished job is not running. */

@@ -2,8 +2,10 @@
 // the job instead of letting it die.
 
 import { putText, putUint32 } from "@corvo/gen/corvo/fast/runtime.js";
+import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { EnqueueRequestReader, FailRequestReader, FailResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { durationMs, limits, type Refusal, rangeIs, refuse, rejectAsInvalid } from "@corvo/protocol";
+import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { commandFlags, durationMs, limits, type Refusal, rangeIs, refuse, rejectAsInvalid } from "@corvo/protocol";
 import { type Command, staleLookup } from "../core/command.js";
 import {
   changeDocument,
@@ -30,6 +32,7 @@ import { archivedState } from "./finished-jobs.js";
 import { addHold, announceHold } from "./holds.js";
 import { applyReports, isStaleLease, staleFence } from "./leases.js";
 import { countFailure, countRun } from "./statistics.js";
+import { endReportedLease, stopCauseOf } from "./stopping.js";
 import { isWorkflow } from "./suspension.js";
 
 const reader = new FailRequestReader();
@@ -44,6 +47,7 @@ export function fail(s: State, c: Command): Refusal | undefined {
   const { jobs } = s;
   const row = findJob(s, c.buf, r.jobIdStart, r.jobIdEnd);
   const id = textOf(c.buf, r.jobIdStart, r.jobIdEnd);
+  if (row < 0 || jobs.state(row) !== JobState.active) endReportedLease(s, r);
   if (row < 0) {
     const state = row === notFound ? 0 : archivedState(s, c);
     if (state < 0) return staleLookup;
@@ -55,15 +59,17 @@ export function fail(s: State, c: Command): Refusal | undefined {
   const refusal = applyReports(s, row, r);
   if (refusal !== undefined) return refusal;
 
+  const final = r.final || r.reason !== 0;
   const change = edit.clear(c.buf);
   change.reason = r.reason;
+  if ((c.flags & commandFlags.damagedJob) !== 0) change.kind = FailureKind.DAMAGED;
+  else if (!final && stopCauseOf(s, row) === StopCause.TIME_LIMIT) change.kind = FailureKind.TIME_LIMIT;
   change.errorStart = r.errorStart;
   change.errorEnd = cutText(c.buf, r.errorStart, r.errorEnd, limits.errorBytesMax);
   change.backtraceStart = r.backtraceStart;
   change.backtraceEnd = cutText(c.buf, r.backtraceStart, r.backtraceEnd, limits.errorBytesMax);
   const afterMs = r.hasRetryAfterMs ? Math.min(Math.max(r.retryAfterMs, 0), limits.delayMsMax) : undefined;
   const failedSteps = textsOf(c.buf, r.failedStepsCount, r.failedStepsStart, r.failedStepsEnd);
-  const final = r.final || r.reason !== 0;
   const { state, remaining, nextMs } = failAttempt(s, row, change, { afterMs, final, failedSteps });
   if (!s.needsResponse) return undefined;
   putText(s.out, FailResponseTag.status, jobStateNames[state]);
@@ -92,8 +98,6 @@ interface FailOptions {
   failedSteps?: readonly string[];
   /** Whether the server has ended the attempt, and not the worker. */
   leaseLost?: boolean;
-  /** Whether the worker stopped responding, in which case the job may have crashed it. */
-  leaseExpired?: boolean;
 }
 
 /**
@@ -101,7 +105,7 @@ interface FailOptions {
  * Attempts from before the job's current agent iteration or revision do not count towards its limit.
  */
 export function failAttempt(s: State, row: number, change: DocumentEdit, options: FailOptions): Failed {
-  const { afterMs, final, leaseLost, leaseExpired } = options;
+  const { afterMs, final, leaseLost } = options;
   const { jobs } = s;
   const flags = jobs.flags(row);
   const attempts = final || jobs.hasFlag(row, cancellingFlag) ? 0 : jobs.maxRetries(row);
@@ -139,6 +143,7 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   shortenFailure(s, row, change);
   changeDocument(s, row, change);
   assign(s, row, 0);
+  const leaseExpired = change.kind === FailureKind.LEASE_EXPIRED;
   jobs.setSuspicion(row, leaseExpired && remaining > 0 ? suspicionAfterExpiry(s, row, remaining) : Suspicion.none);
   const hold = newHold && addHold(s, row, newHold);
   if (hold === undefined) {
@@ -164,7 +169,7 @@ export function recordFailure(s: State, job: JobRef, queue: Queue, change: Docum
   s.events.setAttempt(change.attempt, change.worker);
   s.events.setReason(error);
   countFailure(s, queue);
-  s.hooks.attemptFailed.each(always, s, job, queue, error, isDead);
+  s.hooks.attemptFailed.each(always, s, job, queue, error, isDead, change.kind);
 }
 
 function notActive(id: string, state: number): Refusal {

@@ -42,9 +42,9 @@ import { nameBytesFor } from "../core/tenant.js";
 import { bytesOfValues, referencesOfTexts } from "../core/values.js";
 import { mayShareWorker, postpone } from "./crash-isolation.js";
 import { dueOf } from "./enqueue.js";
-import { startTimeLimit } from "./leases.js";
 import { noteValuesFetched } from "./read-ahead.js";
 import { countStarted } from "./statistics.js";
+import { startTimeLimit } from "./stopping.js";
 
 const single = new FetchRequestReader();
 const batch = new FetchBatchRequestReader();
@@ -87,6 +87,10 @@ export function fetchRefusal(s: State, r: FetchFields): Refusal | undefined {
   if (r.queuesCount > limits.fetchQueuesMax) {
     return listTooLong("queues", r.queuesCount, limits.fetchQueuesMax);
   }
+  if (r.hasStopGraceMs && r.workerIdEnd === r.workerIdStart) {
+    const message = 'The grace period belongs to a worker, so a fetch with "stop_grace_ms" must also have "worker_id".';
+    return refuse("REQUIRED", message, { field: "worker_id" });
+  }
   return s.hooks.admitFetch.first(always, s, r);
 }
 
@@ -125,11 +129,11 @@ function lease(s: State, row: number, queue: Queue, leaseMs: number, worker: Wor
   jobs.setLeaseMs(row, leaseMs);
   if (jobs.expireMs(row) > 0) jobs.setExpireMs(row, -jobs.expireMs(row));
   jobs.setDueMs(row, s.servingMs + leaseMs);
+  assign(s, row, worker === undefined ? 0 : worker.number);
   if (jobs.flags(row) !== 0) {
     startTimeLimit(s, row);
     s.hooks.leased.each(jobs.flags(row), s, row);
   }
-  assign(s, row, worker === undefined ? 0 : worker.number);
   enter(s, row, queue, JobState.active);
   const isResumed = jobs.hasFlag(row, resumesAttempt);
   if (isResumed) jobs.clearFlag(row, resumesAttempt);
@@ -153,6 +157,7 @@ function registered(s: State, r: FetchFields, namespace: number): Worker {
   } else s.touchWorker(worker);
   s.workers.heard(worker, s.logTimeMs);
   worker.fetchedFence = s.lastFence;
+  worker.stopGraceMs = r.hasStopGraceMs ? r.stopGraceMs : limits.stopGraceMsDefault;
   if (!sameQueues(worker, r)) {
     worker.queues = [];
     for (let i = 0; i < r.queuesCount; i++) worker.queues.push(textOf(buf, r.queuesStart[i], r.queuesEnd[i]));

@@ -2,8 +2,10 @@
 
 import { beginMessage, endMessage, putBytes, putRange, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ArchivedJobTag, encodeArchivedJob } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import type { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
+import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { DocumentEdit, readFacts, writeDocument } from "../core/document.js";
-import { announceLeaseEnd, assign, leave } from "../core/lists.js";
+import { assign, leave } from "../core/lists.js";
 import { countJobMemory } from "../core/memory.js";
 import { detachRecords } from "../core/owned-records.js";
 import type { State } from "../core/state.js";
@@ -15,20 +17,21 @@ import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import type { ValueReference } from "../core/tables/value-reference.js";
 import { bytesOfValues, referencesOfJob, referencesOfRecord, releaseValues } from "../core/values.js";
-import { revokeLease } from "./leases.js";
 import { countEnded } from "./statistics.js";
+import { hasLease, revokeLease } from "./stopping.js";
 
 const w = new Writer(64 * 1024);
 
 /** Cancels an unfinished job. `reason` is stored with the job and in the event. */
-export function cancelJob(s: State, row: number, reason?: string): void {
+export function cancelJob(s: State, row: number, cause: CancelCause, reason?: string): void {
   const seq = s.jobs.seq(row);
   const createdMs = s.jobs.createdMs(row);
-  if (s.jobs.state(row) === JobState.active) revokeLease(s, row);
+  revokeLease(s, row, StopCause.CANCELLED);
   const change = new DocumentEdit();
-  if (reason !== undefined) change.facts = { ...readFacts(s, row), releaseReason: encodeUtf8(reason) };
+  change.facts = { ...readFacts(s, row), cancelCause: cause };
+  if (reason !== undefined) change.facts.releaseReason = encodeUtf8(reason);
   s.events.add(EventType.cancelled, seq, createdMs, finish(s, row, JobState.cancelled, change), s.logTimeMs);
-  if (change.facts !== undefined) s.events.setReason(change.facts.releaseReason);
+  if (reason !== undefined) s.events.setReason(change.facts.releaseReason);
 }
 
 /** Finishes a job: writes it to the archive with `change` applied to its document, and frees its row. */
@@ -146,7 +149,7 @@ export function announceEnd(s: State, row: number, state: FinishedState | 0, cha
   s.change(); // A dry run must stop before work is deferred.
   const { jobs } = s;
   s.endedNow?.set(jobs.seq(row), { state, createdMs: jobs.createdMs(row), namespace: s.queueOfJob(row).namespace });
-  announceLeaseEnd(s, row, change);
+  if (jobs.flags(row) !== 0 && hasLease(s, jobs.seq(row))) s.hooks.leaseEnded.each(jobs.flags(row), s, row, change);
   if (jobs.flags(row) !== 0) s.hooks.jobEnded.each(jobs.flags(row), s, row, state, change);
   s.notifyWatchers(row, state);
 }

@@ -77,7 +77,7 @@ export function revive(s: State, c: Command, event: number): number {
   const holds = holdsIn(document.read(r.buf, r.documentStart, r.documentEnd));
   const { queue, values } = voidRecord(s, c);
   s.work.archivedBytes += bytesOfValues(values);
-  const facts = { attemptsBefore: 0, attemptDeadlineMs: 0, holds: noBytes, approvedNanos: 0 };
+  const facts = { attemptsBefore: 0, cancelCause: 0, resultError: noBytes, holds: noBytes, approvedNanos: 0 };
   const row = addRowOf(s, r, queue, values.length > 0, facts);
   const q = request.read(r.buf, r.requestStart, r.requestEnd);
   s.jobs.setExpireMs(row, expiryOf(q, s.logTimeMs));

@@ -1,6 +1,6 @@
 // Extends leases, and stores the progress, checkpoints and usage that running jobs report.
 
-import { beginMessage, endMessage, putBool, putRange, putText } from "@corvo/gen/corvo/fast/runtime.js";
+import { beginMessage, endMessage, putBool, putRange, putText, putUint32 } from "@corvo/gen/corvo/fast/runtime.js";
 import {
   HeartbeatJobResponseTag,
   HeartbeatJobUpdateReader,
@@ -8,6 +8,7 @@ import {
   HeartbeatResponseTag,
   WorkerFactsReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits, type Refusal } from "@corvo/protocol";
 import { type Command, hasWrittenEnough, listTooLong } from "../core/command.js";
 import { changeDocument, edit, growthRefusal, isLowOnDisk } from "../core/document.js";
@@ -20,7 +21,8 @@ import { EventType } from "../core/tables/event-types.js";
 import { sameBytes } from "../core/tables/hash-index.js";
 import { JobState } from "../core/tables/job-table.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
-import { attemptDeadlineMs, isStaleLease } from "./leases.js";
+import { isStaleLease } from "./leases.js";
+import { findRevokedLease, graceEndsMs, renewRevokedLease, stopCauseOf } from "./stopping.js";
 
 const reader = new HeartbeatRequestReader();
 const update = new HeartbeatJobUpdateReader();
@@ -31,9 +33,10 @@ const leaseMsMin = 60_000;
 
 /**
  * Renews the leases of the reported jobs, stores their progress and checkpoints, and records their usage. For a job
- * that the worker no longer holds, the response says `cancel` and gives the reason.
+ * that the worker no longer holds, the response says `cancel` and gives the reason. It also says `cancel` for a lease
+ * whose handler is asked to stop, which is still renewed.
  *
- * The whole heartbeat is rejected if there is no memory for its data, or if its usage needs too much work (see
+ * The whole heartbeat is rejected if there is no memory for a checkpoint, or if its usage needs too much work (see
  * `tagWorkMax`). A heartbeat with a lot of data can stop early (see `remainderOf`).
  */
 export function heartbeat(s: State, c: Command): Refusal | undefined {
@@ -53,6 +56,7 @@ export function heartbeat(s: State, c: Command): Refusal | undefined {
     let reason = "";
     let overBudget = false;
     let endsMs = 0;
+    let stop = StopCause.UNSPECIFIED;
     if (row === notFound) reason = "not_found";
     else if (row < 0 || s.jobs.state(row) !== JobState.active) reason = "not_active";
     else if (isStaleLease(s, row, update)) {
@@ -60,6 +64,7 @@ export function heartbeat(s: State, c: Command): Refusal | undefined {
       s.measured.staleFences++;
     } else {
       const seq = s.jobs.seq(row);
+      stop = stopCauseOf(s, row);
       renewLease(s, row, r.buf, update, update.leaseDuration * 1000);
       if (update.streamDeltaEnd > update.streamDeltaStart)
         s.hooks.textStreamed.each(always, s, row, r.buf.subarray(update.streamDeltaStart, update.streamDeltaEnd));
@@ -70,9 +75,15 @@ export function heartbeat(s: State, c: Command): Refusal | undefined {
       isRecorded = true;
       overBudget = update.hasUsage && recordUsage(s, row, r.buf, update);
       endsMs = leaseEndsMs(s, overBudget ? liveJobRow(s, seq) : row);
-      if (endsMs > 0) earliestMs = Math.min(earliestMs, endsMs);
     }
-    if (s.needsResponse) answer(s, row, r.buf, r.jobsKeyStart[i], r.jobsKeyEnd[i], reason, overBudget, endsMs);
+    const revoked = reason === "" ? undefined : findRevokedLease(s, r.jobsKeyStart[i], r.jobsKeyEnd[i], update);
+    if (revoked !== undefined) {
+      renewRevokedLease(s, revoked, s.servingMs + renewalMs(update.leaseDuration * 1000, revoked.leaseMs));
+      stop = revoked.cause;
+      endsMs = revoked.expiresMs + s.pausedMs;
+    }
+    if (endsMs > 0) earliestMs = Math.min(earliestMs, endsMs);
+    if (s.needsResponse) answer(s, row, r.buf, r.jobsKeyStart[i], r.jobsKeyEnd[i], reason, stop, overBudget, endsMs);
   }
   if (s.needsResponse && earliestMs < Infinity)
     putTimestampField(s.out, HeartbeatResponseTag.leaseExpiresAt, earliestMs);
@@ -85,7 +96,7 @@ function reportsRefusal(s: State, r: HeartbeatRequestReader): Refusal | undefine
     if (s.freeBytes === Infinity && !isLowOnDisk(s) && !update.hasUsage) continue;
     const row = findJob(s, r.buf, r.jobsKeyStart[i], r.jobsKeyEnd[i]);
     if (row < 0 || s.jobs.state(row) !== JobState.active || isStaleLease(s, row, update)) continue;
-    const refusal = progressRefusal(s, row, update);
+    const refusal = checkpointRefusal(s, row, update);
     if (refusal !== undefined) {
       const id = textOf(r.buf, r.jobsKeyStart[i], r.jobsKeyEnd[i]);
       return { ...refusal, field: `jobs["${id}"].${refusal.field}` };
@@ -107,28 +118,28 @@ export interface ProgressReport {
   usageEnd: number;
 }
 
-/** Returns an error if there is no room for the reported checkpoint or progress. */
-export function progressRefusal(s: State, row: number, update: ProgressReport): Refusal | undefined {
-  return (
-    growthRefusal(s, row, "checkpoint", update.checkpointJsonEnd - update.checkpointJsonStart) ??
-    growthRefusal(s, row, "progress", update.progressJsonEnd - update.progressJsonStart)
-  );
+/** Returns an error if there is no room for the reported checkpoint. */
+export function checkpointRefusal(s: State, row: number, update: ProgressReport): Refusal | undefined {
+  return growthRefusal(s, row, "checkpoint", update.checkpointJsonEnd - update.checkpointJsonStart);
 }
 
-/**
- * Renews a job's lease, but not beyond the attempt's time limit, and stores the reported data. If `leaseMs` is not
- * positive, the lease lasts as long as it did at the fetch, and at least `leaseMsMin`.
- */
+/** Returns how long a renewed lease lasts. By default that is as long as at the fetch, and at least `leaseMsMin`. */
+function renewalMs(askedMs: number, fetchedMs: number): number {
+  return askedMs > 0 ? Math.min(askedMs, limits.leaseMsMax) : Math.max(leaseMsMin, fetchedMs);
+}
+
+/** Renews a job's lease, but not beyond the grace period after its time limit, and stores the reported data. */
 export function renewLease(s: State, row: number, buf: Uint8Array, update: ProgressReport, leaseMs: number): void {
   const { jobs } = s;
-  const lastsMs = leaseMs > 0 ? Math.min(leaseMs, limits.leaseMsMax) : Math.max(leaseMsMin, jobs.leaseMs(row));
-  const dueMs = Math.min(s.servingMs + lastsMs, attemptDeadlineMs(s, row));
+  const dueMs = Math.min(s.servingMs + renewalMs(leaseMs, jobs.leaseMs(row)), graceEndsMs(s, row));
   jobs.keep(row);
   jobs.setDueMs(row, dueMs);
   s.leases.move(row, dueMs, jobs.fence(row));
   s.hash.mix(Hashed.leaseExtended, jobs.seq(row), dueMs);
   const change = edit.clear(buf);
-  if (update.progressJsonEnd > update.progressJsonStart) {
+  // Progress is only for display, so it is dropped if there is no room for it.
+  const progressBytes = update.progressJsonEnd - update.progressJsonStart;
+  if (progressBytes > 0 && growthRefusal(s, row, "progress", progressBytes) === undefined) {
     s.hooks.progressReported.each(always, s, row, buf.subarray(update.progressJsonStart, update.progressJsonEnd));
     change.progressStart = update.progressJsonStart;
     change.progressEnd = update.progressJsonEnd;
@@ -175,6 +186,7 @@ function answer(
   keyStart: number,
   keyEnd: number,
   reason: string,
+  stop: StopCause,
   overBudget: boolean,
   endsMs: number,
 ): void {
@@ -182,11 +194,12 @@ function answer(
   const entry = beginMessage(w, HeartbeatResponseTag.jobs, 60);
   putRange(w, 10, buf, keyStart, keyEnd);
   const value = beginMessage(w, 18, 20);
-  putText(w, HeartbeatJobResponseTag.status, reason === "" ? "ok" : "cancel");
+  putText(w, HeartbeatJobResponseTag.status, reason === "" && stop === StopCause.UNSPECIFIED ? "ok" : "cancel");
+  if (stop !== StopCause.UNSPECIFIED) putUint32(w, HeartbeatJobResponseTag.stop, stop);
   if (reason !== "") putText(w, HeartbeatJobResponseTag.reason, reason);
   if (overBudget) putBool(w, HeartbeatJobResponseTag.budgetExceeded, true);
   if (endsMs > 0) putTimestampField(w, HeartbeatJobResponseTag.leaseExpiresAt, endsMs);
-  if (endsMs > 0 && s.jobs.flags(row) !== 0) s.hooks.describeRenewal.each(s.jobs.flags(row), s, row, w);
+  if (endsMs > 0 && row >= 0 && s.jobs.flags(row) !== 0) s.hooks.describeRenewal.each(s.jobs.flags(row), s, row, w);
   endMessage(w, value);
   endMessage(w, entry);
 }

@@ -10,7 +10,9 @@ import {
   RetryJobRequestReader,
   RetryJobResponseTag,
 } from "@corvo/gen/corvo/v1/job_fast.js";
+import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
 import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import {
   formatJobId,
   isJobKey,
@@ -60,8 +62,8 @@ import {
   voidRecord,
 } from "./finished-jobs.js";
 import { holdsOf, isHeldForReview } from "./holds.js";
-import { interruptWorker, revokeLease } from "./leases.js";
 import { countRun } from "./statistics.js";
+import { revokeLease } from "./stopping.js";
 import { endSuspension } from "./suspension.js";
 
 export const jobCommands = [
@@ -121,11 +123,9 @@ const request = new EnqueueRequestReader();
 /** Makes a waiting or active job pending immediately, without resetting its attempts. */
 export function bringForward(s: State, row: number): Queue {
   const { jobs } = s;
+  revokeLease(s, row, StopCause.RETRIED);
   const queue = leave(s, row);
-  if (jobs.state(row) === JobState.active) {
-    countRun(s, row, queue);
-    revokeLease(s, row);
-  }
+  if (jobs.state(row) === JobState.active) countRun(s, row, queue);
   endSuspension(s, row);
   if (jobs.expireMs(row) > 0) jobs.setExpireMs(row, expiryOf(s.readRequest(row, request), s.logTimeMs));
   assign(s, row, 0);
@@ -135,8 +135,8 @@ export function bringForward(s: State, row: number): Queue {
 
 /**
  * Runs a job again, with a new expiry time. A finished job gets all its attempts back. A scheduled or retrying job
- * becomes pending immediately. So does an active job, but only if `if_state` names that state, because its handler may
- * still be running when it starts again.
+ * becomes pending immediately. So does an active job, but only if `if_state` names that state, and it starts again
+ * only when its lease has ended.
  */
 function retry(s: State, c: Command): Refusal | undefined {
   const job = findTargetJob(s, c);
@@ -219,7 +219,7 @@ function cancel(s: State, c: Command): Refusal | undefined {
   if (row < 0 || !mayAskToCancel(s, row))
     return wrongState(`job "${job.id}" cannot be cancelled from state "${jobStateNames[state]}"`);
   const { lastSeq } = s.events;
-  const refusal = requestCancellation(s, row, { force, undoAnyway });
+  const refusal = requestCancellation(s, row, { cause: CancelCause.REQUEST, force, undoAnyway });
   if (refusal !== undefined) return refusal;
   if (s.events.lastSeq !== lastSeq) explainEvent(s, c);
   const isOver = state !== JobState.active && s.jobs.state(row) === 0;
@@ -339,8 +339,8 @@ function deleteJob(s: State, c: Command): Refusal | undefined {
   } else {
     const seq = s.jobs.seq(row);
     s.hooks.deleting.each(always, s, [row]);
+    revokeLease(s, row, StopCause.DELETED);
     announceEnd(s, row, 0, undefined);
-    interruptWorker(s, row);
     s.events.add(EventType.deleted, seq, s.jobs.createdMs(row), leave(s, row), s.logTimeMs);
     addTombstone(s, seq);
     s.feed?.deleted(seq);

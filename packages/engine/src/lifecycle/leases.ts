@@ -1,13 +1,11 @@
-// Fencing and time limits. Every lease has a fencing token, so that a worker that has lost its lease cannot change the
-// job. A feature can also give an attempt a deadline, beyond which heartbeats do not extend the lease.
+// Fencing. Every lease has a fencing token, so that a worker that has lost its lease cannot change the job.
+// `stopping.ts` has the leases whose handlers have been asked to stop.
 
 import { type Refusal, refuse } from "@corvo/protocol";
-import { readDocument, updateFacts } from "../core/document.js";
+import { readDocument } from "../core/document.js";
 import { always, type Reports } from "../core/hooks.js";
-import { liveJobRow } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { sameBytes } from "../core/tables/hash-index.js";
-import { JobState } from "../core/tables/job-table.js";
 
 /** The fields with which a request such as `AckRequest` or `FailRequest` identifies a lease. */
 export interface LeaseClaim {
@@ -58,12 +56,6 @@ export function applyReports(s: State, row: number, reports: Reports): Refusal |
   return refusal;
 }
 
-/** Records that an active job is taken from a worker that may still be running it. */
-export function revokeLease(s: State, row: number): void {
-  if (readDocument(s, row).leaseLost === 0) updateFacts(s, row, { leaseLost: 1 });
-  interruptWorker(s, row);
-}
-
 /** Has the server tell a job's worker to send a heartbeat, which has news. Call it while the job is still assigned to the worker. */
 export function interruptWorker(s: State, row: number): void {
   s.change();
@@ -79,23 +71,4 @@ export function timeLimitOf(s: State, row: number): { ms: number; error: string 
     if (limit !== undefined && limit.ms < (shortest?.ms ?? Infinity)) shortest = limit;
   }
   return shortest;
-}
-
-/** Starts the time limit of a job that is being leased, if it has one. Like leases, it is paused during an outage. */
-export function startTimeLimit(s: State, row: number): void {
-  const limit = timeLimitOf(s, row);
-  if (limit === undefined) return;
-  updateFacts(s, row, { attemptDeadlineMs: s.servingMs + limit.ms });
-  s.jobs.setDueMs(row, Math.min(s.jobs.dueMs(row), s.servingMs + limit.ms));
-}
-
-/** Returns the serving time at which the current attempt fails whatever its heartbeats say, or Infinity. */
-export function attemptDeadlineMs(s: State, row: number): number {
-  return (s.jobs.flags(row) !== 0 && readDocument(s, row).attemptDeadlineMs) || Infinity;
-}
-
-/** Reports whether a worker has the job with this sequence number. */
-export function hasLease(s: State, seq: number): boolean {
-  const row = liveJobRow(s, seq);
-  return row !== -1 && s.jobs.state(row) === JobState.active;
 }

@@ -2,6 +2,7 @@
 
 import { ArchivedJobReader, JobDocumentReader, JobFailureReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import type { Hold } from "@corvo/gen/corvo/v1/hold_pb.js";
+import { CancelCause, FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { WaitKind } from "@corvo/gen/corvo/v1/queue_pb.js";
 import {
   AgentConfigReader,
@@ -15,7 +16,7 @@ import { formatJobId, jobOptionsToJson, limits, shortCopy } from "@corvo/protoco
 import { readDocument } from "../core/document.js";
 import { timesParked } from "../core/lists.js";
 import { usdOf } from "../core/money.js";
-import { copyBytes, damagedJobPrefix, LazyValues, type ValueRange } from "../core/read-values.js";
+import { copyBytes, LazyValues, type ValueRange } from "../core/read-values.js";
 import { canAccess, findQueueByFullName, visibleRecord } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import type { ArchivePlace } from "../core/tables/archive.js";
@@ -30,6 +31,7 @@ import { holdsIn, rulesOf } from "./holds.js";
 /** One failed attempt of a job. */
 export interface FailureRecord {
   attempt: number;
+  kind: FailureKind;
   error: string;
   backtrace: string;
   atMs: number;
@@ -84,6 +86,8 @@ export interface JobRecord {
   progress: Uint8Array;
   checkpoint: Uint8Array;
   result: Uint8Array;
+  /** Why the result of a completed job could not be stored. */
+  resultError: string;
   leaseExpiresMs: number;
   scheduledMs: number;
   expireMs: number;
@@ -139,6 +143,7 @@ export interface JobRecord {
   releases: number;
   /** Why a worker last released or cancelled the job. */
   releaseReason: string;
+  cancelCause: CancelCause;
   /** The artifacts of the ack that completed the job. */
   artifacts?: { name: string; url: string }[];
   /** The total cost that workers have reported, in US dollars. */
@@ -282,6 +287,7 @@ function recordOf(shown: Shown, seq: number, createdMs: number, state: number, s
     progress: noBytes,
     checkpoint: source.subarray(r.checkpointJsonStart, r.checkpointJsonEnd),
     result: noBytes,
+    resultError: "",
     leaseExpiresMs: 0,
     scheduledMs: 0,
     expireMs: 0,
@@ -319,6 +325,7 @@ function recordOf(shown: Shown, seq: number, createdMs: number, state: number, s
     revisions: 0,
     releases: 0,
     releaseReason: "",
+    cancelCause: CancelCause.UNSPECIFIED,
     costUsd: 0,
     scheduleId: textOf(source, r.scheduleIdStart, r.scheduleIdEnd),
     scheduleSlotMs: r.scheduleSlotMs,
@@ -375,7 +382,7 @@ function addTexts(s: State, record: JobRecord, source: Uint8Array): void {
   values.resolve(record, "checkpoint", record.checkpoint, copyBytes);
   values.resolve(record, "result", record.result, copyBytes);
   // A job that has failed because of the damage stays readable, so that people can see its error.
-  values.toleratesDamage = record.failures.at(-1)?.error.includes(damagedJobPrefix) === true;
+  values.toleratesDamage = record.failures.at(-1)?.kind === FailureKind.DAMAGED;
   record.values = values.ranges;
 }
 
@@ -399,6 +406,8 @@ function addDocument(s: State, record: JobRecord, source: Uint8Array, values: La
   record.revisions = d.revisions;
   record.releases = d.releases;
   record.releaseReason = textOf(source, d.releaseReasonStart, d.releaseReasonEnd);
+  record.cancelCause = d.cancelCause;
+  record.resultError = textOf(source, d.resultErrorStart, d.resultErrorEnd);
   record.costUsd = usdOf(d.costNanos);
   if (record.agent !== undefined) {
     record.agent.iteration = Math.max(1, d.iteration);
@@ -414,6 +423,7 @@ function addDocument(s: State, record: JobRecord, source: Uint8Array, values: La
     const f = failure.read(source, d.failuresStart[i], d.failuresEnd[i]);
     const one = {
       attempt: f.attempt,
+      kind: f.kind,
       error: textOf(source, f.errorStart, f.errorEnd),
       backtrace: textOf(source, f.backtraceStart, f.backtraceEnd),
       atMs: f.atMs,

@@ -1,5 +1,6 @@
 // Lets a worker hand a job back without failing it, for example when it shuts down or wants to snooze the job.
 
+import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
 import { ReleaseRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { limits, type Refusal, refuse } from "@corvo/protocol";
 import { type Command, respondWithStatus } from "../core/command.js";
@@ -14,6 +15,7 @@ import { JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { finish } from "./finish.js";
 import { applyReports, isStaleLease, staleFence } from "./leases.js";
+import { endReportedLease } from "./stopping.js";
 import { isWorkflow } from "./suspension.js";
 
 const reader = new ReleaseRequestReader();
@@ -28,6 +30,7 @@ export function release(s: State, c: Command): Refusal | undefined {
   const { jobs } = s;
   const row = findClaimedJob(s, c.buf, r.jobIdStart, r.jobIdEnd);
   const id = (): string => textOf(c.buf, r.jobIdStart, r.jobIdEnd);
+  if (row < 0 || jobs.state(row) !== JobState.active) endReportedLease(s, r);
   if (row === notFound) return refuse("NOT_FOUND", `job ${id()} not found`);
   if (row < 0 || jobs.state(row) !== JobState.active) return refuse("WRONG_STATE", `job ${id()} is not active`);
   if (isStaleLease(s, row, r)) return staleFence(s, id(), r);
@@ -56,7 +59,8 @@ function changeOf(s: State, row: number, r: ReleaseRequestReader): DocumentEdit 
   change.checkpointStart = r.checkpointJsonStart;
   change.checkpointEnd = r.checkpointJsonEnd;
   const facts = (change.facts = readFacts(s, row));
-  if (!r.cancel && !r.unstarted && !s.hooks.excusesAttempt.first(s.jobs.flags(row), s, row, true)) facts.releases++;
+  if (r.cancel) facts.cancelCause ||= CancelCause.HANDLER;
+  else if (!r.unstarted && !s.hooks.excusesAttempt.first(s.jobs.flags(row), s, row, true)) facts.releases++;
   facts.releaseReason = r.buf.slice(r.reasonStart, cutText(r.buf, r.reasonStart, r.reasonEnd, noteBytesMax));
   return change;
 }

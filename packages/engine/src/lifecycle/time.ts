@@ -1,8 +1,8 @@
 // What the passing of time does to jobs. The engine has no clock: the leader logs a tick when `nextTimerMs` has come, and
 // records in the log when its system clock was set.
 
+import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { leaseExpiredError } from "@corvo/protocol";
 import { isWorkSpent } from "../core/command.js";
 import { edit } from "../core/document.js";
 import { always } from "../core/hooks.js";
@@ -16,9 +16,10 @@ import { JobState, Suspicion } from "../core/tables/job-table.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import { failAttempt } from "./fail.js";
 import { finish } from "./finish.js";
-import { attemptDeadlineMs, interruptWorker, timeLimitOf } from "./leases.js";
+import { interruptWorker, timeLimitOf } from "./leases.js";
+import { graceEndsMs } from "./stopping.js";
 
-const leaseText = encodeUtf8(leaseExpiredError);
+const leaseText = encodeUtf8("lease expired: the worker stopped responding");
 const expiredText = encodeUtf8("job expired");
 
 /**
@@ -61,14 +62,14 @@ function promote(s: State, row: number): void {
   s.emitJobEvent(EventType.promoted, row, queue);
 }
 
-/** Fails an attempt because the worker sent no heartbeat in time, or because the attempt reached its time limit. */
+/** Fails an attempt because the worker sent no heartbeat in time, or has overrun the grace period after a time limit. */
 function endLease(s: State, row: number): void {
   const { jobs } = s;
   if (!isVisible(s, row)) {
     jobs.keep(row);
     return s.leases.remove(row);
   }
-  const isOverLimit = jobs.dueMs(row) >= attemptDeadlineMs(s, row);
+  const isOverLimit = jobs.dueMs(row) >= graceEndsMs(s, row);
   const timedOut = isOverLimit ? timeLimitOf(s, row)?.error : undefined;
   if (timedOut === undefined) {
     const queue = s.queues.of(jobs.queue(row));
@@ -81,23 +82,25 @@ function endLease(s: State, row: number): void {
   const text = timedOut === undefined ? leaseText : encodeUtf8(timedOut);
   const change = edit.clear(text);
   change.error = text;
+  change.kind = timedOut === undefined ? FailureKind.LEASE_EXPIRED : FailureKind.TIME_LIMIT;
   interruptWorker(s, row);
-  failAttempt(s, row, change, { leaseLost: true, leaseExpired: timedOut === undefined });
+  failAttempt(s, row, change, { leaseLost: true });
 }
 
 function expire(s: State, row: number): void {
   const { jobs } = s;
   jobs.keep(row);
   if (!isVisible(s, row)) return s.expiries.remove(row);
-  failWaitingJob(s, row, expiredText, EventType.expired);
+  failWaitingJob(s, row, FailureKind.EXPIRED, expiredText, EventType.expired);
 }
 
 /** Makes a job dead while it is not running. If there is a `causeEvent`, it comes before the event `dead`. */
-export function failWaitingJob(s: State, row: number, error: Uint8Array, causeEvent?: number): void {
+export function failWaitingJob(s: State, row: number, kind: FailureKind, error: Uint8Array, causeEvent?: number): void {
   const { jobs } = s;
   jobs.keep(row);
   const change = edit.clear(error);
   change.failure = true;
+  change.kind = kind;
   change.attempt = jobs.attempt(row);
   change.atMs = s.logTimeMs;
   change.error = error;

@@ -194,6 +194,7 @@ export class FrameCheck {
       if (r.leaseDuration !== 0) putInt32(w, LifecycleStreamRequestTag.leaseDuration, r.leaseDuration);
       if (r.fetchCount !== 0) putInt32(w, LifecycleStreamRequestTag.fetchCount, r.fetchCount);
       if (r.hasFreeSlots) putUint32(w, LifecycleStreamRequestTag.freeSlots, r.freeSlots);
+      if (r.hasStopGraceMs) putUint32(w, LifecycleStreamRequestTag.stopGraceMs, r.stopGraceMs);
     }
     copyAllBut(this.rejectedAcks, r.acksCount, (i) =>
       putRange(w, LifecycleStreamRequestTag.acks, buf, r.acksStart[i], r.acksEnd[i]),
@@ -238,7 +239,7 @@ const fetchCountRules = { ...noRules, max: limits.itemsMax };
 /** Checks a frame's fetch, whose fields have the same limits as those of a `FetchRequest`. */
 function fetchViolation(r: LifecycleStreamRequestReader, options: ValidationOptions): Violation | undefined {
   const { buf } = r;
-  const { queues, workerId, hostname, leaseDuration } = FetchRequestRules;
+  const { queues, workerId, hostname, leaseDuration, stopGraceMs } = FetchRequestRules;
   if (r.queuesCount === 0 && !hasQueueSet(r)) return violation("REQUIRED", "queues", "at least one queue is required");
   const tooManyQueues = listViolation(r.queuesCount, 0, "queues", queues);
   if (tooManyQueues !== undefined) return tooManyQueues;
@@ -251,6 +252,7 @@ function fetchViolation(r: LifecycleStreamRequestReader, options: ValidationOpti
     textViolation(buf, r.workerIdStart, r.workerIdEnd, "worker_id", workerId, options) ??
     textViolation(buf, r.hostnameStart, r.hostnameEnd, "hostname", hostname, options) ??
     numberViolation(r.leaseDuration, "lease_duration", leaseDuration) ??
+    numberViolation(r.stopGraceMs, "stop_grace_ms", stopGraceMs) ??
     numberViolation(r.fetchCount, "fetch_count", fetchCountRules)
   );
 }

@@ -55,6 +55,7 @@ export const validateAck = hotValidator(
   schemas.AckRequestSchema,
   (r, options) =>
     checks.checkAckRequest(r, checker, options) ??
+    resultViolation(r) ??
     reportsViolation(r, options) ??
     (r.artifactsCount > 0 ? artifactsViolation(r, options) : undefined),
 );
@@ -84,9 +85,15 @@ export const validateAckBatch = hotValidator(
 export function ackItemViolation(r: readers.AckBatchItemReader, options: ValidationOptions): Violation | undefined {
   return (
     checks.checkAckBatchItem(r, checker, options) ??
+    resultViolation(r) ??
     reportsViolation(r, options) ??
     (r.artifactsCount > 0 ? artifactsViolation(r, options) : undefined)
   );
+}
+
+function resultViolation(r: readers.AckRequestReader | readers.AckBatchItemReader | readers.CommitRequestReader) {
+  const hasBoth = r.resultErrorEnd > r.resultErrorStart && r.resultJsonEnd > r.resultJsonStart;
+  return hasBoth ? conflict("result_error", "result_json") : undefined;
 }
 
 function artifactsViolation(r: readers.AckRequestReader | readers.AckBatchItemReader, options: ValidationOptions) {
@@ -125,7 +132,7 @@ export const validateCommit = hotValidator(
   schemas.CommitRequestSchema,
   (r, options, findings) => {
     findings.addsJobs = r.jobsCount > 0;
-    const found = checks.checkCommitRequest(r, checker, options) ?? reportsViolation(r, options);
+    const found = checks.checkCommitRequest(r, checker, options) ?? resultViolation(r) ?? reportsViolation(r, options);
     if (found !== undefined) return found;
     for (let i = 0; i < r.jobsCount; i++) {
       const wrong =

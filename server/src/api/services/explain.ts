@@ -163,9 +163,12 @@ async function explainFinished(deps: ServiceDeps, call: Call, jobId: string): Pr
     atMs,
     detail: detail.slice(0, 1024),
   };
-  await recommendRetry(deps, call, jobId, reason);
+  if (job.resultError !== "") {
+    reason.message += ` Its work was done, but its result could not be stored: ${job.resultError.slice(0, 200)}`;
+    reason.detail = job.resultError.slice(0, 1024);
+  }
   // A completed job needs no remedy, and a retry would repeat its work.
-  if (state === "completed" && reason.remedy?.startsWith("corvo retry")) reason.remedy = undefined;
+  if (state !== "completed") await recommendRetry(deps, call, jobId, reason);
   return {
     id: jobId,
     queue: job.queue,

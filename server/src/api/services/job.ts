@@ -93,14 +93,14 @@ const flowOption = shownOptions.filter(({ name }) => name === "flow");
 
 /** Builds the `JobSummary` message for a job, which is the short form that appears in search results and lists. */
 export function jobSummary(record: JobRecord): JobSummary {
-  const lastError = record.failures.at(-1)?.error;
+  const last = record.failures.at(-1);
   const holds = record.state === JobState.HELD ? record.holds : [];
   // `record` loads its checkpoint and result lazily, and the summary needs neither. We use `Object.create` because a
   // spread would load both.
   const summary = Object.assign(Object.create(record) as JobRecord, {
     payloadJson: listedPayload(record),
-    errorGroup: lastError === undefined ? "" : errorCause(record.queue, errorWords(lastError)),
-    lastError: firstLine((lastError ?? "").slice(0, lastErrorCharsMax)),
+    errorGroup: last === undefined ? "" : errorCause(record.queue, last.kind, errorWords(last.error)),
+    lastError: firstLine((last?.error ?? "").slice(0, lastErrorCharsMax)),
     holds,
     heldAt: holds[0]?.createdAt,
     agent: record.agent && { ...record.agent, iterationTimeout: "" },

@@ -108,8 +108,9 @@ type WorkerServiceClient interface {
 	// Set `cancel` to cancel the job instead. The request fails if the job is not active or the fencing token is out of
 	// date.
 	Release(context.Context, *connect.Request[v1.ReleaseRequest]) (*connect.Response[v1.ReleaseResponse], error)
-	// Extends the leases of running jobs, and saves their progress and checkpoints. If the worker has lost the lease on a
-	// job, the response has the status `cancel` for that job, and the worker should stop running it.
+	// Extends the leases of running jobs, and saves their progress and checkpoints. If the worker is asked to stop a job,
+	// or has lost its lease, the response has the status `cancel` for that job. Progress for which the server has no room
+	// is dropped.
 	Heartbeat(context.Context, *connect.Request[v1.HeartbeatRequest]) (*connect.Response[v1.HeartbeatResponse], error)
 	// Opens a two-way stream on which a client acknowledges, fetches and enqueues jobs. This is the fastest way to
 	// process jobs, and the SDKs use it. Each message from the client is called a frame, and gets exactly one response,
@@ -347,8 +348,9 @@ type WorkerServiceHandler interface {
 	// Set `cancel` to cancel the job instead. The request fails if the job is not active or the fencing token is out of
 	// date.
 	Release(context.Context, *connect.Request[v1.ReleaseRequest]) (*connect.Response[v1.ReleaseResponse], error)
-	// Extends the leases of running jobs, and saves their progress and checkpoints. If the worker has lost the lease on a
-	// job, the response has the status `cancel` for that job, and the worker should stop running it.
+	// Extends the leases of running jobs, and saves their progress and checkpoints. If the worker is asked to stop a job,
+	// or has lost its lease, the response has the status `cancel` for that job. Progress for which the server has no room
+	// is dropped.
 	Heartbeat(context.Context, *connect.Request[v1.HeartbeatRequest]) (*connect.Response[v1.HeartbeatResponse], error)
 	// Opens a two-way stream on which a client acknowledges, fetches and enqueues jobs. This is the fastest way to
 	// process jobs, and the SDKs use it. Each message from the client is called a frame, and gets exactly one response,

@@ -85,8 +85,9 @@ type WorkerServiceClient interface {
 	// Set `cancel` to cancel the job instead. The request fails if the job is not active or the fencing token is out of
 	// date.
 	Release(ctx context.Context, in *ReleaseRequest, opts ...grpc.CallOption) (*ReleaseResponse, error)
-	// Extends the leases of running jobs, and saves their progress and checkpoints. If the worker has lost the lease on a
-	// job, the response has the status `cancel` for that job, and the worker should stop running it.
+	// Extends the leases of running jobs, and saves their progress and checkpoints. If the worker is asked to stop a job,
+	// or has lost its lease, the response has the status `cancel` for that job. Progress for which the server has no room
+	// is dropped.
 	Heartbeat(ctx context.Context, in *HeartbeatRequest, opts ...grpc.CallOption) (*HeartbeatResponse, error)
 	// Opens a two-way stream on which a client acknowledges, fetches and enqueues jobs. This is the fastest way to
 	// process jobs, and the SDKs use it. Each message from the client is called a frame, and gets exactly one response,
@@ -305,8 +306,9 @@ type WorkerServiceServer interface {
 	// Set `cancel` to cancel the job instead. The request fails if the job is not active or the fencing token is out of
 	// date.
 	Release(context.Context, *ReleaseRequest) (*ReleaseResponse, error)
-	// Extends the leases of running jobs, and saves their progress and checkpoints. If the worker has lost the lease on a
-	// job, the response has the status `cancel` for that job, and the worker should stop running it.
+	// Extends the leases of running jobs, and saves their progress and checkpoints. If the worker is asked to stop a job,
+	// or has lost its lease, the response has the status `cancel` for that job. Progress for which the server has no room
+	// is dropped.
 	Heartbeat(context.Context, *HeartbeatRequest) (*HeartbeatResponse, error)
 	// Opens a two-way stream on which a client acknowledges, fetches and enqueues jobs. This is the fastest way to
 	// process jobs, and the SDKs use it. Each message from the client is called a frame, and gets exactly one response,

@@ -157,7 +157,7 @@ export enum EventType {
   STARTED = 2,
 
   /**
-   * A job was completed.
+   * A job was completed. If its result could not be stored, the data has `result_error`.
    *
    * @generated from enum value: EVENT_TYPE_COMPLETED = 3;
    */

@@ -4286,8 +4286,9 @@ export const WorkerService: GenService<{
     output: typeof ReleaseResponseSchema;
   },
   /**
-   * Extends the leases of running jobs, and saves their progress and checkpoints. If the worker has lost the lease on a
-   * job, the response has the status `cancel` for that job, and the worker should stop running it.
+   * Extends the leases of running jobs, and saves their progress and checkpoints. If the worker is asked to stop a job,
+   * or has lost its lease, the response has the status `cancel` for that job. Progress for which the server has no room
+   * is dropped.
    *
    * @generated from rpc corvo.v1.WorkerService.Heartbeat
    */

@@ -66,6 +66,7 @@ export function writeWorker(w: ObjectWriter, worker: Worker): void {
   w.f64(worker.lastSeenMs);
   w.f64(worker.startedMs);
   w.f64(worker.fetchedFence);
+  w.u32(worker.stopGraceMs);
   w.raw(worker.version);
   w.u32(worker.queues.length);
   for (const queue of worker.queues) w.raw(encodeUtf8(queue));
@@ -91,6 +92,7 @@ export function readObject(s: State, type: number, bytes: Uint8Array, lists: Num
       worker.lastSeenMs = r.f64();
       worker.startedMs = r.f64();
       worker.fetchedFence = r.f64();
+      worker.stopGraceMs = r.u32();
       worker.version = r.raw();
       for (let left = r.u32(); left > 0; left--) worker.queues.push(decodeUtf8(r.raw()));
       s.workers.put(worker);

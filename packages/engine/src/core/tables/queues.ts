@@ -160,6 +160,8 @@ export class Queue {
   readonly head = new Int32Array(listsPerQueue).fill(-1);
   readonly tail = new Int32Array(listsPerQueue).fill(-1);
   readonly count = new Int32Array(listsPerQueue);
+  /** How many handlers still run jobs that have stopped being active. It is counted again after a restore. */
+  revokedLeases = 0;
   /** Counts how often the queue has been cleared. */
   epoch = 0;
   destroyed = false;
@@ -268,6 +270,10 @@ export class Queue {
   }
   get active(): number {
     return this.count[List.active];
+  }
+  /** The number of handlers that are running, including those that have been asked to stop. */
+  get leases(): number {
+    return this.active + this.revokedLeases;
   }
   get held(): number {
     return this.count[List.held];

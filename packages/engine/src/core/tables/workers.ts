@@ -18,6 +18,8 @@ export class Worker {
    * later.
    */
   fetchedFence = 0;
+  /** The grace period of handlers that are asked to stop, from the worker's last fetch that returned jobs. */
+  stopGraceMs: number = limits.stopGraceMsDefault;
   /** The number of jobs that the worker holds. */
   jobs = 0;
   /** How many of the worker's jobs are suspected of a crash. `isolated` counts those that are isolated. */

@@ -234,7 +234,7 @@ function endIteration(s: State, row: number, ack: Acknowledgement, change: Docum
   const iteration = (facts.iteration = Math.max(1, facts.iteration));
   facts.agentCostNanos += readUsage(usage)?.costNanos ?? 0;
   facts.revisionNote = noBytes;
-  facts.attemptDeadlineMs = facts.approvedNanos = 0;
+  facts.approvedNanos = 0;
   facts.attemptsBefore = jobs.attempt(row);
   jobs.touch(row);
   jobs.setFlag(row, isAgent);
@@ -259,6 +259,7 @@ function endIteration(s: State, row: number, ack: Acknowledgement, change: Docum
     return { outcome: AckOutcome.acked, ...response };
   }
   change.resultObject = false;
+  facts.resultError = noBytes;
   change.artifacts = undefined;
   const worker = s.workers.byNumber[jobs.worker(row)];
   changeDocument(s, row, change);

@@ -1,6 +1,8 @@
 // Charges reported usage to budgets and ancestors, and holds or rejects work when a budget is exceeded.
 
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
+import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
+import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Refusal, refuse } from "@corvo/protocol";
 import { type DocumentEdit, readDocument, readFacts, updateFacts } from "../../core/document.js";
 import type { Acknowledgement, LeaseCheck } from "../../core/hooks.js";
@@ -13,6 +15,7 @@ import type { Queue } from "../../core/tables/queues.js";
 import { ancestorsToChange, totalsTable } from "../../lifecycle/ancestors.js";
 import { requestCancellation } from "../../lifecycle/cancellation.js";
 import { holdJob, type NewHold } from "../../lifecycle/holds.js";
+import { revokeLease } from "../../lifecycle/stopping.js";
 import {
   type BudgetKey,
   type BudgetRow,
@@ -88,7 +91,7 @@ export function explainBudgets({ s, row, queue, name, nowMs }: ExplainSubject, r
 }
 
 function holdRunningJob(s: State, row: number, hold: NewHold): void {
-  updateFacts(s, row, { attemptDeadlineMs: 0, leaseLost: 1 });
+  revokeLease(s, row, StopCause.HELD);
   holdJob(s, row, hold);
 }
 
@@ -142,7 +145,9 @@ export function noteUnreservedCost(s: State, row: number, usage: Usage): void {
 export function enforcePerJobLimit(s: State, row: number): true | undefined {
   const verdict = perJobVerdict(s, row);
   // A workflow that has passed a point of no return cannot be cancelled, so it is held instead.
-  const isPinned = verdict === OnExceed.reject && requestCancellation(s, row, { reason: "per-job budget exceeded" });
+  const isPinned =
+    verdict === OnExceed.reject &&
+    requestCancellation(s, row, { cause: CancelCause.BUDGET, reason: "per-job budget exceeded" });
   if (verdict === OnExceed.hold || isPinned)
     holdRunningJob(s, row, { kind: HoldKind.JOB_BUDGET, reason: `per-job budget exceeded for job "${s.jobId(row)}"` });
   return verdict > 0 || undefined;

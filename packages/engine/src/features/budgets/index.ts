@@ -14,6 +14,7 @@ import { foreignNameRefusal, selectNamespaceHint } from "../../core/placement.js
 import { canAccess, fullNameOf, fullNameRefusal, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
+import { JobState } from "../../core/tables/job-table.js";
 import { tooMuchTagWork } from "../../core/tags.js";
 import {
   defaultNamespace,
@@ -181,7 +182,11 @@ export const budgets = defineFeature({
     },
     blocksQueue: (s, queue, nowMs) => rejectsQueue(s, queue.name, nowMs) || undefined,
     beforeLease: budgetLeaseCheck,
-    leaseEnded: (s, row) => s.jobs.clearFlag(row, overridesBudget),
+    leaseRevoked: (s, row) => s.jobs.clearFlag(row, overridesBudget),
+    leaseEnded(s, row) {
+      // An approval that came while a revoked lease went on is for the next lease.
+      if (s.jobs.state(row) === JobState.active) s.jobs.clearFlag(row, overridesBudget);
+    },
     admitAck: ackOverBudget,
     recordAck: chargeAck,
     // Finding the budgets now counts their work before anything has changed.

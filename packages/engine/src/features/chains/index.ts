@@ -23,6 +23,7 @@ import { encode, textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { chainNameFor, type Tenant, writtenNameFor } from "../../core/tenant.js";
+import { resultErrorOf } from "../../lifecycle/ack.js";
 import { insertFollowUp } from "../../lifecycle/enqueue.js";
 import { isFinished } from "../../lifecycle/finished-jobs.js";
 import { addWithLineage } from "../../lifecycle/inheritance.js";
@@ -215,6 +216,7 @@ function resultFields(s: State, row: number, change: DocumentEdit | undefined): 
   const fields: JsonFields = { previous_job_id: JSON.stringify(s.jobId(row)) };
   if (change?.resultEnd) fields.previous_result = textOf(change.source, change.resultStart, change.resultEnd);
   else if (change?.resultObject) fields.previous_result = "{}";
+  else if (resultErrorOf(s, row) !== "") fields.previous_result_error = JSON.stringify(resultErrorOf(s, row));
   return fields;
 }
 

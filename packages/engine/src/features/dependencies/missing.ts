@@ -3,6 +3,7 @@
 // and the leader logs a `FailDependentsCommand` for each one that the archive does not have either.
 
 import type { FailDependentsCommand } from "@corvo/gen/corvo/internal/v1/log_pb.js";
+import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { isWorkSpent } from "../../core/command.js";
 import { tickJobsMax } from "../../core/limits.js";
 import { pageOfNewest } from "../../core/paging.js";
@@ -30,7 +31,7 @@ export function failDependents(s: State, { serial }: FailDependentsCommand): voi
   );
   for (const seq of blockedJobs(s, target, tickJobsMax)) {
     const row = liveJobRow(s, seq);
-    if (row !== -1) failWaitingJob(s, row, error);
+    if (row !== -1) failWaitingJob(s, row, FailureKind.DEPENDENCY_MISSING, error);
     if (isWorkSpent(s)) return;
   }
 }

@@ -1,7 +1,8 @@
-// Groups the failures of each queue by similar error messages. An operator can mute or resolve a group and add a note.
+// Groups the failures of each queue by their kind and similar messages. An operator can mute or resolve a group and add a note.
 
 import { ErrorGroupTextReader } from "@corvo/gen/corvo/internal/v1/stats_fast.js";
 import { ErrorGroupTextSchema } from "@corvo/gen/corvo/internal/v1/stats_pb.js";
+import type { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import { errorCause, errorWords, formatJobId, refuse } from "@corvo/protocol";
 import { command, defineFeature, perEngine } from "../../core/feature.js";
@@ -24,6 +25,7 @@ declare module "../../core/state.js" {
 export interface ErrorGroupRecord {
   id: string;
   queue: string;
+  kind: FailureKind;
   words: string;
   sample: string;
   failures: number;
@@ -87,16 +89,16 @@ export const errorGroups = defineFeature({
     },
   },
   hooks: {
-    attemptFailed(s, job, { name, namespace }, error, isDead) {
+    attemptFailed(s, job, { name, namespace }, error, isDead, kind) {
       const text = textOf(error.subarray(0, 4 * sampleCharsMax));
       const words = errorWords(text);
-      const id = errorCause(name, words);
+      const id = errorCause(name, kind, words);
       let group = groups.find(s, namespace, id);
       if (group !== undefined && queueOf(group) !== name) return; // A worker can craft an error with another group's ID.
       if (group === undefined) {
         if (!hasRoomFor(s, groups, namespace, s.options.errorGroupsMax ?? 10_000))
           findOldest(s, groups, (old) => old.namespace === namespace)?.remove();
-        group = groups.add(s, namespace, id, { queue: name, words, sample: text.slice(0, sampleCharsMax) });
+        group = groups.add(s, namespace, id, { queue: name, kind, words, sample: text.slice(0, sampleCharsMax) });
         group.firstMs = s.logTimeMs;
       }
       group.failures++;
@@ -115,13 +117,14 @@ function queueOf(group: AnyRow): string {
 }
 
 function readGroup(s: State, group: Group): ErrorGroupRecord {
-  const { queue, words, sample, note } = group.load();
+  const { queue, kind, words, sample, note } = group.load();
   const { key: id, failures, dead, firstMs, lastMs } = group;
   const state = states[group.state] === "resolved" && lastMs > group.stateSetMs ? "regressed" : states[group.state];
   const lastJobId = formatJobId(group.lastCreatedMs, group.lastSeq);
   return {
     id,
     queue,
+    kind,
     words,
     sample,
     failures,

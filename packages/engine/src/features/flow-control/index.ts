@@ -34,6 +34,7 @@ import { applyChanges, fireKeyTimers, shiftKeyTimes } from "./keys.js";
 import { limitCommands, limitMetrics, limitQueries } from "./limits.js";
 import { bindNewQueue, unbindDeletedQueue } from "./patterns.js";
 import { dropOtherShards, rebuild } from "./restore.js";
+import { keepUnits, returnUnits } from "./revoked-leases.js";
 import { Scheduler, schedulerOf } from "./scheduler.js";
 import { flowOf } from "./state.js";
 import { deletedQueueTable, keyTimerTable, limitTable, pagedTables } from "./tables.js";
@@ -77,6 +78,8 @@ export const flowControl = defineFeature({
     jobRemoved: removeTicket,
     beforeLease: (_s, queue) => schedulerOf(queue)?.leaseCheck,
     forbidsPrefetch: () => true,
+    leaseRevoked: keepUnits,
+    revokedLeaseEnded: returnUnits,
     admitReports,
     recordReports,
     queueCreated: bindNewQueue,

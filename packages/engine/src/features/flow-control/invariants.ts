@@ -7,9 +7,11 @@ import type { State } from "../../core/state.js";
 import { ensure } from "../../core/tables/invariant.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { schedulerFlag, schedulerList } from "../../core/tables/queues.js";
+import { revokedLeases } from "../../lifecycle/stopping.js";
 import { type Columns, type LinkedLists, none } from "./columns.js";
 import { capacityOf, debtOf, hasOwnCapacity, hasRoom, msUntilUnit, settingsOfKey } from "./keys.js";
 import { checkPatterns } from "./patterns.js";
+import { keyOfUnits } from "./revoked-leases.js";
 import { schedulerOf } from "./scheduler.js";
 import { type FlowState, flowOf } from "./state.js";
 import { deletedQueueTable, isKeyNode, type NamedTable, NodeKind } from "./tables.js";
@@ -32,6 +34,8 @@ export function checkFlow(s: State): void {
   const ofKeys = new Map<number, Totals>();
   const ofGroups = new Map<number, Totals>();
   checkTickets(flow, ofKeys, ofGroups);
+  for (const lease of revokedLeases(s))
+    for (const units of lease.load().units) totalsOf(ofKeys, keyOfUnits(flow, units)).unitsUsed += units.cost;
   checkKeys(flow, ofKeys);
   checkGroups(flow, ofGroups);
   checkTree(flow);
@@ -113,7 +117,10 @@ function checkKeys(flow: FlowState, totals: Map<number, Totals>): void {
       ensure(listed(flow.holders, key, uses).length === active, `${what} has the wrong holders`);
       const hasTimer = keys.timerMs.get(key) !== 0;
       const isKept = key === limit.sharedKey || hasOwnCapacity(flow, key) || keys.pausedUntilMs.get(key) !== 0;
-      ensure(jobs > 0 || isKept || (keys.debt.get(key) > 0 && hasTimer), `${what} is unused, but still exists`);
+      ensure(
+        jobs + unitsUsed > 0 || isKept || (keys.debt.get(key) > 0 && hasTimer),
+        `${what} is unused, but still exists`,
+      );
       const savingFor = keys.savingFor.get(key);
       ensure(savingFor === none || tickets.node.get(uses.ticket.get(savingFor)) !== none, `${what} saves for no job`);
       if (keys.version.get(key) === limit.version) checkKeyState(flow, key, what);

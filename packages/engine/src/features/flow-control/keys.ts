@@ -144,7 +144,8 @@ export function refreshKey(flow: FlowState, key: number, units = 0): void {
   const isFull = !hasRoom(capacity, keys.unitsUsed.get(key), savingFor === none ? 1 : uses.cost.get(savingFor));
   if (!isFull && savingFor !== none) keys.savingFor.set(key, none);
   const waitMs = msUntilUnit(capacity, debt);
-  const isUnused = keys.jobs.get(key) === 0 && !hasOwnCapacity(flow, key) && key !== limit.sharedKey;
+  const hasUsers = keys.jobs.get(key) > 0 || keys.unitsUsed.get(key) > 0;
+  const isUnused = !hasUsers && !hasOwnCapacity(flow, key) && key !== limit.sharedKey;
   if (isUnused && debt === 0 && pausedUntilMs === 0) return removeKey(flow, key);
 
   let state = isFull ? LimitKeyState.FULL : LimitKeyState.OPEN;

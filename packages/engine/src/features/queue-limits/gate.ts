@@ -29,7 +29,7 @@ export class LimitsGate implements QueueGate {
   }
 
   room(queue: Queue, nowMs: number): number {
-    const slots = this.concurrencyMax === 0 ? Infinity : Math.max(0, this.concurrencyMax - queue.active);
+    const slots = this.concurrencyMax === 0 ? Infinity : Math.max(0, this.concurrencyMax - queue.leases);
     return this.throttle === undefined ? slots : Math.min(slots, this.throttle.room(nowMs) + queue.resumable);
   }
 

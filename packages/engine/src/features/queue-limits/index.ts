@@ -123,7 +123,8 @@ function repeatsEarlierItem(s: State, r: EnqueueRequestReader, queue: Queue): bo
 
 function explainLimits({ s, row: explained, queue, name, nowMs }: ExplainSubject, reasons: Reason[]): void {
   const { concurrencyMax = 0, throttle } = limitsOf(queue) ?? {};
-  if (concurrencyMax > 0 && queue.active >= concurrencyMax) {
+  if (concurrencyMax > 0 && queue.leases >= concurrencyMax) {
+    const stopping = queue.revokedLeases > 0 ? `, ${queue.revokedLeases} still stopping` : "";
     const jobIds: string[] = [];
     const workers = new Set<string>();
     for (let row = queue.head[List.active]; row !== -1 && jobIds.length < listedMax; row = s.jobs.next(row)) {
@@ -133,9 +134,9 @@ function explainLimits({ s, row: explained, queue, name, nowMs }: ExplainSubject
     }
     reasons.push({
       code: ReasonCode.concurrencyLimit,
-      message: `Queue ${name} has reached its concurrency limit of ${concurrencyMax} (${queue.active} running).`,
+      message: `Queue ${name} has reached its concurrency limit of ${concurrencyMax} (${queue.active} running${stopping}).`,
       limit: concurrencyMax,
-      current: queue.active,
+      current: queue.leases,
       jobIds,
       workers: [...workers],
       remedy: commandFor("set-concurrency", name, concurrencyMax * 2),

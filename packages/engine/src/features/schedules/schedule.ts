@@ -4,6 +4,7 @@
 
 import { putRaw, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import type { ScheduleSlots } from "@corvo/gen/corvo/internal/v1/log_pb.js";
+import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
 import { PutScheduleRequestReader, PutScheduleRequestTag } from "@corvo/gen/corvo/v1/schedule_fast.js";
 import {
   CatchUpPolicy,
@@ -211,7 +212,7 @@ function applyOverlapPolicy(s: State, schedule: ScheduleRow, content: ScheduleCo
   const replaces = previous !== undefined && content.overlap === OverlapPolicy.CANCEL_PREVIOUS;
   // A job in a former queue of the schedule is left alone, because queue scopes are compared only with the present one.
   if (replaces && !isHeldForReview(s, previous) && isInQueue(s, schedule, previous, request.read(content.job)))
-    requestCancellation(s, previous, { reason: "replaced by the next scheduled run" });
+    requestCancellation(s, previous, { cause: CancelCause.REPLACED, reason: "replaced by the next scheduled run" });
   const waits = mustWait(s, schedule, content);
   if (waits && schedule.bufferedMs === 0) {
     schedule.bufferedMs = slotMs;

@@ -8,6 +8,7 @@
 import { FlowReader, SequenceReader } from "@corvo/gen/corvo/v1/flow_fast.js";
 import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
 import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
+import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandFlags, quoted, type Refusal, refuse } from "@corvo/protocol";
@@ -26,10 +27,13 @@ import type { Queue } from "../../core/tables/queues.js";
 import type { WaitLink } from "../../core/wait-links.js";
 import { requestCancellation } from "../../lifecycle/cancellation.js";
 import { textBytes } from "../../lifecycle/fetch.js";
+import { explainRevokedLease, revokedLeaseOf } from "../../lifecycle/stopping.js";
 import {
   append,
+  awaitRevokedLease,
   behindEarlierJob,
   checkSequences,
+  continueAfterLease,
   firstMember,
   inSequence,
   lastMember,
@@ -104,6 +108,8 @@ export const sequences = defineFeature({
       resetParking(s, row, behindEarlierJob);
       append(s, row, target, keyOf(storedOptions(s, row)), mode, s.jobs.hasFlag(row, hasRecordsFlag));
     },
+    leaseRevoked: awaitRevokedLease,
+    revokedLeaseEnded: continueAfterLease,
     jobEnded: remove,
     listWaits: (s, row, links) => void links.push(...linksAhead(s, memberOf(s, row))),
     explainJob: explainSequence,
@@ -170,7 +176,7 @@ function cancelReplacedJob(s: State, { seq, namespace }: Member, newRow: number)
   const run = (): void => {
     const row = liveJobRow(s, seq);
     if (row !== -1 && isVisible(s, row) && liveJobRow(s, newSeq) !== -1)
-      requestCancellation(s, row, { reason: `replaced by ${newId}` });
+      requestCancellation(s, row, { cause: CancelCause.REPLACED, reason: `replaced by ${newId}` });
   };
   defer(s, { namespace, bytes: textBytes(s, liveJobRow(s, seq)), run });
 }
@@ -179,7 +185,14 @@ function explainSequence({ s, row }: ExplainSubject, reasons: Reason[]): void {
   if (timesParked(s, row, behindEarlierJob) === 0) return;
   const code = ReasonCode.sequence;
   const key = textOf(keyOf(storedOptions(s, row)));
-  const first = liveJobRow(s, firstMember(s, memberOf(s, row)).seq);
+  const member = memberOf(s, row);
+  if (member.prev === 0) {
+    const lease = revokedLeaseOf(s, sequenceTable.bySerial(s, member.sequence)!.revokedSeq)!;
+    const whose = `The previous job of the sequence ${quoted(key)}`;
+    if (lease.seq !== member.seq) reasons.push({ ...explainRevokedLease(s, lease, whose), key });
+    return;
+  }
+  const first = liveJobRow(s, firstMember(s, member).seq);
   if (!isVisible(s, first)) {
     const message = `The job is waiting until the cleared jobs of the sequence ${quoted(key)} have been removed.`;
     return void reasons.push({ code, key, message });

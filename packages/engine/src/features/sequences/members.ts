@@ -1,6 +1,8 @@
 // The order of the jobs in each sequence. A sequence is a linked list of members, one for each unfinished job, and it
-// exists only while it has members. Every job except the first is parked.
+// exists only while it has members. Every job except the first is parked. While a handler that was asked to stop is
+// still running, the sequence goes on existing, and its first job is parked too.
 
+import type { RevokedLease } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
 import { defer } from "../../core/command.js";
 import { jobFlag, parkingCounter, perCommand } from "../../core/feature.js";
@@ -13,12 +15,20 @@ import { ensure } from "../../core/tables/invariant.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { linksOf, type WaitLink, WaitSearch, workOfSkippedRow } from "../../core/wait-links.js";
+import { revokedLeaseOf } from "../../lifecycle/stopping.js";
 
 export const inSequence = jobFlag(13);
 export const behindEarlierJob = parkingCounter(14, 1);
 
-/** The key is the queue's serial followed by the sequence's key. The numbers are the serials of members. */
-export const sequenceTable = defineTable({ kind: 45, owner: "namespace", numbers: ["first", "last", "lastLinked"] });
+/**
+ * The key is the queue's serial followed by the sequence's key. `revokedSeq` is the job whose revoked lease the sequence
+ * waits for, or 0. The other numbers are the serials of members.
+ */
+export const sequenceTable = defineTable({
+  kind: 45,
+  owner: "namespace",
+  numbers: ["first", "last", "lastLinked", "revokedSeq"],
+});
 
 /**
  * A job's place in its sequence. The key is `seq`, the number in the job's ID. `sequence`, `prev` and `next` are serials.
@@ -91,8 +101,8 @@ export function append(
   else {
     member.prev = sequence.last;
     memberTable.bySerial(s, sequence.last)!.next = member.serial;
-    park(s, row, behindEarlierJob);
   }
+  if (member.prev !== 0 || sequence.revokedSeq !== 0) park(s, row, behindEarlierJob);
   sequence.last = member.serial;
   s.jobs.setFlag(row, inSequence);
   return member;
@@ -163,7 +173,7 @@ function moveBefore(s: State, member: Member, next: Member, nextLinked: Member |
   next.prev = member.serial;
   if (member.prev !== 0) return void (at(member.prev).next = member.serial);
   sequence.first = member.serial;
-  resetParking(s, liveJobRow(s, member.seq), behindEarlierJob);
+  if (sequence.revokedSeq === 0) resetParking(s, liveJobRow(s, member.seq), behindEarlierJob);
   parkOvertaken(s, liveJobRow(s, next.seq));
 }
 
@@ -204,7 +214,7 @@ export function remove(s: State, row: number): void {
   leaveLinked(s, member);
   member.remove();
   s.jobs.clearFlag(row, inSequence);
-  if (prev === 0 && next === 0) return sequence.remove();
+  if (prev === 0 && next === 0 && sequence.revokedSeq === 0) return sequence.remove();
   if (next === 0) sequence.last = prev;
   else memberTable.bySerial(s, next)!.prev = prev;
   if (prev !== 0) memberTable.bySerial(s, prev)!.next = next;
@@ -214,9 +224,25 @@ export function remove(s: State, row: number): void {
   }
 }
 
+/** Keeps every job of a sequence from starting, because the lease of its running job is being revoked. */
+export function awaitRevokedLease(s: State, row: number, lease: RevokedLease): void {
+  if (!s.jobs.hasFlag(row, inSequence)) return;
+  lease.sequence = memberOf(s, row).sequence;
+  sequenceTable.bySerial(s, lease.sequence)!.revokedSeq = s.jobs.seq(row);
+  park(s, row, behindEarlierJob);
+}
+
+export function continueAfterLease(s: State, _seq: number, lease: RevokedLease): void {
+  const sequence = sequenceTable.bySerial(s, lease.sequence);
+  if (sequence === undefined) return;
+  sequence.revokedSeq = 0;
+  if (sequence.first === 0) sequence.remove();
+  else unparkFirst(s, sequence.serial);
+}
+
 function unparkFirst(s: State, serial: number): void {
   const sequence = sequenceTable.bySerial(s, serial);
-  if (sequence === undefined) return;
+  if (sequence === undefined || sequence.revokedSeq !== 0) return;
   const row = liveJobRow(s, memberTable.bySerial(s, sequence.first)!.seq);
   if (timesParked(s, row, behindEarlierJob) > 0) unpark(s, row, behindEarlierJob);
 }
@@ -263,7 +289,8 @@ export function checkSequences(s: State): void {
       ensure(row !== -1 && jobs.hasFlag(row, inSequence), `member ${serial} has no job`);
       ensure(memberOf(s, row)?.serial === serial, `member ${serial} is not found by its job`);
       const isParked = timesParked(s, row, behindEarlierJob) > 0;
-      ensure(isParked === (prev !== 0), `row ${row} must be parked if and only if it is not first in its sequence`);
+      const mustWait = prev !== 0 || sequence.revokedSeq !== 0;
+      ensure(isParked === mustWait, `row ${row} must be parked if and only if it is not next in its sequence`);
       ensure(!member.isOpen || jobs.fence(row) === 0, `row ${row} was leased, but its payload can still change`);
       if (member.isLinked) {
         const isNext = prevLinked === 0 || memberTable.bySerial(s, prevLinked)!.nextLinked === serial;
@@ -273,7 +300,8 @@ export function checkSequences(s: State): void {
       prev = serial;
       serial = member.next;
     }
-    ensure(prev !== 0 && sequence.last === prev, `sequence ${sequence.serial} is empty or has the wrong end`);
+    const isUsed = sequence.revokedSeq === 0 ? prev !== 0 : revokedLeaseOf(s, sequence.revokedSeq) !== undefined;
+    ensure(isUsed && sequence.last === prev, `sequence ${sequence.serial} is unused or has the wrong end`);
     ensure(sequence.lastLinked === prevLinked, `sequence ${sequence.serial} has the wrong linked members`);
   }
   ensure(listed === memberTable.count(s), "a member is in no sequence");

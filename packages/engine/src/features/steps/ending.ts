@@ -27,8 +27,8 @@ import { recordFailure } from "../../lifecycle/fail.js";
 import { finish } from "../../lifecycle/finish.js";
 import { holdJob, holdsOf, removeHold } from "../../lifecycle/holds.js";
 import { Inheritance } from "../../lifecycle/inheritance.js";
-import { hasLease } from "../../lifecycle/leases.js";
 import { countRun } from "../../lifecycle/statistics.js";
+import { hasLease } from "../../lifecycle/stopping.js";
 import { endSuspension, isWorkflow, parkedFlag } from "../../lifecycle/suspension.js";
 import { enqueueFor, type Report } from "./children.js";
 import { requestContinuations } from "./continuation.js";
@@ -69,7 +69,6 @@ function keepAck(run: Run, change: DocumentEdit, isCancelled: boolean): void {
     putRange(w, AckRequestTag.artifacts, ack.buf, ack.artifactsStart![i], ack.artifactsEnd![i]);
   if (isCancelled) Object.assign(change, { resultEnd: 0, resultObject: false });
   else updateWorkflow(run, { ack: w.view() });
-  if (isCancelled && change.facts !== undefined) change.facts.resultError = noBytes;
   change.artifacts = undefined;
   s.jobs.touch(row);
   changeDocument(s, row, change);
@@ -237,10 +236,11 @@ function conclude(run: Run, state: FinishedState): number {
     ? documentEdit(new AckRequestReader().read(ack), commandFlags.absentResult)
     : new DocumentEdit();
   if (state === JobState.dead) Object.assign(change, { reason, error: encodeUtf8(lastError(s, row)) });
-  const [seq, createdMs, { releaseReason }] = [journal.seq, s.jobs.createdMs(row), readFacts(s, row)];
+  const [seq, createdMs, { releaseReason, resultError }] = [journal.seq, s.jobs.createdMs(row), readFacts(s, row)];
   const event = isCompleted ? EventType.completed : state === JobState.dead ? EventType.dead : EventType.cancelled;
   s.events.add(event, seq, createdMs, finish(s, row, state, change), s.logTimeMs);
   if (state === JobState.cancelled) s.events.setReason(releaseReason);
+  if (resultError.length > 0) s.setEventData({ result_error: textOf(resultError) });
   return state;
 }
 

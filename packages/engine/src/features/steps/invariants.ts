@@ -8,7 +8,7 @@ import { ensure } from "../../core/tables/invariant.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { holdsOf, isQuestion } from "../../lifecycle/holds.js";
-import { hasLease } from "../../lifecycle/leases.js";
+import { hasLease } from "../../lifecycle/stopping.js";
 import { parkedFlag, suspendedFlag } from "../../lifecycle/suspension.js";
 import { continuationsOf, continuationTable } from "./continuation.js";
 import { findCountdown, oldestQuestion } from "./outcomes.js";

@@ -1,5 +1,5 @@
-// `time_limit_ms` limits how long one attempt may run. The lifecycle enforces the limit: heartbeats do not extend the
-// lease beyond it, and the attempt then fails like any other, so the job is retried if it has attempts left.
+// `time_limit_ms` limits how long one attempt may run. The lifecycle enforces the limit: it asks the handler to stop,
+// and fails the attempt if the handler overruns its grace period. See `lifecycle/stopping.ts`.
 
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";

@@ -39,7 +39,6 @@ import { writtenOffJobs } from "../../lifecycle/damaged-jobs.js";
 import { markAsCurrent } from "../../lifecycle/finish.js";
 import { addRowOf, isFinished, stateOfFinished } from "../../lifecycle/finished-jobs.js";
 import { holdsOf, rulesOf } from "../../lifecycle/holds.js";
-import { revokeLease } from "../../lifecycle/leases.js";
 import { parkedFlag, suspendedFlag } from "../../lifecycle/suspension.js";
 import { batchOfJob } from "../batches/index.js";
 import { heldByBudget, overridesBudget, reservesFirst, scheduleReview } from "../budgets/holds.js";
@@ -205,7 +204,7 @@ function addUnfinished(s: State, copy: Copy, queue: Queue, isOutdated: boolean):
   const { jobs } = s;
   const { job } = copy;
   const wasRunning = job.state === JobState.active;
-  const row = addRowOf(s, job, queue, copy.values.length > 0, { attemptDeadlineMs: 0 });
+  const row = addRowOf(s, job, queue, copy.values.length > 0, wasRunning ? { leaseLost: 1 } : {});
   jobs.setAttempt(row, job.attempt - Number(wasRunning));
   jobs.setFailedMs(row, job.failedMs);
   jobs.setDueMs(row, copy.dueMs);
@@ -227,7 +226,6 @@ function addUnfinished(s: State, copy: Copy, queue: Queue, isOutdated: boolean):
   if (mode === SequenceMode.REPLACE || mode === SequenceMode.CANCEL || isSupersededRun(s, row))
     holdFor(s, row, UndeleteCause.SUPERSEDED);
   if (unmetDependencyIds(s, row).some((id) => isMissing(s, id))) holdFor(s, row, UndeleteCause.MISSING_DEPENDENCY);
-  if (wasRunning) revokeLease(s, row);
   if (isOutdated) {
     // The job may have made the reservation that a person had approved.
     updateFacts(s, row, { approvedNanos: 0 });

@@ -54,6 +54,7 @@ import {
   type Tenant,
   tenantName,
 } from "../../core/tenant.js";
+import { resultErrorOf } from "../../lifecycle/ack.js";
 import { sharedSettingChanged, sharedSettingsRefusal } from "../shards/index.js";
 import {
   addDelivery,
@@ -398,6 +399,7 @@ function addCallback(s: State, row: number, state: FinishedState, { segment, off
   if (!admitDelivery(s, webhook, webhookPendingOfNamespaceMax)) return;
   const r = s.readRequest(row, request);
   const worker = s.workers.byNumber[jobs.worker(row)];
+  const resultError = resultErrorOf(s, row);
   const delivery = addDelivery(s, webhook, {
     seq: events.lastSeq + 1, // The event that reports the job's end comes next.
     type: jobStateNames[state],
@@ -408,6 +410,7 @@ function addCallback(s: State, row: number, state: FinishedState, { segment, off
     actor: events.actor,
     attempt: jobs.attempt(row),
     workerId: worker?.name.subarray(0, worker.idBytes),
+    dataJson: resultError && JSON.stringify({ result_error: resultError }),
     url: r.buf.subarray(r.callbackUrlStart, r.callbackUrlEnd),
   });
   Object.assign(delivery, { segment, offset });
