@@ -159,7 +159,8 @@ async function checkFound(log: LogStore, record: LogRecord): Promise<void> {
   }
 }
 
-function recording(log: LogStore, record: LogRecord): LogStore {
+/** Returns a log that also writes its entries to `record`. */
+export function recording(log: LogStore, record: LogRecord): LogStore {
   return new Proxy(log, {
     get(target, name) {
       if (name === "append") {

@@ -95,6 +95,22 @@ export function plainJob(record: EngineJob, iterations: readonly IterationInfo[]
   };
 }
 
+export type WorkflowRecord = ReturnType<typeof plainWorkflow>;
+
+/** Returns what the checks in `steps/` read of a job. */
+export function plainWorkflow({ id, state, attempt, holds, ending, undoing, tags }: EngineJob) {
+  return {
+    id,
+    state: jobStateNames[state] as string,
+    attempt,
+    holdIds: holds.map((hold) => hold.id),
+    isHeldForFailure: holds.some(({ kind }) => kind === HoldKind.FAILED_SEQUENCE),
+    ending,
+    undoing,
+    tags: text.decode(tags),
+  };
+}
+
 export function plainQueue(queue: EngineQueue): QueueRecord {
   const {
     name,

@@ -2,7 +2,7 @@
 // finished jobs in the archive.
 
 import { create, type DescMethod, toBinary } from "@bufbuild/protobuf";
-import { Engine, type EngineOptions, ValueUnreadable } from "@corvo/engine";
+import { Engine, type JobRecord as EngineJob, type EngineOptions, ValueUnreadable } from "@corvo/engine";
 import { StateHashCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { OutputKind } from "@corvo/gen/corvo/v1/output_pb.js";
 import { ListStepsResponseSchema } from "@corvo/gen/corvo/v1/step_pb.js";
@@ -26,7 +26,7 @@ import type {
   ScheduleRecord,
   WorkerRecord,
 } from "./model/command.js";
-import { chainIdOf, given, plainBulkTask, plainJob, plainQueue } from "./plain.js";
+import { chainIdOf, given, plainBulkTask, plainJob, plainQueue, plainWorkflow, type WorkflowRecord } from "./plain.js";
 import { encodeCommand, type WireCommand } from "./wire/commands.js";
 import { type ArchivedFact, encodeEntry, leaderCommand, withArchivedJob, withFacts } from "./wire/entry.js";
 import { decodePlain, encodePlain, toPlain } from "./wire/messages.js";
@@ -45,12 +45,14 @@ export class Subject {
   readonly archive: MemoryArchive;
   /** All entries so far, as in the log. */
   readonly #log: { index: number; bytes: Uint8Array }[] = [];
+  readonly #limits: Partial<EngineOptions>;
   #engine: Engine;
   /** The number of commands that needed a lookup in the archive. */
   archived = 0;
 
   constructor(engine?: Engine, archive = new MemoryArchive(), limits: Partial<EngineOptions> = {}) {
     this.archive = archive;
+    this.#limits = limits;
     this.#engine = engine ?? new Engine({ ...optionsFor(archive), ...limits });
   }
 
@@ -188,14 +190,25 @@ export class Subject {
   }
 
   job(id: string): JobRecord | undefined {
+    const record = this.#read(id);
+    if (!record) return undefined;
+    const iterations = this.#engine.liveIterations(parseJobId(id)!);
+    return plainJob(record, iterations ?? this.#engine.archivedIterations(this.#recordOf(id)));
+  }
+
+  workflow(id: string): WorkflowRecord | undefined {
+    const record = this.#read(id);
+    return record && plainWorkflow(record);
+  }
+
+  #read(id: string): EngineJob | undefined {
     const parsed = parseJobId(id);
     if (!parsed) throw new Error(`${id} is not a job ID`);
     const live = this.#engine.findLive(parsed);
     const seq = live ? undefined : this.#engine.finishedSeq(parsed);
     const found = seq === undefined ? undefined : this.archive.find(seq);
     const record = live ?? (found && this.#engine.readArchived(found.bytes, found.place));
-    if (record?.id !== id) return undefined;
-    return plainJob(record, this.#engine.liveIterations(parsed) ?? this.#engine.archivedIterations(found!.bytes));
+    return record?.id === id ? record : undefined;
   }
 
   /** Returns the steps of an existing job that have changed since a cursor. */
@@ -215,6 +228,11 @@ export class Subject {
 
   #recordOf(id: string): Uint8Array {
     return this.archive.find(this.#engine.finishedSeq(parseJobId(id)!)!)!.bytes;
+  }
+
+  /** Returns the commands with which the leader would resume the children of retried jobs. */
+  callsToContinue(): Command[] {
+    return this.#engine.callsToContinue(Infinity, new Set()).map((call) => ({ ...call, verb: "continueCall" }));
   }
 
   queues(): QueueRecord[] {
@@ -358,6 +376,7 @@ export class Subject {
   cut(): SubjectCut {
     const cut = this.#engine.cut();
     const archive = this.archive.copy();
+    const entries = this.#log.length;
     const read = (): Uint8Array[] => {
       const chunks: Uint8Array[] = [];
       for (let chunk = cut.next(); chunk; chunk = cut.next()) chunks.push(chunk);
@@ -368,7 +387,12 @@ export class Subject {
       index: this.#engine.appliedIndex,
       digest: this.digest(),
       read,
-      restore: async () => new Subject(await Engine.restore(optionsFor(archive), oneByOne(read())), archive),
+      restore: async () => {
+        const engine = await Engine.restore({ ...optionsFor(archive), ...this.#limits }, oneByOne(read()));
+        const restored = new Subject(engine, archive, this.#limits);
+        restored.#log.push(...this.#log.slice(0, entries));
+        return restored;
+      },
     };
   }
 
@@ -379,7 +403,7 @@ export class Subject {
 
   /** Returns a new engine that has replayed the whole log. */
   replay(): Subject {
-    const other = new Subject();
+    const other = new Subject(undefined, undefined, this.#limits);
     for (const { index, bytes } of this.#log) other.#engine.apply(bytes, index, 1);
     return other;
   }

@@ -15,7 +15,7 @@ import {
   openReplica,
 } from "@corvo/replica";
 import { ArchiveDamaged, type LogStore, type SimulatedDisk, type Storage } from "@corvo/storage";
-import { SimulatedNode } from "../node.js";
+import { type LogRecord, recording, SimulatedNode } from "../node.js";
 import { archiveSegmentBytesMax, sharedLedgersFrom } from "../subject.js";
 import { logOf, raftOf, storageOf } from "./bugs.js";
 import type { Cluster } from "./cluster.js";
@@ -40,6 +40,7 @@ export interface Process {
  * snapshots, copies and deletions of the log happen within seconds.
  */
 export class Machine {
+  readonly record: LogRecord = new Map();
   readonly disk: SimulatedDisk;
   /** The data that the node had before it rejoined, until it votes again. */
   formerData: readonly SimulatedDisk[] = [];
@@ -172,7 +173,7 @@ export class Machine {
     await peers.listen(this.address);
     peers.update(this.contacts);
     opened = await openReplica({
-      log: logOf(options.bug, storage.log),
+      log: logOf(options.bug, recording(storage.log, this.record)),
       archive: storage.archive,
       snapshots: storage.snapshots,
       core,

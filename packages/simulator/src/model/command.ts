@@ -122,6 +122,7 @@ export interface AckItem {
   holdReason?: string;
   usage?: UsageReport;
   stepStatus?: string;
+  resultError?: string;
   limits?: LimitReport[];
 }
 
@@ -159,6 +160,8 @@ type Sparse<T> = T extends (infer Item)[] ? Sparse<Item>[] : T extends object ? 
 /** The model has no steps. The workers in `steps/` send these updates, and get these results. */
 export type StepUpdate = Sparse<RequestOf<"writeSteps">["updates"][number]>;
 export type StepUpdateResult = ResponseOf<"writeSteps">["results"][number];
+export type StepStart = NonNullable<StepUpdate["start"]>[number];
+export type StepRecord = StepUpdateResult["steps"][number];
 
 export interface OutputChunk {
   jobId: string;
@@ -322,6 +325,7 @@ type HandWrittenCommand =
   | { verb: "scheduleSlots"; slots: ReportedSlots[] }
   /** The log names the dependency by the engine's `serial`, and the test looks up its job ID. */
   | { verb: "failDependents"; serial: number; dependency?: string }
+  | { verb: "continueCall"; jobId: string; parentId: string; step: string; afterStep: string }
   | { verb: "tick" }
   | { verb: "leadership"; pauseMs: number };
 

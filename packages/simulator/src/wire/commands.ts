@@ -5,6 +5,7 @@ import type { DescMessage } from "@bufbuild/protobuf";
 import { commandTable } from "@corvo/gen/corvo/commands.js";
 import { BulkChunkCommandSchema, BulkStartCommandSchema } from "@corvo/gen/corvo/internal/v1/bulk_pb.js";
 import {
+  ContinueCallCommandSchema,
   FailDependentsCommandSchema,
   FinishedJobCommandSchema,
   LeadershipCommandSchema,
@@ -32,7 +33,9 @@ export function logVerbOf(verb: Verb): LogVerb {
   return verb === "bulk" ? LogVerb.BULK_CHUNK : LogVerb[snakeCase(verb).toUpperCase() as keyof typeof LogVerb];
 }
 
-const verbs = new Map(modelledVerbs.filter((verb) => verb !== "revise").map((verb) => [logVerbOf(verb), verb]));
+/** The verbs that are decoded: those of the model, and those that the checks in `steps/` need. */
+const decodedVerbs: Verb[] = [...modelledVerbs.filter((verb) => verb !== "revise"), "writeSteps", "signal"];
+const verbs = new Map(decodedVerbs.map((verb) => [logVerbOf(verb), verb]));
 
 /** Returns the RPC method that is logged as this command. The leader's own commands have none. */
 export function methodOf(verb: Verb) {
@@ -43,6 +46,7 @@ export function methodOf(verb: Verb) {
 const internalSchemas: Partial<Record<Verb, DescMessage>> = {
   bulk: BulkChunkCommandSchema,
   bulkStart: BulkStartCommandSchema,
+  continueCall: ContinueCallCommandSchema,
   failDependents: FailDependentsCommandSchema,
   leadership: LeadershipCommandSchema,
   scheduleSlots: ScheduleSlotsCommandSchema,
