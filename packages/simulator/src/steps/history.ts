@@ -14,6 +14,7 @@ export interface SeenJob extends WorkflowRecord {
   parent?: SeenJob;
   /** Whether the job was deleted or purged. */
   isGone: boolean;
+  wasOverBudget?: boolean;
 }
 
 /** How an entry has changed a job. `before` is undefined for a new job. */
@@ -63,6 +64,8 @@ export class History {
     for (const { job, before } of changes)
       if (before && before.steps !== job.steps && !continued.includes(job.id))
         for (const step of before.steps.values()) checkRecord(job.id, step, job.steps.get(step.name));
+    for (const { type, jobId } of events)
+      if (type === "budget_exceeded") Object.assign(this.jobs.get(jobId) ?? {}, { wasOverBudget: true });
     for (const { job } of changes) for (const child of this.childrenOf(job)) child.parent ??= job;
     return changes;
   }

@@ -187,14 +187,15 @@ export class Promises {
     return steps.map(({ key }) => this.#work.get(key)).find((work) => work?.pins);
   }
 
+  /** A sequence that replaces jobs, and a budget that rejects them, are decisions that someone has made in advance. */
   #mayRollBack(job: SeenJob): boolean {
     const { parent, tags } = job;
-    if (this.#has(job, "decided") || tags === replaceableTags) return true;
+    if (this.#has(job, "decided") || tags === replaceableTags || job.wasOverBudget) return true;
     return parent !== undefined && (this.#has(parent, "letGo") || parent.isGone || this.#mayRollBack(parent));
   }
 
   #isLeased(jobId: string): boolean {
-    return !process.env.NOLEASE && this.#nowMs < (this.#leases.get(jobId)?.untilMs ?? 0);
+    return this.#nowMs < (this.#leases.get(jobId)?.untilMs ?? 0);
   }
 
   #endLease({ jobId = "", fence }: { jobId?: string; fence?: number }): void {

@@ -72,7 +72,9 @@ class Execution {
         if (state === "cancelled") throw new Error(`replay: ${jobId} may go on, but its step ${name} is cancelled`);
       }
       update.start = reached.filter(({ name, kind }) => {
-        return !records.has(name) || (kind === "run" && records.get(name)!.state === "open" && !this.#running.has(name));
+        return (
+          !records.has(name) || (kind === "run" && records.get(name)!.state === "open" && !this.#running.has(name))
+        );
       });
       if (isIdle && blocked.length + update.start.length === 0) return this.#end(handler.end, failures);
       if (blocked.length > 0 && this.#running.size === 0 && finish.length === delivered.length)
