@@ -31,6 +31,10 @@ export function showJob(job: JobRecord): string {
   if (job.costUsd > 0 && job.agent === undefined) parts.push(`cost=${job.costUsd}`);
   if (job.holdReason !== "") parts.push(`hold="${job.holdReason.replace(/job_[0-9a-f]{26}/g, "it")}"`);
   if (job.resultError !== "") parts.push(`result_error="${job.resultError}"`);
+  if (job.ending !== 0) parts.push(`ending=${jobStateNames[job.ending]}`);
+  if (job.undoCount > 0) parts.push(`undone=${job.undoneCount}/${job.undoCount}`);
+  if (job.pointOfNoReturn !== "") parts.push(`pin=${job.pointOfNoReturn}`);
+  if (job.retriedAs !== "") parts.push(`retried_as=${job.retriedAs}`);
   if (job.releases > 0) parts.push(`releases=${job.releases}`);
   if (job.releaseReason !== "") parts.push(`because="${job.releaseReason}"`);
   if (job.revisionNote !== "") parts.push(`note="${job.revisionNote}" revisions=${job.revisions}`);
@@ -77,6 +81,9 @@ export function showQueue(queue: QueueRecord): string {
     "active",
     "held",
     "scheduled",
+    "waiting",
+    "rollingBack",
+    "parked",
     "retrying",
     "completed",
     "dead",

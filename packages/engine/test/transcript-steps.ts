@@ -1,95 +1,144 @@
 // The transcript lines for durable steps.
 //
-// `write A WORD... until=a,b count=2` writes steps for a job with its current fence, and suspends it if there is `until`. It
-// shows the records that have changed since the job's previous `write`. `steps A` lists all records. These are the words:
+// `write A WORD...` sends one update with the job's current fence and cursor. It shows the action, the functions to run and
+// the records that the update has changed. `steps A` lists all records. A step's branch is its name up to the last slash.
 //
-//   run:NAME:RESULT:USD   failed:NAME   sleep:NAME:MS   wait:NAME:SIGNALS:MS   first:NAME:STEPS:SIGNALS   ask:NAME:QUESTION:MS
-//   call:NAME:QUEUE:SEQUENCE   detach:NAME:QUEUE   later:NAME:QUEUE:MS   reserve:NAME:USD   settle:NAME:USD   handled:NAME
-//   replace:NAME:QUEUE:SEQUENCE   undo:NAME:KEY
-//   begin:NAME:ATTEMPTS   throw:NAME:ATTEMPTS   cancel:NAME   skip:NAME:VERSION   payload:NAME:QUEUE:FINGERPRINT
+// These words start a step:
+//   begin:NAME:ATTEMPTS   undo:NAME:QUEUE   pin:NAME   reserve:NAME:USD   group:NAME   patch:NAME
+//   sleep:NAME:MS   wait:NAME:SIGNALS:MS   first:NAME:CHILDREN:SIGNALS   ask:NAME:QUESTION:MS
+//   call:NAME:QUEUE:SEQUENCE   start:NAME:QUEUE:SEQUENCE   detach:NAME:QUEUE:SEQUENCE   later:NAME:QUEUE:MS
+// These end the latest run of a function. If it has no record yet, an earlier update starts it:
+//   run:NAME:RESULT:USD   tokens:NAME:COUNT   throw:NAME:MS:USD   discard:NAME   snooze:NAME:MS   failed:NAME (its only attempt)
 //
-// `after=VERSION`, `inserted=1`, `uncancellable=1`, `undo=KEY`, `running=1`, `further=COUNT` and `late=MS` set the fields with similar names.
+// `suspend=COUNT`, `park=TEXT`, `further=COUNT`, `branch=`, `run=`, `fence=` and `force_replay=1` set the fields with those
+// names. With `stale=1`, the update has the cursor that the job's previous `write` has returned.
 //
-// `continue-calls` does what the leader does by itself after a retried job has got its lease.
+// `continue-calls` does what the leader does by itself after a workflow has been retried. `preview A` previews a retry.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { encodeContinueCallCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
-import { encodeWriteStepsRequest, type StepWriteInit } from "@corvo/gen/corvo/v1/step_fast.js";
+import {
+  encodeWriteStepsRequest,
+  type StepFinishInit,
+  type StepStartInit,
+  type StepUpdateInit,
+} from "@corvo/gen/corvo/v1/step_fast.js";
 import {
   StepAction,
+  StepKind,
   type StepRecord,
   StepState,
-  type StepUpdateResult,
-  WaitTrigger,
+  UndoState,
   WriteStepsResponseSchema,
 } from "@corvo/gen/corvo/v1/step_pb.js";
-import { parseJobId, Verb } from "@corvo/protocol";
+import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { isRefusal, parseJobId, Verb } from "@corvo/protocol";
 import { jobStateNames } from "../src/core/tables/job-table.js";
 import type { Bench } from "./kit.js";
 import type { TranscriptNames } from "./transcript-names.js";
 import type { LineTools } from "./transcript-schedules.js";
 import { list } from "./transcript-words.js";
 
-/** The latest result of each job in each transcript. */
-const latestResults = new WeakMap<Bench, Map<string, StepUpdateResult>>();
+type Tools = LineTools & { names: TranscriptNames };
 
-export function stepLine(
-  tools: LineTools & { names: TranscriptNames },
-  verb: string,
-  words: string[],
-  args: Map<string, string>,
-): string | undefined {
+/** The fence and the cursor of each job's latest `write`, in each transcript. */
+const latestWrites = new WeakMap<Bench, Map<string, { fence: number; cursor: string }>>();
+
+export function stepLine(tools: Tools, verb: string, words: string[], args: Map<string, string>): string | undefined {
   if (verb === "continue-calls") return continueCalls(tools);
-  if (verb !== "write" && verb !== "steps") return undefined;
-  const { bench, names, given, told } = tools;
+  if (verb !== "write" && verb !== "steps" && verb !== "preview") return undefined;
+  const { bench, names } = tools;
   const jobId = names.jobId(words[0]);
+  if (verb === "write") return names.text(write(tools, jobId, words.slice(1), args));
+  if (verb === "preview") return names.text(preview(bench, jobId, args));
   const page = listSteps(bench, jobId);
-  if (verb === "steps") {
-    if (page === undefined) return "not found";
-    const unread = page.unreadSignals.map(({ name, valueJson }) => `unread ${name} ${valueJson}`);
-    const generations = Object.entries(page.generations).map(([name, count]) => `generation ${name} ${count}`);
-    return names.text([...page.steps.map(showStep), ...unread, ...generations].join(" | ") || "none");
-  }
-  const results = latestResults.get(bench) ?? new Map<string, StepUpdateResult>();
-  latestResults.set(bench, results);
-  const update = {
-    jobId,
-    fence: Number(args.get("fence") ?? bench.job(jobId)?.fence ?? 0),
-    cursor: results.get(jobId)?.cursor,
-    steps: words.slice(1).map((word) => ({
-      afterVersion: Number(args.get("after") ?? page?.version ?? 0),
-      inserted: args.has("inserted"),
-      uncancellable: args.has("uncancellable"),
-      undoKey: args.get("undo"),
-      ...parseWrite(word),
-    })),
-    hasRunningSteps: args.has("running"),
-    furtherSteps: Number(args.get("further") ?? 0),
-    lateMs: Number(args.get("late") ?? 0),
-    suspend: args.has("until") ? { steps: list(args.get("until")), count: Number(args.get("count") ?? 0) } : undefined,
-  };
-  return told(
-    given(Verb.WRITE_STEPS, (w) => encodeWriteStepsRequest(w, { updates: [update] })),
-    (bytes) => {
-      const [result] = fromBinary(WriteStepsResponseSchema, bytes).results;
-      const { error, state, attemptsLeft, steps, hasMore, retryAfterMs, action, lingerMs } = result;
-      const advice = action ? ` action=${StepAction[action].toLowerCase()}` : "";
-      if (error !== undefined) return names.text(`${error.reason}: ${error.message} (${error.field})${advice}`);
-      if (hasMore) results.delete(jobId);
-      else results.set(jobId, result);
-      return names.text(
-        [
-          `${state} left=${attemptsLeft}${hasMore ? " has_more" : ""}${retryAfterMs ? ` retry_after=${retryAfterMs}` : ""}${advice}${result.cancelling ? " cancelling" : ""}${lingerMs ? ` linger=${lingerMs}` : ""}`,
-          ...steps.map(showStep),
-        ].join(" | "),
-      );
-    },
-  );
+  if (page === undefined) return "not found";
+  const steps = page.steps.toSorted((a, b) => a.createdVersion - b.createdVersion);
+  const unread = page.unreadSignals.map(({ name, valueJson }) => `unread ${name} ${valueJson}`);
+  const show = (step: StepRecord): string => (args.has("keys") ? `${step.name} ${step.key}`.trim() : showStep(step));
+  return names.text([...steps.map(show), ...unread].join(" | ") || "none");
 }
 
-/** Continues the dormant calls as the leader would, and shows the state of each child afterwards. */
-function continueCalls({ bench, names, given, told }: LineTools & { names: TranscriptNames }): string {
+function write({ bench, given, told }: Tools, jobId: string, words: string[], args: Map<string, string>): string {
+  const writes = latestWrites.get(bench) ?? new Map();
+  latestWrites.set(bench, writes);
+  const fence = Number(args.get("fence") ?? (bench.job(jobId)?.fence || writes.get(jobId)?.fence) ?? 0);
+  const send = (update: StepUpdateInit) => {
+    const request = { updates: [{ jobId, fence, ...update }], forceReplay: args.has("force_replay") };
+    return given(Verb.WRITE_STEPS, (w) => encodeWriteStepsRequest(w, request));
+  };
+  const { before, start, finish } = parseUpdate(words, listSteps(bench, jobId)?.steps ?? []);
+  if (before.length > 0) send({ start: before });
+  const update = {
+    cursor: args.has("stale") ? writes.get(jobId)?.cursor : listSteps(bench, jobId)?.cursor,
+    finish: finish.map((one) => ({ ...one, run: Number(args.get("run") ?? one.run) })),
+    start: start.map((one) => ({ ...one, branch: args.get("branch") ?? one.branch })),
+    suspend: args.has("suspend") ? { count: Number(args.get("suspend")) } : undefined,
+    park: args.get("park"),
+    furtherSteps: Number(args.get("further") ?? 0),
+  };
+  return told(send(update), (bytes) => {
+    const [{ action, error, run, steps, cursor }] = fromBinary(WriteStepsResponseSchema, bytes).results;
+    const word = action === StepAction.UNSPECIFIED ? "ok" : StepAction[action].toLowerCase();
+    if (error !== undefined) return `${word} ${error.reason}: ${error.message} (${error.field})`;
+    writes.set(jobId, { fence, cursor });
+    return [run.length > 0 ? `run ${run}` : word, ...steps.map(showStep)].join(" | ");
+  });
+}
+
+/** Returns the parts of an update, and the functions that have to be started `before` it. */
+export function parseUpdate(words: string[], records: Pick<StepRecord, "name" | "runs">[]) {
+  const update = { before: [] as StepStartInit[], start: [] as StepStartInit[], finish: [] as StepFinishInit[] };
+  for (const word of words) {
+    const [kind, name, first, second] = word.split(/(?<!:):(?!:)/);
+    const named = { name, branch: name.slice(0, name.lastIndexOf("/") + 1) };
+    const finish = parseFinish(kind, first, second);
+    const known = records.find((record) => record.name === name);
+    if (finish === undefined) update.start.push({ ...named, ...parseStart(kind, first, second) });
+    else update.finish.push({ name, run: known?.runs ?? 1, ...finish });
+    if (finish && !known) update.before.push({ ...named, kind: StepKind.RUN, maxAttempts: Number(kind === "failed") });
+  }
+  return update;
+}
+
+function parseFinish(kind: string, first: string, second: string): StepFinishInit | undefined {
+  const usage = second === undefined ? undefined : { costUsd: Number(second) };
+  const finishes: Record<string, StepFinishInit> = {
+    run: { resultJson: first, usage },
+    tokens: { usage: { outputTokens: Number(first) } },
+    throw: { error: "boom", retryAfterMs: first ? Number(first) : undefined, usage },
+    failed: { error: "boom" },
+    discard: { error: "no", discard: true },
+    snooze: { retryAfterMs: Number(first) },
+  };
+  return finishes[kind];
+}
+
+function parseStart(kind: string, first: string, second: string): StepStartInit {
+  const timeoutMs = second === undefined ? undefined : Number(second);
+  const job = { queue: first, flow: second === undefined ? undefined : { sequence: { key: second } } };
+  const starts: Record<string, StepStartInit> = {
+    begin: { kind: StepKind.RUN, maxAttempts: Number(first ?? 0) },
+    undo: { kind: StepKind.RUN, undo: job },
+    pin: { kind: StepKind.RUN, irreversible: true },
+    reserve: { kind: StepKind.RUN, reserveUsd: Number(first), undo: second ? { queue: second } : undefined },
+    group: { kind: StepKind.GROUP },
+    patch: { kind: StepKind.PATCH },
+    sleep: { kind: StepKind.SLEEP, wait: { timeoutMs: Number(first) } },
+    wait: { kind: StepKind.WAIT, wait: { signals: list(first), timeoutMs } },
+    first: { kind: StepKind.WAIT, wait: { children: list(first), signals: list(second) } },
+    ask: { kind: StepKind.QUESTION, wait: { question: first, timeoutMs } },
+    call: { kind: StepKind.CALL, child: job },
+    later: { kind: StepKind.CALL, child: { queue: first, delayMs: timeoutMs } },
+    start: { kind: StepKind.START, child: job },
+    detach: { kind: StepKind.START, child: job, detached: true },
+  };
+  if (!(kind in starts)) throw new Error(`no such word: ${kind}`);
+  return starts[kind];
+}
+
+/** Continues the dormant steps as the leader would, and shows the state of each job afterwards. */
+function continueCalls({ bench, names, given, told }: Tools): string {
   const outcomes = bench.engine.callsToContinue(100, new Set()).map((call) =>
     told(
       given(Verb.CONTINUE_CALL, (w) => encodeContinueCallCommand(w, call)),
@@ -99,33 +148,15 @@ function continueCalls({ bench, names, given, told }: LineTools & { names: Trans
   return names.text(outcomes.join(", ") || "none");
 }
 
-export function parseWrite(word: string): StepWriteInit {
-  const [kind, name, first, second] = word.split(/(?<!:):(?!:)/);
-  const timeoutMs = second === undefined ? undefined : Number(second);
-  const job = { queue: first, flow: second === undefined ? undefined : { sequence: { key: second } } };
-  const writes: Record<string, StepWriteInit> = {
-    run: { run: { resultJson: first, usage: second === undefined ? undefined : { costUsd: Number(second) } } },
-    tokens: { run: { usage: { outputTokens: Number(first) } } },
-    reserve: { reserveUsd: Number(first) },
-    settle: { settle: { costUsd: Number(first) } },
-    failed: { run: { error: "boom" } },
-    handled: { handled: true },
-    begin: { begin: true, maxAttempts: Number(first ?? 0) },
-    throw: { run: { error: "boom", retryable: true }, maxAttempts: Number(first ?? 0) },
-    cancel: { cancel: true },
-    undo: { undoKey: first },
-    skip: { skipSignal: "it is not a number", afterVersion: Number(first) },
-    payload: { call: { job: { queue: first }, fingerprint: second } },
-    sleep: { wait: { timeoutMs: Number(first) } },
-    wait: { wait: { signals: list(first), timeoutMs } },
-    first: { wait: { steps: list(first), signals: list(second) } },
-    ask: { wait: { question: first, timeoutMs } },
-    call: { call: { job } },
-    replace: { call: { job: { queue: first, flow: { sequence: { key: second, mode: SequenceMode.CANCEL } } } } },
-    later: { call: { job: { queue: first, delayMs: timeoutMs } } },
-    detach: { call: { job, detached: true } },
-  };
-  return { name, ...writes[kind] };
+function preview(bench: Bench, jobId: string, args: Map<string, string>): string {
+  const { engine, archive } = bench;
+  const options = { asNew: args.has("as_new"), fromStep: args.get("from_step") ?? "" };
+  const result =
+    engine.previewLiveRetry(parseJobId(jobId)!, options) ??
+    engine.previewRetry(archive.records.get(bench.job(jobId)!.seq)!.bytes, options);
+  if (isRefusal(result)) return `refused ${result.reason}`;
+  const show = (steps: typeof result.keptSteps) => steps.map(({ name, undone }) => (undone ? `${name}(undone)` : name));
+  return `keeps [${show(result.keptSteps)}] repeats [${show(result.repeatedSteps)}]`;
 }
 
 /** Returns one page of the steps of an unfinished or a finished job. */
@@ -139,35 +170,23 @@ export function listSteps(bench: Bench, jobId: string, cursor = "") {
 }
 
 function showStep(step: StepRecord): string {
-  const { name, state, childJobId, trigger, triggerName, resultJson, errorReason, error, approved, note } = step;
-  const by = trigger && `by ${WaitTrigger[trigger].toLowerCase()}`;
-  const answer = trigger === WaitTrigger.ANSWER && (approved ? "yes" : "no");
+  const { state, reason, usage } = step;
+  const undos = step.undos.map((undo) => `${undo.step} ${UndoState[undo.state].toLowerCase()} ${undo.jobId}`.trim());
   const parts = [
-    name,
-    StepState[state].toLowerCase(),
+    step.name,
+    reason ? FailureReason[reason].toLowerCase() : StepState[state].toLowerCase(),
     state === StepState.OPEN && step.holdId,
-    childJobId,
-    by,
-    triggerName,
-    answer,
-    note,
-  ];
-  const { reservedUsd, usage, costEstimated } = step;
-  const costs = [
-    reservedUsd && `reserved=${reservedUsd}`,
+    step.childJobId,
+    (step.signal || step.child) && `by ${step.signal || step.child}`,
+    step.resultJson,
+    step.error ? JSON.stringify(step.error).replaceAll('\\"', "'") : step.note,
+    step.runs > 1 && `runs=${step.runs}`,
+    state === StepState.OPEN && step.failures > 0 && `failures=${step.failures}`,
+    step.irreversible && "irreversible",
+    step.reservedUsd && `reserved=${step.reservedUsd}`,
     usage && `cost=${usage.costUsd}`,
-    costEstimated && "estimated",
+    step.costEstimated && "estimated",
+    undos.length > 0 && `undo(${undos.join(", ")})`,
   ];
-  return [
-    ...parts,
-    resultJson,
-    errorReason,
-    error,
-    step.handledVersion && "(handled)",
-    step.undoKey && "(undo)",
-    step.childUndone && "(child undone)",
-    ...costs,
-  ]
-    .filter(Boolean)
-    .join(" ");
+  return parts.filter(Boolean).join(" ");
 }

@@ -183,7 +183,6 @@ export function workerLine(
             delayMs: Number(args.get("delay") ?? 0),
             cancel: args.has("cancel"),
             countAttempt: args.has("counted"),
-            betweenSteps: args.has("between_steps"),
             reason: args.get("because"),
             ...claim,
             requestId,
@@ -210,6 +209,8 @@ export function workerLine(
             backtrace: args.get("backtrace"),
             retryAfterMs: args.has("after") ? Number(args.get("after")) : undefined,
             final: args.has("final"),
+            reason: pb.FailureReason[args.get("reason")?.toUpperCase() as keyof typeof pb.FailureReason],
+            failedSteps: list(args.get("steps")),
             ...claim,
             requestId,
           }),
@@ -361,6 +362,10 @@ function leased(r: pb.FetchBatchJob | pb.FetchResponse, names: TranscriptNames):
       `agent=${r.agent.iteration}/${r.agent.maxIterations}${r.agent.totalCostUsd > 0 ? ` cost=${r.agent.totalCostUsd}` : ""}`,
     );
   if (r.timeLimitMs > 0) parts.push(`time_limit=${r.timeLimitMs}${"startNow" in r && r.startNow ? " start_now" : ""}`);
+  if (r.undoing !== undefined) {
+    const { jobId, name, key, completed, resultJson } = r.undoing;
+    parts.push(names.text(`undoing ${name} of ${jobId} key=${key} ${completed ? `result=${resultJson}` : "uncertain"}`));
+  }
   if (r.releases > 0) parts.push(`releases=${r.releases}`);
   if (r.revisionNote !== "") parts.push(`note="${r.revisionNote}"`);
   return parts.join(" ");

@@ -146,8 +146,19 @@ export class Transcript {
           }),
         );
         return "done";
+      case "expire-finished": {
+        const ms = Number(args.get("after"));
+        const retention = { completedMs: ms, deadMs: ms, cancelledMs: ms };
+        given(Verb.PURGE, (w) => encodePurgeCommand(w, { retention }));
+        return "done";
+      }
       case "show":
         return this.show(words[0]);
+      case "state":
+        return words.map((word) => `${word} ${jobStateNames[bench.job(names.jobId(word))?.state ?? 0] || "gone"}`).join(", ");
+      case "advance":
+        given(Verb.TICK, () => {});
+        return `next timer ${this.timer()}`;
       case "holds": {
         const { state, holds } = bench.job(id)!;
         const shown = holds.map((hold) => `${hold.id} ${HoldKind[hold.kind].toLowerCase()} ${hold.reason}`.trim());

@@ -140,6 +140,9 @@ const (
 	UndeleteCause_UNDELETE_CAUSE_QUEUE_DELETED UndeleteCause = 3
 	// The job's parent no longer waits for it.
 	UndeleteCause_UNDELETE_CAUSE_ORPHANED UndeleteCause = 4
+	// The job was interrupted, failed or was cancelled during the time that its parent was deleted. Approve it to run it
+	// again, or reject it to fail its parent's step.
+	UndeleteCause_UNDELETE_CAUSE_STOPPED_CHILD UndeleteCause = 5
 	// A later job of the same sequence or schedule may have taken this job's place. Approve this job if it still has to
 	// run, and otherwise delete it.
 	UndeleteCause_UNDELETE_CAUSE_SUPERSEDED UndeleteCause = 6
@@ -157,6 +160,7 @@ var (
 		2: "UNDELETE_CAUSE_RUNNING",
 		3: "UNDELETE_CAUSE_QUEUE_DELETED",
 		4: "UNDELETE_CAUSE_ORPHANED",
+		5: "UNDELETE_CAUSE_STOPPED_CHILD",
 		6: "UNDELETE_CAUSE_SUPERSEDED",
 		7: "UNDELETE_CAUSE_MISSING_DEPENDENCY",
 		8: "UNDELETE_CAUSE_MISSING_CHILDREN",
@@ -167,6 +171,7 @@ var (
 		"UNDELETE_CAUSE_RUNNING":            2,
 		"UNDELETE_CAUSE_QUEUE_DELETED":      3,
 		"UNDELETE_CAUSE_ORPHANED":           4,
+		"UNDELETE_CAUSE_STOPPED_CHILD":      5,
 		"UNDELETE_CAUSE_SUPERSEDED":         6,
 		"UNDELETE_CAUSE_MISSING_DEPENDENCY": 7,
 		"UNDELETE_CAUSE_MISSING_CHILDREN":   8,
@@ -344,13 +349,14 @@ const file_corvo_v1_hold_proto_rawDesc = "" +
 	"\x12HOLD_KIND_QUESTION\x10\v\x12\x16\n" +
 	"\x12HOLD_KIND_REJECTED\x10\f\x12\x16\n" +
 	"\x12HOLD_KIND_IMPORTED\x10\r\x12\x17\n" +
-	"\x13HOLD_KIND_UNDELETED\x10\x0f*\x92\x02\n" +
+	"\x13HOLD_KIND_UNDELETED\x10\x0f*\xb4\x02\n" +
 	"\rUndeleteCause\x12\x1e\n" +
 	"\x1aUNDELETE_CAUSE_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17UNDELETE_CAUSE_OUTDATED\x10\x01\x12\x1a\n" +
 	"\x16UNDELETE_CAUSE_RUNNING\x10\x02\x12 \n" +
 	"\x1cUNDELETE_CAUSE_QUEUE_DELETED\x10\x03\x12\x1b\n" +
-	"\x17UNDELETE_CAUSE_ORPHANED\x10\x04\x12\x1d\n" +
+	"\x17UNDELETE_CAUSE_ORPHANED\x10\x04\x12 \n" +
+	"\x1cUNDELETE_CAUSE_STOPPED_CHILD\x10\x05\x12\x1d\n" +
 	"\x19UNDELETE_CAUSE_SUPERSEDED\x10\x06\x12%\n" +
 	"!UNDELETE_CAUSE_MISSING_DEPENDENCY\x10\a\x12#\n" +
 	"\x1fUNDELETE_CAUSE_MISSING_CHILDREN\x10\bB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"

@@ -35,6 +35,7 @@ class UndeleteCause(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     UNDELETE_CAUSE_RUNNING: _ClassVar[UndeleteCause]
     UNDELETE_CAUSE_QUEUE_DELETED: _ClassVar[UndeleteCause]
     UNDELETE_CAUSE_ORPHANED: _ClassVar[UndeleteCause]
+    UNDELETE_CAUSE_STOPPED_CHILD: _ClassVar[UndeleteCause]
     UNDELETE_CAUSE_SUPERSEDED: _ClassVar[UndeleteCause]
     UNDELETE_CAUSE_MISSING_DEPENDENCY: _ClassVar[UndeleteCause]
     UNDELETE_CAUSE_MISSING_CHILDREN: _ClassVar[UndeleteCause]
@@ -58,6 +59,7 @@ UNDELETE_CAUSE_OUTDATED: UndeleteCause
 UNDELETE_CAUSE_RUNNING: UndeleteCause
 UNDELETE_CAUSE_QUEUE_DELETED: UndeleteCause
 UNDELETE_CAUSE_ORPHANED: UndeleteCause
+UNDELETE_CAUSE_STOPPED_CHILD: UndeleteCause
 UNDELETE_CAUSE_SUPERSEDED: UndeleteCause
 UNDELETE_CAUSE_MISSING_DEPENDENCY: UndeleteCause
 UNDELETE_CAUSE_MISSING_CHILDREN: UndeleteCause

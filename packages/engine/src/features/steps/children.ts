@@ -177,7 +177,7 @@ export function takeOutcome(run: Run, step: Step, report: Report): void {
   step.hasStoppedChild = false;
   if (wasStopped && !isEnding) return makeDormant(run, step, true);
   endDormancy(run, step);
-  step.hasChild = false;
+  step.hasChild = step.wasUndeleted = false;
   if (!detached) {
     run.journal.children--;
     if (report.hasUndone) updateWorkflow(run, { hasUndone: true });

@@ -159,6 +159,8 @@ export function continueCall(s: State, { jobId, parentId, step, afterStep }: Con
   if (!dormant?.isDormant || childIdOf(dormant) !== jobId) return undefined;
   // The leader proposes many commands at once, so an earlier one may have been rejected.
   if (findStep(run, afterStep)?.isDormant) return refuse("WRONG_STATE", "An earlier child has to continue first.");
+  const child = findChild(run, jobId);
+  if (child >= 0) return void attachChild(run, dormant, child);
   const report = resumeOrReport(s, dormant.resumesChild && endingOf(run) === 0);
   if (report === undefined || isRefusal(report)) return report;
   // Losing the record of a child is nobody's decision, so it must not turn an outage into a rollback.
@@ -191,7 +193,7 @@ function lostJob(error: string): Report {
 function resumeOrReport(s: State, resumes: boolean): Report | Refusal | undefined {
   const job = findTargetJob(s, s.command);
   if (isRefusal(job)) return job.reason === "DATA_LOST" ? lostJob("The job's record is damaged on disk.") : job;
-  if (job.row >= 0) return undefined; // It was undeleted, which has connected it with its parent.
+  if (job.row >= 0) return undefined; // An undo job has been undeleted.
   if (job.state === 0) return { state: 0, text: noBytes };
   const report = archivedReport(archivedJob);
   if (job.state === JobState.completed) {

@@ -22,6 +22,8 @@ export const undeleteHoldReasons = {
     "The job's queue was paused or limited, and has lost those settings because it was deleted. Set them again, and then approve the job.",
   [UndeleteCause.ORPHANED]:
     "The job's parent no longer waits for it. Undelete the parent if it was deleted too. If it is parked or dead, retry it and then approve this job. Otherwise delete this job, or cancel and approve it if its undos still have to run.",
+  [UndeleteCause.STOPPED_CHILD]:
+    "The job was interrupted, failed or was cancelled while its parent was deleted. Approve it to let it run again, or reject it to fail its parent's step.",
   [UndeleteCause.SUPERSEDED]:
     "A later job of the same sequence or schedule may have replaced this one. Approve it if it still has to run, and otherwise delete it.",
   [UndeleteCause.MISSING_DEPENDENCY]:

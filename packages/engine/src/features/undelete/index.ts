@@ -16,7 +16,7 @@ import { usesSteps } from "../steps/tables.js";
 import { undeleteHoldRules } from "./approval.js";
 import { idsToLookUp, offerFinished, offerUnfinished, readCopy } from "./copies.js";
 import { hasExpired, latestUndelete, undeleteJobs } from "./restore.js";
-import { findMissingChildren, missingChildren } from "./workflows.js";
+import { findMissingChildren, holdStoppedChild, missingChildren } from "./workflows.js";
 
 /** The keys are the IDs of the clusters from which this server was restored, directly or in several steps. */
 const formerClusters = defineTable({ kind: 39, owner: "server", administrative: true });
@@ -56,6 +56,7 @@ export const undelete = defineFeature({
       offerFinished(s, job, findQueueByFullName(s, job.buf, job.queueStart, job.queueEnd)!);
     },
     jobRemoved: (s, row) => findMissingChildren(s, row)?.remove(),
+    revived: (s, row, _request, job) => holdStoppedChild(s, row, job),
     queueDestroyed: offerFinishedJobsOf,
   },
 });

@@ -65,7 +65,7 @@ const writtenOff = perCommand(writtenOffJobs);
 const takenKeyNote = "Another job has taken one of the job's keys, and may repeat its work. Check that job.";
 /** The records of finished children are in the archive, so the command cannot tell which of these cases applies. */
 const stoppedChildrenNote =
-  "Some of the job's children have ended or begun to roll back. A child that has run an undo cannot continue, so its step fails. The other children continue.";
+  "Some of the job's children have ended or begun to roll back. A child that has run an undo cannot continue, so its step fails. The other children continue, but those that were running or have failed are held first.";
 
 interface Outcome {
   jobId: string;

@@ -5,9 +5,10 @@
 
 import { type ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { UndeleteCause } from "@corvo/gen/corvo/v1/hold_pb.js";
+import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
 import { StepKind, UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { formatJobId } from "@corvo/protocol";
+import { formatJobId, Verb } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { readDocument } from "../../core/document.js";
 import { findJob, liveJobRow, notFound, visibleJobRow } from "../../core/resolve.js";
@@ -17,6 +18,7 @@ import { numericKey, textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { tenantOf } from "../../core/tenant.js";
+import { holdLater } from "../../lifecycle/holds.js";
 import { addContinuation, attachChild, awaitChild, findChild } from "../steps/continuation.js";
 import { advanceSoon, rest } from "../steps/ending.js";
 import { cancelStep, isSuspended } from "../steps/outcomes.js";
@@ -27,7 +29,7 @@ import { stopChildren, stopSoon } from "../steps/stopping.js";
 import { endingOf, findRun, findRunBySeq, openStepsOf, type Run, type Step, stepsOf } from "../steps/tables.js";
 import { currentUndo } from "../steps/undos.js";
 import { indexAwaitedSteps } from "../steps/waiting.js";
-import { findHold, holdFor, release } from "./holds.js";
+import { findHold, holdFor, holdWith, release } from "./holds.js";
 
 /** Connects a job that has come back with its relatives. The holds for its own reasons must be in place. */
 export function rejoinWorkflow(s: State, row: number, job: ArchivedJobReader): void {
@@ -36,6 +38,7 @@ export function rejoinWorkflow(s: State, row: number, job: ArchivedJobReader): v
   if (run === undefined) return;
   for (const step of stepsOf(run)) forgetDeletion(run, step);
   awaitChildren(run);
+  markStoppedChildren(run);
   joinChildren(run);
   if (isSuspended(run)) indexAwaitedSteps(run, openStepsOf(run));
   if (endingOf(run) === 0) return;
@@ -128,6 +131,22 @@ export function hasStoppedChildren(s: State, row: number): boolean {
   const run = findRun(s, row);
   if (run === undefined || endingOf(run) !== 0 || findHold(s, row, UndeleteCause.MISSING_CHILDREN)) return false;
   return stepsOf(run).some(({ isDormant, hasStoppedChild }) => isDormant || hasStoppedChild);
+}
+
+function markStoppedChildren(run: Run): void {
+  for (const step of stepsOf(run)) if (step.isDormant || step.hasStoppedChild) step.wasUndeleted = true;
+}
+
+/** Nobody has asked to retry a child that its undeleted parent continues, so it is held unless it was only waiting. */
+export function holdStoppedChild(s: State, row: number, job: ArchivedJobReader): void {
+  const step = s.command.verb === Verb.CONTINUE_CALL ? findOrigin(s, row)?.step : undefined;
+  if (!step?.wasUndeleted) return;
+  step.wasUndeleted = false;
+  const run = findRun(s, row);
+  if (run !== undefined) markStoppedChildren(run);
+  const { cancelCause, leaseLost } = new JobDocumentReader().read(job.buf, job.documentStart, job.documentEnd);
+  const wasWaiting = job.state === JobState.cancelled && cancelCause === CancelCause.PARENT && !leaseLost;
+  if (!wasWaiting) holdLater(s, row, holdWith(UndeleteCause.STOPPED_CHILD));
 }
 
 /** Lets a step wait for its child again if that child was deleted, and no handler can have seen the failure. */
