@@ -364,7 +364,9 @@ function leased(r: pb.FetchBatchJob | pb.FetchResponse, names: TranscriptNames):
   if (r.timeLimitMs > 0) parts.push(`time_limit=${r.timeLimitMs}${"startNow" in r && r.startNow ? " start_now" : ""}`);
   if (r.undoing !== undefined) {
     const { jobId, name, key, completed, resultJson } = r.undoing;
-    parts.push(names.text(`undoing ${name} of ${jobId} key=${key} ${completed ? `result=${resultJson}` : "uncertain"}`));
+    parts.push(
+      names.text(`undoing ${name} of ${jobId} key=${key} ${completed ? `result=${resultJson}` : "uncertain"}`),
+    );
   }
   if (r.releases > 0) parts.push(`releases=${r.releases}`);
   if (r.revisionNote !== "") parts.push(`note="${r.revisionNote}"`);

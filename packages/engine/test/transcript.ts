@@ -155,7 +155,9 @@ export class Transcript {
       case "show":
         return this.show(words[0]);
       case "state":
-        return words.map((word) => `${word} ${jobStateNames[bench.job(names.jobId(word))?.state ?? 0] || "gone"}`).join(", ");
+        return words
+          .map((word) => `${word} ${jobStateNames[bench.job(names.jobId(word))?.state ?? 0] || "gone"}`)
+          .join(", ");
       case "advance":
         given(Verb.TICK, () => {});
         return `next timer ${this.timer()}`;

@@ -1,7 +1,8 @@
 // Lets a worker hand a job back without failing it, for example when it shuts down or wants to snooze the job.
 
-import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
+import { CancelCause, FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { ReleaseRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits, type Refusal, refuse } from "@corvo/protocol";
 import { type Command, respondWithStatus } from "../core/command.js";
 import { changeDocument, type DocumentEdit, edit, readFacts } from "../core/document.js";
@@ -9,13 +10,14 @@ import { noteBytesMax } from "../core/limits.js";
 import { assign, enter, enterFirst, leave } from "../core/lists.js";
 import { findClaimedJob, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { cutText, textOf } from "../core/tables/bytes.js";
+import { cutText, encodeUtf8, noBytes, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
+import { failAttempt } from "./fail.js";
 import { finish } from "./finish.js";
-import { applyReports, isStaleLease, staleFence } from "./leases.js";
-import { endReportedLease } from "./stopping.js";
+import { applyReports, isStaleLease, staleFence, timeLimitOf } from "./leases.js";
+import { endReportedLease, stopCauseOf } from "./stopping.js";
 import { isWorkflow } from "./suspension.js";
 
 const reader = new ReleaseRequestReader();
@@ -36,6 +38,13 @@ export function release(s: State, c: Command): Refusal | undefined {
   if (isStaleLease(s, row, r)) return staleFence(s, id(), r);
   const refusal = applyReports(s, row, r);
   if (refusal !== undefined) return refusal;
+  if (!r.cancel && r.delayMs <= 0 && isStuckAtTimeLimit(s, row)) {
+    const failure = Object.assign(edit.clear(noBytes), { kind: FailureKind.TIME_LIMIT });
+    failure.error = encodeUtf8(timeLimitOf(s, row)!.error);
+    failAttempt(s, row, failure, {});
+    if (s.needsResponse) respondWithStatus(s.out, "released");
+    return undefined;
+  }
   const seq = jobs.seq(row);
   const createdMs = jobs.createdMs(row);
   const change = changeOf(s, row, r);
@@ -51,6 +60,13 @@ export function release(s: State, c: Command): Refusal | undefined {
   s.events.setReason(change.facts!.releaseReason);
   if (s.needsResponse) respondWithStatus(s.out, r.cancel ? "cancelled" : "released");
   return undefined;
+}
+
+/** Reports whether its time limit has stopped a job that uses steps before it got anywhere. */
+function isStuckAtTimeLimit(s: State, row: number): boolean {
+  const flags = s.jobs.flags(row);
+  if (stopCauseOf(s, row) !== StopCause.TIME_LIMIT) return false;
+  return s.hooks.countSteps.first(flags, s, row) !== undefined && !s.hooks.excusesAttempt.first(flags, s, row, true);
 }
 
 /** Collects the new checkpoint, the reason for the release and the number of releases. */

@@ -4,10 +4,12 @@
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { jobFlag } from "../core/feature.js";
 import { assign, enter, leave, makePending } from "../core/lists.js";
+import { liveJobRow } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState, Suspicion } from "../core/tables/job-table.js";
 import { resumesAttempt } from "../core/tables/queues.js";
+import { lineageOf } from "./ancestors.js";
 import { holdJob, holdsOf, isHeldForReview, isQuestion, type NewHold, removeHold } from "./holds.js";
 
 export const suspendedFlag = jobFlag(17);
@@ -17,6 +19,12 @@ export const parkedFlag = jobFlag(21);
 /** Reports whether an unfinished job has recorded a step, or was parked before it could. */
 export function isWorkflow(s: State, row: number): boolean {
   return s.jobs.hasFlag(row, parkedFlag) || Boolean(s.hooks.countSteps.first(s.jobs.flags(row), s, row));
+}
+
+/** Reports whether a job or one of its ancestors is parked. */
+export function isInParkedWorkflow(s: State, row: number): boolean {
+  const rows = [row, ...lineageOf(s, row).ancestors.map((seq) => liveJobRow(s, seq))];
+  return rows.some((one) => one !== -1 && s.jobs.hasFlag(one, parkedFlag));
 }
 
 /** Takes an active job from its worker without counting the attempt. Call `suspend` or `resume` next. */

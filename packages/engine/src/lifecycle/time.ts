@@ -18,6 +18,7 @@ import { failAttempt } from "./fail.js";
 import { finish } from "./finish.js";
 import { interruptWorker, timeLimitOf } from "./leases.js";
 import { graceEndsMs } from "./stopping.js";
+import { isInParkedWorkflow } from "./suspension.js";
 
 const leaseText = encodeUtf8("lease expired: the worker stopped responding");
 const expiredText = encodeUtf8("job expired");
@@ -91,6 +92,11 @@ function expire(s: State, row: number): void {
   const { jobs } = s;
   jobs.keep(row);
   if (!isVisible(s, row)) return s.expiries.remove(row);
+  // Nobody can tell how long a parked workflow waits for a person, so its children lose their expiry.
+  if (isInParkedWorkflow(s, row)) {
+    s.expiries.remove(row);
+    return jobs.setExpireMs(row, -jobs.expireMs(row));
+  }
   failWaitingJob(s, row, FailureKind.EXPIRED, expiredText, EventType.expired);
 }
 

@@ -1155,6 +1155,8 @@ func (x *JobFailure) GetKind() uint32 {
 // What a lease keeps after its job has stopped being active. See `lifecycle/stopping.ts` in the engine.
 type RevokedLease struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
+	// The sequence number of the workflow that has enqueued the job, and whose rollback waits for the lease.
+	ParentSeq float64 `protobuf:"fixed64,15,opt,name=parent_seq,json=parentSeq,proto3" json:"parent_seq,omitempty"`
 	// The ID of the worker that holds the lease.
 	WorkerId []byte `protobuf:"bytes,1,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
 	// The serial of the sequence whose next job waits for the lease, or 0.
@@ -1193,6 +1195,13 @@ func (x *RevokedLease) ProtoReflect() protoreflect.Message {
 // Deprecated: Use RevokedLease.ProtoReflect.Descriptor instead.
 func (*RevokedLease) Descriptor() ([]byte, []int) {
 	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *RevokedLease) GetParentSeq() float64 {
+	if x != nil {
+		return x.ParentSeq
+	}
+	return 0
 }
 
 func (x *RevokedLease) GetWorkerId() []byte {
@@ -1704,8 +1713,10 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\tworker_id\x18\x05 \x01(\fR\bworkerId\x12,\n" +
 	"\rstarted_at_ms\x18\x06 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\vstartedAtMs\x12%\n" +
 	"\x0eworker_version\x18\a \x01(\fR\rworkerVersion\x12\x12\n" +
-	"\x04kind\x18\b \x01(\rR\x04kind:\x06\x9a\xb5\x18\x02\b\x01\"{\n" +
-	"\fRevokedLease\x12\x1b\n" +
+	"\x04kind\x18\b \x01(\rR\x04kind:\x06\x9a\xb5\x18\x02\b\x01\"\x9a\x01\n" +
+	"\fRevokedLease\x12\x1d\n" +
+	"\n" +
+	"parent_seq\x18\x0f \x01(\x01R\tparentSeq\x12\x1b\n" +
 	"\tworker_id\x18\x01 \x01(\fR\bworkerId\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x01R\bsequence\x122\n" +
 	"\x05units\x18\x03 \x03(\v2\x1c.corvo.internal.v1.HeldUnitsR\x05units\"G\n" +

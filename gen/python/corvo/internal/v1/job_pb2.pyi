@@ -218,13 +218,15 @@ class JobFailure(_message.Message):
 
 class RevokedLease(_message.Message):
     __slots__ = ()
+    PARENT_SEQ_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     SEQUENCE_FIELD_NUMBER: _ClassVar[int]
     UNITS_FIELD_NUMBER: _ClassVar[int]
+    parent_seq: float
     worker_id: bytes
     sequence: float
     units: _containers.RepeatedCompositeFieldContainer[HeldUnits]
-    def __init__(self, worker_id: _Optional[bytes] = ..., sequence: _Optional[float] = ..., units: _Optional[_Iterable[_Union[HeldUnits, _Mapping]]] = ...) -> None: ...
+    def __init__(self, parent_seq: _Optional[float] = ..., worker_id: _Optional[bytes] = ..., sequence: _Optional[float] = ..., units: _Optional[_Iterable[_Union[HeldUnits, _Mapping]]] = ...) -> None: ...
 
 class HeldUnits(_message.Message):
     __slots__ = ()

@@ -1,7 +1,7 @@
 // The ledger of reservations: money that running jobs have announced they will spend, and have not reported yet. It
 // decides whether another amount fits a job's limits, so that jobs in parallel cannot overrun a budget together.
 //
-// Only an active job has a reservation. Whoever reserves must set it back to 0 in the hook `leaseEnded`.
+// Only a job with a lease has a reservation. Whoever reserves must set it back to 0 in the hook `leaseEnded`.
 
 import { liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
@@ -9,8 +9,8 @@ import { defineTable, type RowIn } from "../../core/table.js";
 import { numericKey } from "../../core/tables/bytes.js";
 import { noNamespace } from "../../core/tables/entities.js";
 import { ensure } from "../../core/tables/invariant.js";
-import { JobState } from "../../core/tables/job-table.js";
 import { lineageOf, payersOf } from "../../lifecycle/ancestors.js";
+import { hasLease } from "../../lifecycle/stopping.js";
 import {
   type BudgetRow,
   budgetKey,
@@ -112,7 +112,7 @@ export function recountReservations(s: State): void {
 export function checkReservations(s: State): void {
   for (const { seq } of reservationTable.rows(s)) {
     const row = liveJobRow(s, seq);
-    ensure(row !== -1 && s.jobs.state(row) === JobState.active, `job ${seq} has a reservation but no lease`);
+    ensure(row !== -1 && hasLease(s, seq), `job ${seq} has a reservation but no lease`);
   }
 }
 

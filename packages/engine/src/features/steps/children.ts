@@ -15,9 +15,10 @@ import { defer } from "../../core/command.js";
 import { type DocumentEdit, type JobFacts, readDocument, updateFacts } from "../../core/document.js";
 import { liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { cutText, encodeUtf8, noBytes, textOf } from "../../core/tables/bytes.js";
+import { cutText, encodeUtf8, noBytes } from "../../core/tables/bytes.js";
 import { type FinishedState, JobState } from "../../core/tables/job-table.js";
 import { storeValue } from "../../core/values.js";
+import { resultErrorOf } from "../../lifecycle/ack.js";
 import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { EnqueueOutcome, insertPrevalidated } from "../../lifecycle/enqueue.js";
 import { checkJobs } from "../../lifecycle/enqueue-list.js";
@@ -156,9 +157,7 @@ function reportOf(s: State, row: number, state: FinishedState | 0, change: Docum
   if (state === JobState.completed) report.text = change!.source.subarray(change!.resultStart, change!.resultEnd);
   if (state === JobState.dead)
     report.text = change!.error ?? change!.source.subarray(change!.errorStart, change!.errorEnd);
-  const { buf, resultErrorStart, resultErrorEnd } = readDocument(s, row);
-  const resultError = change?.facts?.resultError ?? buf.subarray(resultErrorStart, resultErrorEnd);
-  if (state === JobState.completed) report.resultError = textOf(resultError);
+  if (state === JobState.completed) report.resultError = resultErrorOf(s, row);
   const run = findRun(s, row);
   if (run === undefined) return report;
   report.pin = pinForAncestors(run);
@@ -211,8 +210,9 @@ function outcomeOf(run: Run, { state, text, reason, resultError }: Report): { ou
   if (state === JobState.cancelled) return { outcome: failed(FailureReason.CANCELLED, "The child job was cancelled.") };
   if (state === JobState.dead) {
     const error = text.subarray(0, cutText(text, 0, text.length, errorBytesMax));
+    const fallback = reason === FailureReason.REJECTED ? "The child job was rejected." : "The child job is dead.";
     const fits = error.length > 0 && hasRoom(run, error.length);
-    return { outcome: failed(reason || FailureReason.EXHAUSTED, fits ? error : "The child job is dead.") };
+    return { outcome: failed(reason || FailureReason.EXHAUSTED, fits ? error : fallback) };
   }
   if (!resultError && (text.length === 0 || hasRoom(run, countedSize(text.length))))
     return { outcome: { state: StepState.COMPLETED, resultJson: storeValue(run.s, run.row, text) } };

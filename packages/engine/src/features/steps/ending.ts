@@ -35,9 +35,19 @@ import { requestContinuations } from "./continuation.js";
 import { undoDeadlock } from "./deadlocks.js";
 import { cancelStep, isSuspended } from "./outcomes.js";
 import { hasUndos, pinOf, reportToAncestors } from "./pins.js";
-import { moveCursor } from "./records.js";
+import { moveCursor, readStep } from "./records.js";
 import { mayEndNow, stopChildren } from "./stopping.js";
-import { endingOf, findRun, findRunBySeq, openStepsOf, type Run, type Undo, updateWorkflow } from "./tables.js";
+import {
+  endingOf,
+  findRun,
+  findRunBySeq,
+  openStepsOf,
+  type Run,
+  type Step,
+  stepsOf,
+  type Undo,
+  updateWorkflow,
+} from "./tables.js";
 import { currentUndo, describeUndo, setUndoState } from "./undos.js";
 
 /** Decides what becomes of a workflow that its handler or a reviewer has ended, and returns its new state. */
@@ -144,7 +154,7 @@ export function advance(run: Run): number {
   const { s, row, journal } = run;
   const ending = endingOf(run) as FinishedState | 0;
   if (ending === 0 || s.jobs.state(row) === JobState.active) return s.jobs.state(row);
-  const isAlone = journal.children === 0 && !hasLease(s, journal.seq);
+  const isAlone = journal.children === 0 && !awaitsLease(run);
   const undo = isAlone && ending !== JobState.completed ? currentUndo(run) : undefined;
   if (isAlone && undo === undefined) return conclude(run, ending);
   // A pinned child that could not be cancelled may have handed over undos since.
@@ -154,6 +164,14 @@ export function advance(run: Run): number {
   }
   if (rest(run) === JobState.rollingBack && undo !== undefined) startUndo(run, undo);
   return s.jobs.state(row);
+}
+
+/** Reports whether a worker may still be running a job, or one of its children that has finished. */
+export function awaitsLease(run: Run): boolean {
+  const { s, journal } = run;
+  const hasChildOnWorker = (step: Step): boolean =>
+    step.childSeq !== 0 && hasLease(s, step.childSeq) && !readStep(step).detached;
+  return hasLease(s, journal.seq) || stepsOf(run).some(hasChildOnWorker);
 }
 
 /** The holds with which a person pauses a rollback. The others only keep a handler from running. */

@@ -73,6 +73,7 @@ export function finishFunction(run: Run, step: Step, finish: Omit<Finish, "name"
     if (discard && irreversible) reviewPins(run);
     return;
   }
+  run.journal.hasAdvanced ||= failures > before;
   const dueMs = s.logTimeMs + (retryAfterMs ?? backoffMs(s, row, failures));
   changeStep(run, step, { ...cost, ...(error !== undefined && { error, failures }), deadline: toTimestamp(dueMs) });
   if (endingOf(run) === 0) step.dueMs = Math.max(1, dueMs);

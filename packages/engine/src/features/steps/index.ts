@@ -6,6 +6,7 @@ import { putRange, putText, type Writer } from "@corvo/gen/corvo/fast/runtime.js
 import { ContinueCallCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { StepKind, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { FetchBatchJobTag, HeartbeatJobResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { refuse, Verb } from "@corvo/protocol";
 import { type DocumentEdit, readDocument, updateFacts } from "../../core/document.js";
 import { command, defineFeature, internalCommand, onTimer, rawCommand } from "../../core/feature.js";
@@ -14,6 +15,7 @@ import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { isVisible, tenantOfJob, tenantOfQueue, visibleJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { type FinishedState, JobState } from "../../core/tables/job-table.js";
+import { stopCauseOf } from "../../lifecycle/stopping.js";
 import { parkedFlag } from "../../lifecycle/suspension.js";
 import { countReservation, uncountReservation } from "../budgets/reservations.js";
 import { reportToParent } from "./children.js";
@@ -33,6 +35,7 @@ import { checkSteps } from "./invariants.js";
 import { forgetKeptChildren, keepForParent, keptChildTable, listKeptChildren } from "./kept-children.js";
 import { previewLiveRetry, previewRetry, valuesOfNewJob } from "./new-job.js";
 import { finishStep, isSuspended, wake } from "./outcomes.js";
+import { findParent } from "./pins.js";
 import { questionRules } from "./questions.js";
 import { archivedSteps, currentCursor, liveSteps } from "./read.js";
 import { clearJournal, closeJournal } from "./restore.js";
@@ -130,11 +133,16 @@ export const steps = defineFeature({
     },
     leased(s, row) {
       const journal = findJournal(s, row);
-      if (journal !== undefined) journal.wasToldToStop = journal.hasNewOutcome = false;
+      if (journal !== undefined) journal.wasToldToStop = journal.hasAdvanced = false;
     },
-    excusesAttempt(s, row, isRelease) {
-      const run = findRun(s, row);
-      return (isRelease ? run?.journal.wasToldToStop : run && runningFunctions(run).length > 0) || undefined;
+    excusesAttempt,
+    leaseRevoked(s, row, kept) {
+      const parent = s.jobs.hasFlag(row, usesSteps) ? findParent(s, row) : undefined;
+      if (parent !== undefined) kept.parentSeq = parent.journal.seq;
+    },
+    revokedLeaseEnded(s, _seq, { parentSeq }) {
+      const parent = parentSeq === 0 ? undefined : findRunBySeq(s, parentSeq);
+      if (parent !== undefined && endingOf(parent) !== 0) advanceSoon(parent);
     },
     leaseEnded,
     extendFinalError: warnOfFinalFailure,
@@ -182,6 +190,15 @@ export const steps = defineFeature({
 function putCursor(s: State, row: number, out: Writer, tag: number): void {
   const cursor = currentCursor(s, row);
   if (cursor !== "") putText(out, tag, cursor);
+}
+
+/** A job that its time limit stops again and again must use attempts of some kind, or it would run for ever. */
+function excusesAttempt(s: State, row: number, isRelease: boolean): true | undefined {
+  const run = findRun(s, row);
+  if (run === undefined) return undefined;
+  const { wasToldToStop, hasAdvanced } = run.journal;
+  if (isRelease && stopCauseOf(s, row) === StopCause.UNSPECIFIED) return wasToldToStop || undefined;
+  return (isRelease && (hasAdvanced || endingOf(run) !== 0)) || runningFunctions(run).length > 0 || undefined;
 }
 
 function leaseEnded(s: State, row: number, change: DocumentEdit | undefined): void {

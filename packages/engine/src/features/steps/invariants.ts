@@ -11,6 +11,7 @@ import { holdsOf, isQuestion } from "../../lifecycle/holds.js";
 import { hasLease } from "../../lifecycle/stopping.js";
 import { parkedFlag, suspendedFlag } from "../../lifecycle/suspension.js";
 import { continuationsOf, continuationTable } from "./continuation.js";
+import { awaitsLease } from "./ending.js";
 import { findCountdown, oldestQuestion } from "./outcomes.js";
 import { findStep, nameOf, readStep } from "./records.js";
 import {
@@ -116,6 +117,6 @@ function checkState(run: Run): void {
     expected === (state >= JobState.waiting ? state : 0),
     `row ${row} is in state ${state} instead of ${expected}`,
   );
-  const isMoving = isParked || journal.children > 0 || journal.dueMs !== 0 || hasLease(s, journal.seq);
+  const isMoving = isParked || journal.children > 0 || journal.dueMs !== 0 || awaitsLease(run);
   ensure(ending === 0 || isMoving, `row ${row} would never finish`);
 }

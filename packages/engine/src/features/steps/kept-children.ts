@@ -8,8 +8,7 @@ import { defineTable, type RowIn } from "../../core/table.js";
 import type { ArchivePlace } from "../../core/tables/archive.js";
 import { numericKey } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
-import { lineageOf } from "../../lifecycle/ancestors.js";
-import { parkedFlag } from "../../lifecycle/suspension.js";
+import { isInParkedWorkflow } from "../../lifecycle/suspension.js";
 import { findParent } from "./pins.js";
 import { countAsListed, type Run } from "./tables.js";
 
@@ -49,12 +48,9 @@ function isCurrent(s: State, { seq, queueSerial, state, segment, offset }: KeptC
 }
 
 export function listKeptChildren(s: State, needed: NeededRecord[]): void {
-  const isParked = (seq: number): boolean =>
-    liveJobRow(s, seq) !== -1 && s.jobs.hasFlag(liveJobRow(s, seq), parkedFlag);
   for (const kept of keptChildTable.rows(s)) {
     const { ownerSeq, seq, queueSerial, segment, offset, state } = kept;
-    const family = [ownerSeq, ...lineageOf(s, liveJobRow(s, ownerSeq)).ancestors];
-    if (family.some(isParked) && isCurrent(s, kept))
+    if (isInParkedWorkflow(s, liveJobRow(s, ownerSeq)) && isCurrent(s, kept))
       needed.push({ seq, queue: s.queueBySerial(queueSerial), segment, offset, state });
   }
 }

@@ -41,7 +41,7 @@ export function cancelStep(run: Run, step: Step): void {
 
 /** Makes the running attempt, or else the next one, count as the job's first. */
 export function noteOutcome({ s, row, journal }: Run): void {
-  if (!journal.hasNewOutcome) journal.hasNewOutcome = true;
+  if (!journal.hasAdvanced) journal.hasAdvanced = true;
   const attemptsBefore = s.jobs.attempt(row) - (s.jobs.state(row) === JobState.active ? 1 : 0);
   if (attemptsBefore !== readDocument(s, row).attemptsBefore) updateFacts(s, row, { attemptsBefore });
 }

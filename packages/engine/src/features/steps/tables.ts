@@ -35,7 +35,7 @@ const workOfListedRow = 32;
  * - `size` is the size of the steps and undos, and counts towards `limits.stepsBytesMax`.
  * - `children` counts what the job's end has to wait for: its children, its undo job, and the leases that outlive them.
  * - `childrenWithUndos` counts the steps with `childHasUndos`.
- * - `wasToldToStop` and `hasNewOutcome` describe the latest lease.
+ * - `wasToldToStop` is about the latest lease. So is `hasAdvanced`, which says that a step has got an outcome or used an attempt.
  * - `isForced` tells a job that is finishing to stop its children without their undos.
  */
 export const journalTable = defineTable({
@@ -46,7 +46,7 @@ export const journalTable = defineTable({
   rowsOfJob: (s, row): AnyRow[] => [findJournal(s, row) ?? []].flat(),
   numbers: ["seq", "lastStep", "lastOpen", "lastSignal", "lastUndo", "epochFence", "epochSerial", "childrenWithUndos"],
   integers: ["version", "steps", "size", "children"],
-  flags: ["wasToldToStop", "hasNewOutcome", "hasAnnouncedRollback", "isForced"],
+  flags: ["wasToldToStop", "hasAdvanced", "hasAnnouncedRollback", "isForced"],
 });
 export type Journal = RowIn<typeof journalTable>;
 
@@ -73,7 +73,16 @@ export const stepTable = defineTable({
   rowsOfJob: (s, row): AnyRow[] => listRows(s, stepTable, findJournal(s, row)?.lastStep),
   numbers: ["prev", "next", "prevOpen", "nextOpen", "jobSeq", "childSeq", "lastListener", "continuation"],
   integers: ["version", "kind", "size"],
-  flags: ["isOpen", "isRunning", "hasChild", "isDormant", "resumesChild", "childHasUndos", "hasStoppedChild", "wasUndeleted"],
+  flags: [
+    "isOpen",
+    "isRunning",
+    "hasChild",
+    "isDormant",
+    "resumesChild",
+    "childHasUndos",
+    "hasStoppedChild",
+    "wasUndeleted",
+  ],
 });
 export type Step = RowIn<typeof stepTable>;
 

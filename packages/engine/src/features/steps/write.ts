@@ -11,6 +11,7 @@ import {
   WriteStepsResponseTag,
 } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepAction, StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isRefusal, putRejectedUpdate, type Refusal, refuse } from "@corvo/protocol";
 import { badMessage, type Command, isWorkSpent } from "../../core/command.js";
 import { findClaimedJob, notFound, tenantOfJob } from "../../core/resolve.js";
@@ -22,6 +23,7 @@ import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { Inheritance } from "../../lifecycle/inheritance.js";
 import { applyReports, staleFence } from "../../lifecycle/leases.js";
+import { findRevokedLease, revokedLeaseOf, stopCauseOf } from "../../lifecycle/stopping.js";
 import { parkedFlag } from "../../lifecycle/suspension.js";
 import { type Excess, enforcePerJobLimit, holdForReservation } from "../budgets/enforcement.js";
 import { startChild } from "./children.js";
@@ -37,6 +39,7 @@ import { startWait } from "./waits.js";
 
 /** An update that has passed all checks. */
 interface Update {
+  /** It is negative if the job has finished, and its worker still has to give up the lease. */
   row: number;
   cursor: string;
   finishes: Finish[];
@@ -73,7 +76,7 @@ export function writeSteps(s: State, c: Command): undefined {
     if (isRefusal(update)) putRejectedUpdate(out, update);
     else {
       encodeStepUpdateResult(out, reply);
-      if (s.jobs.state(update.row) !== 0)
+      if (update.row >= 0 && s.jobs.state(update.row) !== 0)
         putChanges(s, update.row, update.cursor, update.finishes.length + update.starts.length);
     }
     endMessage(out, at);
@@ -86,9 +89,10 @@ function admitUpdate(s: State, buf: Uint8Array, start: number, end: number): Upd
     const r = updateReader.read(buf, start, end);
     const row = findLeasedJob(s, r);
     if (isRefusal(row)) return row;
+    if (row < 0) return { row, cursor: "", finishes: [], starts: [], suspendFor: 0, mistake: "" };
     if (s.tenant.allNamespaces) s.tenant = tenantOfJob(s, row);
     const mistake = textOf(buf, r.parkStart, r.parkEnd);
-    const mayStart = mistake === "" && s.jobs.state(row) === JobState.active && !mustStop(s, row);
+    const mayStart = mistake === "" && !mustStop(s, row);
     const suspension = r.hasSuspend ? suspensionReader.read(buf, r.suspendStart, r.suspendEnd) : undefined;
     const update = {
       row,
@@ -109,11 +113,14 @@ function findLeasedJob(s: State, r: StepUpdateReader): number | Refusal {
   const { buf, jobIdStart, jobIdEnd, fence } = r;
   const row = findClaimedJob(s, buf, jobIdStart, jobIdEnd);
   const id = (): string => textOf(buf, jobIdStart, jobIdEnd);
+  const claim = { buf, fence, attempt: 0, workerIdStart: 0, workerIdEnd: 0 };
+  if ((row < 0 || s.jobs.state(row) !== JobState.active) && findRevokedLease(s, jobIdStart, jobIdEnd, claim))
+    return row;
   if (row === notFound) return refuse("NOT_FOUND", `job ${id()} not found`, { field: "job_id" });
   if (row < 0 || !(s.jobs.state(row) === JobState.active || wasSuspendedByLease(s, row)))
     return refuse("WRONG_STATE", `job ${id()} is not active`, { field: "job_id" });
   if (fence === s.jobs.fence(row)) return row;
-  return staleFence(s, id(), { buf, fence, attempt: 0, workerIdStart: 0, workerIdEnd: 0 });
+  return staleFence(s, id(), claim);
 }
 
 /** Reports whether a job's latest lease has suspended it, and the job has neither been parked nor begun to end since. */
@@ -127,11 +134,13 @@ function wasSuspendedByLease({ jobs }: State, row: number): boolean {
 
 /** Reports whether a job may start no more steps under its lease. */
 function mustStop(s: State, row: number): boolean {
+  if (s.jobs.state(row) !== JobState.active || stopCauseOf(s, row) !== StopCause.UNSPECIFIED) return true;
   return s.jobs.hasFlag(row, cancellingFlag) || findJournal(s, row)?.wasToldToStop || isAboutToBeStopped(s, row);
 }
 
 function applyUpdate(s: State, update: Update, forcesReplay: boolean): Reply {
   const { row, finishes, mistake } = update;
+  if (row < 0) return { action: StepAction.STOP };
   if (mistake === "" && wasSuspendedByLease(s, row)) return { action: StepAction.SUSPENDED };
   const isUpToDate = update.suspendFor > 0 && update.cursor === currentCursor(s, row);
   const run: Run = { ...findOrAddRun(s, row), isByWorker: true };
@@ -139,7 +148,7 @@ function applyUpdate(s: State, update: Update, forcesReplay: boolean): Reply {
   if (mistake !== "") return parkForMistake(run, mistake);
   // Usage that was reserved never stops the job, because its next reservation does.
   if (finished.hasUnreservedCost && s.jobs.state(row) === JobState.active) enforcePerJobLimit(s, row);
-  if (s.jobs.state(row) !== JobState.active) return { action: StepAction.LEASE_LOST };
+  if (s.jobs.state(row) === 0) return { action: StepAction.STOP };
   if (mustStop(s, row) || (forcesReplay && finished.hasOutcome)) {
     run.journal.wasToldToStop = true;
     return { action: StepAction.STOP };
@@ -193,11 +202,12 @@ function applyStarts(run: Run, starts: Start[]) {
 
 function parkForMistake(run: Run, mistake: string): Reply {
   const { s, row } = run;
+  const action = revokedLeaseOf(s, run.journal.seq) ? StepAction.STOP : StepAction.LEASE_LOST;
   abandonFunctions(run);
   if (s.jobs.hasFlag(row, cancellingFlag)) deferEnd(s, row, { state: JobState.cancelled });
   else {
     markStartedWorkflow(s, row);
     parkWithError(run, mistake, FailureKind.STEP_MISTAKE);
   }
-  return { action: StepAction.LEASE_LOST };
+  return { action };
 }
