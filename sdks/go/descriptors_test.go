@@ -37,8 +37,10 @@ var notOffered = map[string][]string{
 		"ListQueuesRequest.trend", "GetQueueRequest.trend", "SearchJobsRequest.why", "DeleteApiKeyRequest.by_name",
 		"DeclareSchedulesRequest.take_over", "ListQueuesRequest.pattern",
 	},
-	"only package client creates chains":            {"EnqueueRequest.chain"},
-	"a worker sets it for a job with steps":         {"ReleaseRequest.between_steps"},
+	"only package client creates chains": {"EnqueueRequest.chain"},
+	"only a worker sets it": {
+		"FetchBatchRequest.stop_grace_ms", "AckRequest.result_error", "FailRequest.reason", "FailRequest.failed_steps",
+	},
 	"only a worker fetches by a pattern":            {"FetchBatchRequest.pattern"},
 	"a worker has a single queue set":               {"QueueSelector.exclude"},
 	"a worker repeats its declaration instead":      {"DeclareSchedulesRequest.force"},
@@ -119,8 +121,8 @@ func TestItemsAndFollowUpsHaveTheFieldsOfAnEnqueueRequest(t *testing.T) {
 
 // isSetForAllCalls reports whether Client.prepare sets a field.
 func isSetForAllCalls(field protoreflect.FieldDescriptor) bool {
-	return slices.Contains([]protoreflect.Name{"request_id", "note", "hold_id", "from_step", "from_start", "keep_steps", "if_state", "min_index", "validate_only"}, field.Name()) ||
-		field.FullName() == "corvo.v1.CancelJobRequest.force" || field.FullName() == "corvo.v1.RetryJobRequest.force"
+	return slices.Contains([]protoreflect.Name{"request_id", "note", "hold_id", "from_step", "as_new", "skip_undo", "undo_anyway", "if_state", "min_index", "validate_only"}, field.Name()) ||
+		field.FullName() == "corvo.v1.CancelJobRequest.force" || field.FullName() == "corvo.v1.DeleteJobRequest.force"
 }
 
 // isHidden reports whether a field is for the server's own use.

@@ -314,11 +314,7 @@ func (c *Client) Heartbeat(ctx context.Context, jobs map[string]Heartbeat) (map[
 }
 
 func heartbeatResultOf(job *corvov1.HeartbeatJobResponse) HeartbeatResult {
-	result := HeartbeatResult{Lost: worker.IsLost(job), LeaseExpiresAt: convert.TimeOf(job.LeaseExpiresAt), OverBudget: job.BudgetExceeded}
-	if job.Stop != corvov1.StopCause_STOP_CAUSE_UNSPECIFIED {
-		result.Stop = convert.EnumWord("STOP_CAUSE_", job.Stop)
-	}
-	return result
+	return HeartbeatResult{worker.IsLost(job), convert.EnumWord("STOP_CAUSE_", job.Stop), convert.TimeOf(job.LeaseExpiresAt), job.BudgetExceeded}
 }
 
 const stopAtTimeLimit = "time_limit"

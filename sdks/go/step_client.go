@@ -121,9 +121,7 @@ func stepInfoOf(r *corvov1.StepRecord) StepInfo {
 		HoldID: r.HoldId, Actor: r.Actor, Note: r.Note, ChildJobID: r.ChildJobId, Detached: r.Detached,
 		ReservedUSD: r.ReservedUsd, CostEstimated: r.CostEstimated,
 		Failures: int(r.Failures), MaxAttempts: int(r.MaxAttempts), Irreversible: r.Irreversible,
-	}
-	if r.State == corvov1.StepState_STEP_STATE_FAILED {
-		info.Reason = FailureReason(convert.EnumWord("FAILURE_REASON_", r.Reason))
+		Reason: FailureReason(convert.EnumWord("FAILURE_REASON_", r.Reason)),
 	}
 	for _, undo := range r.Undos {
 		info.Undos = append(info.Undos, StepUndo{undo.Step, undo.Queue, convert.EnumWord("UNDO_STATE_", undo.State), undo.JobId})

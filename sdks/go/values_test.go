@@ -51,13 +51,20 @@ func TestTextThatJSONWouldChangeIsRejected(t *testing.T) {
 	} {
 		_, ofEnqueue := client.Enqueue(Within(t), corvo.To("q", value))
 		_, ofList := client.EnqueueMany(Within(t), corvo.Add(corvo.To("q", value)))
-		for _, err := range []error{ofEnqueue, ofList, new(corvo.Delivery).SetResult(value)} {
+		for _, err := range []error{ofEnqueue, ofList} {
 			if !errors.Is(err, corvo.InvalidArgument) || !strings.Contains(err.Error(), "UTF-8") {
 				t.Errorf("%T: %v", value, err)
 			}
 		}
 	}
-	Must(t, new(corvo.Delivery).SetResult([]any{json.RawMessage(`"\ufffd"`), []byte("caf\xe9")}))
+	if !isStorable([]any{json.RawMessage(`"\ufffd"`), []byte("caf\xe9")}) {
+		t.Error("valid text or bytes were rejected")
+	}
+}
+
+func isStorable(result any) bool {
+	job := new(corvo.Delivery)
+	return job.SetResult(result) == nil && job.Result() != nil
 }
 
 type hidden struct{ id int }
@@ -67,15 +74,25 @@ func TestAStructIsRejectedOnlyIfAllOfItWouldBeLost(t *testing.T) {
 		hidden
 		Counts map[string]int
 	}
-	Must(t, new(corvo.Delivery).SetResult(report{hidden{7}, map[string]int{}}))
+	ExpectEqual(t, isStorable(report{hidden{7}, map[string]int{}}), true)
 	type named struct {
 		hidden `json:"part"`
 	}
 	for _, value := range []any{hidden{7}, struct{ hidden }{hidden{7}}, struct{ Part hidden }{hidden{7}}, named{hidden{7}}, map[string]any{"a": []any{1, hidden{7}}}} {
-		if err := new(corvo.Delivery).SetResult(value); !errors.Is(err, corvo.InvalidArgument) {
-			t.Errorf("%T: %v", value, err)
+		if isStorable(value) {
+			t.Errorf("a %T was accepted", value)
 		}
 	}
+}
+
+func TestOnlyAResultWhoseWorkHasNotRunIsAnError(t *testing.T) {
+	job := new(corvo.Delivery)
+	for _, result := range []any{func() {}, make(chan int), []func(){nil}} {
+		if job.SetResult(result) == nil {
+			t.Errorf("a %T was accepted", result)
+		}
+	}
+	Must(t, errors.Join(job.SetResult(struct{ Close func() }{}), job.SetResult(panicsInJSON{})))
 }
 
 func TestWhatTheClientReturnsSurvivesJSON(t *testing.T) {

@@ -52,7 +52,7 @@ func TestAHandlerEndsAJob(t *testing.T) {
 		{"nil completes it", func() error { return nil }, corvo.StateCompleted, 1, ""},
 		{"an error is retried until attempts are used up", func() error { return boom }, corvo.StateDead, 2, "boom"},
 		{"a panic fails with its stack", func() error { panic("ouch") }, corvo.StateDead, 2, "panic: ouch"},
-		{"Goexit is no success", func() error { runtime.Goexit(); return nil }, corvo.StateDead, 2, "the handler called runtime.Goexit instead of returning"},
+		{"Goexit is no success", func() error { runtime.Goexit(); return nil }, corvo.StateDead, 2, "the code called runtime.Goexit instead of returning"},
 		{"a nil pointer is an error", func() error { return (*os.PathError)(nil) }, corvo.StateDead, 2,
 			"the Error method of the returned *fs.PathError panicked; check whether it is a nil pointer"},
 		{"RetryAfter", func() error { return fmt.Errorf("limit: %w", corvo.RetryAfter(0, boom)) }, corvo.StateDead, 2, "limit: boom"},

@@ -267,7 +267,7 @@ func (p interpreter) step(ctx context.Context, i instruction) (any, error) {
 		options = append(options, corvo.WithStepTimeout(i.timeout()))
 	}
 	do := func(ctx context.Context, step *corvo.StepRun) (any, error) {
-		p.driver.write(object{"event": "ran", "worker": p.worker, "step": i.Step, "key": step.Key, "attempt": step.Attempt, "label": i.Label})
+		p.driver.write(clean(object{"event": "ran", "worker": p.worker, "step": i.Step, "key": step.Key, "attempt": step.Attempt, "label": i.Label}))
 		return interpreter{p.shared, p.item, step}.run(ctx, i.Program)
 	}
 	if i.Returns == "" {

@@ -194,9 +194,12 @@ func PolicyTags(policy *corvov1.ApprovalPolicy) map[string]string {
 	return tags
 }
 
-// EnumWord returns the name of an enum value in lower case and without its prefix.
+// EnumWord returns the name of an enum value in lower case and without its prefix. It is empty for the default value.
 func EnumWord(prefix string, value fmt.Stringer) string {
-	return strings.ToLower(strings.TrimPrefix(value.String(), prefix))
+	if word := strings.TrimPrefix(value.String(), prefix); word != "UNSPECIFIED" {
+		return strings.ToLower(word)
+	}
+	return ""
 }
 
 func PriorityName(number int32) string {
