@@ -37,7 +37,7 @@ export const plants: Readonly<Record<string, Plant>> = {
   "discard-is-retried": {
     sdk: "python",
     file: "sdks/python/src/corvo/_worker/reports.py",
-    right: "final=isinstance(outcome, Discard),",
+    right: "final=isinstance(outcome, (Discard, Final)),\n        reason=why,",
     wrong: "final=False,",
     noticedBy: "workers: the outcome discard ends the job",
     why: /job: \.state is "retrying", not "dead"/,

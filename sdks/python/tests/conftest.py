@@ -4,7 +4,6 @@ import uuid
 from collections.abc import AsyncIterator, Iterator
 
 import pytest
-from idle_clock import IdleClock
 from real_server import RealServer
 from scale import scaled
 
@@ -55,11 +54,6 @@ def app_key(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> 
         yield
     finally:
         server.stop()
-
-
-@pytest.fixture
-async def idle_clock(monkeypatch: pytest.MonkeyPatch) -> IdleClock:
-    return IdleClock(monkeypatch)
 
 
 @pytest.fixture

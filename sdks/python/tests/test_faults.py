@@ -101,7 +101,7 @@ async def test_a_timeout_that_the_server_reports_is_no_outage() -> None:
 async def test_an_iteration_is_reported_although_its_frame_fetches_the_next(client: corvo.Client, queue: str) -> None:
     @corvo.job(queue, agent=corvo.Agent(max_iterations=5))
     async def think(task: None, job: corvo.Job[None]) -> corvo.Outcome:
-        return corvo.Done() if job.last_checkpoint else corvo.Continue(checkpoint=1)
+        raise corvo.Done() if job.last_checkpoint else corvo.Continue(checkpoint=1)
 
     events = Events()
     async with corvo.Worker(client, [think], concurrency=1, prefetch=0, on_event=events):

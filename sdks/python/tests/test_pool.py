@@ -135,11 +135,12 @@ async def test_a_handler_cleans_up_at_its_time_limit(worker, client: corvo.Clien
         for name, what in ((queue, "poll"), (queue, "sleep"), (f"{queue}-async", "sleep")):
             await client.enqueue(name, what, time_limit=2, max_attempts=1)
         for _ in range(3):
-            await program.prints("cleaned up after (TIMEOUT|LEASE_LOST)")
+            await program.prints("cleaned up after TIMEOUT")
 
 
-async def test_no_retry_starts_during_the_clean_up_after_a_handler_timeout(worker, client, queue, tmp_path) -> None:
-    added = await client.enqueue(f"{queue}-timeout", None, max_attempts=1)
+@pytest.mark.parametrize("time_limit", [None, 0.5])
+async def test_no_retry_starts_during_the_clean_up_after_a_timeout(worker, client, queue, tmp_path, time_limit) -> None:
+    added = await client.enqueue(f"{queue}-timeout", None, max_attempts=1, time_limit=time_limit)
     async with worker("--processes 1 --kill-grace 600 --lease 6") as program:
         await program.prints("waiting")
         expiries = set()

@@ -203,7 +203,7 @@ async def test_outcomes_decide_what_comes_next(client: corvo.Client, queue: str)
         deliveries.append((task, job.attempt, job.releases))
         match task, len(deliveries):
             case "first", 1:
-                return corvo.Snooze(0)
+                raise corvo.Snooze(0)
             case "first", 2:
                 raise corvo.Release
             case "first", 3:
@@ -211,7 +211,7 @@ async def test_outcomes_decide_what_comes_next(client: corvo.Client, queue: str)
             case "discard", _:
                 raise corvo.Discard from LookupError("no such user")
             case "cancel", _:
-                return corvo.Cancel("not needed")
+                raise corvo.Cancel("not needed")
         return "done"
 
     async with corvo.Worker(client, [steps]):
@@ -386,7 +386,7 @@ async def test_a_stuck_thread_loses_its_slot(client: corvo.Client, queue: str) -
 async def test_everything_that_the_client_returns_can_be_serialized(client: corvo.Client, queue: str) -> None:
     @corvo.job(queue, priority="7", max_attempts=1)
     async def renders(fails: bool) -> corvo.Outcome:
-        return corvo.Discard("no") if fails else corvo.Done({"n": 2**70}, artifacts=[corvo.Artifact("a", "data:,b")])
+        raise corvo.Discard("no") if fails else corvo.Done({"n": 2**70}, artifacts=[corvo.Artifact("a", "data:,b")])
 
     async with corvo.Worker(client, [renders]):
         job = await client.finished((await client.enqueue(renders, False)).id, timeout=60)
@@ -477,7 +477,7 @@ async def test_around_job_runs_on_the_thread_of_the_handler(client: corvo.Client
 async def test_an_outcome_that_cannot_be_sent_fails_the_attempt(client: corvo.Client, queue: str) -> None:
     @corvo.job(queue, max_attempts=1)
     async def saves_a_set(task: None) -> corvo.Outcome:
-        return corvo.Release(checkpoint={1, 2})
+        raise corvo.Release(checkpoint={1, 2})
 
     async with corvo.Worker(client, [saves_a_set]):
         with pytest.raises(corvo.JobFailedError, match="checkpoint"):

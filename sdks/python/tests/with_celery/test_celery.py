@@ -302,6 +302,20 @@ async def test_a_raised_autoscaling_maximum_applies(open_shop: Any) -> None:
         await printed(worker, "started b")
 
 
+async def test_a_cancelled_task_keeps_its_limit_until_it_has_ended(open_shop: Any) -> None:
+    shop = open_shop(broker_transport_options={"lease": LEASE})
+    shop.client.limits.put(shop.queue, queues=[shop.queue], concurrency=1)
+    async with shop.worker() as worker:
+        first = shop.hold_limited.delay("a")
+        await printed(worker, "started a")
+        second = shop.hold_limited.delay("b")
+        shop.client.cancel(shop.jobs(first)[0].id)
+        await asyncio.sleep(LEASE + 1)  # Only heartbeats can keep the lease for this long.
+        assert shop.jobs(second)[0].state == "pending"
+        shop.finish("a", "b")
+        assert shop.ended(second).state == "completed"
+
+
 async def test_a_cancelled_job_stops_its_task_if_that_has_acks_late(open_shop: Any) -> None:
     shop = open_shop(broker_transport_options={"lease": LEASE})
     async with shop.worker("--without-mingle", "-c", "1") as worker:
