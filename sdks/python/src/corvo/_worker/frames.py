@@ -40,6 +40,7 @@ back-off.
 """
 _STOPPING_BACKOFF_S = 0.25
 """The largest back-off during a shutdown. After a longer one, the worker might exit without another try."""
+_STOP_GRACE_DEFAULT_S = 30
 _LINGER_S = 0.025
 _ANSWER_S = 30.0
 """The time limit for a response, beyond the time that the server may wait for jobs."""
@@ -193,7 +194,8 @@ class FrameLoop:
             self._fetch = exchange
             self._queues.fill(frame)
             fill(frame, hostname=options.hostname, lease_duration=options.lease)
-            fill(frame, stop_grace_ms=round(options.stuck_grace * 1000))
+            if options.stuck_grace != _STOP_GRACE_DEFAULT_S:  # A server that has not been upgraded rejects the field.
+                fill(frame, stop_grace_ms=round(options.stuck_grace * 1000))
             fill(frame, fetch_count=min(count, 10_000), free_slots=free_slots)
         self._exchanges.add(exchange)
         self._threads.submit(partial(self._deliver, exchange, frame), partial(self._delivered, exchange))

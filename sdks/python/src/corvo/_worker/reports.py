@@ -7,7 +7,7 @@ from functools import partial
 from typing import Any
 
 from .._client.client import Client
-from .._core.errors import CorvoError, is_lease_lost
+from .._core.errors import CorvoError, JobCancelledError, is_lease_lost
 from .._core.payload import MISSING
 from .._core.retry import Backoff
 from .._jobs.failures import described
@@ -41,7 +41,7 @@ async def report(client: Client, job: Job[Any, Any], outcome: Outcome) -> Worker
         except CorvoError as refused:
             if refused.code == "invalid_argument" and getattr(outcome, "checkpoint", MISSING) is not MISSING:
                 return await report(client, job, Failed(refused))
-            if is_lease_lost(refused) and job._lease_state.cancelled:  # The report has still ended the lease.
+            if is_lease_lost(refused) and (job._lease_state.cancelled or isinstance(cause, JobCancelledError)):
                 return WorkerEvent("lease_lost", job=job, error=job._lease_state.error())
             if refused.reason == "CANCELLED" or not (refused.retryable or refused.outcome_unknown):
                 return WorkerEvent("report_refused", job=job, error=refused)

@@ -165,6 +165,7 @@ class _Child:
         definition = copy.copy(_definition(assignment.loader))
         self._lease.acknowledged, self._lease.charges, self._lease.lease_expires_at = False, [], None
         self._lease.was_signalled = self._lease.can_resume = False
+        self._lease.stop_reason = ""
         wire = _Forwarding(self._pipes, self._send, self._interrupts)
         work, variables = self._attempt(definition, assignment, wire), contextvars.copy_context()
         if definition.is_async:
