@@ -91,11 +91,12 @@ export function returnToQueue(
   const { jobs } = s;
   const queue = leave(s, row);
   if (change) changeDocument(s, row, change);
-  assign(s, row, 0); // A step that this interrupts reads the number of the attempt.
-  if (!countAttempt) jobs.setAttempt(row, jobs.attempt(row) - 1);
+  assign(s, row, 0);
   jobs.setDueMs(row, delayMs > 0 ? s.logTimeMs + Math.min(delayMs, limits.delayMsMax) : 0);
   if (delayMs > 0) enter(s, row, queue, JobState.scheduled);
   else if (countAttempt) enter(s, row, queue, JobState.pending);
   else enterFirst(s, row, queue);
+  // This comes last, because the end of the lease can give a step its outcome, which reads the attempt.
+  if (!countAttempt) jobs.setAttempt(row, jobs.attempt(row) - 1);
   return queue;
 }
