@@ -26,7 +26,9 @@ import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { copyBytes, readValue, ValueUnreadable } from "../../core/read-values.js";
 import { findSeq40, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
+import type { ArchivePlace } from "../../core/tables/archive.js";
 import { decode, encode, encodeUtf8, replaceField, textOf } from "../../core/tables/bytes.js";
+import { JobState } from "../../core/tables/job-table.js";
 import { isReference } from "../../core/tables/value-reference.js";
 import type { Tenant } from "../../core/tenant.js";
 import { storeValue } from "../../core/values.js";
@@ -35,6 +37,7 @@ import { archivedJob, queueOfRecord, rearchive } from "../../lifecycle/finished-
 import { holdsIn, restoreHolds } from "../../lifecycle/holds.js";
 import { addWithLineage } from "../../lifecycle/inheritance.js";
 import { readOptions, restartedOptions } from "../../lifecycle/job-options.js";
+import { archivedQueue } from "../../lifecycle/read-jobs.js";
 import type { ParsedId } from "../../lifecycle/reads.js";
 import { holderOfKey, releaseKeyOfFinished } from "../unique-keys/index.js";
 import { reviewPins } from "./pins.js";
@@ -72,6 +75,11 @@ function copiesFor(job: ArchivedJobReader, fromStep: string): Copies | Refusal {
   const undos = archivedOwnedRecords(undoTable, job).filter((bytes) =>
     names.has(decode(StoredUndoSchema, bytes).holder),
   );
+  const { parentStepEnd, detached } = document.read(job.buf, job.documentStart, job.documentEnd);
+  if (undos.length > 0 && job.state === JobState.completed && parentStepEnd > 0 && !detached) {
+    const message = `A new job cannot start at step ${quoted(fromStep)}, because job "${id}" has handed the undos of its earlier steps to its parent. Retry the parent instead, or omit "from_step".`;
+    return refuse("WRONG_STATE", message, { field: "from_step" });
+  }
   const undone = undos
     .map((bytes) => decode(StoredUndoSchema, bytes))
     .find(({ state }) => state !== UndoState.RECORDED);
@@ -107,13 +115,13 @@ function resultOf(bytes: Uint8Array): { tag: number; text: Uint8Array } {
 /** Reads the values that an encoded `RetryJobRequest` copies from a finished job, because the leader must attach them. */
 export function valuesOfNewJob(
   s: State,
-  _tenant: Tenant,
+  tenant: Tenant,
   body: Uint8Array,
-  record: Uint8Array,
+  found: { bytes: Uint8Array; place: ArchivePlace },
 ): AttachedValue[] | ValueUnreadable {
   const { asNew, fromStepStart, fromStepEnd } = retryRequest.read(body);
-  if (!asNew) return [];
-  const job = new ArchivedJobReader().read(record);
+  if (!asNew || !archivedQueue(s, tenant, found.bytes, found.place)) return [];
+  const job = new ArchivedJobReader().read(found.bytes);
   const copies = copiesFor(job, textOf(body, fromStepStart, fromStepEnd));
   if (isRefusal(copies)) return []; // The command is rejected when it is applied.
   const values: AttachedValue[] = [];
