@@ -48,9 +48,9 @@ export class History {
     return (kind === "call" || kind === "start") && !detached ? this.jobs.get(childJobId) : undefined;
   }
 
-  /** Returns a job and all its descendants. */
-  familyOf(job: SeenJob): SeenJob[] {
-    return [job, ...this.childrenOf(job).flatMap((child) => this.familyOf(child))];
+  /** Returns a job and its descendants, without the children of those that do not match. */
+  familyOf(job: SeenJob, matches: (job: SeenJob) => boolean = () => true): SeenJob[] {
+    return [job, ...(matches(job) ? this.childrenOf(job) : []).flatMap((child) => this.familyOf(child, matches))];
   }
 
   /** Reads the jobs that an entry may have changed. With `isThorough`, it reads all jobs and all their records. */

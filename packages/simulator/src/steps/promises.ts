@@ -32,6 +32,8 @@ export class Promises {
   readonly #facts = new Map<string, Set<Fact>>();
   /** The latest lease of each job, with the log time until which its worker certainly has it. */
   readonly #leases = new Map<string, { fence: number; untilMs: number }>();
+  /** The leases of jobs that were cancelled by force. What their functions return is not recorded. */
+  readonly #voidFences = new Set<number | undefined>();
   readonly #retriedAsNew = new Set<string>();
   #nowMs = 0;
   #previous = { entry: "", run: "" };
@@ -43,6 +45,8 @@ export class Promises {
     for (const { job } of changes)
       for (const { key, reason } of job.steps.values())
         if (reason === "discarded" && this.#work.has(key)) this.#work.get(key)!.pins = false;
+    for (const { job, before } of changes)
+      if (before && isFinished(before) && !isFinished(job)) this.#facts.delete(job.id);
     for (const [i, outcome] of outcomes.entries()) if (outcome !== "again") this.#observe(entry.commands[i], outcome);
     for (const change of changes) this.#checkChange(change);
     this.#checkResend(entry, outcomes[0], changes);
@@ -76,7 +80,7 @@ export class Promises {
     const job = this.history.jobs.get(update.jobId!)!;
     this.coverage.add(`action ${action}`);
     if (action === "suspended" || update.park) this.#endLease(update);
-    if (error || job.isGone) return;
+    if (error || job.isGone || this.#voidFences.has(update.fence)) return;
     const stepOf = (name: string) => steps.find((step) => step.name === name) ?? job.steps.get(name)!;
     for (const { name, result } of update.finish ?? []) {
       if (!result) continue;
@@ -98,6 +102,7 @@ export class Promises {
   #observeCancellation(job: SeenJob, { force, undoAnyway }: { force?: boolean; undoAnyway?: boolean }): void {
     for (const member of this.history.familyOf(job)) {
       if (force) this.#note(member, "forced");
+      if (force) this.#voidFences.add(this.#leases.get(member.id)?.fence);
       if (force || undoAnyway) this.#note(member, "unpinned");
     }
     const pin = this.#pinOf(job);
@@ -111,8 +116,7 @@ export class Promises {
     if (asNew) return void this.#retriedAsNew.add(job.id);
     const skipped = skipUndo ? this.#undosLeft(job).at(-1) : undefined;
     if (skipped?.undoJob) skipped.isUndoSkipped = true;
-    else if (!job.ending && !isFinished(job))
-      for (const member of this.history.familyOf(job)) if (!member.ending) this.#facts.delete(member.id);
+    else if (!job.ending && !isFinished(job)) this.#facts.delete(job.id);
   }
 
   #checkChange({ job, before }: Change): void {
@@ -146,7 +150,8 @@ export class Promises {
     const hasBegun = this.#undosOf(job).some((work) => work.undoJob);
     assert(hasBegun || this.#mayRollBack(job), `decisions: ${undo} although nobody has decided that`);
     assert(!this.#pinOf(job), `pins: ${undo} after ${this.#pinOf(job)?.key}`);
-    for (const member of this.history.familyOf(job)) {
+    // The children of a deleted child are cancelled, but nobody is left to wait for them.
+    for (const member of this.history.familyOf(job, ({ isGone }) => !isGone)) {
       assert(!this.#isLeased(member.id), `leases: ${undo} while a worker has ${member.id}`);
       assert(member === job || isFinished(member), `children: ${undo} while ${member.id} is ${member.state}`);
     }
