@@ -39,7 +39,7 @@
       as: run
     - finish: { run: $run.run, outcome: { returnEdge: opaque } }
     - answer:
-      fails: JOB_FAILED|INVALID_JSON
+      fails: RESULT_NOT_STORED
 
 - name: a handler that returns a function has failed, because that work has not run
   steps:
