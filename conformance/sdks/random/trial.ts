@@ -64,7 +64,7 @@ export class Trial {
   /** The scenario's name for each job that has run, by its ID. */
   private readonly jobNames = new Map<string, string>();
   /** The executions that have not ended, by the name of their run. */
-  readonly executions = new Map<unknown, Execution>();
+  private readonly executions = new Map<unknown, Execution>();
   private readonly random: Random;
   private moves: Move[] = [];
   private lateSignals: Move[] = [];
@@ -93,7 +93,8 @@ export class Trial {
   }
 
   get isBusy(): boolean {
-    return this.moves.length > 0 || this.executions.size > 0;
+    // In TypeScript, a handler that has made a mistake never ends.
+    return this.moves.length > 0 || [...this.executions.values()].some(({ mayBeAborted }) => !mayBeAborted);
   }
 
   get jobIds(): string[] {
