@@ -1,6 +1,6 @@
 // The judge of the random test: a ledger of what one workflow has done to the outside world. It knows nothing about records,
 // replays or turns. Each method notes an event, and throws `Broken` if that event breaks the promise of durable steps.
-import type { Scenario, Step } from "./scenario.js";
+import type { Scenario, Step, Try } from "./scenario.js";
 
 /** A broken promise, as opposed to a bug of the test. */
 export class Broken extends Error {}
@@ -59,14 +59,16 @@ export class Ledger {
     this.keys.set(id, key);
   }
 
-  /** Notes that a function is running, which it must be allowed to from its beginning to its end. */
-  noteRunning({ id, tries, handles }: Step): void {
+  /** A function must be allowed to run from its beginning to its end. */
+  checkRunning({ id, tries }: Step): void {
     promise(!this.undos.has(id), `${id} ran after its undo`);
     promise(!tries.some((block) => this.handled.has(block)), `${id} ran after a failure around it was handled`);
-    if (!handles) return;
-    this.handled.add(handles.id);
-    this.hasRethrown ||= handles.afterwards !== "goes on";
-    this.hasDecision ||= handles.afterwards === "discards";
+  }
+
+  noteCatch({ id, afterwards }: Try): void {
+    this.handled.add(id);
+    this.hasRethrown ||= afterwards !== "goes on";
+    this.hasDecision ||= afterwards === "discards";
   }
 
   noteAction(step: Step): void {

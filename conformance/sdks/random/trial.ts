@@ -188,7 +188,8 @@ export class Trial {
     const step = this.scenario.nodes.get(label) as Step;
     const isCancelled = execution.isCancelled || execution.cancelledBranches.has(step.branch);
     promise(!isCancelled, `${label} started after the cancellation`);
-    if (!execution.mayBeAborted) this.ledger.noteRunning(step);
+    if (!execution.mayBeAborted) this.ledger.checkRunning(step);
+    if (step.handles) this.ledger.noteCatch(step.handles);
     const make = async () => this.controls.finish(run, await this.endFunction(step, execution));
     this.moves.push({ make, running: { step, execution } });
   }
@@ -199,7 +200,7 @@ export class Trial {
     if (crashes && !execution.isLost && this.random.chance(0.5)) await this.crash(execution);
     // This success is a lie, which the server must reject.
     if (execution.isLost) return success;
-    if (!execution.mayBeAborted) this.ledger.noteRunning(step);
+    if (!execution.mayBeAborted) this.ledger.checkRunning(step);
     if (this.isCancelled) execution.cancelledBranches.add(step.branch);
     const trouble = this.isFixed || this.lostResponses.has(step) ? undefined : step.trouble;
     this.note(`${step.id} ends: ${trouble ?? "success"}`);
