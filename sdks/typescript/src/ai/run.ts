@@ -135,8 +135,15 @@ export class Run {
       return message ? { issues: [{ message }] } : { value };
     }
     const schema = { "~standard": { version: 1 as const, vendor: "corvo", validate } };
-    const encoded = async (step: StepRun) =>
-      encode(await run(step).catch((error) => Promise.reject(hideSecrets(error))));
+    let attempts = 0;
+    const encoded = async (step: StepRun) => {
+      // The run's signal stays aborted. The pause suspends the job, whose next execution has a new signal.
+      if (++attempts > 1 && this.signal?.aborted) {
+        step.usage({ costUsd: 0 });
+        outcome.snooze({ delayMs: 1000 });
+      }
+      return encode(await run(step).catch((error) => Promise.reject(hideSecrets(error))));
+    };
     return job.step<T>(name, encoded, { ...options, schema });
   }
 

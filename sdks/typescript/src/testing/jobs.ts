@@ -33,7 +33,7 @@ export async function serveJobs() {
   }
 
   async function enqueue(queue: string, maxAttempts = 3) {
-    const { id } = await client.enqueue(queue, "Help", { maxAttempts, backoff: "fixed", backoffBaseMs: 50 });
+    const { id } = await client.enqueue(queue, "Help", { maxAttempts, backoff: "none" });
     let after = 0;
     /** Waits for the next entry of the output that matches. */
     async function next(matches: (entry: OutputEntry) => boolean): Promise<OutputEntry> {
