@@ -18,6 +18,7 @@ test("a handler cannot pass its error off as one of the server's", async () => {
   await server.advance(61_000);
   const [expired] = (await rest.job(id)).errors;
   await rest.post(`fail/${id}`, { error: expired.error, fence: (await rest.take("kinds")).fence });
+  await server.advance(10);
   const { fence } = await rest.take("kinds");
   await rest.post("heartbeat", { jobs: { [id]: { fence, lease_duration: 600 } } });
   await server.advance(91_000);
@@ -25,8 +26,8 @@ test("a handler cannot pass its error off as one of the server's", async () => {
 
   const kinds = ["lease_expired", "handler", "time_limit"];
   expect((await rest.job(id)).errors).toMatchObject(kinds.map((kind) => ({ kind })));
-  const { groups } = await server.rpc.stats.listErrorGroups({ queue: "kinds" });
-  expect(new Set(groups.map(({ kind }) => kind)).size).toBe(3);
+  const { groups } = (await rest.get("errors?queue=kinds")).json;
+  expect(groups).toMatchObject(kinds.toReversed().map((kind) => ({ kind, failures: 1 })));
 });
 
 test("a cancelled job says who has cancelled it, until it is retried", async () => {

@@ -1,4 +1,4 @@
-// A worker that watches its leases hears at once when the server takes one of its jobs away.
+// A worker that watches its leases hears at once when the server asks it to stop a job, or takes one away.
 import { expect, onTestFinished, test, vi } from "vitest";
 import { LeaseWatches } from "../src/features/workers/lease-watches.js";
 import { serve } from "./harness.js";
@@ -7,7 +7,7 @@ import { withoutSearch } from "./small-files.js";
 
 const startWatch = LeaseWatches.prototype.watch;
 
-test("a watch returns when its worker loses a lease, and misses nothing between two polls", async () => {
+test("a watch returns when its worker must stop a job, and misses nothing between two polls", async () => {
   const server = await serve(withoutSearch);
   const { rest } = server;
   const started = vi.spyOn(LeaseWatches.prototype, "watch");
@@ -46,6 +46,7 @@ test("a watch returns when its worker loses a lease, and misses nothing between 
     expect(leaseRevision, `way ${i}`).toBeGreaterThan(known);
     expect((await watch("w1", known)).leaseRevision).toBe(leaseRevision);
     known = leaseRevision!;
+    await rest.post(`ack/${id}`, {});
   }
 
   // A job that the worker completes itself is no news.

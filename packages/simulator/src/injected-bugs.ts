@@ -213,7 +213,7 @@ export const planted: Record<string, InjectedBug> = {
 
 /** The planted bugs that only programs with flow control can find. */
 export const plantedInFlow: Record<string, InjectedBug> = {
-  "small jobs that overtake a job with a high cost": foundBy(5, ({ state }, command, run) => {
+  "small jobs that overtake a job with a high cost": foundBy(6, ({ state }, command, run) => {
     for (const key of allKeys(state)) key.saver = undefined;
     return run(command);
   }),
@@ -228,7 +228,7 @@ export const plantedInFlow: Record<string, InjectedBug> = {
     for (const queue of state.queues.values()) queue.turn = 0;
     return run(command);
   }),
-  "a payload that is replaced after its job has run": foundBy(19, ({ state }, command, run) => {
+  "a payload that is replaced after its job has run": foundBy(20, ({ state }, command, run) => {
     for (const job of state.sequenced) job.takesMerges ||= job.flow?.sequence?.mode === "replace" && job.attempt > 0;
     return run(command);
   }),
@@ -251,7 +251,7 @@ export const plantedInFamilies: Record<string, InjectedBug> = {
     if (job && job.state !== "held") job.holds = [];
     return run(command);
   }),
-  "a child that escapes the budgets of its ancestors": foundBy(1, ({ state }, command, run) => {
+  "a child that escapes the budgets of its ancestors": foundBy(7, ({ state }, command, run) => {
     for (const job of state.jobs.values()) job.lineage = undefined;
     return run(command);
   }),

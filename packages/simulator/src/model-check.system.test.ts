@@ -93,7 +93,7 @@ test("engine and model agree", async () => {
 });
 
 /** A small set of programs with flow control that together have all the outcomes below. */
-const flowSeeds = [1, 5, 1019];
+const flowSeeds = [1, 3, 5, 1019];
 const flowOutcomes = [
   "key full",
   "key saving room",
@@ -103,7 +103,7 @@ const flowOutcomes = [
   "merged by collect",
   "held on failure",
   "time limit exceeded",
-  ...["cancelled", "retried", "held", "deleted"].map((cause) => `lease revoked, ${cause}`),
+  ...["cancelled", "held", "deleted"].map((cause) => `lease revoked, ${cause}`),
 ];
 
 test("engine and model agree on limits, groups and sequences", async () => {
@@ -117,11 +117,14 @@ test("engine and model agree on limits, groups and sequences", async () => {
 test("engine and model agree on children, decisions and output", async () => {
   const coverage = noCoverage();
   await forEachSeed([1, 2, 3], 0.2, (seed) => checkSeed(seed, steps, coverage, randomFamilyProgram));
-  if (requestedSeed === undefined) expect([...coverage.outcomes.keys()]).toContain("appendOutput outputAppended");
+  if (requestedSeed === undefined)
+    expect([...coverage.outcomes.keys()]).toEqual(
+      expect.arrayContaining(["appendOutput outputAppended", "lease revoked, retried"]),
+    );
 });
 
 /** A small set of programs with linked jobs that together have all the outcomes below. */
-const waitSeeds = [1, 2, 3];
+const waitSeeds = [1, 2, 9];
 const waitOutcomes = ["deadlock retry", "deadlock move"];
 
 test("engine and model agree on deadlocks, and leave none", async () => {

@@ -258,9 +258,9 @@ class LifecycleStream implements BidiStream {
   }
 
   /**
-   * Handles a long poll that tells a worker when it has lost a job's lease, for example because the job was cancelled.
+   * Handles a long poll that tells a worker that a heartbeat has news, such as a request to stop a job.
    * It responds as soon as that happens, or when the request's wait time is over. `known` is the last `lease_revision`
-   * that the worker has seen. That number changes whenever the worker loses a lease.
+   * that the worker has seen. That number changes with each piece of news.
    */
   private async watchLeases(report: FrameReport, known: number): Promise<void> {
     if (this.isClosed) return;
