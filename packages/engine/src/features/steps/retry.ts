@@ -12,7 +12,7 @@ import { makePending } from "../../core/lists.js";
 import type { State } from "../../core/state.js";
 import { encodeUtf8, noBytes, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
-import { JobState } from "../../core/tables/job-table.js";
+import { JobState, Suspicion } from "../../core/tables/job-table.js";
 import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { isFinished } from "../../lifecycle/finished-jobs.js";
 import { restoreHolds } from "../../lifecycle/holds.js";
@@ -168,6 +168,7 @@ export function handleRetry(s: State, row: number, options: RetryOptions): Refus
     makePending(s, row);
     s.jobs.setAttempt(row, 0);
     s.jobs.setFailedMs(row, 0);
+    s.jobs.setSuspicion(row, Suspicion.none);
     updateFacts(s, row, { attemptsBefore: 0 });
     reopen(run);
   }
