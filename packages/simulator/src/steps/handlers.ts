@@ -30,17 +30,18 @@ export interface Handler {
 
 export function randomWorkflow(rng: Rng, depth = 0) {
   const filler = rng.oneIn(5) ? largeObject("payload") : "";
+  const isInSequence = rng.oneIn(5);
   const mode = depth === 0 && rng.oneIn(3) ? "cancel" : "";
   const sequence = { key: "order", mode, maxDelayMs: 0, size: 0, holdOnFailure: rng.oneIn(3) };
   return {
     // A child in the queue and the sequence of its ancestor is a deadlock.
-    queue: rng.oneIn(8) ? handlerQueues[0] : handlerQueues[depth],
+    queue: isInSequence && rng.oneIn(2) ? handlerQueues[0] : handlerQueues[depth],
     payload: JSON.stringify({ seed: rng.bits(), depth, filler }),
     ...randomRetries(rng),
     timeLimitMs: rng.oneIn(8) ? 400 : undefined,
     delayMs: rng.oneIn(10) ? 200 : undefined,
     expireAfterMs: rng.oneIn(12) ? 100 : undefined,
-    ...(rng.oneIn(7) && { flow: { limits: [], group: "", sequence }, tags: mode && replaceableTags }),
+    ...(isInSequence && { flow: { limits: [], group: "", sequence }, tags: mode && replaceableTags }),
   };
 }
 

@@ -14,7 +14,8 @@ export interface SeenJob extends WorkflowRecord {
   parent?: SeenJob;
   /** Whether the job was deleted or purged. */
   isGone: boolean;
-  wasOverBudget?: boolean;
+  /** The types of all events that the job has had. */
+  events: Set<string>;
 }
 
 /** How an entry has changed a job. `before` is undefined for a new job. */
@@ -64,8 +65,7 @@ export class History {
     for (const { job, before } of changes)
       if (before && before.steps !== job.steps && !continued.includes(job.id))
         for (const step of before.steps.values()) checkRecord(job.id, step, job.steps.get(step.name));
-    for (const { type, jobId } of events)
-      if (type === "budget_exceeded") Object.assign(this.jobs.get(jobId) ?? {}, { wasOverBudget: true });
+    for (const { type, jobId } of events) this.jobs.get(jobId)?.events.add(type);
     for (const { job } of changes) for (const child of this.childrenOf(job)) child.parent ??= job;
     return changes;
   }
@@ -75,7 +75,9 @@ export class History {
     const known = this.jobs.get(id);
     if (!known && !record) return undefined;
     const before = known && { ...known };
-    const job = Object.assign(known ?? { steps: new Map(), cursor: "" }, record, { isGone: !record }) as SeenJob;
+    const job = Object.assign(known ?? { steps: new Map(), cursor: "", events: new Set() }, record, {
+      isGone: !record,
+    }) as SeenJob;
     this.jobs.set(id, job);
     if (job.isGone) return { job, before };
     const { steps, cursor, restarted } = subject.steps(id, job.cursor);

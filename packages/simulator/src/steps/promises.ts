@@ -22,7 +22,7 @@ interface Work {
  * What the server has accepted for a job since its last retry. A job is `decided` if it may roll back, `forced` if its
  * work may stay in place, and has `letGo` if its children may be cancelled although it has not given up.
  */
-type Fact = "cancelled" | "decided" | "forced" | "unpinned" | "letGo";
+type Fact = "cancelled" | "decided" | "forced" | "unpinned" | "letGo" | "exhausted";
 
 export class Promises {
   readonly history = new History();
@@ -49,6 +49,7 @@ export class Promises {
       if (before && isFinished(before) && !isFinished(job)) this.#facts.delete(job.id);
     for (const [i, outcome] of outcomes.entries()) if (outcome !== "again") this.#observe(entry.commands[i], outcome);
     for (const change of changes) this.#checkChange(change);
+    for (const change of changes) this.#checkParking(change, entry);
     this.#checkResend(entry, outcomes[0], changes);
     if (isThorough) subject.checkInvariants();
   }
@@ -66,7 +67,8 @@ export class Promises {
     const job = "jobId" in command ? this.history.jobs.get(command.jobId) : undefined;
     if (!job || outcome.kind === "refused") return;
     if (command.verb === "ack") this.#note(job, "letGo");
-    if (command.verb === "fail" && command.reason && command.reason !== "exhausted") this.#note(job, "decided");
+    if (command.verb === "fail" && command.reason)
+      this.#note(job, command.reason === "exhausted" ? "exhausted" : "decided");
     if (command.verb === "release" && command.cancel) this.#note(job, "decided");
     // The answer to a question only gives its step an outcome.
     if (command.verb === "reject" && ![...job.steps.values()].some(({ holdId }) => holdId && holdId === command.holdId))
@@ -140,6 +142,16 @@ export class Promises {
     assert(!left, `rollback: ${job.id} is ${job.state}, and ${left?.key} is not undone`);
   }
 
+  /** Checks that a bug parks a workflow, and that time alone takes nothing from a parked one. */
+  #checkParking({ job, before }: Change, { commands }: Entry): void {
+    if (!before) return;
+    if (job.state === "dead" && before.state !== "dead" && job.steps.size > 0)
+      assert(this.#has(job, "exhausted") || this.#mayRollBack(job), `parking: ${job.id} is dead without a reason`);
+    if (job.parent?.state !== "parked" || job.parent.isGone || commands.length > 0) return;
+    const isPurged = job.isGone && !before.isGone && before.state !== "completed";
+    assert(!isPurged, `parking: retention has taken ${job.id} from the parked ${job.parent.id}`);
+  }
+
   #checkUndo(undoJob: SeenJob, { jobId, key, completed }: NonNullable<SeenJob["undoing"]>): void {
     const job = this.history.jobs.get(jobId)!;
     const undo = `${jobId} undoes ${key}`;
@@ -152,6 +164,7 @@ export class Promises {
     assert(!this.#pinOf(job), `pins: ${undo} after ${this.#pinOf(job)?.key}`);
     // The children of a deleted child are cancelled, but nobody is left to wait for them.
     for (const member of this.history.familyOf(job, ({ isGone }) => !isGone)) {
+      if (member.isGone && !member.events.has("deleted")) continue; // Deleting a queue ends its leases at once.
       assert(!this.#isLeased(member.id), `leases: ${undo} while a worker has ${member.id}`);
       assert(member === job || isFinished(member), `children: ${undo} while ${member.id} is ${member.state}`);
     }
@@ -195,7 +208,7 @@ export class Promises {
   /** A sequence that replaces jobs, and a budget that rejects them, are decisions that someone has made in advance. */
   #mayRollBack(job: SeenJob): boolean {
     const { parent, tags } = job;
-    if (this.#has(job, "decided") || tags === replaceableTags || job.wasOverBudget) return true;
+    if (this.#has(job, "decided") || tags === replaceableTags || job.events.has("budget_exceeded")) return true;
     return parent !== undefined && (this.#has(parent, "letGo") || parent.isGone || this.#mayRollBack(parent));
   }
 

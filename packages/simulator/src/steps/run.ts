@@ -102,8 +102,11 @@ export class EngineRun implements Scene {
   }
 
   #purge(): void {
+    this.promises.history.update(this.#subject, true); // What is gone afterwards was then taken by retention.
     const entry = { index: ++this.#index, clockMs: this.world.clock.nowMs(), commands: [] };
-    this.#subject.purge(entry.index, entry.clockMs, { endedBeforeMs: entry.clockMs - this.world.rng.pick([0, 1_000]) });
+    const keptMs = this.world.rng.pick([1, 1_000]);
+    const retention = { completedMs: keptMs, deadMs: keptMs, cancelledMs: keptMs };
+    this.#subject.purge(entry.index, entry.clockMs, { retention, forgetBeforeMs: entry.clockMs - keptMs, erase: true });
     this.promises.check(this.#subject, entry, [], true);
   }
 
