@@ -5,8 +5,6 @@ import type { CommandOf, StepUpdate, Verb } from "../model/command.js";
 import type { Distortion } from "./run.js";
 
 export interface StepBug {
-  /** A seed that finds the bug. When it no longer does, the failing test says how to find another one. */
-  seed: number;
   /** The message with which the checks report the bug. */
   finding: RegExp;
   distort: Distortion;
@@ -27,51 +25,42 @@ const ignoring =
 
 export const stepBugs: Record<string, StepBug> = {
   "a result that is acknowledged and not recorded": {
-    seed: 1,
     finding: /^results: /,
     distort: inUpdates(({ finish }) => ({ finish: finish?.filter(({ usage }) => !usage) })),
   },
-  "a cancellation that is accepted and forgotten": { seed: 1, finding: /^cancellation: /, distort: ignoring("cancel") },
+  "a cancellation that is accepted and forgotten": { finding: /^cancellation: /, distort: ignoring("cancel") },
   "a cancellation that ignores a point of no return": {
-    seed: 1,
     finding: /^pins: .* was cancelled/,
     distort: changing("cancel", () => ({ undoAnyway: true })),
   },
   "a rollback after a point of no return": {
-    seed: 1,
     finding: /^pins: .* undoes/,
     distort: inUpdates(({ start }) => ({ start: start?.map((one) => ({ ...one, irreversible: false })) })),
   },
   "a cancellation that runs no undos": {
-    seed: 1,
     finding: /^rollback: /,
     distort: changing("cancel", () => ({ force: true })),
   },
   "an outage that starts a rollback": {
-    seed: 1,
     finding: /^decisions: /,
     distort: changing("fail", ({ reason }) => ({ reason: reason && "discarded" })),
   },
   "a bug in the handler that starts a rollback": {
-    seed: 1,
     finding: /^decisions: /,
     distort: changing("fail", ({ reason }) => ({ reason: reason ?? "discarded" })),
   },
   "a step in a group whose undo is lost": {
-    seed: 1,
     finding: /^order: /,
     distort: inUpdates(({ start }) => ({
       start: start?.map((one) => (one.branch ? { ...one, undo: undefined } : one)),
     })),
   },
   "a retry that skips the undo which has failed": {
-    seed: 1,
     finding: /^(order|rollback): /,
     distort: changing("retry", ({ asNew }) => ({ skipUndo: !asNew })),
   },
-  "a signal that is lost": { seed: 1, finding: /^stuck: /, distort: ignoring("signal") },
+  "a signal that is lost": { finding: /^stuck: /, distort: ignoring("signal") },
   "a resent start that makes a new step": {
-    seed: 1,
     finding: /^resends: /,
     distort: (command) => {
       const [update] = command.verb === "writeSteps" ? command.updates : [];

@@ -2,13 +2,13 @@ import { readFileSync } from "node:fs";
 import { coreUrl } from "@corvo/raft";
 import { expect, test } from "vitest";
 import { requestedSeed } from "../../../../tools/scale.js";
-import { expectPlantedBugFound, forEachSeed } from "../../../../tools/seeded.js";
+import { forEachSeed, withSeed } from "../../../../tools/seeded.js";
 import { Cluster } from "../cluster/cluster.js";
 import { stepBugs } from "./bugs.js";
 import { EngineRun, runOnCluster } from "./run.js";
 
-/** A small set of runs that together have all the situations below. */
-const fixedSeeds = [1, 2, 3, 4, 5, 6];
+/** Any change of the engine gives a seed another run, so the tests go on with further seeds until they have their case. */
+const seedsMax = 100;
 const situations = [
   ...["run completed", "run discarded", "run exhausted", "run cancelled", "sleep completed", "group completed"],
   ...["wait completed", "wait timed_out", "question completed", "question rejected", "patch completed"],
@@ -20,12 +20,16 @@ const situations = [
 
 test("steps keep their promises", async () => {
   const covered = new Set<string>();
-  await forEachSeed(fixedSeeds, 0.6, async (seed) => {
+  const play = async (seed: number) => {
     const run = new EngineRun(seed);
     await run.run();
     for (const situation of run.promises.coverage) covered.add(situation);
-  });
-  if (requestedSeed === undefined) expect(situations.filter((situation) => !covered.has(situation))).toEqual([]);
+  };
+  await forEachSeed([1, 2, 3, 4], 0.6, play);
+  if (requestedSeed !== undefined) return;
+  const missing = () => situations.filter((situation) => !covered.has(situation));
+  for (let seed = 5; seed <= seedsMax && missing().length > 0; seed++) await withSeed(seed, play);
+  expect(missing()).toEqual([]);
 });
 
 test("steps keep their promises on a cluster that breaks", async () => {
@@ -36,11 +40,12 @@ test("steps keep their promises on a cluster that breaks", async () => {
   });
 });
 
-test.each(Object.entries(stepBugs))("finds %s", (_name, { seed: foundBy, finding, distort }) =>
-  expectPlantedBugFound(foundBy, (seed) =>
-    new EngineRun(seed, distort).run().then(
-      () => false,
-      ({ message }: Error) => finding.test(message),
-    ),
-  ),
-);
+test.each(Object.entries(stepBugs))("finds %s", async (_name, { finding, distort }) => {
+  let report = "";
+  for (let seed = 1; seed <= seedsMax && !finding.test(report); seed++)
+    report = await new EngineRun(seed, distort).run().then(
+      () => "",
+      ({ message }: Error) => message,
+    );
+  expect(report).toMatch(finding);
+});
