@@ -96,16 +96,18 @@
     - fetch: { queues: [=q] }
       gives: { jobs: [{ payload: [{ n: 1 }, { n: 2 }], flow: { sequence: { key: s, mode: collect, size: 2 } } }] }
 
-- name: cancel takes the running job from its worker, and the new job can start at once
+- name: cancel asks the running job to stop, and the new job starts when its worker has reported
   steps:
     - make: { queue: =q, is: active, options: &cancel { flow: { sequence: { key: s, mode: cancel } } } }
       as: old
     - enqueue: { queue: =q, payload: 1, options: *cancel }
-    - *second
+    - fetch: { queues: [=q], waitMs: 0 }
+      gives: { jobs: [] }
     - heartbeat: { jobs: { $old.id: { fence: $old.fence } } }
       gives: { jobs: { $old.id: { status: cancel } } }
     - ack: { id: $old.id, fence: $old.fence }
       fails: WRONG_STATE
+    - *second
     - job: { id: $old.id }
       gives: { state: cancelled }
 
@@ -117,6 +119,7 @@
     - event: { event: started, worker: =w }
       as: old
     - enqueue: { queue: =q, payload: 1, options: *cancel }
-    - event: { event: started, worker: =w, job: { payload: 1 } }
     - event: { event: cancelled, worker: =w }
       gives: { run: $old.run, reason: LEASE_LOST }
+    - finish: { run: $old.run, outcome: { throw: aborted } }
+    - event: { event: started, worker: =w, job: { payload: 1 } }

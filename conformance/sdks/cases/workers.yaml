@@ -281,10 +281,10 @@
 # The worker has a free slot, so only the lease keeps the next handler from starting.
 - name: "after {what}, the next handler starts when the first has ended"
   each:
-    - { what: a time limit, verb: job, ms: 20001, reason: TIMEOUT, outcome: { throw: aborted }, next: 1 }
-    - { what: a retry, verb: retry, ms: 0, reason: LEASE_LOST, outcome: { return: late }, next: 1 }
-    - { what: a cancellation, verb: cancel, ms: 0, reason: LEASE_LOST, outcome: { return: late }, next: 2 }
-    - { what: a deletion, verb: delete, ms: 0, reason: LEASE_LOST, outcome: { throw: aborted }, next: 2 }
+    - { what: a time limit, verb: job, option: note, value: none, ms: 20001, reason: TIMEOUT, outcome: { throw: aborted }, next: 1 }
+    - { what: a retry, verb: retry, option: ifState, value: [active], ms: 0, reason: LEASE_LOST, outcome: { return: late }, next: 1 }
+    - { what: a cancellation, verb: cancel, option: force, value: false, ms: 0, reason: LEASE_LOST, outcome: { return: late }, next: 2 }
+    - { what: a deletion, verb: delete, option: force, value: false, ms: 0, reason: LEASE_LOST, outcome: { throw: aborted }, next: 2 }
   steps:
     - setConcurrency: { queue: =q, max: 1 }
     - enqueue: { queue: =q, payload: 1, options: { backoff: none, timeLimitMs: 20000, flow: { sequence: { key: k } } } }
@@ -294,7 +294,7 @@
     - event: { event: started, worker: =w }
       as: run
     - advance: $ms
-    - do: { verb: $verb, id: $job.id }
+    - do: { verb: $verb, id: $job.id, $option: $value }
     - event: { event: cancelled, run: $run.run }
       gives: { reason: $reason }
     - advance: 1000
@@ -315,7 +315,7 @@
       as: job
     - event: { event: started, worker: =w }
       as: run
-    - retry: { id: $job.id }
+    - retry: { id: $job.id, ifState: [active] }
     - event: { event: cancelled, run: $run.run }
     - advance: 14999
     - fetch: { queues: [=q], waitMs: 0 }
