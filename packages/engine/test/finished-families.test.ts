@@ -8,7 +8,7 @@ const workflows = {
   "a call": "write P call:one:child; fetch queue=child; ack C cost=$; ack P",
   "a detached child that outlives its parent": "write P detach:one:child; ack P; fetch queue=child; ack C cost=$",
   "a child added with commit": "commit P child keep=1; ack P; fetch queue=child; ack C cost=$",
-  "a child that is cancelled with its parent": "write P call:one:child; cancel P; fail P final=1",
+  "a child that is cancelled with its parent": "write P call:one:child; cancel P; release P",
 };
 
 function totalsLeftBy(workflow: string, { cost = 0, options = "", setup = "" }): number {

@@ -15,7 +15,7 @@ import {
 } from "@corvo/gen/corvo/v1/namespace_pb.js";
 import { PauseQueueRequestSchema, SetDepthLimitRequestSchema } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { DeleteScheduleRequestSchema, PutScheduleRequestSchema } from "@corvo/gen/corvo/v1/schedule_pb.js";
-import { WriteStepsRequestSchema } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepKind, WriteStepsRequestSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import { DeleteWebhookRequestSchema, SetWebhookRequestSchema } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import {
   AckRequestSchema,
@@ -478,7 +478,7 @@ describe("splitting one shard into several", () => {
     ] as const) {
       const jobId = add(whole, {}, caller);
       run(whole, command(Verb.FETCH, FetchRequestSchema, { queues: ["q"], workerId: "w" }, caller));
-      const updates = [{ jobId, fence: BigInt(whole.job(jobId)!.fence), steps: [{ name: "llm", reserveUsd }] }];
+      const updates = [{ jobId, fence: BigInt(whole.job(jobId)!.fence), start: [{ name: "llm", kind: StepKind.RUN, reserveUsd }] }];
       run(whole, command(Verb.WRITE_STEPS, WriteStepsRequestSchema, { updates }, caller));
     }
     expect(whole.engine.budgets(0)).toMatchObject([{ reservedUsd: 3 }]);

@@ -6,16 +6,16 @@ import { commandTable } from "@corvo/gen/corvo/commands.js";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeContinueCallCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
-import { encodeApproveJobRequest, encodeRetryJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
+import { encodeApproveJobRequest, encodeDeleteJobRequest, encodeRetryJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
 import { encodeWriteStepsRequest, type StepUpdateInit } from "@corvo/gen/corvo/v1/step_fast.js";
-import { SignalJobRequestSchema, WriteStepsResponseSchema } from "@corvo/gen/corvo/v1/step_pb.js";
+import { SignalJobRequestSchema, StepAction, WriteStepsResponseSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import {
   encodeAckBatchRequest,
   encodeEnqueueBatchRequest,
   encodeFailRequest,
   encodeFetchBatchRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { FetchBatchResponseSchema, HeartbeatRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { FailureReason, FetchBatchResponseSchema, HeartbeatRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandFlags, formatJobId, limits, parseJobId, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { forEachSeed } from "../../../tools/seeded.js";
@@ -25,7 +25,7 @@ import { Dice } from "./dice.js";
 import { Commands } from "./fuzz.js";
 import { JobCopies } from "./job-copies.js";
 import { Bench, type CommandGiven } from "./kit.js";
-import { listSteps, parseWrite } from "./transcript-steps.js";
+import { listSteps, parseUpdate } from "./transcript-steps.js";
 
 type Lease = { jobId: string; fence: bigint };
 
@@ -57,9 +57,20 @@ class StepBench extends Bench {
     return this.fetch("q", count);
   }
 
+  /** Starts the functions that the words finish, and returns the update that they describe. */
+  prepare(lease: Lease, words: string[]): StepUpdateInit {
+    const { before, start, finish } = parseUpdate(words, this.allSteps(lease.jobId));
+    if (before.length > 0) this.apply(writeCommand([{ ...lease, start: before }]));
+    return { ...lease, start, finish };
+  }
+
   write(lease: Lease, words: string[], more: StepUpdateInit = {}) {
-    const { bytes } = this.apply(writeCommand([{ ...lease, steps: words.map(parseWrite), ...more }]));
+    const { bytes } = this.apply(writeCommand([{ ...this.prepare(lease, words), ...more }]));
     return fromBinary(WriteStepsResponseSchema, bytes!).results[0];
+  }
+
+  suspension({ jobId }: Lease, count: number): StepUpdateInit {
+    return { suspend: { count }, cursor: this.pages(jobId).at(-1)?.cursor };
   }
 
   ack(leases: Lease[], resultJson = ""): void {
@@ -72,7 +83,7 @@ class StepBench extends Bench {
   }
 
   kill(lease: Lease): void {
-    this.apply(commandOf(Verb.FAIL, encodeFailRequest, { ...lease, final: true }));
+    this.apply(commandOf(Verb.FAIL, encodeFailRequest, { ...lease, final: true, reason: FailureReason.DISCARDED }));
   }
 
   /** Continues the dormant calls like the leader, and returns the reasons of the errors. */
@@ -83,10 +94,15 @@ class StepBench extends Bench {
     );
   }
 
+  pages(jobId: string) {
+    const first = listSteps(this, jobId);
+    const pages = first ? [first] : [];
+    while (pages.at(-1)?.hasMore) pages.push(listSteps(this, jobId, pages.at(-1)!.cursor)!);
+    return pages;
+  }
+
   allSteps(jobId: string) {
-    const pages = [listSteps(this, jobId)!];
-    while (pages.at(-1)!.hasMore) pages.push(listSteps(this, jobId, pages.at(-1)!.cursor)!);
-    return pages.flatMap(({ steps }) => steps);
+    return this.pages(jobId).flatMap(({ steps }) => steps);
   }
 }
 
@@ -98,12 +114,12 @@ test("a job with the most children wakes when the last one finishes, and its ste
     job,
     names.map((name) => `call:${name}:child`),
   );
-  expect(bench.write(job, ["run:extra:1"]).error?.message).toMatch(/^Step "extra": a job can have at most 10000/);
-  bench.write(job, [], { suspend: { steps: names, count: names.length } });
+  expect(bench.write(job, ["begin:extra"]).error?.message).toMatch(/at most 10000/);
+  bench.write(job, [], bench.suspension(job, names.length));
   bench.ack(bench.fetch("child", names.length - 1), "7");
-  expect(bench.job(job.jobId)).toMatchObject({ state: JobState.scheduled, suspended: true, stepCount: names.length });
+  expect(bench.job(job.jobId)).toMatchObject({ state: JobState.waiting, stepCount: names.length });
   bench.ack(bench.fetch("child"), "7");
-  expect(bench.job(job.jobId)).toMatchObject({ state: JobState.pending, suspended: false });
+  expect(bench.job(job.jobId)).toMatchObject({ state: JobState.pending });
   expect(bench.allSteps(job.jobId).map(({ name, resultJson }) => name + resultJson)).toEqual(
     names.map((name) => `${name}7`),
   );
@@ -154,7 +170,7 @@ test("a child whose result does not fit does not run again when its parent is re
   bench.fetch("q");
   expect(bench.continueCalls()).toEqual([undefined]);
   expect(bench.fetch("child")).toEqual([]);
-  expect(bench.allSteps(job.jobId).at(-1)?.errorReason).toBe("TOO_LARGE");
+  expect(bench.allSteps(job.jobId).at(-1)?.reason).toBe(FailureReason.DISCARDED);
 });
 
 test("a continued call gets a result that its child has stored as a value", () => {
@@ -180,12 +196,12 @@ test("steps, received signals and the results of children share one size limit, 
   const memory = bench.engine.stateBytes;
   expect(bench.write(job, [...times(31, (i) => `run:r${i}:${large}`), "call:c:child", "wait:w:s"]).hasMore).toBe(true);
   expect(bench.engine.stateBytes - memory).toBeLessThan(limits.stepsBytesMax / 2);
-  expect(bench.write(job, [`run:extra:${large}`]).error?.reason).toBe("TOO_LARGE");
+  expect(bench.write(job, [`run:extra:${large}`]).action).toBe(StepAction.UNSPECIFIED);
   expect(bench.apply(signalCommand(job.jobId, "s", large)).refusal?.reason).toBe("QUOTA_EXCEEDED");
   bench.ack(bench.fetch("child"), large);
   bench.ack([job]);
-  const outcomes = bench.allSteps(job.jobId).map(({ resultJson, errorReason }) => errorReason || resultJson === large);
-  expect(outcomes).toEqual([...times(31, () => true), "TOO_LARGE", false]);
+  const outcomes = bench.allSteps(job.jobId).map(({ resultJson, reason }) => reason || resultJson === large);
+  expect(outcomes).toEqual([...times(31, () => true), FailureReason.DISCARDED, false, FailureReason.DISCARDED]);
 });
 
 test("a signal that wakes a job is accepted even if the job or the memory has no room for unread ones", () => {
@@ -196,8 +212,8 @@ test("a signal that wakes a job is accepted even if the job or the memory has no
   expect(answers.flatMap(({ refusal }) => refusal?.reason ?? [])).toEqual(["QUOTA_EXCEEDED"]);
   bench.freeMemoryBytes = -1_000_000;
   expect(bench.apply(signalCommand(other.jobId, "noise")).refusal?.reason).toBe("MEMORY_FULL");
-  expect(bench.write(job, ["run:a:1"]).error).toMatchObject({ reason: "MEMORY_FULL", retryAfterMs: 1000 });
-  expect(bench.write(job, ["wait:w:go"], { suspend: { steps: ["w"] } }).state).toBe("scheduled");
+  expect(bench.write(job, ["begin:a"]).error).toMatchObject({ reason: "MEMORY_FULL", retryAfterMs: 1000 });
+  expect(bench.write(job, [], bench.suspension(job, 1)).action).toBe(StepAction.SUSPENDED);
   bench.apply(signalCommand(job.jobId, "go"));
   expect(bench.job(job.jobId)?.state).toBe(JobState.pending);
 });
@@ -209,9 +225,9 @@ test("a namespace that is low on disk cannot store large results or signals, and
   const [large, small] = [json(1024), json(1023)];
   bench.write(job, [`run:resent:${large}`]);
   const words = [`run:large:${large}`, `run:small:${small}`, `run:resent:${large}`];
-  const { bytes } = apply(writeCommand(words.map((word) => ({ ...job, steps: [parseWrite(word)] }))));
+  const { bytes } = apply(writeCommand(words.map((word) => bench.prepare(job, [word]))));
   const { results } = fromBinary(WriteStepsResponseSchema, bytes!);
-  expect(results.map(({ error, state }) => error?.reason ?? state)).toEqual(["DISK_FULL", "active", "active"]);
+  expect(results.map(({ error }) => error?.reason)).toEqual(["DISK_FULL", undefined, undefined]);
   expect(apply(signalCommand(job.jobId, "s", large)).refusal?.reason).toBe("DISK_FULL");
   expect(apply(signalCommand(job.jobId, "s", small)).refusal).toBeUndefined();
 
@@ -223,15 +239,14 @@ test("a namespace that is low on disk cannot store large results or signals, and
 
 test("a request that is too much work for one command continues in another", () => {
   const bench = new StepBench();
-  const steps = times(30, (i) => parseWrite(`run:r${i}:${json(200_000)}`));
+  const words = times(30, (i) => `run:r${i}:${json(200_000)}`);
   const jobs = bench.start(4);
-  const first = bench.apply(writeCommand(jobs.map((job) => ({ ...job, steps }))));
-  expect(jobs.map(({ jobId }) => bench.job(jobId)?.stepCount)).toEqual([30, 30, 30, 0]);
+  const finished = () => jobs.map(({ jobId }) => bench.allSteps(jobId).filter((step) => step.resultJson).length);
+  const first = bench.apply(writeCommand(jobs.map((job) => bench.prepare(job, words))));
+  expect(finished()).toEqual([30, 30, 30, 0]);
   const joined = joinedResponses(Verb.WRITE_STEPS, [first.bytes!, bench.apply(first.rest!).bytes!]);
-  expect(fromBinary(WriteStepsResponseSchema, joined).results.map(({ state }) => state)).toEqual(
-    times(4, () => "active"),
-  );
-  expect(bench.job(jobs[3].jobId)?.stepCount).toBe(30);
+  expect(fromBinary(WriteStepsResponseSchema, joined).results.map(({ error }) => error)).toEqual(times(4, () => undefined));
+  expect(finished()).toEqual([30, 30, 30, 30]);
 });
 
 test.each([[[]], [["run:a:1"]]])(
@@ -252,32 +267,42 @@ test.each([[[]], [["run:a:1"]]])(
 
 test("a suspended job with three small results takes less than 2 KB", () => {
   const bench = new StepBench();
-  const steps = ["run:reserve:12345", "run:charge:12345", "run:ship:12345", "sleep:pause:1000"].map(parseWrite);
-  const suspend = (count: number) =>
-    bench.apply(writeCommand(bench.start(count).map((job) => ({ ...job, steps, suspend: { steps: ["pause"] } }))));
+  const words = ["run:reserve:12345", "run:charge:12345", "run:ship:12345", "sleep:pause:1000"];
+  const suspend = (count: number) => {
+    for (const job of bench.start(count)) {
+      bench.write(job, words);
+      bench.write(job, [], bench.suspension(job, 1));
+    }
+  };
   suspend(1);
   const before = bench.engine.stateBytes;
   for (let i = 0; i < 10; i++) suspend(1000);
 
-  expect(bench.engine.queues()[0].scheduled).toBe(10_001);
+  expect(bench.engine.queues()[0].waiting).toBe(10_001);
   expect((bench.engine.stateBytes - before) / 10_000).toBeLessThan(2000);
 });
 
-function randomUpdate(dice: Dice, lease: Lease): StepUpdateInit {
+function randomUpdate(bench: StepBench, dice: Dice, lease: Lease): StepUpdateInit {
   const name = (): string => dice.one([..."uvwxyz"]);
+  const queue = (): string => `${dice.one([..."abcd"])}${dice.one(["", "", ":mixed"])}`;
+  const undone = `u${name()}`;
+  bench.apply(writeCommand([bench.prepare(lease, [`${dice.one(["undo", "undo", "undo", "begin", "pin"])}:${undone}:${queue()}`.replace(/^(begin|pin)(:\w+).*/, "$1$2")])]));
   const words = times(dice.below(4), () =>
     dice.one([
-      `run:r${name()}:${json(dice.one([1, 2000]))}`,
+      `run:${undone}:${json(dice.one([1, 2000]))}`,
+      `throw:${undone}`,
       `failed:r${name()}`,
+      `sleep:s${name()}:${dice.below(9000)}`,
       `wait:w${name()}:${name()},${name()}:${dice.below(9000)}`,
       `ask:q${name()}:${name()}:${dice.below(9000)}`,
-      `${dice.one(["call", "call", "detach"])}:c${name()}:${dice.one([..."abcd"])}${dice.one(["", ":mixed"])}`,
+      `first:f${name()}:start${name()}:${name()}`,
+      ...["call", "call", "start", "detach"].map((kind) => `${kind}:${kind}${name()}:${queue()}`),
     ]),
   );
-  if (words.length > 0 && dice.chance(30)) words.push(`first:f${name()}:${words[0].split(":")[1]}:${name()}`);
-  const steps = words.map((word) => ({ ...parseWrite(word), afterVersion: dice.below(10) }));
-  const suspend = { steps: steps.map((step) => step.name!), count: dice.below(steps.length + 1) };
-  return { ...lease, steps, suspend: dice.chance(60) ? suspend : undefined };
+  if (dice.chance(70)) words.push(`run:${undone}:1`);
+  const update = bench.prepare(lease, [...new Map(words.map((word) => [word.split(":")[1], word])).values()]);
+  if (dice.chance(5)) return { ...update, park: "mistake" };
+  return dice.chance(50) ? { ...update, ...bench.suspension(lease, 1 + dice.below(2)) } : update;
 }
 
 function randomStepCommand(bench: StepBench, dice: Dice, parents: string[]): CommandGiven {
@@ -289,12 +314,18 @@ function randomStepCommand(bench: StepBench, dice: Dice, parents: string[]): Com
     const verb = dice.one([Verb.RETRY, Verb.RETRY, Verb.CANCEL, Verb.HOLD, Verb.APPROVE, Verb.APPROVE, Verb.REJECT]);
     if (verb === Verb.APPROVE || verb === Verb.REJECT)
       return commandOf(verb, encodeApproveJobRequest, { jobId, holdId: bench.job(jobId)?.holds[0]?.id });
-    const fromStep = verb === Verb.RETRY && dice.chance(40) ? listSteps(bench, jobId)?.steps[0]?.name : "";
-    return commandOf(verb, encodeRetryJobRequest, { jobId, fromStep });
+    const fromStep = verb === Verb.RETRY && dice.chance(30) ? listSteps(bench, jobId)?.steps[0]?.name : "";
+    const asNew = verb === Verb.RETRY && (Boolean(fromStep) || dice.chance(20));
+    return commandOf(verb, encodeRetryJobRequest, { jobId, fromStep, asNew });
   }
   const leases = bench.fetch(dice.one([..."abcd"]), 2);
   parents.push(...leases.map((lease) => lease.jobId));
-  const command = writeCommand(leases.map((lease) => randomUpdate(dice, lease)));
+  if (leases.length > 0 && dice.chance(30)) {
+    bench.apply(writeCommand([randomUpdate(bench, dice, leases[0])]));
+    if (dice.chance(40)) return commandOf(Verb.ACK_BATCH, encodeAckBatchRequest, { items: leases });
+    return commandOf(Verb.FAIL, encodeFailRequest, { ...leases[0], final: true, reason: FailureReason.DISCARDED });
+  }
+  const command = writeCommand(leases.map((lease) => randomUpdate(bench, dice, lease)));
   if (dice.chance(5)) command.body![dice.below(command.body!.length)] = dice.below(128);
   return command;
 }
@@ -351,7 +382,7 @@ test("jobs that are deleted at random come back as they were, and outdated copie
       const { id, state, parentStep, queue } = dice.one(jobs);
       const isAlone = state !== JobState.active && !parentStep && !bench.allSteps(id).some((step) => step.childJobId);
       const before = describe(id);
-      bench.apply(commandOf(Verb.DELETE, encodeRetryJobRequest, { jobId: id }));
+      bench.apply(commandOf(Verb.DELETE, encodeDeleteJobRequest, { jobId: id, force: true }));
       if (isAlone && !queue.includes("::") && dice.chance(50)) {
         copies.undelete([id]);
         const isHeld = bench.job(id)?.holds.some(({ kind }) => kind === HoldKind.UNDELETED);

@@ -25,7 +25,7 @@ test("large unread signals leave room for steps and for other names, and deletin
   expect(["a", "b", "c", "d", "e"].map((name) => flood(name, large))).toEqual([17, 8, 4, 2, 1]);
   expect(run("signal A name=paid")).toBe("job_id=A");
   const steps = ["x", "y", "z"].map((name) => `run:${name}:${large}`);
-  expect(run(`write A ${steps.join(" ")}`).slice(0, 40)).toMatch(/^active/);
+  expect(run(`write A ${steps.join(" ")}`).slice(0, 40)).toMatch(/^ok/);
   expect(run("delete-signals A name=a")).toBe("deleted=17");
   expect(flood("a", large)).toBe(9);
 });
