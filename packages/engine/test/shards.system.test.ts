@@ -478,7 +478,9 @@ describe("splitting one shard into several", () => {
     ] as const) {
       const jobId = add(whole, {}, caller);
       run(whole, command(Verb.FETCH, FetchRequestSchema, { queues: ["q"], workerId: "w" }, caller));
-      const updates = [{ jobId, fence: BigInt(whole.job(jobId)!.fence), start: [{ name: "llm", kind: StepKind.RUN, reserveUsd }] }];
+      const updates = [
+        { jobId, fence: BigInt(whole.job(jobId)!.fence), start: [{ name: "llm", kind: StepKind.RUN, reserveUsd }] },
+      ];
       run(whole, command(Verb.WRITE_STEPS, WriteStepsRequestSchema, { updates }, caller));
     }
     expect(whole.engine.budgets(0)).toMatchObject([{ reservedUsd: 3 }]);

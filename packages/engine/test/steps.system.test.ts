@@ -6,7 +6,11 @@ import { commandTable } from "@corvo/gen/corvo/commands.js";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeContinueCallCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
-import { encodeApproveJobRequest, encodeDeleteJobRequest, encodeRetryJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
+import {
+  encodeApproveJobRequest,
+  encodeDeleteJobRequest,
+  encodeRetryJobRequest,
+} from "@corvo/gen/corvo/v1/job_fast.js";
 import { encodeWriteStepsRequest, type StepUpdateInit } from "@corvo/gen/corvo/v1/step_fast.js";
 import { SignalJobRequestSchema, StepAction, WriteStepsResponseSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import {
@@ -245,7 +249,9 @@ test("a request that is too much work for one command continues in another", () 
   const first = bench.apply(writeCommand(jobs.map((job) => bench.prepare(job, words))));
   expect(finished()).toEqual([30, 30, 30, 0]);
   const joined = joinedResponses(Verb.WRITE_STEPS, [first.bytes!, bench.apply(first.rest!).bytes!]);
-  expect(fromBinary(WriteStepsResponseSchema, joined).results.map(({ error }) => error)).toEqual(times(4, () => undefined));
+  expect(fromBinary(WriteStepsResponseSchema, joined).results.map(({ error }) => error)).toEqual(
+    times(4, () => undefined),
+  );
   expect(finished()).toEqual([30, 30, 30, 30]);
 });
 
@@ -286,7 +292,16 @@ function randomUpdate(bench: StepBench, dice: Dice, lease: Lease): StepUpdateIni
   const name = (): string => dice.one([..."uvwxyz"]);
   const queue = (): string => `${dice.one([..."abcd"])}${dice.one(["", "", ":mixed"])}`;
   const undone = `u${name()}`;
-  bench.apply(writeCommand([bench.prepare(lease, [`${dice.one(["undo", "undo", "undo", "begin", "pin"])}:${undone}:${queue()}`.replace(/^(begin|pin)(:\w+).*/, "$1$2")])]));
+  bench.apply(
+    writeCommand([
+      bench.prepare(lease, [
+        `${dice.one(["undo", "undo", "undo", "begin", "pin"])}:${undone}:${queue()}`.replace(
+          /^(begin|pin)(:\w+).*/,
+          "$1$2",
+        ),
+      ]),
+    ]),
+  );
   const words = times(dice.below(4), () =>
     dice.one([
       `run:${undone}:${json(dice.one([1, 2000]))}`,
