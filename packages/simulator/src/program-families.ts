@@ -19,7 +19,7 @@ export function randomFamilyProgram(seed: number, steps: number): Step[] {
 
 function randomSpec(rng: Rng): Spec {
   const job = (among: JobSpec["among"]): JobSpec => (rng.oneIn(10) ? randomJobSpec(rng) : { among, n: rng.below(12) });
-  switch (rng.weighted({ fetch: 6, output: 3, hold: 2, decide: 4, retry: 3 })) {
+  switch (rng.weighted({ fetch: 6, output: 3, hold: 2, decide: 4, retry: 3, budget: 1, spend: 4 })) {
     case "fetch":
       return {
         do: "fetchBatch",
@@ -32,6 +32,20 @@ function randomSpec(rng: Rng): Spec {
         text: `${rng.below(10)}`.repeat(rng.pick([1, 1500])),
       }));
       return { do: "appendOutput", job: job("active"), fence: randomFence(rng), resent: rng.below(3), items };
+    }
+    case "budget": {
+      const budget = {
+        scope: "queue",
+        target: rng.pick(queues),
+        of: "default",
+        perJobUsd: 1.5,
+        onExceed: "hold",
+      } as const;
+      return { do: "command", command: { verb: "setBudget", ...budget } };
+    }
+    case "spend": {
+      const update = { job: job("active"), fence: "right", progress: "", checkpoint: "" } as const;
+      return { do: "heartbeat", jobs: [{ ...update, usage: { costUsd: 1 } }] };
     }
     case "hold":
       return { do: "onJob", job: job(rng.pick(["pending", "held"])), command: { verb: "hold" } };

@@ -18,6 +18,7 @@ const weights = {
   cancel: 5,
   retry: 8,
   asNew: 2,
+  skipUndo: 2,
   hold: 2,
   delete: 1,
   move: 1,
@@ -70,9 +71,11 @@ function randomCommand({ world: { rng } }: Scene, history: History, kind: keyof 
     }
     case "retry": {
       const states = rng.pick([["parked"], ["parked"], ["dead", "cancelled"], ["dead"], ["active", "waiting"]]);
-      const options = rng.pick([{}, {}, {}, { ifState: states }, { skipUndo: true }, { verb: "requeue" }]);
+      const options = rng.pick([{}, {}, {}, { ifState: states }, { verb: "requeue" }]);
       return on(({ state }) => states.includes(state), { verb: "retry", ...options });
     }
+    case "skipUndo":
+      return on(({ state, ending }) => state === "parked" && ending !== 0, { verb: "retry", skipUndo: true });
     case "asNew":
       return on(isFinished, {
         verb: "retry",

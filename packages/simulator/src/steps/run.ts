@@ -150,7 +150,7 @@ export async function runOnCluster(cluster: Cluster, faults: number): Promise<Pr
     }
   };
   await cluster.form(3);
-  await play(scene, promises, new Nemesis(cluster).run(faults));
+  await play(scene, promises, Promise.all([new Nemesis(cluster).run(faults), world.sleep(3_000)]));
   for (const { name, fatal } of cluster.machines) if (fatal) throw new Error(`${name} has ended`, { cause: fatal });
   return promises;
 }
