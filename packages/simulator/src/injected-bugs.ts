@@ -255,7 +255,7 @@ export const plantedInFamilies: Record<string, InjectedBug> = {
     for (const job of state.jobs.values()) job.lineage = undefined;
     return run(command);
   }),
-  "a limit that ends with its ancestor": foundBy(54, ({ state }, command, run) => {
+  "a limit that ends with its ancestor": foundBy(5, ({ state }, command, run) => {
     for (const { final } of state.totals.values())
       if (final) Object.assign(final, { budgets: [], maxCostNanos: Infinity });
     return run(command);
