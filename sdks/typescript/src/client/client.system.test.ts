@@ -88,7 +88,7 @@ test("a job that is given back has not been tried", async () => {
   expect(await client.job(id)).toMatchObject({ state: "pending", attempt: 0, checkpoint: { page: 7 } });
   expect(await refused(client.release(id))).toMatchObject({ code: "failed_precondition", reason: "WRONG_STATE" });
   const [again] = await client.fetch(["back"]);
-  expect(again).toMatchObject({ id, attempt: 1, checkpoint: { page: 7 } });
+  expect(again).toMatchObject({ id, attempt: 1, lastCheckpoint: { page: 7 } });
 });
 
 test("schedules", async () => {

@@ -139,10 +139,10 @@ test("an approval policy holds what costs too much", async () => {
 
 test("a deeply nested job records more paid steps at once than one update may have", async () => {
   const worker = new Worker(client, { shutdownSignals: false });
-  worker.handle<number, unknown>("nested", async (depth, { call, step }) => {
+  worker.handle<number, unknown>("nested", async (depth, { call, map }) => {
     if (depth < 10) return await call("child", "nested", depth + 1);
-    const steps = Array.from({ length: 120 }, (_, i) => step(`s${i}`, ({ usage }) => usage({ costUsd: 0.01 })));
-    return (await Promise.all(steps)).length;
+    const paid = await map("paid", Array(120).fill(0), (_, { step }) => step("ask", ({ usage }) => usage({ costUsd: 0.01 })));
+    return paid.length;
   });
   await during(worker, async () => expect(await client.call("nested", 0)).toBe(120));
 });

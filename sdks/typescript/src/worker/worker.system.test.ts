@@ -28,8 +28,8 @@ test("does jobs of several kinds and stores what their handlers return", async (
   const { worker, events } = make();
   const noted: string[] = [];
   worker.handle(add, ({ a, b }) => ({ sum: a + b }));
-  worker.handle(note, async (text, { job, fence }) => {
-    noted.push(`${text} ${job.attempt} ${typeof fence}`);
+  worker.handle(note, async (text, { attempt, fence }) => {
+    noted.push(`${text} ${attempt} ${typeof fence}`);
   });
   const ids = await during(worker, async () => {
     const added = [await client.enqueue(add, { a: 1, b: 2 }), await client.enqueue(note, "hello")];
@@ -118,7 +118,7 @@ test("a handler that throws fails the attempt with its words; the next one finds
     await context.progress({ percent: 50 });
     if (context.attempt === 1) throw new Error(`cannot do ${JSON.stringify(payload)}`);
     if (context.attempt === 2) throw { status: 503 };
-    return 1n;
+    return () => {};
   });
   const id = await during(worker, async () => {
     const { id } = await client.enqueue("throws", [1], { backoff: "none" });
@@ -131,26 +131,26 @@ test("a handler that throws fails the attempt with its words; the next one finds
   expect(job.errors.map(({ error }) => error)).toEqual([
     "cannot do [1]",
     "{ status: 503 }",
-    expect.stringContaining("is a bigint"),
+    expect.stringContaining("is a function"),
   ]);
   expect(job.errors[0].backtrace).toContain("worker.system.test.ts");
   expect(events.of("failed").map(({ status }) => status)).toEqual(["retrying", "retrying", "dead"]);
 });
 
-test("a result that is too large ends its job after one attempt; its neighbours are acknowledged", async () => {
+test("a result that is too large is left out; its neighbours are acknowledged", async () => {
   const { worker, events } = make();
   worker.handle("large", (bytes) => "x".repeat(bytes as number));
   const ids = await during(worker, async () => {
     const added = await client.enqueueMany(
       [1, 300_000, 2, 5_000_000].map((bytes) => ({ job: "large", payload: bytes })),
     );
-    await Promise.all([events.until("acked", 2), events.until("failed", 2)]);
+    await events.until("acked", 4);
     return added.map(({ id }) => id);
   });
   const jobs = await client.jobs(ids);
-  expect(jobs.map(({ state }) => state)).toEqual(["completed", "dead", "completed", "dead"]);
-  expect(jobs[1].errors).toMatchObject([{ error: expect.stringContaining("300002 bytes, and the limit is 262144") }]);
-  expect(jobs[3].errors).toMatchObject([{ error: expect.stringContaining("5000002 bytes") }]);
+  expect(jobs.map(({ state }) => state)).toEqual(Array(4).fill("completed"));
+  expect(jobs[1].resultError).toContain("300002 bytes, and the limit is 262144");
+  expect(jobs[3].resultError).toContain("5000002 bytes");
 });
 
 test("a cancelled job fires its handler's signal by the next word of the server; its result counts for nothing", async () => {
@@ -161,7 +161,7 @@ test("a cancelled job fires its handler's signal by the next word of the server;
     context.signal.addEventListener("abort", () => aborted.open(context.signal.reason));
     begun.open(context);
     await aborted.promise;
-    await expect(context.progress({ still: "here" })).rejects.toMatchObject({ reason: "LEASE_LOST" });
+    await expect(context.checkpoint({ still: "here" })).rejects.toMatchObject({ reason: "LEASE_LOST" });
     void context.checkpoint({ not: "awaited" });
     return "too late";
   });
@@ -170,11 +170,11 @@ test("a cancelled job fires its handler's signal by the next word of the server;
     await begun.promise;
     expect(await client.cancel(id)).toBe("cancelling");
     expect(await aborted.promise).toBeInstanceOf(CorvoError); // a heartbeat is due after a second
-    await events.until("lease_lost");
+    await events.until("ack_refused");
     return id;
   });
   expect(await client.job(id)).toMatchObject({ state: "cancelled", result: undefined });
-  expect(events.aboutJobs).toEqual(["started", "lease_lost"]);
+  expect(events.aboutJobs).toEqual(["started", "asked_to_stop", "ack_refused"]);
 });
 
 test("an acknowledgement that took effect and whose answer was lost counts once, and the worker knows", async () => {
@@ -404,7 +404,6 @@ test("mistakes of the program are named", async () => {
 });
 
 test.each<[string, (job: JobContext) => Promise<unknown>, string]>([
-  ["reservation", (job) => job.step("ask", () => 1, { reserveUsd: 2 }), 'per-job budget for queue "reservation"'],
   ["commit", (job) => job.commit({ usage: { costUsd: 2 }, keep: true }), "per-job budget exceeded"],
   ["report", (job) => job.usage({ costUsd: 2 }), "per-job budget exceeded"],
 ])("a budget stops a handler at its %s, and the worker names that budget", async (queue, spend, budget) => {
