@@ -225,7 +225,7 @@ describe("POST /fail/{job_id}", () => {
     expect(job.state).toBe("dead");
     expect(job.failed_at).toBeDefined();
     const times = { started_at: expect.any(String), created_at: expect.any(String) };
-    const ofWorker = { job_id: id, worker_id: "w1", ...times };
+    const ofWorker = { job_id: id, worker_id: "w1", kind: "handler", ...times };
     expect(job.errors).toEqual([
       { id: 1, attempt: 1, error: "boom", backtrace: "at line 1", ...ofWorker },
       { id: 2, attempt: 2, error: "boom again", ...ofWorker },

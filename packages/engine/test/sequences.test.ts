@@ -6,6 +6,7 @@ import { encodeMoveJobRequest, encodeRetryJobRequest } from "@corvo/gen/corvo/v1
 import { encodePauseQueueRequest } from "@corvo/gen/corvo/v1/queue_fast.js";
 import {
   type EnqueueRequestInit,
+  encodeAckRequest,
   encodeEnqueueBatchRequest,
   encodeFetchBatchRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
@@ -59,7 +60,7 @@ test("undeleted jobs go ahead of a long sequence in their order, within the work
   expect(copies.ids).toHaveLength(0);
   for (let n = 0; n < 6; n++) {
     expect(payloads(bench)).toEqual([`${n}`]);
-    remove(ids[n]);
+    bench.apply(command(Verb.ACK, encodeAckRequest, { jobId: ids[n] }));
   }
 });
 
