@@ -15,10 +15,10 @@ func TestARefusedResultHoldsUpNoOtherAcknowledgement(t *testing.T) {
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
 		return job.SetResult(strings.Repeat("x", job.Payload))
 	})
-	wanted := map[int]corvo.JobState{
-		1: corvo.StateCompleted, 60_000: corvo.StateCompleted, 60_001: corvo.StateCompleted, 60_002: corvo.StateCompleted,
-		150_000: corvo.StateDead, // is too large for the proxy
-		300_000: corvo.StateDead, // is too large for the server
+	wanted := map[int]string{
+		1: "", 60_000: "", 60_001: "", 60_002: "",
+		150_000: "client_max_body_size", // is too large for the proxy
+		300_000: "the limit is 262144",  // is too large for the server
 	}
 	ids := make(map[int]string)
 	for bytes := range wanted {
@@ -27,13 +27,12 @@ func TestARefusedResultHoldsUpNoOtherAcknowledgement(t *testing.T) {
 		ids[bytes] = added.ID
 	}
 	Start(t, worker)
-	for bytes, state := range wanted {
+	for bytes, problem := range wanted {
 		job, err := client.Finished(Within(t), ids[bytes])
 		Must(t, err)
-		if job.State != state {
-			t.Errorf("a result of %d bytes: %s", bytes, job.State)
-		} else if bytes == 150_000 && !strings.Contains(job.Errors[0].Error, "client_max_body_size") {
-			t.Error(job.Errors)
+		isStored := len(job.Result) == bytes+2
+		if job.State != corvo.StateCompleted || isStored != (problem == "") || !strings.Contains(job.ResultError, problem) {
+			t.Errorf("the job with a result of %d bytes is %s: %s", bytes, job.State, job.ResultError)
 		}
 	}
 }
