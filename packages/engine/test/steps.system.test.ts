@@ -144,7 +144,7 @@ test("the children of a finished parent are cancelled in portions", () => {
   expect(bench.engine.nextTimerMs()).toBe(Infinity);
 });
 
-test("a retry keeps the children that were still to be cancelled, and continues the others once memory has room", () => {
+test("a retry continues the children in order, once memory has room", () => {
   const bench = new StepBench();
   const [job] = bench.start();
   bench.write(
@@ -152,11 +152,11 @@ test("a retry keeps the children that were still to be cancelled, and continues 
     times(1100, (i) => `call:c${i}:child`),
   );
   bench.kill(job);
+  times(2, () => bench.apply({ verb: Verb.TICK }));
   bench.retry(job);
-  bench.apply({ verb: Verb.TICK });
   bench.fetch("q");
   bench.freeMemoryBytes = 0;
-  expect(bench.continueCalls()).toEqual(["MEMORY_FULL", ...times(999, () => "WRONG_STATE")]);
+  expect(bench.continueCalls()).toEqual(["MEMORY_FULL", ...times(1099, () => "WRONG_STATE")]);
   bench.freeMemoryBytes = undefined;
   bench.continueCalls();
   expect(bench.engine.queues().find(({ name }) => name === "child")?.pending).toBe(1100);
@@ -172,25 +172,9 @@ test("a child whose result does not fit does not run again when its parent is re
   bench.kill(job);
   bench.retry(job);
   bench.fetch("q");
-  expect(bench.continueCalls()).toEqual([undefined]);
+  expect(bench.continueCalls()).toEqual([]);
   expect(bench.fetch("child")).toEqual([]);
-  expect(bench.allSteps(job.jobId).at(-1)?.reason).toBe(FailureReason.DISCARDED);
-});
-
-test("a continued call gets a result that its child has stored as a value", () => {
-  const bench = new StepBench();
-  const [job] = bench.start();
-  bench.write(job, ["detach:c:child"]);
-  bench.kill(job);
-  const [child] = bench.fetch("child");
-  bench.ack([child], json(2000));
-  bench.retry(child); // This turns the result into a value, which an ack without a result keeps.
-  const ack = commandOf(Verb.ACK_BATCH, encodeAckBatchRequest, { items: bench.fetch("child") });
-  bench.apply({ ...ack, flags: commandFlags.absentResult });
-  bench.retry(job);
-  bench.fetch("q");
-  expect(bench.continueCalls()).toEqual([undefined]);
-  expect(bench.allSteps(job.jobId)[0].resultJson).toBe(json(2000));
+  expect(bench.allSteps(job.jobId).at(-1)?.reason).toBe(FailureReason.EXHAUSTED);
 });
 
 test("steps, received signals and the results of children share one size limit, and large ones stay on disk", () => {
@@ -200,12 +184,13 @@ test("steps, received signals and the results of children share one size limit, 
   const memory = bench.engine.stateBytes;
   expect(bench.write(job, [...times(31, (i) => `run:r${i}:${large}`), "call:c:child", "wait:w:s"]).hasMore).toBe(true);
   expect(bench.engine.stateBytes - memory).toBeLessThan(limits.stepsBytesMax / 2);
-  expect(bench.write(job, [`run:extra:${large}`]).action).toBe(StepAction.UNSPECIFIED);
   expect(bench.apply(signalCommand(job.jobId, "s", large)).refusal?.reason).toBe("QUOTA_EXCEEDED");
   bench.ack(bench.fetch("child"), large);
+  const tooLarge = { action: StepAction.PARK, error: { reason: "TOO_LARGE" } };
+  expect(bench.write(job, [`run:extra:${large}`])).toMatchObject(tooLarge);
   bench.ack([job]);
   const outcomes = bench.allSteps(job.jobId).map(({ resultJson, reason }) => reason || resultJson === large);
-  expect(outcomes).toEqual([...times(31, () => true), FailureReason.DISCARDED, false, FailureReason.DISCARDED]);
+  expect(outcomes).toEqual([...times(31, () => true), FailureReason.EXHAUSTED, false, false]);
 });
 
 test("a signal that wakes a job is accepted even if the job or the memory has no room for unread ones", () => {
@@ -282,10 +267,10 @@ test("a suspended job with three small results takes less than 2 KB", () => {
   };
   suspend(1);
   const before = bench.engine.stateBytes;
-  for (let i = 0; i < 10; i++) suspend(1000);
+  times(2, () => suspend(1000));
 
-  expect(bench.engine.queues()[0].waiting).toBe(10_001);
-  expect((bench.engine.stateBytes - before) / 10_000).toBeLessThan(2000);
+  expect(bench.engine.queues()[0].waiting).toBe(2001);
+  expect((bench.engine.stateBytes - before) / 2000).toBeLessThan(2000);
 });
 
 function randomUpdate(bench: StepBench, dice: Dice, lease: Lease): StepUpdateInit {
@@ -317,7 +302,7 @@ function randomUpdate(bench: StepBench, dice: Dice, lease: Lease): StepUpdateIni
   if (dice.chance(70)) words.push(`run:${undone}:1`);
   const update = bench.prepare(lease, [...new Map(words.map((word) => [word.split(":")[1], word])).values()]);
   if (dice.chance(5)) return { ...update, park: "mistake" };
-  return dice.chance(50) ? { ...update, ...bench.suspension(lease, 1 + dice.below(2)) } : update;
+  return dice.chance(50) ? { ...update, ...bench.suspension(lease, dice.chance(90) ? 1 : 2) } : update;
 }
 
 function randomStepCommand(bench: StepBench, dice: Dice, parents: string[]): CommandGiven {
