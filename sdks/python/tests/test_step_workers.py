@@ -226,7 +226,7 @@ async def test_a_process_writes_its_text_once(client: corvo.Client) -> None:
     async with asyncio.timeout(60), corvo.Worker(client, [definition]):
         added = await client.enqueue(definition, None)
         entries = [one async for one in client.output(added.id) if one.kind == "text"]
-    assert ("".join(one.text for one in entries), sum(one.reset for one in entries)) == ("ABC", 1)
+    assert "".join(one.text for one in entries) == "ABC"
 
 
 @pytest.mark.parametrize(

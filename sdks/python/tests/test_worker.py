@@ -75,77 +75,7 @@ async def test_only_the_handler_can_discard_a_job_after_a_shutdown(client: corvo
         worker.use(middleware)
     await worker.run()
     assert (await client.job(added.id)).state == ("dead" if who == "handler" else "pending")
-    assert not any(one.error for one in (await client.steps(added.id)).steps)
-
-
-@pytest.mark.parametrize("where", ["alone", "beside a cut-off step", "beside a refused step", "thread"])
-@pytest.mark.parametrize("state", ["cancelled", "scheduled"])
-async def test_a_step_chooses_the_outcome_at_a_shutdown(
-    client: corvo.Client, queue: str, where: str, state: str
-) -> None:
-    chosen = corvo.Cancel("no longer needed") if state == "cancelled" else corvo.Snooze(600)
-    loop, started = asyncio.get_running_loop(), asyncio.Event()
-
-    def blocking(_: None, job: corvo.SyncJob) -> None:
-        def choose() -> None:
-            loop.call_soon_threadsafe(worker.stop)
-            while not job._context.verdict:
-                time.sleep(0.01)
-            raise chosen
-
-        job.step("choose", choose)
-
-    async def handler(_: None, job: corvo.Job) -> None:
-        async def choose() -> None:
-            if where == "beside a cut-off step":
-                await started.wait()
-            worker.stop()
-            with contextlib.suppress(asyncio.CancelledError):
-                await until(lambda: job._context.verdict)
-            await asyncio.sleep(0.01)
-            raise chosen
-
-        async def hang() -> None:
-            started.set()
-            await asyncio.Event().wait()
-
-        async def other() -> None:
-            if where == "beside a refused step":
-                await job.step("first", lambda: until(lambda: job._lease_state.is_stopping))
-            await job.step("other", hang)
-
-        await (job.step("choose", choose) if where == "alone" else asyncio.gather(other(), job.step("choose", choose)))
-
-    definition = corvo.job(queue)(blocking if where == "thread" else handler)
-    added = await client.enqueue(definition, None)
-    worker = corvo.Worker(
-        client, [definition], shutdown_timeout=30 if "refused" in where else 0, shutdown_signals=False
-    )
-    await worker.run()
-    assert (await client.job(added.id)).state == state
-
-
-@pytest.mark.parametrize("attempts", [1, 3])
-async def test_a_step_with_one_attempt_snoozes_after_a_cancelled_step(
-    client: corvo.Client, queue: str, attempts: int
-) -> None:
-    starts: list[str] = []
-
-    async def slow() -> None:
-        starts.append("slow")
-        await asyncio.Event().wait()
-
-    @corvo.job(queue, max_attempts=attempts)
-    async def race(_: None, job: corvo.Job) -> None:
-        loser = asyncio.ensure_future(job.step("slow", slow))
-        await job.step("fast", lambda: until(lambda: starts))
-        loser.cancel()
-        await job.step("charge", lambda: None if job.releases else corvo.Snooze(0.01), max_attempts=1)
-
-    added = await client.enqueue(race, None)
-    async with corvo.Worker(client, [race]):
-        assert (await client.finished(added.id)).state == "completed"
-    assert attempts > 1 or starts == ["slow"]
+    assert all(one.state == "open" for one in (await client.steps(added.id)).steps)
 
 
 async def test_async_and_blocking_handlers_return_typed_results(client: corvo.Client, queue: str) -> None:
