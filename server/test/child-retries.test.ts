@@ -41,7 +41,7 @@ it("continues every level of a workflow, and recommends retrying only its root",
 
   for (const id of [leaf, middle, root])
     expect((await app.get(`jobs/${id}/explain`)).json.reasons[0].remedy).toBe(`corvo retry ${root}`);
-  expect((await app.post(`jobs/${middle}/retry`)).json.error).toContain(`job "${root}", which has finished`);
+  expect((await app.post(`jobs/${middle}/retry`)).json.error).toContain(`job "${root}". Retry that job instead`);
   expect((await app.get(`jobs/${root}/retry-preview`)).json.repeated_steps).toEqual([
     { name: "pay", kind: "call", state: "failed" },
   ]);
@@ -102,7 +102,7 @@ it("does not let an application run a rejected child that has outlived its paren
   await run("claim");
   await run("notify");
   await server.idle();
-  expect(await admin.job(child)).toMatchObject({ state: "held", holds: [{ kind: "rejected" }] });
+  expect(await admin.job(child)).toMatchObject({ state: "dead", holds: [{ kind: "rejected" }] });
 });
 
 it("does not let an application exceed a parent's maximum cost by cancelling it", async () => {
@@ -112,11 +112,12 @@ it("does not let an application exceed a parent's maximum cost by cancelling it"
   const { child_job_id } = (await stepsOf(parent)).find(({ name }: { name: string }) => name === "a");
   expect((await app.post(`jobs/${child_job_id}/retry`)).json.reason).toBe("WRONG_STATE");
   const start = [runStep("llm", { reserve_usd: 5 })];
-  await run("free", ...start);
-  const lease = await worker.take("free");
-  await writeSteps(worker, lease, { start, suspend: {} });
-  const second = lease.job_id;
-  expect(await admin.job(second)).toMatchObject({ holds: [{ kind: "reservation" }] });
+  const first = await worker.take("free");
+  await writeSteps(worker, first, { start });
+  await writeSteps(worker, first, { finish: [{ name: "llm", run: 1, usage: { cost_usd: 5 } }] });
+  const second = await worker.take("free");
+  await writeSteps(worker, second, { start, suspend: {} });
+  expect(await admin.job(second.job_id)).toMatchObject({ holds: [{ kind: "reservation" }] });
 });
 
 it("keeps the order of a sequence while the first child's record waits for its repair", async () => {
@@ -125,9 +126,12 @@ it("keeps the order of a sequence while the first child's record waits for its r
   const parent = await run("ledger", inSequence("first"), inSequence("second"));
   await app.post(`jobs/${parent}/cancel`, { force: true });
   await server.advance(1000);
-  await app.post(`jobs/${parent}/retry`);
-  const find = vi.spyOn(ArchiveSegments.prototype, "find").mockRejectedValueOnce(new JobDamaged(1, undefined));
+  // The retry first reads the parent's record, and then that of the first child.
+  const intact = ArchiveSegments.prototype.find;
+  const find = vi.spyOn(ArchiveSegments.prototype, "find");
+  find.mockImplementationOnce(intact).mockRejectedValueOnce(new JobDamaged(1, undefined));
   onTestFinished(() => find.mockRestore());
+  await app.post(`jobs/${parent}/retry`);
 
   const { job_id, fence } = await worker.take("ledger");
   const addThird = async () =>

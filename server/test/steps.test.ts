@@ -71,7 +71,7 @@ describe.each(layouts)("$name", (layout) => {
       ["INVALID_VALUE", "start[1].child.unique_key", call("wrong", { queue: "c", unique_key: "k" })],
       ["INVALID_VALUE", "start[1].undo.unique_key", run("wrong", { undo: { queue: "c", unique_key: "k" } })],
       ["INVALID_VALUE", "start[1].child.expire_after", call("wrong", { queue: "c", expire_after: "soon" })],
-      ["NOT_FOUND", "child.flow.limits[0].name", call("wrong", { queue: "c", flow: { limits: [{ name: "none" }] } })],
+      ["NOT_FOUND", "start[1].child.flow.limits[0].name", call("wrong", { queue: "c", flow: { limits: [{ name: "none" }] } })],
     ] as const;
     const updates = mistakes.map(([, , step]) => ({ ...bad, start: [run("right"), step] }));
     expect(await write([...updates, { ...good, start: [run("right")] }])).toMatchObject([
@@ -114,8 +114,8 @@ describe.each(layouts)("$name", (layout) => {
 
   it("enqueues an undo in the namespace of its workflow", async () => {
     const job = await start("charged");
-    const { steps } = await completeStep(rest, job, "charge", 1, { undo: { queue: "refund" } });
-    expect(steps[0].undos).toMatchObject([{ queue: "refund" }]);
+    await completeStep(rest, job, "charge", 1, { undo: { queue: "refund" } });
+    expect((await stepsOf(job.job_id)).steps[0].undos).toMatchObject([{ queue: "refund" }]);
     await rest.post(`fail/${job.job_id}`, { error: "no stock", reason: "discarded" });
     expect(await rest.take("refund")).toMatchObject({ undoing: { job_id: job.job_id, name: "charge", result: 1 } });
   });

@@ -64,8 +64,8 @@ test("an operator follows a rollback, and gives up the undo that has parked it",
   const lease = await preparedOrder("shop");
   const id = lease.job_id;
   const details = async () => (await corvo("list --queue shop")).out;
-  await suspendAt(server.rest, lease, sleep("nap", 1000), signal("packed"));
-  expect(await details()).toMatch(/waiting .* for sleep nap\n/);
+  await suspendAt(server.rest, lease, signal("packed"));
+  expect(await details()).toMatch(/waiting .* for signal packed\n/);
   await corvo(`cancel ${id}`);
   expect((await corvo(`job steps ${id}`)).out.split("\n").slice(0, 3)).toEqual([
     expect.stringMatching(/^STEP +STATE +UNDO +DETAILS$/),
@@ -106,7 +106,7 @@ test("an order that has shipped is rolled back or deleted only on request", asyn
 test("an operator finds parked workflows by their error, and continues them", async () => {
   const leases = [await preparedOrder("outage"), await preparedOrder("outage")];
   for (const lease of leases) await exhaustStep(server.rest, lease, "pack", "the warehouse is down");
-  expect((await corvo("doctor")).out).toContain("2 workflows are parked in queue outage");
+  expect((await corvo("status")).out).toContain("2 workflows are parked in queue outage");
   expect((await corvo(`wait ${leases[0].job_id} --for parked`)).err).toContain("is parked: the warehouse is down");
   const { out } = await corvo("error parked");
   expect(out).toMatch(/outage +2 +the warehouse is down\n/);

@@ -151,8 +151,14 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
     jobs.setDueMs(row, nextMs);
     enter(s, row, queue, JobState.retrying);
   }
-  recordFailure(s, { seq, createdMs }, queue, change, endsWorkflow);
-  if (endsWorkflow) return { state: s.hooks.deferEnd.first(flags, s, row, end)!, remaining, nextMs };
+  if (endsWorkflow) {
+    announceFailure(s, { seq, createdMs }, queue, change);
+    const error = errorOf(change).slice();
+    const state = s.hooks.deferEnd.first(flags, s, row, end)!;
+    s.hooks.attemptFailed.each(always, s, { seq, createdMs }, queue, error, state !== JobState.parked, change.kind);
+    return { state, remaining, nextMs };
+  }
+  recordFailure(s, { seq, createdMs }, queue, change, false);
   if (hold === undefined) s.emitJobEvent(EventType.retrying, row, queue);
   else announceHold(s, row, hold);
   return { state: jobs.state(row), remaining, nextMs };
@@ -162,14 +168,17 @@ function errorOf(change: DocumentEdit): Uint8Array {
   return change.error ?? change.source.subarray(change.errorStart, change.errorEnd);
 }
 
-/** Announces and counts the failure in `change`. `isDead` is also true if the failure parks a workflow. */
+/** Announces and counts the failure in `change`, and adds it to its error group. */
 export function recordFailure(s: State, job: JobRef, queue: Queue, change: DocumentEdit, isDead: boolean): void {
-  const error = errorOf(change);
+  announceFailure(s, job, queue, change);
+  s.hooks.attemptFailed.each(always, s, job, queue, errorOf(change), isDead, change.kind);
+}
+
+function announceFailure(s: State, job: JobRef, queue: Queue, change: DocumentEdit): void {
   s.events.add(EventType.failed, job.seq, job.createdMs, queue, s.logTimeMs);
   s.events.setAttempt(change.attempt, change.worker);
-  s.events.setReason(error);
+  s.events.setReason(errorOf(change));
   countFailure(s, queue);
-  s.hooks.attemptFailed.each(always, s, job, queue, error, isDead, change.kind);
 }
 
 function notActive(id: string, state: number): Refusal {

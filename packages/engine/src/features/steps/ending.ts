@@ -289,7 +289,7 @@ export function parkWithError(run: Run, error: string, kind: FailureKind): numbe
   jobs.touch(row);
   jobs.setFailedMs(row, s.logTimeMs);
   changeDocument(s, row, change);
-  recordFailure(s, { seq: jobs.seq(row), createdMs: jobs.createdMs(row) }, s.queueOfJob(row), change, true);
+  recordFailure(s, { seq: jobs.seq(row), createdMs: jobs.createdMs(row) }, s.queueOfJob(row), change, false);
   return park(run);
 }
 
