@@ -55,7 +55,7 @@ export const more: readonly CliRow[] = [
       {
         line: "list --where 'queue:{queue} state:pending'",
         given: aJob,
-        out: /^JOB +QUEUE +STATE +ATTEMPT +CREATED\n\{id\} /,
+        out: /^JOB +QUEUE +STATE +ATTEMPT +CREATED +DETAILS\n\{id\} /,
       },
       { line: "list --where 'stat:dead'", code: 2, err: /did you mean state\?/ },
     ],

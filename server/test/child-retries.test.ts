@@ -1,4 +1,5 @@
 // Retrying workflows with children on a real replica, whose leader continues the calls, and with the keys of an application.
+import { parseJobId } from "@corvo/protocol";
 import { JobDamaged } from "@corvo/replica";
 import { ArchiveSegments } from "@corvo/storage";
 import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
@@ -126,10 +127,11 @@ it("keeps the order of a sequence while the first child's record waits for its r
   const parent = await run("ledger", inSequence("first"), inSequence("second"));
   await app.post(`jobs/${parent}/cancel`, { force: true });
   await server.advance(1000);
-  // The retry first reads the parent's record, and then that of the first child.
+  const damaged = new Set([parseJobId((await stepsOf(parent))[0].child_job_id)!.seq40]);
   const intact = ArchiveSegments.prototype.find;
-  const find = vi.spyOn(ArchiveSegments.prototype, "find");
-  find.mockImplementationOnce(intact).mockRejectedValueOnce(new JobDamaged(1, undefined));
+  const find = vi.spyOn(ArchiveSegments.prototype, "find").mockImplementation(function (this: ArchiveSegments, seq) {
+    return damaged.delete(seq) ? Promise.reject(new JobDamaged(seq, undefined)) : intact.call(this, seq);
+  });
   onTestFinished(() => find.mockRestore());
   await app.post(`jobs/${parent}/retry`);
 

@@ -108,7 +108,7 @@ test("verbs over jobs say what Corvo says for one job and name each of several",
   for (const [line, said] of single)
     expect([line, await corvo(line)]).toEqual([line, { code: 0, out: `${said}\n`, err: "", asked: [], files: {} }]);
   expect(calls()).toEqual([
-    `POST /api/v1/jobs/${jobA}/retry {"if_state":["pending","active","held","completed","retrying","dead","cancelled","scheduled"]}`,
+    `POST /api/v1/jobs/${jobA}/retry {"if_state":["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"]}`,
     `POST /api/v1/jobs/${jobA}/cancel`,
     `POST /api/v1/jobs/${jobA}/hold`,
     `POST /api/v1/jobs/${jobA}/approve`,

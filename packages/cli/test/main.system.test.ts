@@ -95,6 +95,9 @@ test("a reader that goes away is no failure, a big answer arrives whole", async 
     dead: 0,
     scheduled: 0,
     retrying: 0,
+    waiting: 0,
+    rolling_back: 0,
+    parked: 0,
   };
   server.on(
     "GET /api/v1/queues",

@@ -11,12 +11,12 @@ test("the LIMITS column shows a queue's maximum size", async () => {
 
 test("queues, workers and status as tables: plain in a pipe, ages and colours on a terminal", async () => {
   expect((await corvo("queues")).out).toMatchInlineSnapshot(`
-    "QUEUE          PENDING  ACTIVE  HELD  COMPLETED  DEAD  PAUSED  SCHEDULED  SUSPENDED  RETRYING  LIMITS             OLDEST                DISK
-    emails.send       1204      44     0          9   312                  3          0         1  -                  2026-01-01T11:42:00Z     -
-    reports.build        0      44     0          9   312  yes             3          0         1  5 active, 100/60s  -                        -
+    "QUEUE          PENDING  ACTIVE  HELD  COMPLETED  DEAD  PAUSED  SCHEDULED  WAITING  PARKED  RETRYING  LIMITS             OLDEST                DISK
+    emails.send       1204      44     0          9   312                  3        0       0         1  -                  2026-01-01T11:42:00Z     -
+    reports.build        0      44     0          9   312  yes             3        0       0         1  5 active, 100/60s  -                        -
     "
   `);
-  expect((await corvo("queues", { tty: true, columns: 132, env: { NO_COLOR: "1" } })).out).toContain(
+  expect((await corvo("queues", { tty: true, columns: 138, env: { NO_COLOR: "1" } })).out).toContain(
     "-                  18m        -\n",
   );
   const narrow = (await corvo("queues", { tty: true, columns: 80, env: { NO_COLOR: "1" } })).out.split("\n");

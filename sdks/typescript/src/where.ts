@@ -47,7 +47,6 @@ const holdKinds = [
   "question",
   "rejected",
   "imported",
-  "repetition",
   "undeleted",
 ];
 

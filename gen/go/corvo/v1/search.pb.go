@@ -1920,7 +1920,7 @@ var File_corvo_v1_search_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_search_proto_rawDesc = "" +
 	"\n" +
-	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x88\x11\n" +
+	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfb\x10\n" +
 	"\fSearchFilter\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12E\n" +
@@ -1963,10 +1963,9 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\bsequence\x18h \x01(\tR\bsequence\x12\x1d\n" +
 	"\n" +
 	"limit_name\x18i \x01(\tR\tlimitName\x12 \n" +
-	"\tlimit_key\x18j \x01(\tH\x02R\blimitKey\x88\x01\x01\x12\xe5\x01\n" +
-	"\thold_kind\x18k \x03(\tB\xc7\x01\x8a\xb5\x18\xc2\x01hd\xa2\x01\xbc\x01X\x01\x8a\x01\boperator\x8a\x01\ahandler\x8a\x01\x06policy\x8a\x01\x0emax_iterations\x8a\x01\bmax_cost\x8a\x01\x06budget\x8a\x01\n" +
-	"job_budget\x8a\x01\vreservation\x8a\x01\runknown_limit\x8a\x01\x0ffailed_sequence\x8a\x01\bquestion\x8a\x01\brejected\x8a\x01\bimported\x8a\x01\n" +
-	"repetition\x8a\x01\tundeletedR\bholdKind\x12+\n" +
+	"\tlimit_key\x18j \x01(\tH\x02R\blimitKey\x88\x01\x01\x12\xd8\x01\n" +
+	"\thold_kind\x18k \x03(\tB\xba\x01\x8a\xb5\x18\xb5\x01hd\xa2\x01\xaf\x01X\x01\x8a\x01\boperator\x8a\x01\ahandler\x8a\x01\x06policy\x8a\x01\x0emax_iterations\x8a\x01\bmax_cost\x8a\x01\x06budget\x8a\x01\n" +
+	"job_budget\x8a\x01\vreservation\x8a\x01\runknown_limit\x8a\x01\x0ffailed_sequence\x8a\x01\bquestion\x8a\x01\brejected\x8a\x01\bimported\x8a\x01\tundeletedR\bholdKind\x12+\n" +
 	"\fwaiting_step\x18\xb4\x01 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\vwaitingStep\x12X\n" +
 	"\vwaiting_for\x18\xb5\x01 \x03(\tB6\x8a\xb5\x182hd\xa2\x01-X\x01\x8a\x01\x06signal\x8a\x01\x05sleep\x8a\x01\bquestion\x8a\x01\x05child\x8a\x01\x04raceR\n" +
 	"waitingFor\x12K\n" +
@@ -1978,7 +1977,7 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\f_attempt_minB\x0e\n" +
 	"\f_attempt_maxB\f\n" +
 	"\n" +
-	"_limit_key\"\x8e\x13\n" +
+	"_limit_key\"\x81\x13\n" +
 	"\x11SearchJobsRequest\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12E\n" +
@@ -2021,10 +2020,9 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\bsequence\x18h \x01(\tR\bsequence\x12\x1d\n" +
 	"\n" +
 	"limit_name\x18i \x01(\tR\tlimitName\x12 \n" +
-	"\tlimit_key\x18j \x01(\tH\x02R\blimitKey\x88\x01\x01\x12\xe5\x01\n" +
-	"\thold_kind\x18k \x03(\tB\xc7\x01\x8a\xb5\x18\xc2\x01hd\xa2\x01\xbc\x01X\x01\x8a\x01\boperator\x8a\x01\ahandler\x8a\x01\x06policy\x8a\x01\x0emax_iterations\x8a\x01\bmax_cost\x8a\x01\x06budget\x8a\x01\n" +
-	"job_budget\x8a\x01\vreservation\x8a\x01\runknown_limit\x8a\x01\x0ffailed_sequence\x8a\x01\bquestion\x8a\x01\brejected\x8a\x01\bimported\x8a\x01\n" +
-	"repetition\x8a\x01\tundeletedR\bholdKind\x12+\n" +
+	"\tlimit_key\x18j \x01(\tH\x02R\blimitKey\x88\x01\x01\x12\xd8\x01\n" +
+	"\thold_kind\x18k \x03(\tB\xba\x01\x8a\xb5\x18\xb5\x01hd\xa2\x01\xaf\x01X\x01\x8a\x01\boperator\x8a\x01\ahandler\x8a\x01\x06policy\x8a\x01\x0emax_iterations\x8a\x01\bmax_cost\x8a\x01\x06budget\x8a\x01\n" +
+	"job_budget\x8a\x01\vreservation\x8a\x01\runknown_limit\x8a\x01\x0ffailed_sequence\x8a\x01\bquestion\x8a\x01\brejected\x8a\x01\bimported\x8a\x01\tundeletedR\bholdKind\x12+\n" +
 	"\fwaiting_step\x18\xb4\x01 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\vwaitingStep\x12X\n" +
 	"\vwaiting_for\x18\xb5\x01 \x03(\tB6\x8a\xb5\x182hd\xa2\x01-X\x01\x8a\x01\x06signal\x8a\x01\x05sleep\x8a\x01\bquestion\x8a\x01\x05child\x8a\x01\x04raceR\n" +
 	"waitingFor\x12K\n" +

@@ -425,7 +425,7 @@ export const SearchJobsRequestRules = /*@__PURE__*/ (() => ({
   chainId: { ...noRules, names: 7 },
   jobIdPrefix: { ...noRules, names: 1 },
   queuePrefix: { ...noRules, names: 2 },
-  holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","repetition","undeleted"] } },
+  holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","undeleted"] } },
   waitingStep: { ...noRules, maxLength: 255 },
   waitingFor: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["signal","sleep","question","child","race"] } },
 }))();
@@ -911,7 +911,7 @@ export const SearchFilterRules = /*@__PURE__*/ (() => ({
   chainId: { ...noRules, names: 7 },
   jobIdPrefix: { ...noRules, names: 1 },
   queuePrefix: { ...noRules, names: 2 },
-  holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","repetition","undeleted"] } },
+  holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","undeleted"] } },
   waitingStep: { ...noRules, maxLength: 255 },
   waitingFor: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["signal","sleep","question","child","race"] } },
 }))();

@@ -5,7 +5,19 @@ import { expect, test } from "vitest";
 import { type MeasuredShard, queueMetrics } from "./queue-metrics.js";
 
 const nowMs = 1_000_000;
-const noJobs = { pending: 0, active: 0, held: 0, completed: 0, dead: 0, scheduled: 0, retrying: 0, cancelled: 0 };
+const noJobs = {
+  pending: 0,
+  active: 0,
+  held: 0,
+  completed: 0,
+  dead: 0,
+  scheduled: 0,
+  retrying: 0,
+  cancelled: 0,
+  waiting: 0,
+  rollingBack: 0,
+  parked: 0,
+};
 
 /** Returns the text of all series, and how often other work ran meanwhile. */
 async function scrape(queues: MeasuredQueue[], workers: WorkerRecord[]): Promise<{ text: string; turns: number }> {
