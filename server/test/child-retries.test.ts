@@ -22,11 +22,20 @@ beforeAll(async () => {
 
 const call = (name: string, queue: string, detached = false) => callStep(name, { queue }, { detached });
 
+const fences = new Map<string, number>();
+
 /** Fetches a job, records these steps, and returns the job's ID. It waits for a child that the leader is continuing. */
 async function run(queue: string, ...start: object[]): Promise<string> {
   const lease = await worker.take(queue);
   await writeSteps(worker, lease, { start });
+  fences.set(lease.job_id, lease.fence);
   return lease.job_id;
+}
+
+/** Cancels a running job by force, and gives up its lease as its worker would. */
+async function stop(id: string): Promise<void> {
+  await app.post(`jobs/${id}/cancel`, { force: true });
+  await worker.post(`release/${id}`, { fence: fences.get(id) });
 }
 
 const stepsOf = async (id: string) => (await admin.get(`jobs/${id}/steps`)).json.steps;
@@ -55,7 +64,7 @@ it("continues every level of a workflow, and recommends retrying only its root",
 it("continues more children than fit into one round of the leader", async () => {
   await app.add("wide");
   const parent = await run("wide", ...Array.from({ length: 150 }, (_, i) => call(`part/${i}`, "part")));
-  await app.post(`jobs/${parent}/cancel`, { force: true });
+  await stop(parent);
   await app.post(`jobs/${parent}/retry`);
   await run("wide");
   const children = new Set<string>();
@@ -67,7 +76,7 @@ it("adds a new child to a sequence only after the children that its parent conti
   const job = { queue: "entry", flow: { sequence: { key: "ledger" } } };
   await app.add("ledger");
   const parent = await run("ledger", ...Array.from({ length: 200 }, (_, i) => callStep(`old/${i}`, job)));
-  await app.post(`jobs/${parent}/cancel`, { force: true });
+  await stop(parent);
   await app.post(`jobs/${parent}/retry`);
   await run("ledger", callStep("new", job));
   const children = (await stepsOf(parent)).map((step: { child_job_id: string }) => step.child_job_id).sort();
@@ -81,7 +90,7 @@ it("adds a new child to a sequence only after the children that its parent conti
 it("gives a parent the large result of a detached child that has completed in the meantime", async () => {
   await app.add("report");
   const parent = await run("report", call("render", "render", true), call("mail", "mail"));
-  await app.post(`jobs/${parent}/cancel`, { force: true });
+  await stop(parent);
   const result = "x".repeat(5000);
   await worker.post(`ack/${await run("render")}`, { result });
   await app.post(`jobs/${parent}/retry`);
@@ -94,7 +103,7 @@ it("gives a parent the large result of a detached child that has completed in th
 it("does not let an application run a rejected child that has outlived its parent", async () => {
   await app.add("claim");
   const parent = await run("claim", call("refund", "refund", true), call("notify", "notify"));
-  await app.post(`jobs/${parent}/cancel`, { force: true });
+  await stop(parent);
   const child = await run("refund");
   await admin.post(`jobs/${child}/hold`);
   await admin.post(`jobs/${child}/reject`);
@@ -109,7 +118,7 @@ it("does not let an application run a rejected child that has outlived its paren
 it("does not let an application exceed a parent's maximum cost by cancelling it", async () => {
   await app.add("agent", { agent: { max_cost_usd: 5 } });
   const parent = await run("agent", call("a", "tool"), call("b", "free", true), call("c", "free", true));
-  await app.post(`jobs/${parent}/cancel`, { force: true });
+  await stop(parent);
   const { child_job_id } = (await stepsOf(parent)).find(({ name }: { name: string }) => name === "a");
   expect((await app.post(`jobs/${child_job_id}/retry`)).json.reason).toBe("WRONG_STATE");
   const start = [runStep("llm", { reserve_usd: 5 })];
@@ -125,7 +134,7 @@ it("keeps the order of a sequence while the first child's record waits for its r
   const inSequence = (name: string) => callStep(name, { queue: "post", flow: { sequence: { key: "k" } } });
   await app.add("ledger");
   const parent = await run("ledger", inSequence("first"), inSequence("second"));
-  await app.post(`jobs/${parent}/cancel`, { force: true });
+  await stop(parent);
   await server.advance(1000);
   const damaged = new Set([parseJobId((await stepsOf(parent))[0].child_job_id)!.seq40]);
   const intact = ArchiveSegments.prototype.find;

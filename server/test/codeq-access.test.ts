@@ -136,9 +136,8 @@ describe("access", () => {
 describe("administrators", () => {
   test("see a workflow that is waiting or parked as in progress", async () => {
     const ids = [await producer.add("flow"), await producer.add("flow")];
-    const queue = (await server.rest.job(ids[0])).queue;
-    await suspendAt(server.rest, await server.rest.take(queue), signal("paid"));
-    await writeSteps(server.rest, await server.rest.take(queue), { park: "a mistake" });
+    await suspendAt(server.rest, await server.rest.take("flow"), signal("paid"));
+    await writeSteps(server.rest, await server.rest.take("flow"), { park: "a mistake" });
     expect((await admin.get("admin/queues/flow")).json).toMatchObject({ inProgress: 2, delayed: 0, dlq: 0 });
     for (const id of ids) expect((await producer.get(`tasks/${id}`)).json.status).toBe("IN_PROGRESS");
   });
