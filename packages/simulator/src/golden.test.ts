@@ -17,7 +17,7 @@ import { logVerbOf } from "./wire/commands.js";
  */
 const folder = new URL("../testdata/", import.meta.url);
 const current = `level-${engineLevel}.json`;
-const programs = 3;
+const programs = 4;
 const steps = 120;
 const firstSeed = 2_021;
 /** This program with flow control has all of its verbs. */

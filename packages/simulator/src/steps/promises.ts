@@ -81,6 +81,11 @@ export class Promises {
   #observeUpdate(update: StepUpdate, { action, error, run, steps }: StepUpdateResult): void {
     const job = this.history.jobs.get(update.jobId!)!;
     this.coverage.add(`action ${action}`);
+    if (action === "suspended" && this.#leases.get(job.id)?.fence === update.fence) {
+      const own = [...(update.finish ?? []), ...(update.start ?? [])].map(({ name }) => name);
+      const missed = steps.find(({ name }) => !own.includes(name));
+      assert(!missed, `wake-ups: ${job.id} was suspended before its worker had seen the change of ${missed?.name}`);
+    }
     if (action === "suspended" || update.park) this.#endLease(update);
     if (error || job.isGone || this.#voidFences.has(update.fence)) return;
     const stepOf = (name: string) => steps.find((step) => step.name === name) ?? job.steps.get(name)!;
