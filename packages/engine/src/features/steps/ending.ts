@@ -90,6 +90,7 @@ export function deferCancellation(s: State, row: number, request: CancelRequest)
   if (run === undefined || !isWorkflow(s, row)) return undefined;
   if (request.force) {
     run.journal.isForced = true;
+    returnHolds(run);
     return undefined;
   }
   const [id, ending] = [s.jobId(row), endingOf(run)];
@@ -194,6 +195,13 @@ export function rest(run: Run): number {
   return state;
 }
 
+/** Gives a job that is about to finish the holds that `rest` has set aside, so that they apply again after a retry. */
+function returnHolds(run: Run): void {
+  const holds = [...holdsOf(run.s, run.row), ...run.journal.load().holds];
+  updateWorkflow(run, { holds: [] });
+  updateFacts(run.s, run.row, { holds: encode(HoldListSchema, { holds }) });
+}
+
 function moveTo({ s, row }: Run, state: number): void {
   const queue = leave(s, row);
   if (s.jobs.state(row) === JobState.active) countRun(s, row, queue);
@@ -247,8 +255,8 @@ function conclude(run: Run, state: FinishedState): number {
     if (!holdsOf(s, row).some(({ kind }) => kind === hold.kind)) holdJob(s, row, hold);
     return JobState.held;
   }
-  updateWorkflow(run, { ack: noBytes, holds: [] });
-  updateFacts(s, row, { holds: encode(HoldListSchema, { holds }) });
+  updateWorkflow(run, { ack: noBytes });
+  returnHolds(run);
   const isCompleted = state === JobState.completed;
   const change = isCompleted
     ? documentEdit(new AckRequestReader().read(ack), commandFlags.absentResult)
