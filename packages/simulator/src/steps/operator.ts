@@ -19,6 +19,7 @@ const weights = {
   retry: 8,
   asNew: 2,
   skipUndo: 2,
+  interrupt: 2,
   hold: 2,
   delete: 1,
   move: 1,
@@ -28,10 +29,10 @@ const weights = {
 
 export async function operate(scene: Scene, history: History): Promise<void> {
   const { world, call } = scene;
-  // Each run omits some kinds of commands, so that the others occur together more often.
+  // Each run omits some kinds of commands and prefers others, so that rare combinations occur.
   const chosen = { ...weights };
   for (const kind of Object.keys(chosen) as (keyof typeof weights)[])
-    if (kind !== "enqueue" && world.rng.oneIn(5)) chosen[kind] = 0;
+    if (kind !== "enqueue") chosen[kind] *= world.rng.pick([0, 1, 1, 1, 4]);
   for (; !scene.isHealing; await world.sleep(world.rng.pick([0, 20, 100]))) {
     const command = randomCommand(scene, history, world.rng.weighted(chosen));
     if (command) await call(command);
@@ -74,6 +75,8 @@ function randomCommand({ world: { rng } }: Scene, history: History, kind: keyof 
       const options = rng.pick([{}, {}, {}, { ifState: states }, { verb: "requeue" }]);
       return on(({ state }) => states.includes(state), { verb: "retry", ...options });
     }
+    case "interrupt":
+      return on(({ ending }) => ending !== 0, rng.pick([{ verb: "cancel", force: true }, { verb: "hold" }]));
     case "skipUndo":
       return on(({ state, ending }) => state === "parked" && ending !== 0, { verb: "retry", skipUndo: true });
     case "asNew":
