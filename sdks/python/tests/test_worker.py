@@ -186,7 +186,7 @@ async def test_cancelling_a_job_cancels_its_handler(client: corvo.Client, queue:
         assert await client.cancel(added.id) == "cancelling"
         await until(lambda: reasons)
     assert reasons == ["LEASE_LOST"]
-    assert events.by_delivery() == [["started", "lease_lost"]]
+    assert events.by_delivery() == [["started", "asked_to_stop", "lease_lost"]]
 
 
 async def test_a_job_that_is_lost_before_it_starts_keeps_no_hand(client: corvo.Client, queue: str) -> None:
@@ -198,7 +198,7 @@ async def test_a_job_that_is_lost_before_it_starts_keeps_no_hand(client: corvo.C
 
     def lose_the_first(event: WorkerEvent) -> None:
         if event.type == "started" and event.job and event.job.payload == 1:
-            event.job._lease_state.lose()
+            event.job._lease_state.stop(None, is_lost=True)
 
     async with corvo.Worker(client, [notes], concurrency=1, on_event=lose_the_first):
         await client.enqueue(notes, 1)
@@ -258,7 +258,7 @@ async def test_a_handler_that_takes_too_long_fails(client: corvo.Client, queue: 
         await asyncio.sleep(60)
 
     async with corvo.Worker(client, [slow]):
-        with pytest.raises(corvo.JobFailedError, match="longer than its handler_timeout"):
+        with pytest.raises(corvo.JobFailedError, match="longer than its time_limit or handler_timeout"):
             await client.call(slow, None, timeout=60)
 
 
@@ -281,8 +281,8 @@ async def test_a_handler_goes_on_after_the_step_that_ended_its_job(
 ) -> None:
     """Its time limit is held back until the step is answered, however long that takes."""
     events = Events()
-    expire, due, tidied = Deliveries._expire, [], []
-    monkeypatch.setattr(Deliveries, "_expire", lambda *arguments: due.append(arguments))
+    expire, due, tidied = Deliveries._ask_to_stop, [], []
+    monkeypatch.setattr(Deliveries, "_ask_to_stop", lambda *arguments: due.append(arguments))
 
     @corvo.job(queue, handler_timeout=0.01)
     async def tidies_up(task: None, job: corvo.Job[None]) -> None:
@@ -310,7 +310,7 @@ async def test_a_stuck_thread_loses_its_slot(client: corvo.Client, queue: str) -
         await client.enqueue_many([corvo.add(hangs, None)] * 2)
         await until(lambda: events.types().count("stuck") == 2)
         over.set()
-    assert [sorted(types) for types in events.by_delivery()] == [["failed", "started", "stuck"]] * 2
+    assert [sorted(types) for types in events.by_delivery()] == [["asked_to_stop", "failed", "started", "stuck"]] * 2
 
 
 async def test_everything_that_the_client_returns_can_be_serialized(client: corvo.Client, queue: str) -> None:
@@ -368,15 +368,17 @@ async def test_middleware_wraps_each_handler(client: corvo.Client, queue: str) -
     async def double(task: int) -> int:
         return task * 2
 
-    async def plus_one(job: corvo.Job, call_next) -> int:
-        return await call_next() + 1
+    seen = []
 
-    async def times_ten(job: corvo.Job, call_next) -> int:
-        return await call_next() * 10
+    async def outer(job: corvo.Job, call_next) -> None:
+        seen.append(("outer", await call_next()))
 
-    worker = corvo.Worker(client, [double]).use(plus_one).use(times_ten)
-    async with worker:
-        assert await client.call(double, 1, timeout=60) == 21
+    async def inner(job: corvo.Job, call_next) -> None:
+        seen.append(("inner", await call_next()))
+
+    async with corvo.Worker(client, [double]).use(outer).use(inner):
+        assert await client.call(double, 1, timeout=60) == 2
+    assert seen == [("inner", 2), ("outer", 2)]
 
 
 @pytest.mark.parametrize("fails", [False, True])
