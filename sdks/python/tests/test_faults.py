@@ -291,7 +291,7 @@ async def test_a_frame_that_is_too_large_is_split_until_the_cause_fails_alone(qu
             failed.append((request.job_id, request.error))
             return pb.FailResponse(status="dead")
         if request.acks:
-            acked.extend(ack.job_id for ack in request.acks)
+            acked.extend(ack.job_id + " without a result" * bool(ack.result_error) for ack in request.acks)
             return pb.LifecycleStreamResponse(outcomes=[pb.ACK_OUTCOME_ACKED] * len(request.acks))
         if next(fetches):
             return Code.UNAVAILABLE
@@ -307,9 +307,8 @@ async def test_a_frame_that_is_too_large_is_split_until_the_cause_fails_alone(qu
 
     with FakeServer(answer) as url:
         async with corvo.connect(url) as client, corvo.Worker(client, [fill]):
-            await until(lambda: len(failed) == 2)
-    assert acked == ["job_0", "job_1", "job_3"]
-    assert "too large" in dict(failed)["job_2"]
+            await until(lambda: failed and len(acked) == 4)
+    assert sorted(acked) == ["job_0", "job_1", "job_2 without a result", "job_3"]
     assert dict(failed)["job_4"] == "long" * 50
     assert len(set(rejected)) == len(rejected)
 

@@ -14,7 +14,7 @@ from corvo.v1.output_pb2 import OutputEntry
 from corvo.v1.worker_pb2 import FetchBatchJob
 
 from .._core.errors import Interrupted
-from .._core.threads import running_loop, soon
+from .._core.threads import post, running_loop
 from .._jobs.failures import apply_on_error, has_signalled_subprocess
 from .._jobs.job import OnError
 from .._jobs.lease import LeaseState
@@ -119,11 +119,14 @@ class StepContext:
             raise exception_for(verdict)
 
     def cancel(self, reason: str) -> None:
-        """Passes on the request to stop. Cancelling the task of an open call would be a mistake."""
+        """Passes on the request to stop. Cancelling the task of an open call would be a mistake.
+
+        In the pool, a signal handler calls it, so it has to wake even its own thread's event loop.
+        """
         if self.execution and not self.execution.is_over:
-            self.execution.tell(self.execution.cancel, reason)
+            post(self.execution.loop, self.execution.cancel, reason)
         elif task := self.task:
-            soon(task.get_loop(), task.cancel, reason)
+            post(task.get_loop(), task.cancel, reason)
 
     async def call(self, work: Coroutine[Any, Any, T], *, blocking: bool = False) -> T:
         """Runs a coroutine on the host's event loop. With `blocking`, this coroutine never suspends."""
