@@ -16,7 +16,7 @@ test("a list in every form", async () => {
   expect((await corvo("queues -o ids")).out).toBe("emails.send\nreports.build\n");
   expect((await corvo("queues -o yaml")).out).toMatch(/^- name: "emails.send"\n {2}paused: false\n/);
   expect((await corvo("queues -o csv")).out.split("\n")[2]).toBe(
-    'reports.build,0,44,0,9,312,yes,3,0,1,0,2026-01-01T00:00:00Z,"5 active, 100/60s",-,-,-',
+    'reports.build,0,44,0,9,312,yes,3,0,0,0,1,0,2026-01-01T00:00:00Z,"5 active, 100/60s",-,-,-',
   );
   expect((await corvo("queues -o wide")).out).toContain("CANCELLED");
   expect((await corvo("queues")).out).not.toContain("CANCELLED");

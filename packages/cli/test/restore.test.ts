@@ -28,7 +28,7 @@ test("a backup replaces a server's content only after a question, or with --yes"
 test("jobs as JSON: finished ones are left out unless they are asked for", async () => {
   const files = { "jobs.json": '{"jobs":[]}' };
   const path = "POST /api/v1/admin/restore?state=";
-  server.on(`${path}pending%2Cactive%2Cretrying%2Cscheduled%2Cheld`, 200, {
+  server.on(`${path}pending%2Cactive%2Cretrying%2Cscheduled%2Cheld%2Cwaiting%2Crolling_back%2Cparked`, 200, {
     status: "ok",
     restored_jobs: 2,
     skipped_jobs: 3,

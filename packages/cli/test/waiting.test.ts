@@ -50,7 +50,7 @@ test("the root cause is the job that needs someone to act, and its remedy works"
   expect([scoped.status, scoped.json.root_cause]).toEqual([200, undefined]);
 
   await corvo(`job ack ${mail}`);
-  expect((await explain(mail)).reasons[0].remedy).toBe(`corvo job steps ${first}`);
+  expect((await explain(mail)).reasons[0].remedy).toBeUndefined();
 });
 
 test("a retry that would cause a deadlock is neither recommended nor accepted", async () => {

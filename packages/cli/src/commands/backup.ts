@@ -169,7 +169,8 @@ export const restore: CommandSpec = {
     { flags: "--cluster-id <id>", description: "fail unless the backup comes from the cluster with this ID" },
     {
       flags: "--state <names>",
-      description: `for a JSON export, import only jobs in these states, separated by commas (default: ${unfinished})`,
+      description:
+        "for a JSON export, import only jobs in these states, separated by commas (default: all unfinished states)",
     },
     {
       flags: "--skip-workflows",
