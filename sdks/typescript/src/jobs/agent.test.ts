@@ -141,7 +141,9 @@ test("a deeply nested job records more paid steps at once than one update may ha
   const worker = new Worker(client, { shutdownSignals: false });
   worker.handle<number, unknown>("nested", async (depth, { call, map }) => {
     if (depth < 10) return await call("child", "nested", depth + 1);
-    const paid = await map("paid", Array(120).fill(0), (_, { step }) => step("ask", ({ usage }) => usage({ costUsd: 0.01 })));
+    const paid = await map("paid", Array(120).fill(0), (_, { step }) =>
+      step("ask", ({ usage }) => usage({ costUsd: 0.01 })),
+    );
     return paid.length;
   });
   await during(worker, async () => expect(await client.call("nested", 0)).toBe(120));
