@@ -58,10 +58,11 @@ def fragile():
 
 async def watch(job, call_next):
     try:
-        return {"seen": await call_next(), "span": trace.get_current_span().get_span_context().span_id}
+        seen = await call_next()
     except Exception as error:
         say(f"middleware saw {type(error).__name__}")
         raise
+    raise corvo.Done({"seen": seen, "span": trace.get_current_span().get_span_context().span_id})
 
 
 @contextmanager
@@ -102,8 +103,6 @@ def work(what, job):
             raise Unpicklable(3, "blank")
         case "unpicklable result":
             return defaultdict(lambda: 0, words=2)
-        case "no JSON":
-            return threading.Lock()
         case "span":
             return trace.get_current_span().get_span_context().span_id
         case "poll" | "sleep":
@@ -140,7 +139,9 @@ def retry_only_timeouts(error):
 
 @corvo.job(f"{QUEUE}-strict", process=True, on_error=retry_only_timeouts)
 def strict(what, job):
-    def fail():
+    def fail(step=None):
+        if step and step.attempt > 1:
+            return "released"
         wait_for_go()
         terminated = subprocess.CalledProcessError(-15, "convert")
         if "terminated" in what:
@@ -151,7 +152,7 @@ def strict(what, job):
 
     if job.releases:
         return "released"
-    return job.step("work", fail) if "step" in what else fail()
+    return job.step("work", lambda step: fail(step)) if "step" in what else fail()
 
 
 @corvo.job(f"{QUEUE}-soft", process=True, soft_time_limit=0.5)

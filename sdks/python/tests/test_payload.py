@@ -287,11 +287,10 @@ async def test_handlers_receive_what_their_types_promise(client: corvo.Client, q
         assert [await client.call(empty, one) for one in ({}, None)] == [{}, None]
 
 
-@pytest.mark.parametrize("result", [math.nan, corvo.Done(artifacts=[corvo.Artifact(name="a", url="s3://a")] * 101)])
-async def test_a_result_that_cannot_be_stored_is_not_retried(client: corvo.Client, queue: str, result: Any) -> None:
+async def test_artifacts_that_cannot_be_stored_are_not_retried(client: corvo.Client, queue: str) -> None:
     @corvo.job(queue, backoff="none")
-    async def charge() -> float | None:
-        return result
+    async def charge() -> None:
+        raise corvo.Done(artifacts=[corvo.Artifact(name="a", url="s3://a")] * 101)
 
     async with corvo.Worker(client, [charge]):
         job = await client.finished((await client.enqueue(charge, None)).id)

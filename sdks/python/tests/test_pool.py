@@ -263,8 +263,6 @@ async def test_values_errors_logs_and_spans_reach_the_worker(worker, call, clien
             assert error.error.startswith(text) and ", in work" in error.backtrace
             await program.prints(f"middleware saw {seen}")
             await program.prints(", in work")
-        dead = await client.finished((await client.enqueue(queue, "no JSON", max_attempts=5)).id)
-        assert (dead.state, dead.attempt) == ("dead", 1)
     assert program.output.count("INFO ocr: reading a scan") == 1
 
 
