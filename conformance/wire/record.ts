@@ -1,7 +1,7 @@
 // Converts a job as the API returns it to the model's record, so that the two can be compared.
 import { type Timestamp, timestampMs } from "@bufbuild/protobuf/wkt";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
-import { type Job, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
+import { FailureKind, type Job, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { JobRecord, JobState as State } from "../../packages/simulator/src/model/command.js";
 import { chainIdOf } from "../../packages/simulator/src/plain.js";
 
@@ -33,7 +33,8 @@ export function recordOf(job: Job): JobRecord {
     completedMs: ms(job.completedAt),
     failedMs: ms(job.failedAt),
     cancelledMs: ms(job.cancelledAt),
-    errors: job.errors.map(({ attempt, error, backtrace, createdAt }) => ({
+    errors: job.errors.map(({ attempt, kind, error, backtrace, createdAt }) => ({
+      kind: FailureKind[kind].toLowerCase(),
       attempt,
       error,
       backtrace,

@@ -251,7 +251,7 @@ export const plantedInFamilies: Record<string, InjectedBug> = {
     if (job && job.state !== "held") job.holds = [];
     return run(command);
   }),
-  "a child that escapes the budgets of its ancestors": foundBy(7, ({ state }, command, run) => {
+  "a child that escapes the budgets of its ancestors": foundBy(3, ({ state }, command, run) => {
     for (const job of state.jobs.values()) job.lineage = undefined;
     return run(command);
   }),
