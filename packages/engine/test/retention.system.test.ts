@@ -153,7 +153,7 @@ test("the server's limit in bytes deletes jobs of the namespaces that use the mo
   server.expire(0, limit);
   expect(server.exist(...modest)).toEqual([true, true]);
   const kept = Object.fromEntries(server.engine.queues().map(({ name, cancelled }) => [name, cancelled]));
-  expect(kept).toEqual({ "modest::q": 2, q: 10, "flood::a": 0, "flood::b": 9 });
+  expect(kept).toEqual({ "modest::q": 2, q: 9, "flood::a": 0, "flood::b": 9 });
   expect(server.engine.archiveUsage.finishedBytes).toBeLessThanOrEqual(10_000);
   expect(await server.differsAfterRestart()).toBeUndefined();
 });

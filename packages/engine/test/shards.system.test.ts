@@ -493,14 +493,19 @@ describe("splitting one shard into several", () => {
     const transcript = new Transcript();
     const play = (lines: string) => transcript.run(lines.replaceAll("; ", "\n"));
     play("enqueue queue=old as=acme agent=9 max_cost=5; fetch queue=old as=acme; write A detach:one:acme::older");
-    play("cancel A force=true; cancel B; purge before=5 keep_jobs=1 now=10");
+    play("cancel A force=true; release A; cancel B; purge before=5 keep_jobs=1 now=10");
     play("enqueue queue=a as=acme agent=9 max_cost=5; fetch queue=a as=acme; write C call:one:acme::b");
-    play("fetch queue=b as=acme; write D run:llm:1:4; cancel C force=true; retry C; fetch queue=a as=acme");
+    play("fetch queue=b as=acme; write D run:llm:1:4; cancel C force=true; release C; release D");
+    play("retry C; fetch queue=a as=acme");
     const { parts } = await split(transcript.bench, 2);
     expect(parts.map(({ engine }) => engine.hasCallsToContinue)).toEqual([false, true]);
     Object.assign(transcript.bench, parts[1]);
-    expect(play("continue-calls; fetch queue=b as=acme; write D reserve:more:2; holds D")).toContain("would exceed");
-    expect(play("retry B; fetch queue=older as=acme; write B reserve:llm:1; holds B")).toContain("no longer known");
+    expect(play("continue-calls; fetch queue=b as=acme; write D reserve:more:2 suspend=1; holds D")).toContain(
+      "would exceed",
+    );
+    expect(play("retry B; fetch queue=older as=acme; write B reserve:llm:1 suspend=1; holds B")).toContain(
+      "no longer known",
+    );
   });
 
   test("a server-wide budget that would replace one of a namespace prevents the split", () => {
