@@ -73,7 +73,7 @@ function suspendedMemory(server: ServerProcess): Promise<Result> {
     let jobs = 0;
     async function residentBytesWith(total: number): Promise<number> {
       for (; jobs < total; jobs += 1000) await client.enqueueMany(Array(1000).fill({ job: queue, payload: {} }));
-      while ((await client.queue(queue)).scheduled < total) await wait(200);
+      while ((await client.queue(queue)).waiting < total) await wait(200);
       return (await runtimeFacts(server.url))!.heap_inuse_bytes!;
     }
     const before = await residentBytesWith(30_000);
