@@ -199,7 +199,7 @@ func (l *lossyTransport) RoundTrip(request *http.Request) (*http.Response, error
 	return response, err
 }
 
-// The steps fill several updates, and their records several pages.
+// The steps fill many updates, and their records several pages.
 func TestManyParallelStepsCountOnceWhenResponsesAreLost(t *testing.T) {
 	const steps = 1_100
 	t.Cleanup(http.DefaultClient.CloseIdleConnections)
