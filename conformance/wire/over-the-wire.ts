@@ -11,6 +11,7 @@ import {
 import { archiveSegmentBytesMax } from "@corvo/storage";
 import type { Command, JobRecord, Outcome } from "../../packages/simulator/src/model/command.js";
 import { Model } from "../../packages/simulator/src/model/model.js";
+import { waitsFor } from "../../packages/simulator/src/model/workflows.js";
 import { same, tolerated } from "../../packages/simulator/src/model-check.js";
 import { randomProgram } from "../../packages/simulator/src/program.js";
 import { type Past, resolve } from "../../packages/simulator/src/resolve.js";
@@ -378,7 +379,11 @@ function absent(command: Command, answer: Answer): void {
 }
 
 function listingOf(model: Model, as: readonly JobRecord[]): unknown[] {
-  return as.map(({ id }) => sorted(model.job(id)));
+  return as.map(({ id }) => {
+    const record = model.job(id);
+    // The API lists a job's unmet dependencies, but not that it waits for the end of its earlier lease.
+    return sorted(record?.waits ? { ...record, waits: waitsFor(model.state.jobs.get(id)!) } : record);
+  });
 }
 
 /** Returns a record with its fields in a fixed order and without undefined values, so that it can be compared. */
