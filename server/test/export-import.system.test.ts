@@ -38,6 +38,7 @@ const fates: Record<keyof JobRecord, "same" | "related" | "history"> = {
   unreadable: "history",
   lineage: "history",
   ...{ stepCount: "same", parentStep: "same", awaited: "same", ending: "history", retriedAs: "history" },
+  ...{ cancelCause: "history", resultError: "history" },
   ...{ undoCount: "history", undoneCount: "history", pointOfNoReturn: "history", undoing: "history" },
   ...{ queue: "same", state: "same", payload: "same", priority: "same", tags: "same", checkpoint: "same" },
   ...{ maxRetries: "same", retryBackoff: "same", retryBaseDelayMs: "same", retryMaxDelayMs: "same", agent: "same" },

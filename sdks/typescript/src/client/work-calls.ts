@@ -297,9 +297,9 @@ export class WorkCalls extends Connection {
       backtrace?: string;
       retryAfterMs?: number;
       final?: boolean;
-      /** @internal Why a handler has given up, if it discarded the job or ended with the failure of a step. */
+      /** Why a handler has given up, if it discarded the job or ended with the failure of a step. */
       reason?: FailureReason;
-      /** @internal The steps whose failures ended the handler. */
+      /** The steps whose failures ended the handler, which a retry of the job runs again. */
       failedSteps?: string[];
     } = {},
   ): Promise<{ status: FailedStatus; attemptsRemaining: number }> {
