@@ -41,7 +41,6 @@ export class Api {
       const isOpen = steps.some((step: Record<string, string>) => step.name === openStep && step.state === "open");
       if (job.state === state && (isOpen || openStep === undefined)) return;
       if (performance.now() > endMs) throw new Error(`the job is not ${state}: ${JSON.stringify({ job, steps })}`);
-      if (job.state === "retrying") this.server.clock.jump(5); // A rollback starts with a timer.
     }
   }
 

@@ -95,15 +95,23 @@ async function finishJobs(server: TestServer, { jobs, leases, tenantKey }: Recor
   await api.post("budgets", { scope: "queue", target: "costly", daily_usd: 100 });
   for (const id of [jobs.article, jobs.held])
     await api.post(`jobs/${id}/approve`, { hold_id: (await api.get(`jobs/${id}`)).holds[0].id });
+  await api.post(`jobs/${jobs.parcel}/retry`);
   await server.advance(hourMs + 1000);
   const ran = await withWorker(server.url, async () => {
-    for (const name of ["order", "invoice", "article", "report"]) await api.until(jobs[name], "completed");
+    for (const name of ["order", "invoice", "article", "report", "parcel"]) await api.until(jobs[name], "completed");
     await api.until(jobs.trip, "dead");
     await api.until(jobs.rental, "cancelled");
-    await api.until(jobs.reminder, "scheduled", "pause");
+    await api.until(jobs.newReminder, "waiting", "pause");
   });
   // Only the reminder starts over, because an operator has asked for that.
-  expect(ran).toEqual(["article/publish", "order/ship", "reminder/send", "rental/notify", "trip/undo-book"]);
+  expect(ran).toEqual([
+    "article/publish",
+    "order/ship",
+    "parcel/send",
+    "refund/notify",
+    "reminder/send",
+    "unbook/room 7/true",
+  ]);
   expect((await api.get(`jobs/${jobs.order}`)).result).toEqual({ receipt: large.length, early: "unread" });
   expect((await api.get(`jobs/${jobs.report}`)).result).toEqual(["quick", "slow"]);
 
@@ -117,7 +125,16 @@ async function finishJobs(server: TestServer, { jobs, leases, tenantKey }: Recor
   const unfinished: string[] = [];
   for (const [name, id] of Object.entries(jobs))
     if ((await api.get(`jobs/${id}`)).state !== "completed") unfinished.push(name);
-  expect(unfinished.sort()).toEqual(["cancelled", "dead", "reminder", "rental", "trip", "undeleted"]);
+  expect(unfinished.sort()).toEqual([
+    "cancelled",
+    "dead",
+    "newReminder",
+    "reminder",
+    "rental",
+    "stopping",
+    "trip",
+    "undeleted",
+  ]);
 }
 
 /** The kinds of the tables that have no row in a recording, with the reason. */

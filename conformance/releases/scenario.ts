@@ -77,32 +77,37 @@ async function addSettings(api: Api, { paths }: Scenario): Promise<void> {
 }
 
 async function addWorkflows(api: Api, { jobs }: Scenario): Promise<void> {
-  await withWorker(api.server.url, async () => {
-    const start = async (queue: string, openStep: string, state = "scheduled"): Promise<void> => {
-      jobs[queue] = await api.add(queue);
-      await api.until(jobs[queue], state, openStep);
-    };
+  const start = async (queue: string, openStep?: string, state = "waiting"): Promise<void> => {
+    jobs[queue] = await api.add(queue);
+    await api.until(jobs[queue], state, openStep);
+  };
+  async function startAll(): Promise<void> {
     await start("order", "cooling-off");
     await api.post("signals", { job_id: jobs.order, name: "early", value: "unread" });
     await start("invoice", "paid");
     await start("article", "review", "held");
     await start("trip", "wait-for-flights");
+    await start("parcel", undefined, "parked");
+
     await start("rental", "pick-up");
     await api.post(`jobs/${jobs.rental}/cancel`);
-    await api.until(jobs.rental, "scheduled", "settlement");
+    await api.until(jobs.rental, "rolling_back");
+    const { steps } = await api.get(`jobs/${jobs.rental}/steps`);
+    jobs.refund = steps.find((step: { name: string }) => step.name === "reserve").undos[0].job_id;
+    await api.until(jobs.refund, "waiting", "settlement");
 
-    jobs.report = await api.add("report");
-    await api.until(jobs.report, "scheduled");
+    await start("report");
     const calls: Record<string, string>[] = (await api.get(`jobs/${jobs.report}/steps`)).steps;
-    [jobs.quickPart, jobs.slowPart] = calls.map((call) => call.child_job_id).sort();
+    [jobs.quickPart, jobs.slowPart] = calls.flatMap((call) => call.child_job_id ?? []).sort();
     await api.until(jobs.quickPart, "completed");
-    await api.until(jobs.slowPart, "scheduled", "rest");
+    await api.until(jobs.slowPart, "waiting", "rest");
 
     await start("reminder", "pause");
     await api.post(`jobs/${jobs.reminder}/cancel`, { force: true });
     await api.until(jobs.reminder, "cancelled");
-  });
-  await api.post(`jobs/${jobs.reminder}/retry`, { from_start: true });
+  }
+  await withWorker(api.server.url, startAll, { hasOutage: true });
+  jobs.newReminder = (await api.post(`jobs/${jobs.reminder}/retry`, { as_new: true })).new_job_id;
 }
 
 async function addFinishedJobs(api: Api, { jobs, paths }: Scenario): Promise<void> {
@@ -175,7 +180,10 @@ async function addRunningJobs(api: Api, { jobs, leases }: Scenario): Promise<voi
   const lease = { job_id, fence };
   leases.push(lease);
   await api.post("output", { chunks: [{ ...lease, entries: Array(5).fill({ kind: "log", text: large }) }] });
-  await api.post("steps", { updates: [{ ...lease, steps: [{ name: "ask-model", reserve_usd: 0.5 }] }] });
+  await api.post("steps", { updates: [{ ...lease, start: [{ name: "ask-model", kind: "run", reserve_usd: 0.5 }] }] });
+  jobs.stopping = await api.add("running");
+  await api.post("fetch", { queues: ["running"], worker_id: "w2", timeout: 60, stop_grace_ms: 60_000 });
+  await api.post(`jobs/${jobs.stopping}/cancel`);
   const slowly = [await api.add("linked"), await api.add("linked")];
   await api.post("jobs/bulk", { action: "cancel", job_ids: slowly, spread_ms: hourMs });
   await api.post("workers/w1/quiet");
@@ -184,8 +192,8 @@ async function addRunningJobs(api: Api, { jobs, leases }: Scenario): Promise<voi
 /** Deletes a parent and its child, and brings back only the parent, which is then held. */
 async function addUndeletedJobs(api: Api, { jobs }: Scenario, backupFile: string): Promise<void> {
   jobs.undeleted = await api.add("mistake");
-  const steps = [{ name: "child", call: { job: { queue: "mistake.child", payload: {} } } }];
-  await api.post("steps", { updates: [{ ...(await api.take("mistake")), steps, suspend: { steps: ["child"] } }] });
+  const start = [{ name: "child", kind: "call", child: { queue: "mistake.child", payload: {} } }];
+  await api.post("steps", { updates: [{ ...(await api.take("mistake")), start, suspend: { count: 1 } }] });
   writeFileSync(backupFile, await api.download("admin/backup?format=archive"));
   for (const queue of ["mistake.child", "mistake"]) await api.post(`queues/${queue}/pause`);
   const [{ child_job_id: child }] = (await api.get(`jobs/${jobs.undeleted}/steps`)).steps;

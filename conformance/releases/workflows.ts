@@ -7,8 +7,15 @@ export const hourMs = 3_600_000;
 /** A text that is large enough to be stored as a value in the archive. */
 export const large = "The quick brown crow. ".repeat(100);
 
-/** Runs a worker until `work` has ended. Returns the steps whose functions ran, such as `order/charge`, in sorted order. */
-export async function withWorker(url: string, work: () => Promise<void>): Promise<string[]> {
+/**
+ * Runs a worker until `work` has ended. Returns the steps whose functions ran, such as `order/charge`, in sorted order.
+ * With `hasOutage`, no parcel can be sent.
+ */
+export async function withWorker(
+  url: string,
+  work: () => Promise<void>,
+  { hasOutage = false } = {},
+): Promise<string[]> {
   const client = connect({ url, apiKey: adminPassword });
   const worker = new Worker(client, { shutdownSignals: false, onEvent() {} });
   const ran: string[] = [];
@@ -32,9 +39,9 @@ export async function withWorker(url: string, work: () => Promise<void>): Promis
   });
   worker.handle("article", async (_payload, job) => {
     const draft = await job.step("draft", effect("article/draft", "On crows"));
-    const { approved } = await job.approval("review", "Publish?");
+    await job.approval("review", "Publish?");
     await job.step("publish", effect("article/publish"));
-    return { draft, approved };
+    return draft;
   });
   worker.handle("report", (_payload, job) => job.callAll("parts", "part", ["quick", "slow"]));
   worker.handle("part", async (speed, job) => {
@@ -46,20 +53,32 @@ export async function withWorker(url: string, work: () => Promise<void>): Promis
     return speed;
   });
   worker.handle("trip", async (_payload, job) => {
-    await job.step("book", effect("trip/book"), { undo: effect("trip/undo-book") });
+    await job.call("hotel", "hotel", {});
     await job.sleep("wait-for-flights", hourMs);
-    throw outcome.discard({ cause: new Error("no flights") });
+    outcome.discard({ cause: new Error("no flights") });
+  });
+  worker.handle("hotel", (_payload, job) =>
+    job.step("book", effect("hotel/book", "room 7"), { undo: { job: "unbook", payload: large } }),
+  );
+  worker.handle("unbook", (payload, job) => {
+    ran.push(`unbook/${job.undoing?.result}/${payload === large}`);
   });
   worker.handle("rental", async (_payload, job) => {
-    await job.step("reserve", effect("rental/reserve"));
-    try {
-      await job.waitFor("pick-up");
-    } catch (cancellation) {
-      await job.step("refund", effect("rental/refund"));
-      await job.sleep("settlement", hourMs);
-      await job.step("notify", effect("rental/notify"));
-      throw cancellation;
+    await job.step("reserve", effect("rental/reserve"), { undo: { job: "refund", payload: {} } });
+    await job.waitFor("pick-up");
+  });
+  worker.handle("refund", async (_payload, job) => {
+    await job.step("pay", effect("refund/pay"));
+    await job.sleep("settlement", hourMs);
+    await job.step("notify", effect("refund/notify"));
+  });
+  worker.handle("parcel", async (_payload, job) => {
+    await job.step("charge", effect("parcel/charge"), { undo: { job: "refund", payload: {} } });
+    function send(): void {
+      if (hasOutage) throw new Error("the carrier is down");
+      ran.push("parcel/send");
     }
+    await job.step("send", send, { maxAttempts: 1, irreversible: true });
   });
   worker.handle("reminder", async (_payload, job) => {
     await job.step("send", effect("reminder/send"));
