@@ -49,7 +49,7 @@ export const suites = {
     longOnly: true,
   },
   orders: {
-    about: "10,000 orders on three nodes through kills, deploys, timeouts, cancellations and bulk retries",
+    about: "10,000 orders on three nodes through kills, cancellations, a broken deploy and an outage",
     files: /^conformance\/test\/cluster\/orders\./,
   },
   backup: {

@@ -8,8 +8,18 @@ import { cleanUps } from "../../../server/test/clean-up.js";
 
 interface Request {
   order: number;
-  /** The idempotency key of the action to perform, or of the action to void. `withdraw` has the ID of a shipment's job. */
+  /** The idempotency key of the action to perform, or of the action to void. */
   key: string;
+  /** The ID of the job that asks for a refund or a recall. */
+  undoJob?: string;
+}
+
+/** What has happened to one order. */
+export interface Account {
+  /** How many different keys or undo jobs have asked for each action. */
+  asked: Record<string, number>;
+  /** The charges, labels and shipments that stand, in alphabetical order. */
+  standing: string[];
 }
 
 /** The handlers give up on a request after a second. */
@@ -17,14 +27,15 @@ const tooSlowMs = 1500;
 
 export class Services {
   url = "";
-  /** While this is true, some requests fail in a way that makes their jobs dead. */
-  hasOutage = true;
+  /** While this is true, every order has an action that fails, and nothing can be voided. */
+  hasOutage = false;
   /** How often each noteworthy thing has happened. */
-  readonly counts = { repeated: 0, tooSlow: 0, refused: 0, voided: 0, lateAfterVoid: 0 };
-  /** The charges and the shipments that stand, by their keys. */
+  readonly counts = { repeated: 0, tooSlow: 0, refused: 0, unavailable: 0, voided: 0, lateAfterVoid: 0 };
+  /** The charges, labels and shipments that stand, by their keys. */
   private readonly booked = new Map<string, { action: string; order: number }>();
   private readonly voided = new Set<string>();
-  private readonly seen = new Set<string>();
+  /** The different requests, by their action and their key or undo job. */
+  private readonly seen = new Map<string, { action: string; order: number }>();
   /** The requests that take effect only after their key has been voided, or else when the books are read. */
   private readonly delayed = new Map<string, () => void>();
 
@@ -46,26 +57,31 @@ export class Services {
     return services;
   }
 
-  /** Returns how many charges and shipments each order has on balance. */
-  balances(orders: number): { charge: number; ship: number }[] {
+  /** Returns the account of each order. */
+  ledger(orders: number): Account[] {
     for (const perform of this.delayed.values()) perform();
-    const balances = Array.from({ length: orders }, () => ({ charge: 0, ship: 0 }));
-    for (const { action, order } of this.booked.values()) balances[order][action as "charge" | "ship"]++;
-    return balances;
-  }
-
-  /** Returns the keys of the shipments that their own job has recalled, although the order's job has withdrawn that job too. */
-  reversedTwice(): string[] {
-    return [...this.voided].filter((key) => this.seen.has(`withdraw ${key.split("/")[0]}`));
+    const accounts = Array.from({ length: orders }, (): Account => ({ asked: {}, standing: [] }));
+    for (const { action, order } of this.seen.values()) {
+      const { asked } = accounts[order];
+      asked[action] = (asked[action] ?? 0) + 1;
+    }
+    for (const { action, order } of this.booked.values()) accounts[order].standing.push(action);
+    for (const { standing } of accounts) standing.sort();
+    return accounts;
   }
 
   /** Returns the status of the response. The status 422 means that a retry would not help. */
-  private async serve(action: string, { order, key }: Request): Promise<number> {
-    const isFirst = !this.seen.has(`${action} ${key}`);
-    this.seen.add(`${action} ${key}`);
+  private async serve(action: string, { order, key, undoJob }: Request): Promise<number> {
+    const identity = `${action} ${undoJob ?? key}`;
+    const isFirst = !this.seen.has(identity);
+    this.seen.set(identity, { action, order });
     if (!isFirst) this.counts.repeated++;
+    if (this.hasOutage && (undoJob !== undefined || action === outageOf(order))) {
+      this.counts.unavailable++;
+      return 503;
+    }
     const trouble = troubleOf(order, action);
-    if (trouble === "refuses" || (trouble === "outage" && this.hasOutage)) {
+    if (trouble === "refuses") {
       this.counts.refused++;
       return 422;
     }
@@ -88,7 +104,7 @@ export class Services {
     } else if (this.voided.has(key)) {
       // A provider repeats its first response for a key, so a handler that charges again with it believes that it was paid.
       this.counts.lateAfterVoid++;
-    } else if (action === "charge" || action === "ship") this.booked.set(key, { action, order });
+    } else if (["charge", "label", "ship"].includes(action)) this.booked.set(key, { action, order });
     return 200;
   }
 }
@@ -102,20 +118,23 @@ const troubles: Record<string, string>[] = [
   { charge: "acts late" },
   { ship: "refuses" },
   { ship: "fails once" },
-  { ship: "responds late" },
-  { ship: "acts late" },
-  { pack: "outage" },
-  { label: "outage" },
-  { ship: "refuses", refund: "outage" },
-  { ship: "responds late", recall: "outage" },
-  { ship: "refuses", refund: "slow once" },
+  { ship: "slow once" },
+  { pack: "refuses" },
+  { label: "fails once" },
+  { ship: "refuses", refund: "fails once" },
+  { ship: "refuses", recall: "slow once" },
 ];
 /** A prime, so that every trouble meets every moment of a cancellation. */
 const period = 29;
 
 const troubleOf = (order: number, action: string): string | undefined => troubles[order % period]?.[action];
 
-/** Reports whether the services do everything that an order needs, at least when they are asked again. */
-export function canShip(order: number): boolean {
-  return Object.values(troubles[order % period] ?? {}).every((trouble) => /once|outage/.test(trouble));
-}
+/** The action that fails during an outage, by the order's number. Some orders pass, so that they need their undos. */
+const outages = ["charge", "pack", "quote", "label", "ship", "none", "none"];
+const outageOf = (order: number): string => outages[order % outages.length];
+
+/** Reports whether a service refuses this order for good. */
+export const isRefused = (order: number): boolean => Object.values(troubles[order % period] ?? {}).includes("refuses");
+
+/** Reports whether every attempt to charge this order times out. */
+export const isNeverConfirmed = (order: number): boolean => troubleOf(order, "charge")?.endsWith("late") === true;

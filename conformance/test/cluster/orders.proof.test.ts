@@ -1,53 +1,65 @@
-// Runs orders on three nodes while workers and leaders are killed, new code is deployed, services time out, customers cancel, and
-// an operator retries all dead jobs. The books of the services must then show that no order has lost or cost anybody money.
+// Runs orders on three nodes while workers and leaders are killed, new code is deployed, services time out and customers cancel.
+// In the middle, a broken deploy and an outage park hundreds of orders, which one bulk retry continues at the end. The books of
+// the services must then show that only refusals and cancellations were refunded, and that everything else was shipped.
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { type CorvoClient, CorvoError, connect, type JobState } from "@corvo/sdk";
+import { type CorvoClient, CorvoError, connect } from "@corvo/sdk";
 import { expect, onTestFinished, test } from "vitest";
 import { shortProof } from "../../../tools/scale.js";
 import type { Prepared } from "../../sdks/driver.js";
 import { leaderOf, settled, threeVoters, until } from "./nodes.js";
-import { canShip, Services } from "./orders-services.js";
+import { type Account, isNeverConfirmed, isRefused, Services } from "./orders-services.js";
 import { startProgram } from "./scripts.js";
 
-const orders = shortProof ? 250 : 10_000;
+const orders = shortProof ? 300 : 10_000;
 /** How many orders are under way at a time, so that every fault hits orders in all stages. */
-const ordersAtOnce = shortProof ? 100 : 400;
-const faults = shortProof ? 4 : 24;
-const queues = ["orders", "shipments"];
-const unfinished = ["pending", "scheduled", "retrying", "active", "held"] as const;
-/** Every fifth order is cancelled when a service gets its request for one of these actions, or right after it is placed. */
+const ordersAtOnce = shortProof ? 40 : 400;
+/** How many times a worker and the leader are killed before the broken deploy, and again after the outage. */
+const killsPerHalf = shortProof ? 1 : 6;
+/** The orders are placed in equal parts: one before each kill and each deploy, and one in the outage. */
+const ordersPerPart = Math.ceil(orders / (4 * killsPerHalf + 2));
+const queues = ["orders", "shipments", "refund", "recall"];
+const finished = ["completed", "cancelled", "dead"] as const;
+const runnable = ["pending", "scheduled", "retrying", "active"] as const;
 const cancelMoments = ["placed", "charge", "pack", "label", "ship", "refund", "recall"];
-const cancelMomentOf = (order: number) =>
-  order % 5 === 0 ? cancelMoments[(order / 5) % cancelMoments.length] : undefined;
 
-const expectWrongState = (error: unknown) => expect(error instanceof CorvoError && error.reason).toBe("WRONG_STATE");
+/** Returns the action at whose request the customer cancels. Every fifth does, and all whose payment is never confirmed. */
+function cancelMomentOf(order: number): string | undefined {
+  if (isNeverConfirmed(order)) return "charge";
+  return order % 5 === 0 ? cancelMoments[(order / 5) % cancelMoments.length] : undefined;
+}
 
-/** Counts the jobs of both queues that are in one of these states. */
-async function count(corvo: CorvoClient, states: readonly JobState[], names = queues): Promise<number> {
+type CountedState = (typeof finished | typeof runnable)[number] | "parked";
+
+/** Counts the jobs that are in one of these states. */
+async function count(corvo: CorvoClient, states: readonly CountedState[], names = queues): Promise<number> {
   const all = (await corvo.queues()).filter(({ name }) => names.includes(name));
   return all.flatMap((queue) => states.map((state) => queue[state])).reduce((sum, one) => sum + one, 0);
 }
 
-/** Reports whether a step of this job or of its children has failed in all three of its attempts. */
-async function hasUsedUpAttempts(corvo: CorvoClient, id: string): Promise<boolean> {
-  for (const { state, failures, childJobId } of (await corvo.steps(id)).steps)
-    if (childJobId ? await hasUsedUpAttempts(corvo, childJobId) : state === "failed" && failures >= 3) return true;
-  return false;
+/** Counts the orders that have finished, or that wait for an operator because they or their shipments are parked. */
+const ordersAtRest = async (corvo: CorvoClient): Promise<number> =>
+  (await count(corvo, finished, ["orders"])) + (await count(corvo, ["parked"]));
+
+/** Reports whether an order's account is right. No action may have two keys, and no undo may have two jobs. */
+function isBalanced({ asked, standing }: Account, isShipped: boolean): boolean {
+  if (Object.values(asked).some((times) => times > 1)) return false;
+  if (isShipped) return standing.join() === "charge,label,ship" && !asked.refund && !asked.recall;
+  return standing.length === 0 && (!asked.charge || asked.refund === 1);
 }
 
 /** Waits for a condition. If no job finishes for a minute, it fails with an explanation of the unfinished jobs. */
 async function untilOrStalled(corvo: CorvoClient, condition: () => Promise<boolean>): Promise<void> {
-  let last = { finished: -1, atMs: 0 };
+  let last = { ended: -1, atMs: 0 };
   await until(async () => {
     if (await condition()) return true;
-    const finished = await count(corvo, ["completed", "cancelled", "dead"]);
-    if (finished !== last.finished) last = { finished, atMs: performance.now() };
+    const ended = await count(corvo, [...finished, "parked"]);
+    if (ended !== last.ended) last = { ended, atMs: performance.now() };
     if (performance.now() - last.atMs < 60_000) return false;
     const reports: string[] = [];
-    for await (const job of corvo.search.jobs({ state: [...unfinished] })) {
+    for await (const job of corvo.search.jobs({ state: [...runnable, "waiting", "rolling_back", "parked"] })) {
       reports.push(JSON.stringify({ job, steps: await corvo.steps(job.id), why: await corvo.explain(job.id) }));
       if (reports.length === 10) break;
     }
@@ -55,7 +67,7 @@ async function untilOrStalled(corvo: CorvoClient, condition: () => Promise<boole
   });
 }
 
-/** Returns the commands of a worker in each language. All of them serve both queues, so an order moves between languages. */
+/** Returns the commands of a worker in each language. All of them serve every queue, so an order moves between languages. */
 async function prepareWorkers(folder: string) {
   const source = (extension: string) => join(import.meta.dirname, `orders-worker.${extension}`);
   const drivers = join(import.meta.dirname, "../../sdks/drivers");
@@ -70,100 +82,107 @@ async function prepareWorkers(folder: string) {
   };
 }
 
-test("each order is paid once and shipped once, or has paid nothing on balance and is not shipped", async () => {
+test("an order is charged once and shipped, unless it is refused or cancelled, and then it is refunded once", async () => {
   const nodes = await threeVoters();
   const url = nodes.map((node) => node.url).join();
   const corvo = connect({ url, timeoutMs: 120_000 });
   onTestFinished(() => corvo.close());
 
   const ids: Promise<string>[] = [];
-  const cancellations = new Map<number, Promise<unknown>>();
-  const cancelAt = (moment: string, order: number): void => {
-    if (cancelMomentOf(order) !== moment || cancellations.has(order)) return;
-    const cancelling = ids[order].then((id) => corvo.cancel(id));
-    cancellations.set(order, cancelling.catch(expectWrongState));
-  };
+  /** Each promise tells whether Corvo has accepted the cancellation, which it must not do once an order is shipping. */
+  const cancellations = new Map<number, Promise<boolean>>();
+  async function cancel(order: number): Promise<boolean> {
+    try {
+      await corvo.cancel(await ids[order]);
+      return true;
+    } catch (error) {
+      if (error instanceof CorvoError && error.reason === "WRONG_STATE") return false;
+      throw error;
+    }
+  }
+  function cancelAt(moment: string, order: number): void {
+    if (cancelMomentOf(order) === moment && !cancellations.has(order)) cancellations.set(order, cancel(order));
+  }
+
   const services = await Services.start(cancelAt);
   const { commands, variables } = await prepareWorkers(nodes[0].folder);
-  const env = { ...variables, CORVO_SERVER: url, SERVICES: services.url, VERSION: "1" };
+  const env = { ...variables, CORVO_SERVER: url, SERVICES: services.url, VERSION: "1", BROKEN: "0" };
   const workers = commands.map((command) => startProgram(command, env));
-  const finishedOrders = () => count(corvo, ["completed", "cancelled", "dead"], ["orders"]);
 
-  const placing = (async () => {
-    while (ids.length < orders) {
-      const room = Math.min(ordersAtOnce + (await finishedOrders()), orders) - ids.length;
-      for (let i = 0; i < room; i++) {
-        const order = ids.length;
-        const tags = { undo: order % 2 === 1 ? "declared" : "caught" };
-        ids.push(corvo.enqueue("orders", order, { maxAttempts: 5, backoff: "none", tags }).then(({ id }) => id));
+  /** Resolves when the next part of the orders has been placed, so that the last of them are still under way. */
+  async function placeOrders(): Promise<void> {
+    const end = Math.min(ids.length + ordersPerPart, orders);
+    await untilOrStalled(corvo, async () => {
+      const allowed = Math.min(ordersAtOnce + (await ordersAtRest(corvo)), end);
+      for (let order = ids.length; order < allowed; order++) {
+        ids.push(corvo.enqueue("orders", order, { maxAttempts: 5, backoff: "none" }).then(({ id }) => id));
         cancelAt("placed", order);
       }
       await Promise.all([...ids.slice(-ordersAtOnce), sleep(100)]);
-    }
-  })();
-
-  let retried = 0;
-  let restarted = 0;
-  const retryDeadJobs = async () => {
-    // The server must start an order again only if its rollback has finished. The plain retry continues the others.
-    for await (const { id } of corvo.search.jobs({ queue: "orders", tags: { undo: "declared" }, state: ["dead"] }))
-      await corvo.retry(id, { fromStart: true }).then(() => restarted++, expectWrongState);
-    retried += (await corvo.search.bulk("retry", { state: ["dead"] })).affected;
-  };
-  for (let fault = 1; fault <= faults; fault++) {
-    await untilOrStalled(
-      corvo,
-      async () => (await finishedOrders()) >= ((orders - ordersAtOnce) * fault) / (faults + 1),
-    );
-    if (fault % 2 === 1) {
-      const leader = await leaderOf(nodes);
-      await Promise.all([workers[((fault - 1) / 2) % workers.length].killAndRestart(), leader.kill()]);
-      await leader.start();
-    } else {
-      env.VERSION = fault <= faults / 2 ? "2" : "3";
-      await Promise.all(workers.map((worker) => worker.stopAndRestart()));
-      // Every other retry comes while the outage lasts, so the same jobs die again.
-      services.hasOutage = fault % 4 === 2;
-      await retryDeadJobs();
+      return ids.length === end;
+    });
+  }
+  let kills = 0;
+  async function kill(): Promise<void> {
+    const leader = await leaderOf(nodes);
+    await Promise.all([workers[kills++ % workers.length].killAndRestart(), leader.kill()]);
+    await leader.start();
+  }
+  async function deploy(changes: Partial<typeof env>): Promise<void> {
+    Object.assign(env, changes);
+    await Promise.all(workers.map((worker) => worker.stopAndRestart()));
+  }
+  async function killAndDeploy(version: string): Promise<void> {
+    for (let round = 0; round < killsPerHalf; round++) {
+      await placeOrders();
+      await kill();
+      await placeOrders();
+      await deploy({ VERSION: version });
     }
   }
-  await placing;
 
+  await killAndDeploy("2");
+  await deploy({ BROKEN: "1" });
+  await placeOrders();
+  await deploy({ BROKEN: "0" });
+  const parkedByBug = await count(corvo, ["parked"]);
+  services.hasOutage = true;
+  await placeOrders();
   services.hasOutage = false;
-  for (let round = 0; round < 5; round++) {
-    await untilOrStalled(
-      corvo,
-      async () => (await finishedOrders()) === orders && (await count(corvo, unfinished)) === 0,
-    );
-    if ((await count(corvo, ["dead"], ["orders"])) === 0) break;
-    await retryDeadJobs();
-  }
-  await Promise.all(cancellations.values());
+  await killAndDeploy("3");
 
-  const balances = services.balances(orders);
+  await untilOrStalled(
+    corvo,
+    async () => (await ordersAtRest(corvo)) >= orders && (await count(corvo, runnable)) === 0,
+  );
+  await Promise.all(cancellations.values());
+  const parked = await count(corvo, ["parked"]);
+  const deadUndos = await count(corvo, ["dead"], ["refund", "recall"]);
+  expect(await corvo.search.bulk("retry", { state: ["parked"] })).toMatchObject({ affected: parked });
+  await kill();
+  await untilOrStalled(corvo, async () => (await count(corvo, finished, ["orders"])) === orders);
+
   const wrong: string[] = [];
-  let unlucky = 0;
-  for (const [order, { charge, ship }] of balances.entries()) {
-    const { id, state, result, errors } = await corvo.job(await ids[order]);
-    const expected = result === "shipped" ? 1 : 0;
-    const isMissing = ship === 0 && canShip(order) && !cancellations.has(order);
-    // Kills, and timeouts on a busy machine, can use up the attempts of a step. A refund is then the right result.
-    const isUnlucky = isMissing && (await hasUsedUpAttempts(corvo, id));
-    if (isUnlucky) unlucky++;
-    if (charge === expected && ship === expected && state !== "dead" && (!isMissing || isUnlucky)) continue;
+  for (const [order, account] of services.ledger(orders).entries()) {
+    const { id, state, errors } = await corvo.job(await ids[order]);
+    const mustShip = !isRefused(order) && !(await cancellations.get(order));
+    if (isBalanced(account, mustShip) && (state === "completed") === mustShip) continue;
     const steps = (await corvo.steps(id)).steps.map((step) => `${step.name} ${step.state}`);
-    wrong.push(
-      `Order ${order} is ${state} (${result ?? errors.at(-1)?.error}) with ${charge} charges and ${ship} shipments: ${steps.join(", ")}`,
-    );
+    const details = JSON.stringify({ mustShip, ...account, error: errors.at(-1)?.error, steps });
+    wrong.push(`Order ${order} is ${state}: ${details}`);
   }
   expect(wrong).toEqual([]);
-  expect(services.reversedTwice()).toEqual([]);
-  expect(unlucky).toBeLessThan(orders / 50);
   await settled(nodes);
 
-  const shipped = balances.filter(({ ship }) => ship === 1).length;
-  const cancelled = await count(corvo, ["cancelled"], ["orders"]);
-  const happened = { shipped, cancelled, retried, restarted, ...services.counts };
-  console.log(`${orders} orders survived ${faults / 2} kills and ${faults / 2} deploys: ${JSON.stringify(happened)}`);
+  const happened = {
+    shipped: await count(corvo, ["completed"], ["orders"]),
+    cancelled: await count(corvo, ["cancelled"], ["orders"]),
+    tooLateToCancel: (await Promise.all(cancellations.values())).filter((isAccepted) => !isAccepted).length,
+    parkedByBug,
+    parkedByOutage: parked - parkedByBug,
+    deadUndos,
+    ...services.counts,
+  };
+  console.log(`${orders} orders survived ${kills} kills, a broken deploy and an outage: ${JSON.stringify(happened)}`);
   for (const [name, times] of Object.entries(happened)) expect(times, name).toBeGreaterThan(0);
 });
