@@ -92,10 +92,10 @@ export class Application {
     await until(async () => (await this.countSuspended()) === this.suspended.length);
   }
 
-  /** Counts the workflows of `suspendWorkflows` that are suspended, which the API calls `scheduled`. */
+  /** Counts the workflows of `suspendWorkflows` that are suspended. */
   async countSuspended(): Promise<number> {
     const jobs = await Promise.all(this.suspended.map((id) => this.corvo.job(id)));
-    return jobs.filter(({ state }) => state === "scheduled").length;
+    return jobs.filter(({ state }) => state === "waiting").length;
   }
 
   /** Resolves when the worker of each language has run more steps. */

@@ -32,7 +32,7 @@ func run(ctx context.Context, client *corvo.Client, job *corvo.Job[workflow]) er
 	if err := corvo.Sleep(ctx, "sleep", time.Duration(job.Payload.SleepMs)*time.Millisecond); err != nil {
 		return err
 	}
-	message, _, err := corvo.WaitFor[string](ctx, "message", time.Hour)
+	message, err := corvo.WaitFor[string](ctx, "message", time.Hour)
 	if err != nil {
 		return err
 	}

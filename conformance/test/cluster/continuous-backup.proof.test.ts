@@ -19,6 +19,7 @@ import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { serve, temporaryDirectory } from "../../../server/test/harness.js";
 import type { Rest } from "../../../server/test/rest.js";
 import { withoutSearch } from "../../../server/test/small-files.js";
+import { completeStep } from "../../../server/test/step-updates.js";
 import { longProof, requestedSeed, seedOr, startDeadline } from "../../../tools/scale.js";
 import { withSeed } from "../../../tools/seeded.js";
 import {
@@ -55,9 +56,8 @@ async function runJobs(nodes: ClusterNode[], namespace: string, queue: string, r
   const runOne = async (rest: Rest): Promise<void> => {
     await rest.add(queue, { payload: randomBytes(random.pick([100, 100, 3000, 100_000])).toString("base64") });
     const { job_id, fence, payload } = await rest.take(queue, 600);
-    const steps = [{ name: "charge", run: { result: "charged" } }];
-    const { status } = await rest.post("steps", { updates: [{ job_id, fence, steps }] });
-    if (status === 200 && random.oneIn(3)) kept.push({ namespace, id: job_id, payload, ackedMs: performance.now() });
+    await completeStep(rest, { job_id, fence }, "charge", "charged");
+    if (random.oneIn(3)) kept.push({ namespace, id: job_id, payload, ackedMs: performance.now() });
     else await rest.post(`ack/${job_id}`, { fence });
   };
   while (!signal.aborted) await runOne(inNamespace(random.pick(nodes).rest, namespace)).catch(() => delay(20));

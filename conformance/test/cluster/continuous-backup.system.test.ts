@@ -17,6 +17,7 @@ import { serve, temporaryDirectory } from "../../../server/test/harness.js";
 import { corvoArgs } from "../../../server/test/process.js";
 import type { Rest } from "../../../server/test/rest.js";
 import { withoutSearch } from "../../../server/test/small-files.js";
+import { completeStep } from "../../../server/test/step-updates.js";
 import { documentedWithoutSearch, leaderOf, nodesOf, threeVoters, until } from "./nodes.js";
 import { awsEnv, type S3Service, startS3 } from "./seaweedfs.js";
 
@@ -153,12 +154,12 @@ test("three nodes with three shards lose their leader, undo a delete, and lose a
   const runJobs = async (rest: Rest): Promise<void> => {
     for (const namespace of namespaces) {
       // Leaders move between the nodes meanwhile, so an attempt can fail.
-      const attempt = async (): Promise<string | false> => {
+      const attempt = async (): Promise<string> => {
         const client = rest.with({ "x-corvo-namespace": namespace });
         await client.add("orders", { payload });
         const { job_id, fence } = await client.take("orders", 30);
-        const steps = [{ name: "charge", run: { result: "charged" } }];
-        return (await client.post("steps", { updates: [{ job_id, fence, steps }] })).status === 200 && job_id;
+        await completeStep(client, { job_id, fence }, "charge", "charged");
+        return job_id;
       };
       jobs.push({ namespace, id: await until(() => attempt().catch(() => undefined)) });
     }
