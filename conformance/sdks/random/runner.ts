@@ -27,7 +27,8 @@ const leaseSeconds = 36_000;
 const workerOptions = {
   concurrency: 4 * trialsAtOnce,
   leaseSeconds,
-  stuckGraceMs: 1000 * leaseSeconds,
+  // A job that is cancelled on its way to the worker keeps its lease for this long, which must be less than an idle tick.
+  stuckGraceMs: 50_000,
   shutdownTimeoutMs: 1000 * leaseSeconds,
   shutdownSignals: false,
 };

@@ -53,11 +53,12 @@ export interface Job {
   body: Node[];
 }
 
+/** A wait that `answers` a step gets its signal only after that step has run. */
 export type Node =
   | Step
   | Try
   | { kind: "sleep"; id: string; ms: number }
-  | { kind: "wait"; id: string; job: string; signal: "soon" | "late" | "never" }
+  | { kind: "wait"; id: string; job: string; signal: "soon" | "late" | "never"; answers?: string }
   | { kind: "approval"; id: string; isRejected: boolean }
   | { kind: "group"; id: string; branches: Node[][]; concurrency?: number }
   | { kind: "call"; id: string; children: Job[] }
@@ -83,8 +84,20 @@ export const rootId = "root";
 export const crashesMax = 2;
 
 const changes: Change[] = ["patch", "patch", "bug", "rename", "early discard", "nested call", "repeated name"];
+const plainStep = { kind: "step", hasUndo: false, isIrreversible: false, isCounted: false } as const;
 const leafKinds = ["step", "step", "step", "step", "sleep", "wait"] as const;
-const allKinds = [...leafKinds, "approval", "group", "group", "try", "try", "call", "call", "start"] as const;
+const allKinds = [
+  ...leafKinds,
+  "approval",
+  "request",
+  "group",
+  "group",
+  "try",
+  "try",
+  "call",
+  "call",
+  "start",
+] as const;
 
 export function generateScenario(seed: number): Scenario {
   const random = new Random(seed);
@@ -167,6 +180,8 @@ class Generator {
         const branches = Array.from({ length: 2 + random.below(2) }, branch);
         return { kind, id, branches, concurrency: random.pick([undefined, undefined, 1, 2]) };
       }
+      case "request":
+        return this.request(id, place);
       case "try":
         return this.tryBlock(id, depth, place);
       case "call": {
@@ -183,14 +198,23 @@ class Generator {
     }
   }
 
+  /** A group in which one branch waits for the answer to another's step. It is stuck if the job misses a wake-up. */
+  private request(id: string, place: Place): Node {
+    const sleep = (name: string): Node => ({ kind: "sleep", id: `${id}-${name}`, ms: 1 + this.random.below(3000) });
+    const ask: Step = { ...place, ...plainStep, id: `${id}-ask`, branch: `${id}/0` };
+    const answer: Node = { kind: "wait", id: `${id}-answer`, job: place.jobs.at(-1)!, signal: "late", answers: ask.id };
+    const branches = [[sleep("before"), ask], [sleep("beside")], [answer]];
+    for (const node of branches.flat()) this.nodes.set(node.id, node);
+    return { kind: "group", id, branches };
+  }
+
   private tryBlock(id: string, depth: number, place: Place): Try {
     const optional = { ...place, isOptional: true };
-    const plain = { hasUndo: false, isIrreversible: false, isCounted: false };
     const node: Try = {
       kind: "try",
       id,
       body: this.block(depth, { ...optional, tries: [...place.tries, id] }),
-      handler: { ...optional, ...plain, kind: "step", id: `${id}-catch` },
+      handler: { ...optional, ...plainStep, id: `${id}-catch` },
       afterwards: this.random.pick(["goes on", "goes on", "rethrows", "discards"] as const),
       catchesOutages: this.random.chance(0.5),
     };

@@ -173,8 +173,10 @@ export class Trial {
       if (node.kind !== "wait" || node.job !== job || node.signal === "never") continue;
       const signal: Move = {
         make: async () => {
+          const isDue = node.answers === undefined || this.ledger.keys.has(node.answers) || this.hasBadDeploy;
           // A job that is rolling back or has finished rejects the signal, but may need it after a retry.
-          if (await this.controls.post("signals", { job_id: id, name: node.id })) this.note(`signal ${node.id}`);
+          if (isDue && (await this.controls.post("signals", { job_id: id, name: node.id })))
+            this.note(`signal ${node.id}`);
           else this.lateSignals.push(signal);
         },
       };
