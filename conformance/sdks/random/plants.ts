@@ -52,7 +52,6 @@ export const stepPlants: Readonly<Record<string, Bug>> = {
   // Only a decision starts a rollback.
   "outage-rolls-back": server("ending.ts", "reason === FailureReason.EXHAUSTED && hasUndos(run)", "false"),
   "bug-rolls-back": server("ending.ts", "reason === 0 ||", ""),
-  "overlooks-undos-of-children": server("pins.ts", " || journal.childrenWithUndos > 0", ""),
   "starts-after-a-cancellation": server("write.ts", "return s.jobs.hasFlag(row, cancellingFlag) || ", "return "),
   "reports-outage-as-discard": sdk("worker/attempt.ts", "reason: meaning.reason", 'reason: "discarded"'),
 
@@ -70,7 +69,6 @@ export const stepPlants: Readonly<Record<string, Bug>> = {
   // An irreversible step is a point of no return.
   "cancellation-ignores-the-pin": server("ending.ts", "request.undoAnyway || ", "true || "),
   "child-does-not-pin-its-parent": server("pins.ts", "const isPinNews = ", "const isPinNews = false && "),
-  "outage-lifts-the-pin": server("pins.ts", "reason === FailureReason.DISCARDED", "reason !== 0"),
   "drops-irreversible": sdk(
     "steps/step-calls.ts",
     "{ irreversible, maxAttempts, reserveUsd }",
@@ -78,7 +76,14 @@ export const stepPlants: Readonly<Record<string, Bug>> = {
   ),
 
   // A retry continues.
-  "resumes-a-child-that-rolled-back": server("retry.ts", 'if (childObstacle !== "")', "if (false)"),
+  "resumes-a-child-that-rolled-back": {
+    ...server("retry.ts", 'if (childObstacle !== "")', "if (false)"),
+    // Only the undos of the job that a person retries still prevent the retry.
+    also: {
+      right: "const obstacle = history.facts.hasUndone",
+      wrong: "const obstacle = !isForParent && document.undoneCount > 0",
+    },
+  },
   "reopens-a-handled-failure": server("retry.ts", "if (later)", "if (false)"),
   "retries-after-an-undo": server("retry.ts", "const obstacle = history.facts.hasUndone ?", "const obstacle = false ?"),
   "retries-a-child-alone": server("retry.ts", "parentStepEnd > 0 && !detached && !isForParent", "false"),
