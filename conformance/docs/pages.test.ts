@@ -18,6 +18,14 @@ test("a misspelled word after the language, and output that nothing prints, are 
   expect(() => parsePage("page.md", fenced("sh skip", "true") + fenced("text output", "x"))).toThrow("no block");
 });
 
+test("a part runs inside a later block, and must not be left over", () => {
+  const part = fenced("python part", "one\ntwo");
+  const { blocks } = parsePage("page.md", part + fenced("python", "def run():\n    PART"));
+  expect(blocks.map(({ code }) => code)).toEqual(["def run():\n    one\n    two\n"]);
+  expect(() => parsePage("page.md", part)).toThrow("no line PART");
+  expect(() => parsePage("page.md", part + fenced("ts", "PART"))).toThrow("no earlier");
+});
+
 test("a permission applies to the example that follows its paragraph, in every language", () => {
   const needs = "It needs the permissions `queues:pause` and\n`queues:resume`, but not `jobs:delete`.\n";
   const text = [needs, fenced("ts", "1"), fenced("go", "2"), needs, "Another example:\n", fenced("ts", "3")];

@@ -51,20 +51,31 @@ export function parsePage(path: string, text: string): Page {
   let alternatives: Block[] = [];
   let previousEnd = 0;
   let introduction = "";
+  const parts: Record<string, string[]> = {};
   for (const match of text.matchAll(/^(`{3,})(.*)\n([\s\S]*?)^\1$/gm)) {
-    const [whole, , info, code] = match;
+    const [whole, , info] = match;
+    let code = match[3];
     const [language, word = "", ...others] = info.trim().split(/\s+/);
     const line = text.slice(0, match.index).split("\n").length + 1;
     const prose = text.slice(previousEnd, match.index).trim();
     const followsDirectly = prose === "";
     if (!followsDirectly) introduction = prose.split("\n\n").at(-1)!;
     previousEnd = match.index + whole.length;
-    if (others.length > 0 || !/^(|skip|output|background|file=.+)$/.test(word))
+    if (others.length > 0 || !/^(|skip|output|background|part|file=.+)$/.test(word))
       throw new Error(
-        `${path}:${line}: after the language, write skip, output, background or file=NAME, not "${info}".`,
+        `${path}:${line}: after the language, write skip, output, background, part or file=NAME, not "${info}".`,
       );
 
-    if (word === "output") {
+    code = code.replaceAll(/^([ \t]*)PART\n/gm, (_, indentation) => {
+      const part = parts[language]?.shift();
+      if (part === undefined) throw new Error(`${path}:${line}: no earlier "${language} part" block is left for PART.`);
+      return part.replaceAll(/^(?=.)/gm, indentation);
+    });
+
+    if (word === "part") {
+      (parts[language] ??= []).push(code);
+      alternatives = [];
+    } else if (word === "output") {
       if (alternatives.length === 0) throw new Error(`${path}:${line}: this output follows no block that is run.`);
       for (const block of alternatives) block.output = code;
       alternatives = [];
@@ -81,6 +92,8 @@ export function parsePage(path: string, text: string): Page {
       blocks.push(block);
     } else alternatives = [];
   }
+  for (const [language, unused] of Object.entries(parts))
+    if (unused.length > 0) throw new Error(`${path}: a "${language} part" block has no line PART in a later block.`);
   const serverArgs = /^<!-- server: (.*) -->$/m.exec(text)?.[1].split(" ") ?? [];
   return { path, text, blocks, serverArgs, testedBy: /^<!-- tested by (\S+) -->$/m.exec(text)?.[1] };
 }

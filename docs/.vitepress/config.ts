@@ -55,19 +55,20 @@ function translateLinks(markdown: MarkdownRenderer): void {
 
 const tabNames = { ts: "TypeScript", python: "Python", go: "Go" };
 
-/** Shows consecutive blocks in different SDK languages as tabs, and removes the words that only the tests read. */
+/** Shows consecutive blocks in different SDK languages as tabs, and removes the code and words that only the tests read. */
 function groupLanguages(markdown: MarkdownRenderer): void {
   const block = (language: string): string => `(\`\`\`${language}\\b.*\\n(?:(?!\`\`\`).*\\n)*\`\`\`\\n+)?`;
   const alternatives = new RegExp(`^(?=\`\`\`(?:ts|python)\\b)${Object.keys(tabNames).map(block).join("")}`, "gm");
   markdown.core.ruler.after("normalize", "language-tabs", (state) => {
     state.src = state.src
+      .replaceAll(/^<!--\n[\s\S]*?^-->$/gm, "")
       .replaceAll(alternatives, (whole, ...groups) => {
         const tabs = Object.values(tabNames).flatMap(
           (name, i) => groups[i]?.replace(/^(```\w+).*/, `$1 [${name}]`) ?? [],
         );
         return tabs.length > 1 ? `::: code-group\n\n${tabs.join("")}\n:::\n\n` : whole;
       })
-      .replaceAll(/^(```\w+) (skip|background|output|file=\S+)$/gm, "$1");
+      .replaceAll(/^(```\w+) (skip|background|part|output|file=\S+)$/gm, "$1");
   });
 }
 
