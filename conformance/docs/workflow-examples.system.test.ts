@@ -46,11 +46,12 @@ test("every order is shipped, refunded or cancelled, and no provider acts twice"
   }
   const kinds = [
     { address: "Lisbon", paid: true, state: "completed", actions: "ship" },
-    { address: "Atlantis", paid: true, state: "dead", actions: "cancel-shipment, cancel-payment, release-stock" },
+    { address: "Atlantis", paid: true, state: "dead", actions: "cancel-payment, release-stock" },
     { address: "Lisbon", paid: false, state: "cancelled", actions: "cancel-payment, release-stock" },
   ];
   const orders = Array.from({ length: scaled(3, 90) }, (_, n) => ({ id: String(n), ...kinds[n % 3] }));
   const ids = await Promise.all(orders.map(({ id, address }) => request("/orders", { id, address })));
+  await Promise.all(ids.map((id) => corvo.signal(id, "delivered")));
   await until(() => request("/ledger/1"));
   if (proving) await killWorkerAndLeader();
   await Promise.all(orders.map(({ id, paid }) => request("/payment-webhook", { order: id, paid })));
@@ -63,7 +64,10 @@ test("every order is shipped, refunded or cancelled, and no provider acts twice"
   });
   for (const [n, { id, state, actions }] of orders.entries()) {
     expect((await corvo.job(ids[n])).state).toBe(state);
-    expect(await request(`/ledger/${id}`)).toBe(`reserve-stock, request-payment, ${actions}`);
+    const ledger = (await request(`/ledger/${id}`)).split(", ");
+    // The first two steps run in parallel.
+    expect(ledger.slice(0, 2).sort()).toEqual(["request-payment", "reserve-stock"]);
+    expect(ledger.slice(2).join(", ")).toBe(actions);
   }
 }, 300_000);
 

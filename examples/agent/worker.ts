@@ -1,6 +1,6 @@
 // The agent's loop. Each call of the model or of a tool is a step. After a crash or a wait, the loop runs again and
 // rebuilds the conversation from the recorded results, without paying for them twice.
-import { connect, Worker } from "@corvo/sdk";
+import { connect, StepFailed, Worker } from "@corvo/sdk";
 import { answerTicket } from "./jobs.ts";
 import { callModel, type Message, maxCallCostUsd } from "./model.ts";
 import { dollars, lookUpOrder, refund } from "./tools.ts";
@@ -27,13 +27,15 @@ worker.handle(answerTicket, async (ticket, job) => {
       messages.push({ role: "tool", text: await job.step(`look-up-${turn}`, () => lookUpOrder(tool.order)) });
       continue;
     }
-    const review = await job.approval(`review-${turn}`, `Refund ${dollars(tool.cents)} for order ${tool.order}?`);
-    if (review.approved) {
-      const receipt = await job.step(`refund-${turn}`, (step) => refund(tool.order, tool.cents, step.key));
-      messages.push({ role: "tool", text: receipt });
-    } else {
-      messages.push({ role: "reviewer", text: review.note || "The refund was not approved." });
+    try {
+      await job.approval(`review-${turn}`, `Refund ${dollars(tool.cents)} for order ${tool.order}?`);
+    } catch (error) {
+      if (!(error instanceof StepFailed) || error.reason !== "rejected") throw error;
+      messages.push({ role: "reviewer", text: error.error || "The refund was not approved." });
+      continue;
     }
+    const receipt = await job.step(`refund-${turn}`, (step) => refund(tool.order, tool.cents, step.key));
+    messages.push({ role: "tool", text: receipt });
   }
 });
 await worker.run();

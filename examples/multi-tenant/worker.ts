@@ -11,7 +11,7 @@ worker.handle(sendUpdate, async ({ customer, update }, { signal }) => {
   if (response.status === 429) {
     // This pauses the customer for all workers, and does not use up an attempt.
     const seconds = Number(response.headers.get("Retry-After")) || 30;
-    return outcome.rateLimited({ limit: "crm-rate", pauseMs: seconds * 1000 });
+    outcome.rateLimited({ limit: "crm-rate", pauseMs: seconds * 1000 });
   }
   if (!response.ok) throw new Error(`The CRM responded with status ${response.status}.`);
 });

@@ -2,6 +2,8 @@
 import { connect, outcome, Worker } from "@corvo/sdk";
 import { cancelPayment, fulfilOrder, type Order, releaseStock } from "./jobs.ts";
 
+const day = 24 * 3_600_000;
+
 // A short lease lets another worker take over quickly if this one crashes.
 const worker = new Worker(connect(), { leaseSeconds: 10 });
 
@@ -18,11 +20,14 @@ worker.handle(fulfilOrder, async (order, job) => {
   });
 
   // If no webhook arrives in time, the wait throws, and the order rolls back.
-  const { paid } = await job.waitFor<{ paid: boolean }>("payment", { timeoutMs: 24 * 3_600_000 });
+  const { paid } = await job.waitFor<{ paid: boolean }>("payment", { timeoutMs: day });
   if (!paid) outcome.cancel({ reason: "The customer has not paid." });
 
   await job.step("ship", (step) => callProvider("ship", order, step.key), { irreversible: true });
-  return "shipped";
+
+  // The order can no longer roll back, so a timeout here parks it until somebody has looked for the parcel.
+  await job.waitFor("delivered", { timeoutMs: 14 * day });
+  return "delivered";
 });
 
 // A failed step is undone too, because it may have acted. The providers ignore a request to undo what has not happened.

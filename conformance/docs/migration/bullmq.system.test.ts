@@ -233,7 +233,7 @@ compare("a handler postpones its job, and then gives up", ["`job.moveToDelayed`"
   });
   corvoWorker().handle("q", () => {
     if (!isEarly) throw outcome.discard({ cause: new Error("broken") });
-    return outcome.snooze({ delayMs: hour });
+    outcome.snooze({ delayMs: hour });
   });
   const [job, { id }] = [await queue.add("a", 1, { attempts: 3 }), await corvo.enqueue("q", 1)];
   await Promise.all([bullReaches(job, "delayed"), reaches(id, "scheduled")]);
