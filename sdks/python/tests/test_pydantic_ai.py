@@ -496,6 +496,17 @@ async def test_a_reused_call_id_needs_its_own_approval(bench: Bench, paid: list[
     assert (await bench.result(), paid) == ("done", [5])
 
 
+@pytest.mark.parametrize("options", [{"undo": corvo.Undo("refunds")}, {"irreversible": True}])
+async def test_a_tool_that_counts_as_done_once_it_starts_cannot_ask_by_itself(bench: Bench, options: Any) -> None:
+    async def pay() -> None:
+        raise ApprovalRequired
+
+    await bench.start(durable(Script(("pay", {}), "done"), Tool(pay, metadata={"corvo": options})))
+    assert await bench.events.get() == "started"
+    assert await bench.events.get() != "suspended"
+    assert "requires_approval=True" in await bench.error()
+
+
 async def test_calls_with_the_same_id_do_not_share_an_approval(bench: Bench, refund: Any, paid: list[int]) -> None:
     await bench.start(durable(Script([ToolCallPart("refund", {"usd": usd}, "c") for usd in (5000, 5)], "ok"), refund()))
     assert "must have unique tool_call_id values" in await bench.error()

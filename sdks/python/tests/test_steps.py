@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import gc
 import logging
+import threading
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass
@@ -17,6 +19,7 @@ from watching import Events, stopped, until
 
 import corvo
 from corvo._client.step_records import Records
+from corvo._jobs.failures import outcome_in
 from corvo.steps import execution
 from corvo.steps.host import RecordCache
 from corvo.testing import DevServer, Worked, work
@@ -27,6 +30,16 @@ Play = Callable[..., Awaitable[corvo.JobInfo]]
 @dataclass
 class Receipt:
     cents: int
+
+
+@dataclass
+class Labels:
+    names: set[str]
+
+
+@corvo.job("labels")
+def print_labels(labels: Labels) -> None:
+    pass
 
 
 @pytest.fixture
@@ -93,6 +106,10 @@ async def forgets_await(job: corvo.Job) -> None:
     job.step("charge", print).close()
 
 
+async def forgets_to_await_a_child(job: corvo.Job) -> None:
+    (await job.start("ship", "shipping", {})).result().close()
+
+
 async def uses_asyncio_timeout(job: corvo.Job) -> None:
     async with asyncio.timeout(None) as limit:
 
@@ -113,6 +130,7 @@ async def uses_task_group(job: corvo.Job) -> None:
     ("code", "error"),
     [
         (forgets_await, 'CALL_NOT_AWAITED: A branch ended while "charge"'),
+        (forgets_to_await_a_child, 'CALL_NOT_AWAITED: A branch ended while "ship:result"'),
         (uses_asyncio_timeout, 'CALL_NOT_AWAITED: The task that was waiting for "charge"'),
         (uses_task_group, 'OVERLAPPING_CALLS: "ship" was called while "charge"'),
         (lambda job: job.step("charge", 5), "pass a function instead of calling it"),
@@ -122,6 +140,9 @@ async def uses_task_group(job: corvo.Job) -> None:
         (lambda job: job.all("both", [print]), "pass a dictionary"),
         (lambda job: job.all("both", {"a": 1}), "the branch 'a' needs"),
         (lambda job: job.map("each", [object()], print), 'INVALID_STEP: "each"'),
+        (lambda job: job.map("each", {"a", "b"}, print), "items is a set"),
+        (lambda job: job.map("each", [Labels({"a", "b"})], print), "items[0].names is a set"),
+        (lambda job: job.call("print", print_labels, Labels({"a", "b"})), "payload.names is a set"),
     ],
 )
 async def test_a_mistake_parks_the_job_and_cannot_be_caught(play: Play, code: Any, error: str) -> None:
@@ -132,6 +153,53 @@ async def test_a_mistake_parks_the_job_and_cannot_be_caught(play: Play, code: An
     job = await play(handler)
     assert job.state == "parked"
     assert error in job.errors[-1].error
+
+
+@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
+async def test_a_def_handler_cannot_have_an_async_branch(play: Play) -> None:
+    def handler(_: None, job: corvo.SyncJob) -> None:
+        job.all("both", {"nap": lambda _: asyncio.sleep(0)})
+
+    assert [one.error for one in (await play(handler)).errors] == [
+        'INVALID_STEP: "both/nap/": its function is async, so its handler must be `async def`'
+    ]
+    gc.collect()
+
+
+async def test_a_branch_that_gets_no_thread_fails_the_attempt(play: Play, monkeypatch: pytest.MonkeyPatch) -> None:
+    start, left = threading.Thread.start, [1, 2]
+
+    def limited(thread: threading.Thread) -> None:
+        if thread.name == "corvo-branch" and not (left and left.pop()):
+            raise RuntimeError("can't start new thread")
+        start(thread)
+
+    def handler(_: None, job: corvo.SyncJob) -> None:
+        job.map("each", range(4), lambda _, job: job.step("a", lambda: 1))
+
+    monkeypatch.setattr(threading.Thread, "start", limited)
+    assert "Pass a lower concurrency" in (await play(handler)).errors[-1].error
+
+
+async def test_a_function_that_raises_an_earlier_failure_has_not_discarded(play: Play) -> None:
+    async def handler(_: None, job: corvo.Job) -> str:
+        def report() -> None:
+            raise OSError("nobody answers") from corvo.StepFailed("charge", "the bank is down", "exhausted")
+
+        try:
+            await job.step("report", report)
+        except corvo.StepFailed as failure:
+            return failure.reason
+        return "completed"
+
+    assert (await play(handler)).result == "exhausted"
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_an_exception_group_counts_as_what_a_group_of_branches_would_raise(order: int) -> None:
+    errors = [corvo.StepFailed(reason, "no", reason) for reason in ("exhausted", "rejected")]
+    outcome: Any = outcome_in(ExceptionGroup("both", errors[::order]))
+    assert (outcome._why, sorted(outcome._failed_steps)) == ("rejected", ["exhausted", "rejected"])
 
 
 async def test_a_handler_that_swallows_every_interruption_is_given_up(corvo_server: DevServer) -> None:

@@ -411,6 +411,9 @@ class _Operation(durable.BoundDurableOperation[Any, Any, Any]):
                 step.write("")  # A response without text must still replace the text of a failed attempt.
             if is_paid:  # A stream that has ended early is charged its reservation instead.
                 self._owner._report_usage(step, getattr(result, "response", result))
+            if getattr(result, "kind", "") == "approval_required" and any(map(options.get, ("undo", "irreversible"))):
+                # This run has only asked, but would be undone or pin the job. Returning an error parks the job.
+                return TypeError("a tool with undo or irreversible needs requires_approval=True, not ApprovalRequired")
             try:
                 return self._operation.result_codec.dump(result)
             except (TypeError, ValueError) as error:

@@ -235,6 +235,12 @@ def _reject_parts(
         _reject_parts(part, _inside(where, key), problem_of, kind, *outer, id(value))
 
 
+def reject_sets(value: object, what: str) -> None:
+    """Raises `ValueError`, with the field, if a value that has to be the same in every process contains a set."""
+    problem = "is a set, whose order differs from one process to the next. Use a sorted list."
+    _reject_parts(value, what, lambda part: problem if isinstance(part, (set, frozenset)) else "")
+
+
 def _secret_problem(value: Any) -> str:
     if not hasattr(value, "get_secret_value") or value.get_secret_value() == _MASK:
         return ""

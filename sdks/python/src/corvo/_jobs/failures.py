@@ -25,37 +25,45 @@ def _signals(error: BaseException | None) -> Iterator[Outcome | StepFailed]:
         if isinstance(error, (Outcome, StepFailed)):
             yield error
         elif isinstance(error, ExceptionGroup) and all(inner := [list(_signals(one)) for one in error.exceptions]):
-            yield from (signal for signals in inner for signal in signals)
+            yield from (signal for signals in sorted(inner, key=lambda one: _rank(one[0])) for signal in signals)
         error = error.__cause__
 
 
-def outcome_in(error: BaseException) -> Outcome | None:
-    """Returns the outcome that an error counts as, which is the first outcome or `StepFailed` among its causes."""
+def _rank(meaning: Outcome | StepFailed | None) -> int:
+    """Among several errors, an ordinary one comes before a decision, and a decision before `exhausted`."""
+    if isinstance(meaning, StepFailed):
+        return 2 if meaning.reason == "exhausted" else 1
+    return 1 if isinstance(meaning, (Discard, Cancel)) else 0
+
+
+def meaning_of(error: BaseException) -> Outcome | StepFailed | None:
+    """Returns what an error counts as, which is the first outcome or `StepFailed` among itself and its causes."""
     if isinstance(error, (Retry, Discard)) and isinstance(error.__cause__, Outcome):
         error = error.__cause__  # Code that catches every exception must not override an outcome.
-    signals = list(_signals(error))
-    if not signals:
-        return None
-    if isinstance(outcome := signals[0], StepFailed):
+    return next(_signals(error), None)
+
+
+def outcome_in(error: BaseException) -> Outcome | None:
+    """Returns the outcome that a handler's error counts as, with the failed steps that it stands for."""
+    outcome = meaning_of(error)
+    if isinstance(outcome, StepFailed):
         why, outcome = outcome.reason, Discard()
         outcome._why, outcome.__cause__ = why, error
-    outcome._failed_steps = list(dict.fromkeys(name for signal in signals for name in signal._failed_steps))
+    if outcome:
+        outcome._failed_steps = _failed_steps([error])
     return outcome
 
 
 def error_of_group(errors: Sequence[BaseException]) -> BaseException:
     """Chooses what a group raises, which then stands for the failed steps of all its branches."""
-
-    def rank(error: BaseException) -> int:
-        outcome = outcome_in(error)
-        if not isinstance(outcome, (Discard, Cancel)):
-            return 0
-        return 2 if isinstance(outcome, Discard) and outcome._why == "exhausted" else 1
-
-    chosen = min(errors, key=rank)
-    if first := next(_signals(chosen), None):
-        first._failed_steps = [name for error in errors for one in _signals(error) for name in one._failed_steps]
+    chosen = min(errors, key=lambda error: _rank(meaning_of(error)))
+    if meaning := meaning_of(chosen):
+        meaning._failed_steps = _failed_steps(errors)
     return chosen
+
+
+def _failed_steps(errors: Sequence[BaseException]) -> list[str]:
+    return list(dict.fromkeys(name for error in errors for one in _signals(error) for name in one._failed_steps))
 
 
 def has_signalled_subprocess(error: object) -> bool:

@@ -61,7 +61,7 @@ class ThreadCaller:
 
     def start_branch(self, work: Work) -> None:
         """Runs a branch in a new thread, with the caller's context variables."""
-        target = partial(self._variables.copy().run, run, work())
+        target = partial(self._variables.copy().run, lambda: run(work()))
         threading.Thread(target=target, name="corvo-branch", daemon=True).start()
 
     def start_function(self, work: Work) -> None:

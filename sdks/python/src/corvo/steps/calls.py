@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import sys
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from copy import copy
 from datetime import datetime, timedelta
@@ -20,7 +20,7 @@ from corvo.v1 import step_pb2 as pb, worker_pb2
 from .._core.calls import fill
 from .._core.conversions import Duration, enum_word, items, millis, seconds, short, timestamp, whole
 from .._core.errors import Interrupted, StepFailed
-from .._core.payload import MISSING, Codec, parsed
+from .._core.payload import MISSING, Codec, parsed, reject_sets
 from .._jobs.failures import error_of_group
 from .._jobs.job import JobDefinition, enqueue_request
 from .._jobs.job_options import JobOptions
@@ -73,14 +73,13 @@ class Child(Generic[T]):
         self.id, self.name, self._full_name = record.child_job_id, name, record.name
         self._steps, self._codec = steps, codec
 
-    async def result(self) -> T:
+    def result(self) -> Coroutine[Any, Any, T]:
         """Waits for the child and returns its result. Call it once, in the branch that started the child.
 
         Raises:
             StepFailed: The child is dead, cancelled or deleted.
         """
-        record = await self._steps._wait(f"{self.name}:result", None, children=[self._full_name])
-        return await self._steps._decode(record, self._codec)
+        return self._steps._result_of(f"{self.name}:result", self)
 
 
 class Steps:
@@ -209,12 +208,14 @@ class Steps:
         """Runs `function(item, job)` as one branch for each item, like `all`, and returns the list of results.
 
         Args:
-            items: Values that have a JSON form. If a replay passes others, the attempt fails with `STEP_CHANGED`.
+            items: Values that have a JSON form, without sets, whose order varies. If a replay passes others, the
+                attempt fails with `STEP_CHANGED`.
             concurrency: How many branches may run at once, from 1 to 10,000. Default: all of them. After a branch
                 has raised an exception, no further branch begins.
         """
         async with self._checking(name):
             listed = list(items)
+            reject_sets(items if isinstance(items, (set, frozenset)) else listed, "items")
             limit = 0 if concurrency is None else whole("concurrency", concurrency, 1, 10_000)
             start = self._start(name, pb.STEP_KIND_GROUP, fingerprint=fingerprint(listed), concurrency=limit)
             codes = {str(index): partial(function, item) for index, item in enumerate(listed)}
@@ -322,7 +323,8 @@ class Steps:
 
         Args:
             job: A job definition, or the name of a queue.
-            payload: If a replay passes another payload or queue, the attempt fails with `STEP_CHANGED`.
+            payload: If a replay passes another payload or queue, the attempt fails with `STEP_CHANGED`. It cannot
+                contain a set, whose order varies.
             detached: True lets the child keep running when this job finishes. By default, it is then cancelled, and
                 the undos of a completed child run if this job rolls back.
             **options: See `JobOptions`. A child cannot have `unique_key`, `depends_on` or `batch_id`.
@@ -374,9 +376,8 @@ class Steps:
             queue, values = job if isinstance(job, str) else job.queue, [_payload(one.child) for one in parts]
             fill(start, fingerprint=fingerprint([queue, values]))
         records = await self._enter(start, partial(Call, parts=parts))
-        failed = sorted((one for one in records if one.state == pb.STEP_STATE_FAILED), key=_finished_version)
-        if failed:
-            raise error_of_group([_failure(one) for one in failed])
+        if failed := [one for one in records if one.state == pb.STEP_STATE_FAILED]:
+            raise error_of_group([_failure(one) for one in sorted(failed, key=lambda one: one.finished_version)])
         return [await self._decode(record, _result_codec(job)) for record in records]
 
     @_must_be_awaited
@@ -415,6 +416,10 @@ class Steps:
         async with self._checking(name):
             start = self._start(name, pb.STEP_KIND_PATCH)
         return bool(await self._ask(self._context.steps().patched, start))
+
+    @_must_be_awaited
+    async def _result_of(self, name: str, child: Child[T]) -> T:
+        return await self._decode(await self._wait(name, None, children=[child._full_name]), child._codec)
 
     @property
     def _branch(self) -> Branch:
@@ -487,7 +492,9 @@ class Steps:
             branch_job.set(job)
             try:
                 value = functions[branch.index](job)
-                if not self._blocking and inspect.isawaitable(value):
+                if inspect.isawaitable(value):
+                    if self._blocking:
+                        await self._refuse(problems.is_async(branch.path))
                     value = await value
                 if isinstance(value, Outcome):
                     raise value
@@ -531,6 +538,7 @@ def _millis(what: str, duration: Duration | None) -> int | None:
 
 def _child(job: JobDefinition[Any, Any] | str, payload: Any, detached: bool, options: JobOptions) -> dict[str, Any]:
     """Returns the fields of a start that enqueues a child."""
+    reject_sets(payload, "payload")
     request = enqueue_request(job, payload, options)
     return {"child": request, "detached": detached, "fingerprint": fingerprint([request.queue, _payload(request)])}
 
@@ -541,10 +549,6 @@ def _payload(request: worker_pb2.EnqueueRequest) -> Any:
 
 def _result_codec(job: JobDefinition[Any, T] | str) -> Codec[T]:
     return codec_for(Any) if isinstance(job, str) else job.result
-
-
-def _finished_version(record: pb.StepRecord) -> int:
-    return record.finished_version
 
 
 def _has_timed_out(record: pb.StepRecord) -> bool:

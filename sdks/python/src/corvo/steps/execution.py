@@ -111,7 +111,7 @@ class Execution:
         while True:
             await self._await_turn()
             while self.turns.can_move and not self.verdict:
-                self.turns.give()
+                self._give_turn()
                 await self._await_turn()
             if self.unreached:
                 self._halt(Release() if self._lease.cancelled else self._history_changed())
@@ -127,6 +127,14 @@ class Execution:
             await self._send(with_starts=True, suspend=self._suspension())
             while self._running and not self._has_news():
                 await self._await_change()
+
+    def _give_turn(self) -> None:
+        try:
+            self.turns.give()
+        except RuntimeError as error:  # The process has as many threads as it may have.
+            assert self.turns.holder
+            self._halt(problems.no_thread(self.turns.holder.path, error))
+            self.turns.end(self.turns.holder, None, Interrupted())
 
     async def _await_turn(self) -> None:
         """Waits until the branch that has the turn calls or ends. If it is slow, outcomes are sent without it."""

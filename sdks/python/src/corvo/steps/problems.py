@@ -48,6 +48,11 @@ def invalid(name: str, problem: object) -> Parked:
     return Parked(_error("INVALID_STEP", f'"{name:.255}": {problem}'))
 
 
+def is_async(name: str) -> Parked:
+    """A step or a branch of a `def` handler has returned something that nobody can await."""
+    return invalid(name, "its function is async, so its handler must be `async def`")
+
+
 def rejected(error: CorvoError) -> Parked:
     """The server has found an update invalid."""
     return Parked(_error("INVALID_STEP", str(error)))
@@ -75,6 +80,11 @@ def history_changed(unreached: str, new_calls: Sequence[str], error: BaseExcepti
     changed = _error("HISTORY_CHANGED", f'"{unreached}" is recorded, but the handler {instead} instead. {remedy}')
     changed.__context__ = error
     return Failed(changed)
+
+
+def no_thread(path: str, error: RuntimeError) -> Failed:
+    """The system has refused to start the thread of a branch."""
+    return Failed(f'The branch "{path}" got no thread: {error}. Pass a lower concurrency to job.map.')
 
 
 def branch_blocked(path: str, seconds: float) -> Failed:

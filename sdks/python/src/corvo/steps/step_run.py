@@ -18,7 +18,7 @@ from .._core.conversions import millis
 from .._core.errors import Interrupted
 from .._core.payload import Codec
 from .._core.threads import soon
-from .._jobs.failures import described, outcome_in
+from .._jobs.failures import described, meaning_of
 from .._jobs.lease import LeaseState
 from .._jobs.outcome import Discard, Failed, Outcome, Parked, RateLimited, Release, Retry, Snooze, Usage
 from .._jobs.requests import usage_report
@@ -145,10 +145,13 @@ class StepRun:
             result = function.call(self) if _needs_argument(function.call) else function.call()
             if inspect.isawaitable(result):
                 if function.is_blocking:
-                    return problems.invalid(self.name, "its function is async, so its handler must be `async def`")
+                    return problems.is_async(self.name)
                 result = await result
         except Exception as error:  # noqa: BLE001 - whatever the function raises fails its attempt
-            result = outcome_in(error) or (Failed(error) if self.cancelled else function.on_error(error))
+            outcome = meaning_of(error)  # The failure of an earlier step is an ordinary error here.
+            if not isinstance(outcome, Outcome):
+                outcome = Failed(error) if self.cancelled else function.on_error(error)
+            result = outcome
         except GeneratorExit:
             raise
         except BaseException as error:  # noqa: BLE001 - a cancellation, or `SystemExit`
