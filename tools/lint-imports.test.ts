@@ -22,11 +22,9 @@ test("the lint finds planted cycles and imports from higher layers, also if only
     "sdks/typescript/src/steps/host.ts": "../worker/leaf.js",
     "sdks/typescript/src/jobs/job.ts": "../leaf.js",
     "sdks/typescript/src/ai/tools.ts": "../core/leaf.js",
-    // Two files of one folder import each other, which the SDK allows only in steps/.
+    // Two files of one folder import each other.
     "sdks/typescript/src/client/one.ts": "./two.js",
     "sdks/typescript/src/client/two.ts": "./one.js",
-    "sdks/typescript/src/steps/one.ts": "./two.js",
-    "sdks/typescript/src/steps/two.ts": "./one.js",
   };
   const write = (path: string, text: string): void => {
     mkdirSync(dirname(path), { recursive: true });
@@ -47,7 +45,7 @@ test("the lint finds planted cycles and imports from higher layers, also if only
     "packages/view/src/a/one/first.ts which is part of a cycle between packages/view/src/a and packages/view/src/b",
     "packages/view/src/b/second.ts which is part of a cycle between packages/view/src/b and packages/view/src/a",
     "sdks/typescript/src/ai/tools.ts but an adapter of the SDK may only import its own files and index.ts",
-    "sdks/typescript/src/client/one.ts but only the SDK's files in steps/ may be part of a cycle",
+    "sdks/typescript/src/client/one.ts but no file of the SDK may be part of a cycle",
     "sdks/typescript/src/jobs/job.ts but the layers of the SDK may not import its entry points",
     "sdks/typescript/src/steps/host.ts but sdks/typescript/src/steps may only import from lower layers",
     "server/src/auth/guard.ts but server/src/auth may only import from lower layers",

@@ -358,7 +358,7 @@ describe("expiry", () => {
     const job = await rest.job(id);
     expect(job.state).toBe("dead");
     expect(job.errors).toEqual([
-      { id: 1, job_id: id, attempt: 0, error: "job expired", created_at: expect.any(String) },
+      { id: 1, job_id: id, attempt: 0, error: "job expired", kind: "expired", created_at: expect.any(String) },
     ]);
   });
 

@@ -330,7 +330,7 @@ export const cases: Record<string, Case> = {
       create(ListQueuesResponseSchema, { queues: [{ name: "a", pending: 3n, maxConcurrency: 5 }] }),
     ),
     status: 200,
-    text: '[{"name":"a","paused":false,"max_concurrency":5,"pending":3,"active":0,"held":0,"completed":0,"dead":0,"scheduled":0,"retrying":0,"cancelled":0,"enqueued":0,"failed":0}]\n',
+    text: '[{"name":"a","paused":false,"max_concurrency":5,"pending":3,"active":0,"held":0,"completed":0,"dead":0,"scheduled":0,"retrying":0,"cancelled":0,"enqueued":0,"failed":0,"waiting":0,"rolling_back":0,"parked":0}]\n',
   },
   "no queues: []": { ask: "GET /api/v1/queues", status: 200, text: "[]\n" },
   "pause queue": {

@@ -26,7 +26,7 @@ db.exec(`
     iif(i = 4000, 9, NULL), iif(i = 4500, 'refused', iif(i % 23 = 0, 'timeout', NULL)) FROM n;
   UPDATE jobs SET completed = iif(state = 4, started + 1, NULL), started = iif(state = 1, NULL, started);
   INSERT INTO queues SELECT queue, iif(queue <= 100, 'old.', 'new.') || queue, 0,
-    ${[1, 2, 3, 4, 5, 6, 7, 8].map((state) => `sum(state = ${state})`)} FROM jobs GROUP BY queue;
+    ${[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11].map((state) => `sum(state = ${state})`)} FROM jobs GROUP BY queue;
   INSERT INTO tags SELECT '${tagPair("env", "live")}', seq FROM jobs WHERE seq % 2 = 0;
   INSERT INTO tags VALUES('${tagPair("user", "ada")}', 300);
 `);

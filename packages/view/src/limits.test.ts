@@ -14,7 +14,7 @@ function viewOf(payloads: readonly object[]) {
   onTestFinished(() => void db.close());
   makeTables(db);
   makeIndexes(db);
-  db.prepare("INSERT INTO queues VALUES(1, 'q', 0, 0, 0, 0, 0, 0, ?, 0, 0)").run(payloads.length);
+  db.prepare("INSERT INTO queues VALUES(1, 'q', 0, 0, 0, 0, 0, 0, ?, 0, 0, 0, 0, 0)").run(payloads.length);
   const columns = "seq, queue, state, priority, attempt, max_retries, created, cause";
   const blocks = new BlockWriter(db);
   for (const at of payloads.keys()) {

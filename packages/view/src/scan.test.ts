@@ -77,8 +77,8 @@ test("a selection continues in parts until it has all jobs", () => {
   const { seqs, groups, cut } = joinedSelection(parts);
   expect([[...seqs], cut]).toEqual([[1, 14, 27, 40, 53], false]);
   expect(groups).toEqual([
-    ["q.0", 7, 3, "", false],
-    ["q.1", 7, 2, "", false],
+    ["q.0", 7, 3, ""],
+    ["q.1", 7, 2, ""],
   ]);
   view.readMs = 1;
   expect(view.searcher.select(filter, 4, view.nowMs + 5000)).toMatchObject({ cut: true, continuesBefore: undefined });

@@ -60,7 +60,7 @@ test("an ending thread gives up a search whose time is not over", async () => {
   const endless = `${numbers("true")} SELECT one.* FROM numbers CROSS JOIN one`;
   const response = await endDuringSearch(`
     INSERT INTO jobs(seq, queue, state, priority, attempt, max_retries, created) VALUES(1, 1, 4, 2, 0, 1, 1);
-    INSERT INTO queues VALUES(1, 'q', 0, 0, 0, 0, 1, 0, 0, 0, 0);
+    INSERT INTO queues VALUES(1, 'q', 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0);
     ALTER TABLE jobs RENAME TO one;
     CREATE VIEW jobs AS ${endless}`);
   expect(response).toMatchObject({ type: "refused", why: "slow" });

@@ -305,7 +305,7 @@ const deleteRequest = new DeleteJobRequestReader();
 function undosRefusal(s: State, c: Command, { id, row }: TargetJob): Refusal | undefined {
   const { undoCount, undoneCount } = readDocument(s, row);
   if (undoCount === undoneCount || deleteRequest.read(c.buf, c.start, c.end).force) return undefined;
-  const message = `Job "${id}" has undos, which would never run. Cancel the job to run them, or delete it with "force" (corvo delete --force) to leave its work in place.`;
+  const message = `Job "${id}" has undos, which would never run. Cancel the job to run them, or delete it with "force" (corvo job delete --force) to leave its work in place.`;
   return refuse("WRONG_STATE", message, { field: "force" });
 }
 
