@@ -70,6 +70,11 @@ export function previewClear(s: State, tenant: Tenant, request: ClearRequest) {
   return counts;
 }
 
+/** Returns the rows of the jobs in these queues that belong to started workflows, in no particular order. */
+export function workflowJobsIn(s: State, queues: readonly Queue[]): number[] {
+  return [...keptJobs(s, queues, false, false).values()].flat().flatMap((rows) => rows ?? []);
+}
+
 type JobsByList = (number[] | undefined)[];
 
 /** Returns the jobs to keep, by the number of their queue. */

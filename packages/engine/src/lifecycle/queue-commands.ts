@@ -4,6 +4,7 @@
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { runDeferred } from "../core/command.js";
+import { readDocument } from "../core/document.js";
 import { command } from "../core/feature.js";
 import { always } from "../core/hooks.js";
 import { sweepJobsMax } from "../core/limits.js";
@@ -15,7 +16,7 @@ import { EventType } from "../core/tables/event-types.js";
 import { JobState } from "../core/tables/job-table.js";
 import { listsPerQueue, type Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
-import { clear } from "./clear.js";
+import { clear, workflowJobsIn } from "./clear.js";
 import { clearActiveSuspects } from "./crash-isolation.js";
 import { addTombstone, announceEnd, freeJob } from "./finish.js";
 import { interruptWorker } from "./leases.js";
@@ -38,14 +39,20 @@ export const queueCommands = [
       ? queue
       : { status: "cleared", kept: queue && clear(s, [queue], includeWorkflows, keepDelayed) };
   }),
-  command(method.destroyQueue, (s, { name }) => changeIfExists(s, name, destroy) ?? { status: "deleted" }),
+  command(
+    method.destroyQueue,
+    (s, { name }) => changeIfExists(s, name, (_, queue) => destroy(s, [queue])) ?? { status: "deleted" },
+  ),
 ];
 
-function changeIfExists(s: State, name: string, change: (s: State, queue: Queue) => void): Refusal | undefined {
+function changeIfExists(
+  s: State,
+  name: string,
+  change: (s: State, queue: Queue) => Refusal | undefined,
+): Refusal | undefined {
   const queue = existingQueue(s, name);
   if (isRefusal(queue)) return queue;
-  if (queue !== undefined) change(s, queue);
-  return undefined;
+  return queue && change(s, queue);
 }
 
 function pause(s: State, name: string, note: string, event: number): Refusal | undefined {
@@ -76,15 +83,29 @@ function resumeRefusal(s: State, name: string): Refusal | undefined {
   return refuse("WRONG_STATE", message, { field: "name" });
 }
 
-function resume(s: State, queue: Queue): void {
+function resume(s: State, queue: Queue): undefined {
   queue.paused = false;
   s.hash.mix(Hashed.paused, queue.serial, 0);
   if (queue.pending > 0) s.wake(queue);
   s.emitQueueEvent(EventType.queueResumed, queue);
 }
 
-/** Deletes a queue with its settings and all its jobs. */
-export function destroy(s: State, queue: Queue): void {
+/** Deletes queues with their settings and all their jobs, unless that would lose the undos of an unfinished job. */
+export function destroy(s: State, queues: readonly Queue[]): Refusal | undefined {
+  const withUndos = workflowJobsIn(s, queues).filter((row) => {
+    const { undoCount, undoneCount } = readDocument(s, row);
+    return undoCount > undoneCount;
+  });
+  if (withUndos.length > 0) {
+    const oldest = withUndos.reduce((a, b) => (s.jobs.seq(a) < s.jobs.seq(b) ? a : b));
+    const message = `No queue was deleted, because unfinished jobs such as "${s.jobId(oldest)}" have undos, which would never run. Cancel those jobs to run them, or delete the jobs with "force" (corvo bulk delete --force) to leave their work in place.`;
+    return refuse("WRONG_STATE", message);
+  }
+  for (const queue of queues) destroyQueue(s, queue);
+  return undefined;
+}
+
+function destroyQueue(s: State, queue: Queue): void {
   for (let list = 0; list < listsPerQueue; list++) s.hooks.deleting.each(always, s, rowsInList(s, queue, list));
   s.hooks.queueDestroyed.each(always, s, queue);
   clearActiveSuspects(s, queue);

@@ -46,8 +46,7 @@ export const queuePatterns = defineFeature({
     command(method.destroyQueues, (s, { pattern, confirm }) => {
       const queues = confirmedQueues(s, pattern, confirm);
       if (isRefusal(queues)) return queues;
-      for (const queue of queues) destroy(s, queue);
-      return { matched: queues.length };
+      return destroy(s, queues) ?? { matched: queues.length };
     }),
   ],
   rpcQueries: [

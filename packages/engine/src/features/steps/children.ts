@@ -13,7 +13,7 @@ import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isRefusal, limits, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { type DocumentEdit, type JobFacts, readDocument, updateFacts } from "../../core/document.js";
-import { liveJobRow } from "../../core/resolve.js";
+import { liveJobRow, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { cutText, encodeUtf8, noBytes } from "../../core/tables/bytes.js";
 import { type FinishedState, JobState } from "../../core/tables/job-table.js";
@@ -79,9 +79,14 @@ export function jobsRefusal(s: State, row: number, starts: Start[]): Refusal | u
 }
 
 /** Enqueues a job that `jobsRefusal` has accepted. Returns its row, or -1 if a bad log entry has asked for no new job. */
-export function enqueueFor({ s }: Run, inheritance: Inheritance, job: Uint8Array, facts: Partial<JobFacts>): number {
+export function enqueueFor(run: Run, inheritance: Inheritance, job: Uint8Array, facts: Partial<JobFacts>): number {
+  const { s } = run;
   if (inheritance.putChild(w.reset(), job) !== undefined) return -1;
+  // The job belongs to its workflow. Whoever starts a rollback may be an admin, or have a key for other queues.
+  const caller = s.tenant;
+  s.tenant = tenantOfJob(s, run.row);
   const inserted = insertPrevalidated(s, request.read(w.view()));
+  s.tenant = caller;
   if (isRefusal(inserted) || inserted.outcome > EnqueueOutcome.scheduled) return -1;
   const row = liveJobRow(s, inserted.seq);
   s.jobs.setFlag(row, usesSteps);

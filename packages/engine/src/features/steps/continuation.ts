@@ -221,6 +221,7 @@ function archivedReport(job: ArchivedJobReader): Report {
     resultError: textOf(job.buf, d.resultErrorStart, d.resultErrorEnd),
     pin: textOf(job.buf, d.pointOfNoReturnStart, d.pointOfNoReturnEnd) || facts.earlierPin,
     hasUndone: facts.hasUndone,
+    obstacle: d.retriedAsEnd > 0 ? "has been retried as a new job" : undefined,
     undos: undos.sort((a, b) => order.get(a.holder)! - order.get(b.holder)!),
   };
 }

@@ -35,7 +35,7 @@ import { requestContinuations } from "./continuation.js";
 import { undoDeadlock } from "./deadlocks.js";
 import { cancelStep, isSuspended } from "./outcomes.js";
 import { hasUndos, pinOf, reportToAncestors } from "./pins.js";
-import { moveCursor, readStep } from "./records.js";
+import { findStep, moveCursor, readStep } from "./records.js";
 import { mayEndNow, stopChildren } from "./stopping.js";
 import {
   endingOf,
@@ -167,7 +167,7 @@ export function advance(run: Run): number {
   return s.jobs.state(row);
 }
 
-/** Reports whether a worker may still be running a job, or one of its children that has finished. */
+/** Reports whether a worker may still be running a job, or one of its children or undo jobs that has finished. */
 export function awaitsLease(run: Run): boolean {
   const { s, journal } = run;
   const hasChildOnWorker = (step: Step): boolean =>
@@ -221,6 +221,7 @@ function startUndo(run: Run, undo: Undo): void {
   const job = deadlock ? -1 : enqueueFor(run, new Inheritance(s, row), request, facts);
   if (job === -1) return failUndo(run, undo, `could not be enqueued. ${deadlock ?? "Its tags may be too large."}`);
   journal.children++;
+  findStep(run, holder)!.childSeq = s.jobs.seq(job);
   updateWorkflow(run, { hasUndone: true });
   setUndoState(run, undo, UndoState.STARTED, s.jobId(job));
 }

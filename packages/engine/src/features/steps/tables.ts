@@ -62,6 +62,7 @@ export const countdownTable = defineTable({ kind: 59, owner: "namespace", intege
  * - `isRunning` marks a function that a worker was told to run and has not reported.
  * - `hasChild` is set until the job has learned how the step's child has ended. That child is `childSeq`, unless the step
  *   `isDormant` and has the row `continuation` (see `continuation.ts`). With `resumesChild`, a dormant child runs again.
+ *   In a rollback, `childSeq` becomes the step's latest undo job.
  * - `childHasUndos` says that cancelling the child would run an undo, and `hasStoppedChild` that the job has asked for that.
  * - `wasUndeleted` says that the child has ended while its parent was deleted, so nobody has asked for it to run again.
  */
