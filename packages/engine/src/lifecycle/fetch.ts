@@ -305,11 +305,14 @@ export function leaseJobs(s: State, r: FetchFields, countMax: number, write: (ro
     if (queue === undefined) continue;
     const check = leaseCheckFor(s, queue);
     queue.askedMs = s.logTimeMs;
-    if (s.hooks.blocksQueue.first(always, s, queue, s.logTimeMs)) continue;
+    let mayBeBlocked = true;
     while (s.granted < countMax && work.leasedBytes < fetchBytesMax && queue.grantable(s.logTimeMs) > 0) {
+      if (mayBeBlocked && s.hooks.blocksQueue.first(always, s, queue, s.logTimeMs)) break;
       // A fetch that stops early wakes the waiting fetches, which continue from here.
       if (check !== undefined && (isTagWorkSpent(s) || isSchedulerWorkSpent(s))) return s.wake(queue);
       const row = nextJobIn(queue, s.logTimeMs);
+      // A queue may have been open only for an undo job.
+      mayBeBlocked = check !== undefined && readDocument(s, row).undoingEnd > 0;
       if (s.granted >= freeSlots && !mayWaitInWorker(s, row, queue)) break;
       const takeOutOfLine = check?.(row);
       const suspicion = s.jobs.suspicion(row);
