@@ -1274,6 +1274,9 @@ const (
 
 	// The step is waiting for the first of several child jobs and signals.
 	WaitKindRace WaitKind = "race"
+
+	// The step's function is waiting for its next attempt, because of a backoff, a snooze or a budget.
+	WaitKindAttempt WaitKind = "attempt"
 )
 
 // JobState is the state of a job.

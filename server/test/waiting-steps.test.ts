@@ -2,7 +2,7 @@
 import { beforeAll, describe, expect, it } from "vitest";
 import type { TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
-import { call, question, signal, sleep, startJob, suspendAt } from "./step-updates.js";
+import { call, question, run, signal, sleep, startJob, suspendAt, writeSteps } from "./step-updates.js";
 import { layouts } from "./tenant-layouts.js";
 
 describe.each(layouts)("$name", (layout) => {
@@ -38,6 +38,16 @@ describe.each(layouts)("$name", (layout) => {
     expect(status, text).toBe(200);
     return json.jobs.map(({ id }: { id: string }) => id);
   }
+
+  it("tells a function in its backoff from a sleep", async () => {
+    const lease = await startJob(rest, "outage");
+    await writeSteps(rest, lease, { start: [run("charge")] });
+    await writeSteps(rest, lease, { finish: [{ name: "charge", run: 1, error: "down", retry_after_ms: 60_000 }] });
+    await suspendAt(rest, lease, run("charge"));
+    expect(await rows("outage")).toEqual(["outage charge attempt 1 0 0"]);
+    expect(await search({ waiting_for: ["attempt"] })).toEqual([lease.job_id]);
+    await rest.post(`jobs/${lease.job_id}/cancel`);
+  });
 
   it("counts, lists, finds and cancels the jobs that wait at a step", async () => {
     const queue = "order";

@@ -52,7 +52,7 @@ Conditions:
   state:dead,held      The job is in one of these states.
   hold:question,policy The job's first hold has one of these kinds.
   step:translate/*     The job is waiting at this step (see corvo job waiting-steps).
-  waiting_for:signal   It waits for a signal, sleep, question, child or race.
+  waiting_for:signal   It waits for a signal, sleep, question, child, race or attempt.
   waiting>1h           It has been waiting at a step for more than an hour.
   priority:high        The job has this priority.
   tag.tenant:acme      The job has the tag tenant=acme.

@@ -266,7 +266,8 @@ func (c *Client) ClearQueue(ctx context.Context, queue string, o ClearQueueOptio
 }
 
 // DestroyQueue deletes a queue together with all of its jobs, settings and unique keys. The request succeeds
-// even if the queue does not exist.
+// even if the queue does not exist. It is rejected while the queue has an unfinished job with undos, so cancel
+// or delete such jobs first.
 //
 // queue: The name of the queue.
 func (c *Client) DestroyQueue(ctx context.Context, queue string, options ...corvo.CallOption) error {
@@ -3085,8 +3086,8 @@ type JobFilter struct {
 	// with `waiting`, one step must meet all of them.
 	WaitingStep *string
 
-	// WaitingFor matches workflows that are waiting for any of these: `signal`, `sleep`, `question`, `child` or
-	// `race`. The list can have at most 100 items.
+	// WaitingFor matches workflows that are waiting for any of these: `signal`, `sleep`, `question`, `child`,
+	// `race` or `attempt`. The list can have at most 100 items.
 	WaitingFor []corvo.WaitKind
 
 	// WaitingSinceAfter matches workflows that are waiting at a step that started after this time.
@@ -4867,7 +4868,7 @@ func encodeJobFilter(check *convert.Check, value JobFilter) *corvov1.SearchFilte
 	message.LimitKey = value.LimitKey
 	message.HoldKind = convert.MapList(convert.CheckedWords(check, "hold_kind", convert.NotEmptyList(check, "hold_kind", value.HoldKind), "operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "undeleted"), func(item corvo.HoldKind) string { return string(item) })
 	message.WaitingStep = convert.NotEmptyText(check, "waiting_step", value.WaitingStep)
-	message.WaitingFor = convert.MapList(convert.CheckedWords(check, "waiting_for", convert.NotEmptyList(check, "waiting_for", value.WaitingFor), "signal", "sleep", "question", "child", "race"), func(item corvo.WaitKind) string { return string(item) })
+	message.WaitingFor = convert.MapList(convert.CheckedWords(check, "waiting_for", convert.NotEmptyList(check, "waiting_for", value.WaitingFor), "signal", "sleep", "question", "child", "race", "attempt"), func(item corvo.WaitKind) string { return string(item) })
 	message.WaitingSinceAfter = convert.TimestampOf(value.WaitingSinceAfter)
 	message.WaitingSinceBefore = convert.TimestampOf(value.WaitingSinceBefore)
 	return message

@@ -32,7 +32,7 @@ const states = [
   "parked",
 ];
 const priorities = ["critical", "high", "normal"];
-const waitKinds = ["signal", "sleep", "question", "child", "race"];
+const waitKinds = ["signal", "sleep", "question", "child", "race", "attempt"];
 const holdKinds = [
   "operator",
   "handler",

@@ -42,6 +42,8 @@ const (
 	WaitKind_WAIT_KIND_CHILD WaitKind = 4
 	// The step is waiting for the first of several child jobs and signals.
 	WaitKind_WAIT_KIND_RACE WaitKind = 5
+	// The step's function is waiting for its next attempt, because of a backoff, a snooze or a budget.
+	WaitKind_WAIT_KIND_ATTEMPT WaitKind = 6
 )
 
 // Enum value maps for WaitKind.
@@ -53,6 +55,7 @@ var (
 		3: "WAIT_KIND_QUESTION",
 		4: "WAIT_KIND_CHILD",
 		5: "WAIT_KIND_RACE",
+		6: "WAIT_KIND_ATTEMPT",
 	}
 	WaitKind_value = map[string]int32{
 		"WAIT_KIND_UNSPECIFIED": 0,
@@ -61,6 +64,7 @@ var (
 		"WAIT_KIND_QUESTION":    3,
 		"WAIT_KIND_CHILD":       4,
 		"WAIT_KIND_RACE":        5,
+		"WAIT_KIND_ATTEMPT":     6,
 	}
 )
 
@@ -3094,14 +3098,15 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"9\n" +
 	"\x15DestroyQueuesResponse\x12 \n" +
-	"\amatched\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\amatched*\x91\x01\n" +
+	"\amatched\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\amatched*\xa8\x01\n" +
 	"\bWaitKind\x12\x19\n" +
 	"\x15WAIT_KIND_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10WAIT_KIND_SIGNAL\x10\x01\x12\x13\n" +
 	"\x0fWAIT_KIND_SLEEP\x10\x02\x12\x16\n" +
 	"\x12WAIT_KIND_QUESTION\x10\x03\x12\x13\n" +
 	"\x0fWAIT_KIND_CHILD\x10\x04\x12\x12\n" +
-	"\x0eWAIT_KIND_RACE\x10\x052\x92\x16\n" +
+	"\x0eWAIT_KIND_RACE\x10\x05\x12\x15\n" +
+	"\x11WAIT_KIND_ATTEMPT\x10\x062\x92\x16\n" +
 	"\fQueueService\x12\x82\x01\n" +
 	"\n" +
 	"ListQueues\x12\x1b.corvo.v1.ListQueuesRequest\x1a\x1c.corvo.v1.ListQueuesResponse\"9\xa2\xb5\x18\x14\n" +

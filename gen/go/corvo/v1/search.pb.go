@@ -112,7 +112,7 @@ type SearchFilter struct {
 	// as `ListWaitingSteps` returns it, such as `translate/*`. If you set several conditions that start with `waiting`,
 	// one step must meet all of them.
 	WaitingStep string `protobuf:"bytes,180,opt,name=waiting_step,json=waitingStep,proto3" json:"waiting_step,omitempty"`
-	// Matches workflows that are waiting for any of these: `signal`, `sleep`, `question`, `child` or `race`.
+	// Matches workflows that are waiting for any of these: `signal`, `sleep`, `question`, `child`, `race` or `attempt`.
 	WaitingFor []string `protobuf:"bytes,181,rep,name=waiting_for,json=waitingFor,proto3" json:"waiting_for,omitempty"`
 	// Matches workflows that are waiting at a step that started after this time.
 	WaitingSinceAfter *timestamppb.Timestamp `protobuf:"bytes,182,opt,name=waiting_since_after,json=waitingSinceAfter,proto3" json:"waiting_since_after,omitempty"`
@@ -509,7 +509,7 @@ type SearchJobsRequest struct {
 	// as `ListWaitingSteps` returns it, such as `translate/*`. If you set several conditions that start with `waiting`,
 	// one step must meet all of them.
 	WaitingStep string `protobuf:"bytes,180,opt,name=waiting_step,json=waitingStep,proto3" json:"waiting_step,omitempty"`
-	// Matches workflows that are waiting for any of these: `signal`, `sleep`, `question`, `child` or `race`.
+	// Matches workflows that are waiting for any of these: `signal`, `sleep`, `question`, `child`, `race` or `attempt`.
 	WaitingFor []string `protobuf:"bytes,181,rep,name=waiting_for,json=waitingFor,proto3" json:"waiting_for,omitempty"`
 	// Matches workflows that are waiting at a step that started after this time.
 	WaitingSinceAfter *timestamppb.Timestamp `protobuf:"bytes,182,opt,name=waiting_since_after,json=waitingSinceAfter,proto3" json:"waiting_since_after,omitempty"`
@@ -1920,7 +1920,7 @@ var File_corvo_v1_search_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_search_proto_rawDesc = "" +
 	"\n" +
-	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfb\x10\n" +
+	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x85\x11\n" +
 	"\fSearchFilter\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12E\n" +
@@ -1966,8 +1966,8 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\tlimit_key\x18j \x01(\tH\x02R\blimitKey\x88\x01\x01\x12\xd8\x01\n" +
 	"\thold_kind\x18k \x03(\tB\xba\x01\x8a\xb5\x18\xb5\x01hd\xa2\x01\xaf\x01X\x01\x8a\x01\boperator\x8a\x01\ahandler\x8a\x01\x06policy\x8a\x01\x0emax_iterations\x8a\x01\bmax_cost\x8a\x01\x06budget\x8a\x01\n" +
 	"job_budget\x8a\x01\vreservation\x8a\x01\runknown_limit\x8a\x01\x0ffailed_sequence\x8a\x01\bquestion\x8a\x01\brejected\x8a\x01\bimported\x8a\x01\tundeletedR\bholdKind\x12+\n" +
-	"\fwaiting_step\x18\xb4\x01 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\vwaitingStep\x12X\n" +
-	"\vwaiting_for\x18\xb5\x01 \x03(\tB6\x8a\xb5\x182hd\xa2\x01-X\x01\x8a\x01\x06signal\x8a\x01\x05sleep\x8a\x01\bquestion\x8a\x01\x05child\x8a\x01\x04raceR\n" +
+	"\fwaiting_step\x18\xb4\x01 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\vwaitingStep\x12b\n" +
+	"\vwaiting_for\x18\xb5\x01 \x03(\tB@\x8a\xb5\x18<hd\xa2\x017X\x01\x8a\x01\x06signal\x8a\x01\x05sleep\x8a\x01\bquestion\x8a\x01\x05child\x8a\x01\x04race\x8a\x01\aattemptR\n" +
 	"waitingFor\x12K\n" +
 	"\x13waiting_since_after\x18\xb6\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x11waitingSinceAfter\x12M\n" +
 	"\x14waiting_since_before\x18\xb7\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x12waitingSinceBefore\x1a7\n" +
@@ -1977,7 +1977,7 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\f_attempt_minB\x0e\n" +
 	"\f_attempt_maxB\f\n" +
 	"\n" +
-	"_limit_key\"\x81\x13\n" +
+	"_limit_key\"\x8b\x13\n" +
 	"\x11SearchJobsRequest\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12E\n" +
@@ -2023,8 +2023,8 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\tlimit_key\x18j \x01(\tH\x02R\blimitKey\x88\x01\x01\x12\xd8\x01\n" +
 	"\thold_kind\x18k \x03(\tB\xba\x01\x8a\xb5\x18\xb5\x01hd\xa2\x01\xaf\x01X\x01\x8a\x01\boperator\x8a\x01\ahandler\x8a\x01\x06policy\x8a\x01\x0emax_iterations\x8a\x01\bmax_cost\x8a\x01\x06budget\x8a\x01\n" +
 	"job_budget\x8a\x01\vreservation\x8a\x01\runknown_limit\x8a\x01\x0ffailed_sequence\x8a\x01\bquestion\x8a\x01\brejected\x8a\x01\bimported\x8a\x01\tundeletedR\bholdKind\x12+\n" +
-	"\fwaiting_step\x18\xb4\x01 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\vwaitingStep\x12X\n" +
-	"\vwaiting_for\x18\xb5\x01 \x03(\tB6\x8a\xb5\x182hd\xa2\x01-X\x01\x8a\x01\x06signal\x8a\x01\x05sleep\x8a\x01\bquestion\x8a\x01\x05child\x8a\x01\x04raceR\n" +
+	"\fwaiting_step\x18\xb4\x01 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\vwaitingStep\x12b\n" +
+	"\vwaiting_for\x18\xb5\x01 \x03(\tB@\x8a\xb5\x18<hd\xa2\x017X\x01\x8a\x01\x06signal\x8a\x01\x05sleep\x8a\x01\bquestion\x8a\x01\x05child\x8a\x01\x04race\x8a\x01\aattemptR\n" +
 	"waitingFor\x12K\n" +
 	"\x13waiting_since_after\x18\xb6\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x11waitingSinceAfter\x12M\n" +
 	"\x14waiting_since_before\x18\xb7\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x12waitingSinceBefore\x12N\n" +

@@ -21,12 +21,14 @@ class WaitKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     WAIT_KIND_QUESTION: _ClassVar[WaitKind]
     WAIT_KIND_CHILD: _ClassVar[WaitKind]
     WAIT_KIND_RACE: _ClassVar[WaitKind]
+    WAIT_KIND_ATTEMPT: _ClassVar[WaitKind]
 WAIT_KIND_UNSPECIFIED: WaitKind
 WAIT_KIND_SIGNAL: WaitKind
 WAIT_KIND_SLEEP: WaitKind
 WAIT_KIND_QUESTION: WaitKind
 WAIT_KIND_CHILD: WaitKind
 WAIT_KIND_RACE: WaitKind
+WAIT_KIND_ATTEMPT: WaitKind
 
 class Queue(_message.Message):
     __slots__ = ()

@@ -427,7 +427,7 @@ export const SearchJobsRequestRules = /*@__PURE__*/ (() => ({
   queuePrefix: { ...noRules, names: 2 },
   holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","undeleted"] } },
   waitingStep: { ...noRules, maxLength: 255 },
-  waitingFor: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["signal","sleep","question","child","race"] } },
+  waitingFor: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["signal","sleep","question","child","race","attempt"] } },
 }))();
 
 export const CountJobsRequestRules = /*@__PURE__*/ (() => ({
@@ -913,7 +913,7 @@ export const SearchFilterRules = /*@__PURE__*/ (() => ({
   queuePrefix: { ...noRules, names: 2 },
   holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","undeleted"] } },
   waitingStep: { ...noRules, maxLength: 255 },
-  waitingFor: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["signal","sleep","question","child","race"] } },
+  waitingFor: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["signal","sleep","question","child","race","attempt"] } },
 }))();
 
 export const JobOptionsRules = /*@__PURE__*/ (() => ({

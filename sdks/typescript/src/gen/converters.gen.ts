@@ -575,7 +575,7 @@ export function encodeJobFilter(value: JobFilter): MessageInitShape<typeof searc
     limitKey: value.limitKey === undefined ? undefined : convert.checkedType("limitKey", value.limitKey, "string"),
     holdKind: value.holdKind === undefined ? undefined : convert.notEmpty("holdKind", convert.checkedList("holdKind", value.holdKind)).map((item) => convert.checkedWord("holdKind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "undeleted"])),
     waitingStep: value.waitingStep === undefined ? undefined : convert.checkedType("waitingStep", convert.notEmpty("waitingStep", value.waitingStep), "string"),
-    waitingFor: value.waitingFor === undefined ? undefined : convert.notEmpty("waitingFor", convert.checkedList("waitingFor", value.waitingFor)).map((item) => convert.checkedWord("waitingFor", item, ["signal", "sleep", "question", "child", "race"])),
+    waitingFor: value.waitingFor === undefined ? undefined : convert.notEmpty("waitingFor", convert.checkedList("waitingFor", value.waitingFor)).map((item) => convert.checkedWord("waitingFor", item, ["signal", "sleep", "question", "child", "race", "attempt"])),
     waitingSinceAfter: value.waitingSinceAfter === undefined ? undefined : timestampFromDate(convert.validDate("waitingSinceAfter", value.waitingSinceAfter)),
     waitingSinceBefore: value.waitingSinceBefore === undefined ? undefined : timestampFromDate(convert.validDate("waitingSinceBefore", value.waitingSinceBefore)),
   };

@@ -9,7 +9,7 @@ import type { CallOptions, ChangeOptions } from "../core/calls.js";
 export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step" | "deadlock" | "signal_taken" | "cancelling" | "handler_stopping" | "parked";
 
 /** What a workflow is waiting for at one step. */
-export type WaitKind = "signal" | "sleep" | "question" | "child" | "race";
+export type WaitKind = "signal" | "sleep" | "question" | "child" | "race" | "attempt";
 
 /** The state of a job. */
 export type JobState = "pending" | "active" | "held" | "completed" | "retrying" | "dead" | "cancelled" | "scheduled" | "waiting" | "rolling_back" | "parked";
@@ -1198,8 +1198,8 @@ export interface JobFilter {
    */
   waitingStep?: string;
   /**
-   * Matches workflows that are waiting for any of these: `signal`, `sleep`, `question`, `child` or `race`. The
-   * list can have at most 100 items.
+   * Matches workflows that are waiting for any of these: `signal`, `sleep`, `question`, `child`, `race` or
+   * `attempt`. The list can have at most 100 items.
    */
   waitingFor?: readonly WaitKind[];
   /** Matches workflows that are waiting at a step that started after this time. */

@@ -31,6 +31,7 @@ const kinds: Readonly<Record<number, { term: string; label: string; icon: IconNa
   [WaitKind.QUESTION]: { term: "question", label: "an answer", icon: "held" },
   [WaitKind.CHILD]: { term: "child", label: "child jobs", icon: "children" },
   [WaitKind.RACE]: { term: "race", label: "a race to end", icon: "workflows" },
+  [WaitKind.ATTEMPT]: { term: "attempt", label: "its next attempt", icon: "scheduled" },
 };
 
 const toneOf = ({ waitingFor }: WaitingStep) => (waitingFor === WaitKind.QUESTION ? "held" : "scheduled");

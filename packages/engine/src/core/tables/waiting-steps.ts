@@ -75,6 +75,7 @@ const kindNames: Record<number, string> = {
   [WaitKind.QUESTION]: "question",
   [WaitKind.CHILD]: "child",
   [WaitKind.RACE]: "race",
+  [WaitKind.ATTEMPT]: "attempt",
 };
 
 const bySince = (a: AwaitedStep, b: AwaitedStep): number => a.sinceMs - b.sinceMs;

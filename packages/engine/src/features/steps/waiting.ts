@@ -29,6 +29,7 @@ function describe(step: Step): AwaitedStep {
 }
 
 function kindOf(step: Step): WaitKind {
+  if (step.kind === StepKind.RUN) return WaitKind.ATTEMPT;
   if (step.kind === StepKind.CALL) return WaitKind.CHILD;
   if (step.kind === StepKind.QUESTION) return WaitKind.QUESTION;
   const { childrenCount, signalsCount } = readStep(step);

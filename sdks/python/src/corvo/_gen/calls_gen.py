@@ -1696,7 +1696,8 @@ class ClientBase(Calls):
 
     async def destroy_queue(self, queue: str, *, request_id: str | None = None) -> None:
         """Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the
-        queue does not exist.
+        queue does not exist. It is rejected while the queue has an unfinished job with undos, so cancel or
+        delete such jobs first.
 
         Args:
             queue: The name of the queue.
@@ -3441,7 +3442,8 @@ class SyncClientBase(SyncCalls):
 
     def destroy_queue(self, queue: str, *, request_id: str | None = None) -> None:
         """Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the
-        queue does not exist.
+        queue does not exist. It is rejected while the queue has an unfinished job with undos, so cancel or
+        delete such jobs first.
 
         Args:
             queue: The name of the queue.

@@ -1721,7 +1721,7 @@ class JobFilter:
             `translate/17`, or its pattern as `waiting_steps` returns it, such as `translate/*`. If you set
             several conditions that start with `waiting`, one step must meet all of them.
         waiting_for: Matches workflows that are waiting for any of these: `signal`, `sleep`, `question`,
-            `child` or `race`. The list can have at most 100 items.
+            `child`, `race` or `attempt`. The list can have at most 100 items.
         waiting_since_after: Matches workflows that are waiting at a step that started after this time.
         waiting_since_before: Matches workflows that are waiting at a step that started before this time.
     """
@@ -1806,7 +1806,7 @@ def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
         limit_key=value.limit_key,
         hold_kind=None if value.hold_kind is None else [convert.one_of("hold_kind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "undeleted"]) for item in convert.items("hold_kind", convert.not_empty("hold_kind", value.hold_kind))],
         waiting_step=None if value.waiting_step is None else convert.not_empty("waiting_step", value.waiting_step),
-        waiting_for=None if value.waiting_for is None else [convert.one_of("waiting_for", item, ["signal", "sleep", "question", "child", "race"]) for item in convert.items("waiting_for", convert.not_empty("waiting_for", value.waiting_for))],
+        waiting_for=None if value.waiting_for is None else [convert.one_of("waiting_for", item, ["signal", "sleep", "question", "child", "race", "attempt"]) for item in convert.items("waiting_for", convert.not_empty("waiting_for", value.waiting_for))],
         waiting_since_after=None if value.waiting_since_after is None else convert.timestamp("waiting_since_after", value.waiting_since_after),
         waiting_since_before=None if value.waiting_since_before is None else convert.timestamp("waiting_since_before", value.waiting_since_before),
     )

@@ -26,7 +26,7 @@ WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "thr
 """A reason why a job is not running. The description of each code says which fields of `ExplainReason` contain the
 details.
 """
-WaitKind = Literal["signal", "sleep", "question", "child", "race"]
+WaitKind = Literal["signal", "sleep", "question", "child", "race", "attempt"]
 """What a workflow is waiting for at one step."""
 JobState = Literal["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]
 """The state of a job."""
