@@ -57,5 +57,7 @@ main(async () => {
   await step("the API", () =>
     run("buf", ["build", "proto", "--exclude-source-info", "-o", "proto/baseline/released.binpb"]),
   );
-  await step("the tests of all recordings", () => run("vitest", ["run", "conformance/releases"]));
+  // A system test runs only if its file is named.
+  const tests = ["conformance/releases", "conformance/releases/releases.system.test.ts"];
+  await step("the tests of all recordings", () => run("vitest", ["run", ...tests]));
 });
