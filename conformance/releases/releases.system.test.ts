@@ -106,8 +106,8 @@ async function finishJobs(server: TestServer, { jobs, leases, tenantKey }: Recor
   // Only the reminder starts over, because an operator has asked for that.
   expect(ran).toEqual([
     "article/publish",
+    "delivery/send",
     "order/ship",
-    "parcel/send",
     "refund/notify",
     "reminder/send",
     "unbook/room 7/true",

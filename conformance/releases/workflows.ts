@@ -74,9 +74,12 @@ export async function withWorker(
   });
   worker.handle("parcel", async (_payload, job) => {
     await job.step("charge", effect("parcel/charge"), { undo: { job: "refund", payload: {} } });
+    await job.call("delivery", "delivery", {});
+  });
+  worker.handle("delivery", async (_payload, job) => {
     function send(): void {
       if (hasOutage) throw new Error("the carrier is down");
-      ran.push("parcel/send");
+      ran.push("delivery/send");
     }
     await job.step("send", send, { maxAttempts: 1, irreversible: true });
   });
