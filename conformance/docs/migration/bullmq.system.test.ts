@@ -232,7 +232,7 @@ compare("a handler postpones its job, and then gives up", ["`job.moveToDelayed`"
     throw new bull.DelayedError();
   });
   corvoWorker().handle("q", () => {
-    if (!isEarly) throw outcome.discard({ cause: new Error("broken") });
+    if (!isEarly) outcome.discard({ cause: new Error("broken") });
     outcome.snooze({ delayMs: hour });
   });
   const [job, { id }] = [await queue.add("a", 1, { attempts: 3 }), await corvo.enqueue("q", 1)];
@@ -510,7 +510,7 @@ compare("a waiting parent is removed with its children", ["`job.remove()` |", "`
   for (const remove of [(id: string) => corvo.cancel(id, { force: true }), (id: string) => corvo.delete(id)]) {
     const { id, duplicate } = await corvo.enqueue("parent", 0, { uniqueKey: "k" });
     expect(duplicate).toBe(false);
-    await reaches(id, "scheduled");
+    await reaches(id, "waiting");
     await remove(id);
     both(await bullTake(), await corvoTake(), []);
   }
@@ -629,7 +629,13 @@ compare("a parent gets the results of nested children", ["`FlowProducer`"], asyn
   corvoWorker({ concurrency: 1 })
     .handle("leaf", (n) => [n])
     .handle("branch", async (n, context) => [n, ...(await context.callAll("leaves", "leaf", [3, 4]))])
-    .handle("root", (n, context) => Promise.all([n, context.call("a", "branch", 2), context.call("b", "leaf", 5)]));
+    .handle("root", async (n, context) => {
+      const { a, b } = await context.all("children", {
+        a: (context) => context.call("call", "branch", 2),
+        b: (context) => context.call("call", "leaf", 5),
+      });
+      return [n, a, b];
+    });
   both(await job.waitUntilFinished(events), await corvo.call("root", 1), [1, [2, [3], [4]], [5]]);
 });
 
@@ -648,7 +654,7 @@ compare("a failed child stops its parent", ["A child fails", "`failParentOnFailu
 
   corvoWorker().handle("parent", (_, context) => context.callAll("parts", "q", [1, 2], { maxAttempts: 1 }));
   const { id } = await corvo.enqueue("parent", 0);
-  await reaches(id, "scheduled");
+  await reaches(id, "waiting");
   await corvoFail();
   await reaches(id, "scheduled");
   await corvoComplete();
@@ -666,10 +672,15 @@ compare("a parent ignores a failed child", ["`ignoreDependencyOnFailure`"], asyn
   corvoWorker()
     .handle("q", child)
     .handle("parent", async (_, context) => {
-      const results = await Promise.allSettled(
-        [1, 2].map((n) => context.call(`part-${n}`, "q", n, { maxAttempts: 1 })),
-      );
-      return results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+      const results = await context.map("parts", [1, 2], async (n, context) => {
+        try {
+          return [await context.call("part", "q", n, { maxAttempts: 1 })];
+        } catch (error) {
+          if (error instanceof StepFailed) return [];
+          throw error;
+        }
+      });
+      return results.flat();
     });
   both(await job.waitUntilFinished(events), await corvo.call("parent", 0), [2]);
 });
@@ -862,7 +873,7 @@ compare("delayed jobs include retries, but not waiting parents", ["`queue.getJob
   await Promise.all([bullFail(), corvoFail()]);
   await Promise.all([queue.add("a", 2, { delay: hour }), corvo.enqueue("q", 2, { delayMs: hour }), addFlow()]);
   corvoWorker().handle("q.parent", (_, context) => context.callAll("parts", "q", [1]));
-  await reaches((await corvo.enqueue("q.parent", 0)).id, "scheduled");
+  await reaches((await corvo.enqueue("q.parent", 0)).id, "waiting");
   const { scheduled, retrying } = await corvo.countQueues("q*");
   both((await queue.getJobCounts()).delayed, scheduled + retrying, 2);
 });
@@ -877,7 +888,7 @@ compare("dead jobs are retried together, and children through their root", ["`qu
   await Promise.all([bullFail(), corvoFail()]);
   corvoWorker().handle("parent", (_, context) => context.callAll("parts", "q", [2], { maxAttempts: 1 }));
   const { id } = await corvo.enqueue("parent", 0);
-  await reaches(id, "scheduled");
+  await reaches(id, "waiting");
   await corvoFail();
   await reaches(id, "dead");
   await Promise.all([queue.retryJobs(), corvo.search.bulk("retry", { queuePrefix: "q", state: ["dead"] })]);
@@ -962,7 +973,7 @@ compare("draining deletes children", ["`queue.drain()`"], async () => {
   const elsewhere = await producer.add({ ...node(0, [node(1)]), queueName: "parent" });
   corvoWorker().handle("parent", (_, context) => context.callAll("parts", "q", [1, 2]));
   const { id } = await corvo.enqueue("parent", 0);
-  await reaches(id, "scheduled");
+  await reaches(id, "waiting");
   await Promise.all([queue.drain(), corvo.clearQueue("q", { keepDelayed: true, includeWorkflows: true })]);
   both(await bullTake(), await corvoTake(), []);
   expect([await job.getState(), await elsewhere.job.getState()]).toEqual(["unknown", "waiting"]);

@@ -509,7 +509,7 @@ def check_termination(client):
     notes(1)
     client.cancel(job.id)
     redis().rpush("gate", 1)
-    reaches(client, job, "completed")
+    reaches(client, job, "cancelled")
     job = client.enqueue(job_with_steps, 1)
     notes(1)
     client.cancel(job.id, force=True)
