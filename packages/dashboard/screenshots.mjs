@@ -28,7 +28,7 @@ async function allPages(url) {
     queue: "queues/emails.send",
     "queue-with-groups": "queues/documents.summarize",
     "queue-with-workflows": "queues/orders.return",
-    "waiting-jobs": "jobs?q=suspended:true",
+    "waiting-jobs": "jobs?q=state:waiting",
     limit: "limits/tenant",
     "limited-job": await job({ limit_name: "tenant", limit_key: "acme", state: ["pending"] }),
     job: await job({ queue: "emails.send", state: ["completed"] }, ({ attempt }) => attempt > 1),

@@ -20,7 +20,7 @@ export function StateMark({
   return (
     <span className={`state s-${state} ${chip ? "chip" : ""}`}>
       <Icon name={icon ?? state} />
-      <span>{word ?? state}</span>
+      <span>{word ?? state.replace("_", " ")}</span>
     </span>
   );
 }

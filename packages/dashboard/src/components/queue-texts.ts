@@ -41,6 +41,7 @@ export function queueStatus(queue: Queue, nowMs: number, alerts: readonly Attent
 
 const alertStatus: Readonly<Record<string, (alert: Attention) => Omit<QueueStatus, "needsAttention">>> = {
   no_worker: () => ({ text: "no workers", icon: "blocked", tone: "blocked", rank: 6 }),
+  parked: ({ jobs }) => ({ text: `${count(jobs, "workflow")} parked`, icon: "parked", tone: "parked", rank: 5 }),
   dying: ({ jobs }) => ({ text: `${count(jobs, "job")} died recently`, icon: "dead", tone: "dead", rank: 5 }),
   growing: () => ({ text: "backlog is growing", icon: "up", tone: "dead", rank: 4 }),
   budget: () => ({ text: "over budget", icon: "cost", tone: "held", rank: 4 }),
@@ -88,7 +89,8 @@ function statusFromNumbers(queue: Queue, nowMs: number): QueueStatus {
       rank: 1,
       needsAttention: false,
     };
-  if (isIdle && queue.waiting > 0n) return { text: "workflows in progress", rank: 0, needsAttention: false };
+  if (isIdle && queue.waiting + queue.rollingBack > 0n)
+    return { text: "workflows in progress", rank: 0, needsAttention: false };
   return { text: isIdle ? "idle" : "healthy", rank: 0, needsAttention: false };
 }
 

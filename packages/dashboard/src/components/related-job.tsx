@@ -29,7 +29,7 @@ export function JobCard({ id, label, isCurrent }: { id: string; label: string; i
   return (
     <GraphCard
       title={data.queue}
-      note={`${label} · ${state}`}
+      note={`${label} · ${state.replace("_", " ")}`}
       state={state}
       isCurrent={isCurrent}
       to={at("jobs", id)}

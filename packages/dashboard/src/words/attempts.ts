@@ -31,6 +31,8 @@ const outcomes: Readonly<Record<string, Outcome>> = {
   failed: "failed",
   reclaimed: "failed",
   dead: "failed",
+  parked: "failed",
+  rolling_back: "ended",
   expired: "failed",
   cancelled: "cancelled",
   held: "held",

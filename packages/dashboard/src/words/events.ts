@@ -35,7 +35,9 @@ const titles: Readonly<Record<string, readonly [title: string, tone: StateName]>
   continued: ["Continued", "active"],
   requeued: ["Requeued", "pending"],
   released: ["Released", "pending"],
-  suspended: ["Suspended", "scheduled"],
+  suspended: ["Suspended", "waiting"],
+  rolling_back: ["Rollback started", "rolling_back"],
+  parked: ["Parked", "parked"],
   resumed: ["Resumed", "pending"],
   signalled: ["Signal received", "active"],
   priority_changed: ["Priority changed", "pending"],
@@ -52,7 +54,9 @@ export function eventWords({ type, attempt, workerId, actor, reason, dataJson }:
       : capital(word)
     : word;
   const { hold_id, kind } = (holdEvents.includes(type) && objectOf(dataJson)) || {};
+  const resultError = type === "completed" && objectOf(dataJson)?.result_error;
   const detail = [
+    resultError && `result not stored: ${resultError}`,
     hold_id && `${String(kind).replaceAll("_", " ")} hold`,
     workerId && `on ${workerId}`,
     actor && `by ${actor}`,

@@ -26,7 +26,12 @@ export function holdText({ kind, policy, reason }: Hold): string {
   return `${titles[kind] ?? "Held"}${policy && ` “${policy}”`}${reason && `: ${reason}`}`;
 }
 
-const outlooks: Readonly<Record<string, string>> = { held: "is still held for another reason", dead: "is now dead" };
+const outlooks: Readonly<Record<string, string>> = {
+  held: "is still held for another reason",
+  dead: "is now dead",
+  rolling_back: "is rolling back",
+  parked: "is parked",
+};
 
 /** Returns a function that reports a decision, together with what happens to the job next. */
 export const decidedText =

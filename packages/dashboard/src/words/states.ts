@@ -8,10 +8,19 @@ export const stateNames = [
   "active",
   "held",
   "retrying",
+  "waiting",
+  "rolling_back",
+  "parked",
   "completed",
   "dead",
   "cancelled",
-] as const satisfies readonly StateName[];
+] as const;
+
+/** A state, or `blocked` for a pending job that waits for its dependencies. */
+export type StateName = (typeof stateNames)[number] | "blocked";
+
+/** The states of a job that has not finished, as a search names them. */
+export const unfinishedStates = stateNames.slice(0, stateNames.indexOf("completed"));
 
 export function stateName(state: JobState): StateName {
   const name = JobState[state]?.toLowerCase() as StateName | undefined;
@@ -23,14 +32,3 @@ export const isFinished = (state: JobState): boolean =>
 
 /** The names of the priorities, by their numbers in the API. */
 export const priorityNames: Readonly<Record<number, string>> = { 0: "critical", 1: "high", 2: "normal" };
-
-export type StateName =
-  | "pending"
-  | "blocked"
-  | "scheduled"
-  | "active"
-  | "held"
-  | "retrying"
-  | "completed"
-  | "dead"
-  | "cancelled";

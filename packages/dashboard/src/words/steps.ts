@@ -8,17 +8,24 @@ import { firstLine, payloadText } from "./why.js";
 
 export const isOpen = (step: StepRecord): boolean => step.state === StepState.OPEN;
 export const isFailed = (step: StepRecord): boolean => step.state === StepState.FAILED;
+export const isGroup = (step: StepRecord): boolean => step.kind === StepKind.GROUP;
 const isWait = ({ kind }: StepRecord): boolean =>
   kind === StepKind.WAIT || kind === StepKind.QUESTION || kind === StepKind.SLEEP;
 const isOpenQuestion = (step: StepRecord): boolean => isOpen(step) && step.question !== "";
 
-/** Returns the step's kind as the handler's author thinks of it. The server stores the last three as waits. */
-export function kindOf(step: StepRecord): "function" | "child job" | "question" | "race" | "signal" | "sleep" {
-  if (step.question !== "") return "question";
-  if (!isWait(step)) return step.kind === StepKind.CALL ? "child job" : "function";
-  if (step.children.length > 0) return "race";
-  return step.signals.length > 0 ? "signal" : "sleep";
-}
+const kindWords = {
+  [StepKind.UNSPECIFIED]: "step",
+  [StepKind.RUN]: "function",
+  [StepKind.WAIT]: "wait",
+  [StepKind.CALL]: "child job",
+  [StepKind.QUESTION]: "question",
+  [StepKind.SLEEP]: "sleep",
+  [StepKind.START]: "start of a child job",
+  [StepKind.GROUP]: "group",
+  [StepKind.PATCH]: "patch",
+} as const;
+
+export const kindOf = ({ kind }: StepRecord) => kindWords[kind];
 
 /** A word for a step's state, and the job state whose colour and icon go with it. */
 export interface Status {
@@ -34,7 +41,7 @@ export function statusOf(step: StepRecord): Status {
   if (step.state === StepState.CANCELLED) return { state: "cancelled", word: "cancelled" };
   if (isOpen(step)) {
     if (!isWait(step)) return { state: "active", word: "in progress" };
-    return { state: kind === "question" ? "held" : "scheduled", word: kind === "sleep" ? "sleeping" : "waiting" };
+    return { state: kind === "question" ? "held" : "waiting", word: kind === "sleep" ? "sleeping" : "waiting" };
   }
   return { state: "completed", word: kind === "question" ? "approved" : "completed" };
 }
@@ -55,7 +62,7 @@ export function explicitDeadline(startedMs = 0, deadlineMs = Number.POSITIVE_INF
 /** Completes the sentence "This job is …" for an open step. */
 export function waitText(step: StepRecord, nowMs: number): string {
   const kind = kindOf(step);
-  if (kind === "function") return step.reservedUsd > 0 || step.error === "" ? "running a step" : "retrying a step";
+  if (kind === "function") return step.error === "" ? "running a step" : `retrying after: ${firstLine(step.error)}`;
   if (kind === "child job") return "waiting for a child job";
   if (kind === "question") return "waiting for an answer";
   if (kind === "sleep") return `sleeping until ${clock(deadlineOf(step) ?? nowMs, nowMs)}`;
@@ -70,39 +77,53 @@ export function waitText(step: StepRecord, nowMs: number): string {
 export function outcomeText(step: StepRecord, nowMs: number): string {
   const isSleep = kindOf(step) === "sleep";
   if (isOpen(step)) {
-    const deadlineMs = isSleep ? undefined : deadlineOf(step);
+    const deadlineMs = isWait(step) && !isSleep && deadlineOf(step);
     return `${waitText(step, nowMs)}${deadlineMs ? ` until ${clock(deadlineMs, nowMs, { seconds: false })}` : ""}`;
   }
   const { word } = statusOf(step);
   if (step.actor || step.note) return `${word}${step.actor && ` by ${step.actor}`}${step.note && `: ${step.note}`}`;
-  if (isFailed(step)) return firstLine(step.error);
+  if (word === "failed") return firstLine(step.error);
   if (step.child) return `“${step.child}” finished first`;
   if (step.signal) return `received “${step.signal}”: ${payloadText(step.resultJson)}`;
   if (word !== "completed") return word;
   return isSleep ? "slept" : payloadText(step.resultJson);
 }
 
-/** A single step, or all the child jobs of one `callAll`. */
-export interface StepGroup {
-  name: string;
-  steps: StepRecord[];
+/** A step, with the steps of its branches if it is a group. */
+export interface StepNode {
+  step: StepRecord;
+  /** The steps of one branch stay together, in the order of their starts. */
+  members: StepNode[];
 }
 
-/** Combines child jobs that were started together and are named `name/0`, `name/1` and so on. */
-export function groupSteps(steps: readonly StepRecord[]): StepGroup[] {
-  const groups = new Map<string | StepRecord, StepGroup>();
+/** Nests steps in their groups. A branch is named `GROUP/KEY/`, and the calls of a `callAll` are named `GROUP/INDEX`. */
+export function nestSteps(steps: readonly StepRecord[]): StepNode[] {
+  const top: StepNode[] = [];
+  const groups = new Map<string, StepNode>();
   for (const step of steps) {
-    const prefix = step.kind === StepKind.CALL ? /^(.+)\/\d+$/s.exec(step.name)?.[1] : undefined;
-    const key = prefix === undefined ? step : prefix;
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, { name: step.name, steps: [step] });
-    else {
-      group.name = prefix!;
-      group.steps.push(step);
-    }
+    const node = { step, members: [] };
+    const group = groups.get(step.name.replace(/\/[^/]*$/, "")) ?? groups.get(step.branch.replace(/\/[^/]*\/$/, ""));
+    (group?.members ?? top).push(node);
+    if (isGroup(step)) groups.set(step.name, node);
   }
-  return [...groups.values()];
+  for (const group of groups.values()) group.members = branchesOf(group).flat();
+  return top;
 }
+
+/** Splits a group into the sequences that run side by side. Each call of a `callAll` is one of them. */
+function branchesOf({ step: group, members }: StepNode): StepNode[][] {
+  const branches = new Map<string, StepNode[]>();
+  for (const member of members) {
+    const key = member.step.branch === group.branch ? member.step.name : member.step.branch;
+    if (branches.has(key)) branches.get(key)!.push(member);
+    else branches.set(key, [member]);
+  }
+  return [...branches.values()];
+}
+
+/** Returns a step itself, or all steps that a group contains at any depth. */
+export const leavesOf = ({ step, members }: StepNode): StepRecord[] =>
+  members.length === 0 ? [step] : members.flatMap(leavesOf);
 
 /** Returns the status of the step that most needs attention. */
 export function groupStatus(steps: readonly StepRecord[]): Status {
@@ -126,30 +147,23 @@ export function suspensionText(open: readonly StepRecord[], nowMs: number): stri
   return `${waitText(main, nowMs)}${others > 0 ? `, and has ${count(others, "other open step")}` : ""}`;
 }
 
-/** Returns the version up to which a step follows others. */
-const positionOf = (step: StepRecord): number => step.createdVersion - 1;
+/** A group with more branches than this is drawn as one node. */
+const branchesDrawnMax = 6;
 
-/** Returns true if `earlier` had finished when `later` started. */
-const follows = (later: StepRecord, earlier: StepRecord): boolean =>
-  earlier.finishedVersion > 0 && earlier.finishedVersion <= positionOf(later);
-
-/** Two wide layers of parallel steps would otherwise have an edge between every pair. */
-const predecessorsMax = 6;
-
-/** Returns for each group the indexes of the groups that it directly follows or waits for. */
-export function predecessorsOf(groups: readonly StepGroup[]): number[][] {
-  const lastSteps = groups.map(
-    ({ steps }) => steps.find(isOpen) ?? steps.reduce((a, b) => (a.finishedVersion > b.finishedVersion ? a : b)),
-  );
-  const indexOf = new Map(groups.flatMap(({ steps }, index) => steps.map(({ name }) => [name, index] as const)));
-  return lastSteps.map((step) => {
-    if (step.children.length > 0) return [...new Set(step.children.flatMap((name) => indexOf.get(name) ?? []))];
-    const earlier = lastSteps.filter((other) => follows(step, other));
-    const indirectUpTo = Math.max(0, ...earlier.map(positionOf));
-    return earlier
-      .filter(({ finishedVersion }) => finishedVersion > indirectUpTo)
-      .sort((a, b) => a.finishedVersion - b.finishedVersion)
-      .slice(-predecessorsMax)
-      .map(({ name }) => indexOf.get(name)!);
-  });
+/** Lists the steps that the graph draws, each with the names of the steps that its branch has waited for. */
+export function predecessorsOf(nodes: readonly StepNode[]): Map<string, string[]> {
+  const predecessors = new Map<string, string[]>();
+  const walk = (branch: readonly StepNode[], start: string[]): string[] => {
+    let latest = start;
+    for (const node of branch) {
+      const { name } = node.step;
+      predecessors.set(name, latest);
+      const branches = branchesOf(node);
+      const isDrawn = branches.length > 0 && branches.length <= branchesDrawnMax;
+      latest = isDrawn ? branches.flatMap((each) => walk(each, [name])) : [name];
+    }
+    return latest;
+  };
+  walk(nodes, []);
+  return predecessors;
 }

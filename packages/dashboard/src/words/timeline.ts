@@ -3,9 +3,9 @@ import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { duration } from "./numbers.js";
 import { objectOf } from "./untrusted.js";
 
-/** A period in a job's life, during which it was waiting, running, waiting for a retry, held, or suspended. */
+/** A period in a job's life, during which it was in one state. */
 export interface Segment {
-  kind: "wait" | "run" | "back" | "held" | "suspended";
+  kind: "wait" | "run" | "back" | "held" | "suspended" | "undo" | "parked";
   fromMs: number;
   /** The end of the period, or undefined if it is still going on. */
   toMs?: number;
@@ -27,6 +27,8 @@ const next: Readonly<Record<string, Segment["kind"] | "end">> = {
   continued: "wait",
   resumed: "wait",
   suspended: "suspended",
+  rolling_back: "undo",
+  parked: "parked",
   started: "run",
   retrying: "back",
   held: "held",
@@ -64,6 +66,8 @@ export const segmentWords = {
   back: "backoff",
   held: "held",
   suspended: "suspended",
+  undo: "rolled back",
+  parked: "parked",
 } as const;
 
 /** Adds up how a job has spent its time, like `waited 2 s, ran 680 ms`. */

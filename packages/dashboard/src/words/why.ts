@@ -2,9 +2,11 @@
 import { ExplainReasonCode as Code, type ExplainReason } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
+import { WaitKind } from "@corvo/gen/corvo/v1/queue_pb.js";
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
 import { count, duration, exact } from "./numbers.js";
 import { clock, msOf, withLocalTimes } from "./time.js";
+import { rollbackText } from "./workflows.js";
 
 /**
  * Says in a few words why a job is not running. For a code that only a newer server knows, it returns the server's
@@ -36,7 +38,7 @@ export function reasonText(reason: ExplainReason, nowMs: number): string {
       return `${which} ${current < limit ? "is saving room for a job with a high cost" : "is full"}`;
     }
     case Code.SEQUENCE:
-      return `waiting for an earlier job of sequence ${reason.key}, which is ${reason.name}`;
+      return `waiting for an earlier job of sequence ${reason.key}, which is ${reason.name.replace("_", " ")}`;
     case Code.QUEUE_PAUSED:
       return `${["queue paused", reason.key && `with ${reason.key}`, actor && `by ${actor}`, since && `at ${since}`].filter(Boolean).join(" ")}${detail && `: ${detail}`}`;
     case Code.NO_WORKER:
@@ -55,6 +57,11 @@ export function reasonText(reason: ExplainReason, nowMs: number): string {
       return detail === "its deadline" ? `sleeping for another ${left}` : `waiting for ${detail}`;
     case Code.DEPENDENCY_FAILED:
       return "blocked by a dependency that did not complete";
+    case Code.HANDLER_STOPPING:
+      return `waiting for a handler${workers[0] ? ` on ${workers[0]}` : ""} to stop${left && `, for at most ${left}`}`;
+    case Code.CANCELLING:
+      return reason.name ? `undoing the step “${reason.name}”` : reason.message;
+    case Code.PARKED:
     case Code.FINISHED:
       return firstLine(detail);
     case Code.BUDGET_SPENT:
@@ -82,14 +89,22 @@ export function limitReached({ holds, agent }: JobSummary): string | undefined {
 export function summaryText(job: JobSummary, nowMs: number): string {
   const limit = limitReached(job);
   if (limit !== undefined) return `stopped ${limit}`;
+  const { state, awaited } = job;
+  const rollback = rollbackText(job);
+  const error = state === JobState.DEAD || state === JobState.PARKED ? job.lastError : "";
+  if (state === JobState.ROLLING_BACK) return rollback || "waiting for its worker and children to stop";
+  if (state === JobState.PARKED || (rollback && state !== JobState.HELD))
+    return [rollback, error].filter(Boolean).join(": ");
+  if (state === JobState.WAITING && awaited?.waitingFor === WaitKind.SIGNAL)
+    return `waiting for signal ${awaited.name}`;
   if (job.why !== undefined) return reasonText(job.why, nowMs);
   if (job.state === JobState.ACTIVE) {
     const lease = msOf(job.leaseExpiresAt);
     return `running on ${job.workerId}${lease ? `, lease expires in ${duration(Math.max(0, lease - nowMs))}` : ""}`;
   }
   if (job.state === JobState.HELD) return job.holdReason;
-  const hasFailed = job.state === JobState.DEAD || job.state === JobState.RETRYING;
-  return hasFailed ? job.lastError : "";
+  if (awaited) return `waiting at step ${awaited.name}`;
+  return state === JobState.RETRYING ? job.lastError : error;
 }
 
 /** The beginning of a payload, to recognize a job by. */

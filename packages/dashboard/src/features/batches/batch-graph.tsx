@@ -5,11 +5,12 @@ import { JobCard } from "../../components/related-job.js";
 import { jobsWhere } from "../../words/addresses.js";
 import { exactly } from "../../words/conditions.js";
 import { count } from "../../words/numbers.js";
+import { unfinishedStates } from "../../words/states.js";
 
 export function BatchGraph({ batch }: { batch: Batch }) {
   const search = (states: string): string => jobsWhere(`batch:${exactly(batch.id)} state:${states}`);
   const outcomes = [
-    { jobs: batch.pending, note: "unfinished", state: "active", to: search("pending,scheduled,active,held,retrying") },
+    { jobs: batch.pending, note: "unfinished", state: "active", to: search(unfinishedStates.join()) },
     { jobs: batch.succeeded, note: "completed", state: "completed", to: search("completed") },
     { jobs: batch.failed, note: "dead", state: "dead", to: search("dead") },
     { jobs: batch.cancelled, note: "cancelled", state: "cancelled", to: search("cancelled") },

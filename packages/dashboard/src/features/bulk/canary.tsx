@@ -34,7 +34,7 @@ export function Canary({ jobId, onTried }: { jobId: string; onTried(): void }) {
     );
   const state = job?.state ?? JobState.PENDING;
   const last = job?.errors.at(-1);
-  const failed = state === JobState.DEAD || state === JobState.RETRYING;
+  const failed = [JobState.DEAD, JobState.RETRYING, JobState.PARKED].includes(state);
   return (
     <p className="canary" role="status">
       <StateMark state={stateName(state)} /> <JobLink id={jobId} />

@@ -35,7 +35,9 @@ export interface PlanProps {
 }
 
 /** Previews a bulk action, then applies it to exactly the jobs that were counted. */
-export function PlanDialog({ scope, ...props }: PlanProps) {
+export function PlanDialog({ scope, ...given }: PlanProps) {
+  const [force, onForce] = useState(false);
+  const props = { ...given, force, onForce };
   if ("query" in scope) return <Matching {...props} {...scope} />;
   const { action } = props;
   if (action === "approve" || action === "reject") return <DecideDialog {...props} {...scope} action={action} />;
@@ -43,14 +45,19 @@ export function PlanDialog({ scope, ...props }: PlanProps) {
   return <Plan {...props} jobs={jobIds.length} request={{ jobIds }} again={{ jobIds }} />;
 }
 
-function Matching({ query, nowMs, ...props }: Omit<PlanProps, "scope"> & Matches) {
+interface MatchingProps extends Omit<PlanProps, "scope">, Matches {
+  force: boolean;
+  onForce(force: boolean): void;
+}
+
+function Matching({ query, nowMs, ...props }: MatchingProps) {
   const filter = useMemo(
     () => fromJson(SearchFilterSchema, whereFilter(query, nowMs ?? serverNow()) as JsonObject),
     [query, nowMs],
   );
   const { data, error } = useQuery(
     BulkService.method.previewBulk,
-    { action: props.action, filter },
+    { action: props.action, filter, force: props.force },
     { staleTime: Number.POSITIVE_INFINITY, gcTime: 0, meta: { keepsRows: true } },
   );
   const [tried, setTried] = useState(false);
@@ -94,7 +101,8 @@ function Matching({ query, nowMs, ...props }: Omit<PlanProps, "scope"> & Matches
 
 const groupsShown = 4;
 
-const stateText = ({ state, holdKind }: BulkGroup): string => [state, holdKind].filter(Boolean).join(", ");
+const stateText = ({ state, holdKind }: BulkGroup): string =>
+  [state.replace("_", " "), holdKind].filter(Boolean).join(", ");
 
 /** Shows the jobs that the preview has found. */
 function Counted({ preview, action, query }: { preview: PreviewBulkResponse; action: BulkAction; query: string }) {

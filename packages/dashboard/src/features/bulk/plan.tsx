@@ -28,6 +28,9 @@ interface ConfirmProps {
   /** The dialog's earlier steps: the count and the test job. */
   steps?: ReactNode;
   children?: ReactNode;
+  /** Leaves the work of workflows in place, which changes the jobs that the action applies to. */
+  force: boolean;
+  onForce(force: boolean): void;
   onClose(): void;
   onDone?(): void;
 }
@@ -41,7 +44,7 @@ export function Plan({ action, jobs, request, again, where, minutes = "", steps,
   const act = useAct();
   const [typedQueue, setQueue] = useState("");
   const [note, setNote] = useState("");
-  const [force, setForce] = useState(false);
+  const { force, onForce } = props;
   const words = actionWords[action];
   const queue = typedQueue.trim();
   const isTime = /^\d{0,4}$/.test(minutes) && Number(minutes) <= minutesMax;
@@ -87,11 +90,13 @@ export function Plan({ action, jobs, request, again, where, minutes = "", steps,
       {action === "move" && (
         <TextField label="Destination queue" value={typedQueue} onText={setQueue} spellCheck={false} />
       )}
-      {action === "cancel" && (
+      {(action === "cancel" || action === "delete") && (
         <div className="pace">
           <label>
-            <input type="checkbox" className="check" checked={force} onChange={() => setForce(!force)} />
-            Stop jobs with steps at once, without undoing their steps
+            <input type="checkbox" className="check" checked={force} onChange={() => onForce(!force)} />
+            {action === "cancel"
+              ? "Stop workflows at once, without undoing their steps"
+              : "Also delete unfinished workflows, whose undos then never run"}
           </label>
         </div>
       )}

@@ -23,6 +23,7 @@ import { Link } from "../../router/link.js";
 import { jobsWhere } from "../../words/addresses.js";
 import { inQuotes } from "../../words/conditions.js";
 import { exact } from "../../words/numbers.js";
+import { failureWords } from "../../words/workflows.js";
 import { actionText, type BulkAction } from "../bulk/actions.js";
 import { PlanDialog } from "../bulk/plan-dialog.js";
 
@@ -161,14 +162,14 @@ function Note({ group: { id, note } }: { group: ErrorGroup }) {
   );
 }
 
-function LatestError({ group: { lastJobId, sample } }: { group: ErrorGroup }) {
+function LatestError({ group: { lastJobId, sample, kind } }: { group: ErrorGroup }) {
   const job = useLive(JobService.method.getJob, { jobId: lastJobId }, { everyMs: false });
   return (
     <>
       <div className="cap">
         <h2>Latest error</h2>
         <span className="t-12 muted">
-          <JobLink id={lastJobId} />
+          {failureWords[kind]} <JobLink id={lastJobId} />
         </span>
       </div>
       <Loaded query={job}>

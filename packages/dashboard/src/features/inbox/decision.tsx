@@ -110,7 +110,7 @@ export function Decision({ job: summary, place, total, dueMs, onDecided }: Decis
           ))
         }
       </Loaded>
-      <DecisionBar jobId={jobId} hold={hold} steps={records} onDecided={onDecided} />
+      <DecisionBar jobId={jobId} hold={hold} onDecided={onDecided} />
     </article>
   );
 }

@@ -24,7 +24,7 @@ export function QuestionContext({ job, hold, steps }: { job: Job; hold: Hold; st
             This question times out in {duration(deadlineMs - now)} ({clock(deadlineMs, now)}).
           </p>
         )}
-        <p className="muted">It comes from the step “{hold.step}”. The job continues whether you approve or reject.</p>
+        <p className="muted">It comes from the step “{hold.step}”. If you reject it, that step fails.</p>
       </div>
       <StepsPanel job={job} steps={steps} />
       <Output job={job} />

@@ -8,7 +8,7 @@ import { type ReactNode, useState } from "react";
 import type { Call } from "../../api/call.js";
 import * as calls from "../../api/job-calls.js";
 import { useAct } from "../../components/act.js";
-import { ActionButton, Button } from "../../components/button.js";
+import { ActionButton, Button, missingPermission } from "../../components/button.js";
 import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
 import type { MenuItem } from "../../components/menu.js";
@@ -16,7 +16,7 @@ import { NoteDialog } from "../../components/note-dialog.js";
 import { decidedText, holdText, isQuestion, retriedText } from "../../words/holds.js";
 import { isFinished } from "../../words/states.js";
 import { EnqueueDialog } from "../enqueue/enqueue-dialog.js";
-import { RetryDialog } from "../steps/retry-dialog.js";
+import { canRetryAsNew, RetryDialog, useOverrideNeeds } from "../steps/retry-dialog.js";
 import { SignalDialog } from "../steps/step-actions.js";
 
 const canWait = new Set([JobState.PENDING, JobState.SCHEDULED, JobState.RETRYING]);
@@ -30,6 +30,13 @@ const allowCancel = [
 const allowAnotherHold = [...allowCancel, HoldKind.UNKNOWN_LIMIT];
 const mayStop = (holds: readonly Hold[]): boolean => holds.every(({ kind }) => allowCancel.includes(kind));
 const cancelledText = (stepCount: number): string => (stepCount > 0 ? "Job asked to cancel" : "Job cancelled");
+const hasFailedUndo = ({ state, ending }: Job): boolean => state === JobState.PARKED && ending > 0;
+
+/** A finished job cannot continue once it was undone or replaced, and an undo job continues only through its workflow. */
+function canContinue({ state, undoneCount, retriedAs, undoing }: Job): boolean {
+  if (state === JobState.PARKED) return true;
+  return (state === JobState.DEAD || state === JobState.CANCELLED) && undoneCount === 0 && !retriedAs && !undoing;
+}
 
 /** A job's actions: buttons for the most common ones, and menu items for the rest. */
 export function useJobActions(onDeleted: () => void) {
@@ -38,58 +45,99 @@ export function useJobActions(onDeleted: () => void) {
   const close = (): void => setDialog(null);
   const retry = (id: string, state: JobState) => (): void =>
     void act(calls.retry(id, state), { done: retriedText("Job queued to run") });
-  const cancel = (id: string, stepCount: number) => (): void =>
-    void act(calls.cancel(id), {
-      done: cancelledText(stepCount),
-      undo: stepCount > 0 ? undefined : retry(id, JobState.CANCELLED),
-    });
-  const force = (id: string) => (): void => setDialog(<ForceDialog jobId={id} onClose={close} />);
+  const overrideNeeds = useOverrideNeeds();
+  const confirm = (call: Call, words: Confirmation, onDone?: () => void) => (): void =>
+    setDialog(<ConfirmDialog {...words} call={call} onDone={onDone} onClose={close} />);
+  const preview =
+    ({ id, state }: Job, from?: calls.RetryChoice) =>
+    (): void =>
+      setDialog(<RetryDialog jobId={id} state={state} from={from} onClose={close} />);
+  const cancel = ({ id, stepCount }: Job) =>
+    stepCount > 0
+      ? confirm(calls.cancel(id), confirmations.cancel)
+      : (): void => void act(calls.cancel(id), { done: "Job cancelled", undo: retry(id, JobState.CANCELLED) });
+  const force = (id: string) => confirm(calls.forceCancel(id), confirmations.stop);
   const hold = (id: string) => (): void => void act(calls.hold(id), { done: "Job held" });
 
-  const buttons = ({ id, state, holds, stepCount, ending }: Job): ReactNode => (
-    <>
-      <HoldButtons
-        key={id}
-        jobId={id}
-        hold={state === JobState.HELD ? holds[0] : undefined}
-        onReject={(hold) => setDialog(<RejectDialog jobId={id} hold={hold} onClose={close} />)}
-      />
-      {(state === JobState.DEAD || state === JobState.CANCELLED) && (
-        <ActionButton
-          call={calls.retry(id, state)}
-          kind="main"
-          icon="retrying"
-          data-key="r"
-          onClick={
-            stepCount > 0 ? () => setDialog(<RetryDialog jobId={id} state={state} onClose={close} />) : retry(id, state)
-          }
-        >
-          Retry
-        </ActionButton>
-      )}
-      {canWait.has(state) && state !== JobState.PENDING && (
-        <ActionButton call={calls.retry(id, state)} icon="resume" data-key="r" onClick={retry(id, state)}>
-          Run now
-        </ActionButton>
-      )}
-      {state === JobState.PENDING && (
-        <ActionButton call={calls.hold(id)} icon="held" data-key="h" onClick={hold(id)}>
-          Hold
-        </ActionButton>
-      )}
-      {!isFinished(state) && !ending && (stepCount > 0 || mayStop(holds)) && (
-        <ActionButton call={calls.cancel(id)} icon="cancelled" data-key="c" onClick={cancel(id, stepCount)}>
-          Cancel
-        </ActionButton>
-      )}
-      {ending > 0 && mayStop(holds) && (
-        <ActionButton call={calls.forceCancel(id)} icon="cancelled" onClick={force(id)}>
-          Stop now
-        </ActionButton>
-      )}
-      {dialog}
-    </>
-  );
+  const buttons = (job: Job): ReactNode => {
+    const { id, state, holds, stepCount, ending, pointOfNoReturn } = job;
+    const skipUndo = calls.retry(id, state, { skipUndo: true });
+    const isOpen = !isFinished(state) && !ending;
+    return (
+      <>
+        <HoldButtons
+          key={id}
+          jobId={id}
+          hold={state === JobState.HELD ? holds[0] : undefined}
+          onReject={(hold) => setDialog(<RejectDialog jobId={id} hold={hold} onClose={close} />)}
+        />
+        {canContinue(job) ? (
+          <ActionButton
+            call={calls.retry(id, state)}
+            kind="main"
+            icon="retrying"
+            data-key="r"
+            onClick={stepCount > 0 && !hasFailedUndo(job) ? preview(job) : retry(id, state)}
+          >
+            {hasFailedUndo(job) ? "Retry undo" : "Retry"}
+          </ActionButton>
+        ) : (
+          canRetryAsNew(job) &&
+          state !== JobState.COMPLETED && (
+            <ActionButton
+              method={JobService.method.retryJob}
+              icon="retrying"
+              blocked={missingPermission(overrideNeeds)}
+              onClick={preview(job, { asNew: true })}
+            >
+              Retry as new
+            </ActionButton>
+          )
+        )}
+        {hasFailedUndo(job) && (
+          <ActionButton
+            call={skipUndo}
+            icon="move"
+            blocked={missingPermission(overrideNeeds)}
+            onClick={confirm(skipUndo, confirmations.skipUndo)}
+          >
+            Skip undo
+          </ActionButton>
+        )}
+        {canWait.has(state) && state !== JobState.PENDING && (
+          <ActionButton call={calls.retry(id, state)} icon="resume" data-key="r" onClick={retry(id, state)}>
+            Run now
+          </ActionButton>
+        )}
+        {state === JobState.PENDING && (
+          <ActionButton call={calls.hold(id)} icon="held" data-key="h" onClick={hold(id)}>
+            Hold
+          </ActionButton>
+        )}
+        {isOpen && !pointOfNoReturn && (stepCount > 0 || mayStop(holds)) && (
+          <ActionButton call={calls.cancel(id)} icon="cancelled" data-key="c" onClick={cancel(job)}>
+            Cancel
+          </ActionButton>
+        )}
+        {isOpen && pointOfNoReturn && (
+          <ActionButton
+            call={calls.undoAnyway(id)}
+            icon="rolling_back"
+            blocked={missingPermission(overrideNeeds)}
+            onClick={confirm(calls.undoAnyway(id), confirmations.undoAnyway)}
+          >
+            Undo anyway
+          </ActionButton>
+        )}
+        {!isFinished(state) && ending > 0 && mayStop(holds) && (
+          <ActionButton call={calls.forceCancel(id)} icon="cancelled" onClick={force(id)}>
+            Stop now
+          </ActionButton>
+        )}
+        {dialog}
+      </>
+    );
+  };
 
   const menu = (job: Job): MenuItem[] => {
     const { id, state } = job;
@@ -108,7 +156,9 @@ export function useJobActions(onDeleted: () => void) {
           />,
         ),
     });
-    const isOpen = !isFinished(state) && job.holds.every(isQuestion);
+    const isOpen = !isFinished(state) && !job.ending && job.holds.every(isQuestion);
+    const dropsUndos = !isFinished(state) && job.undoCount > job.undoneCount;
+    const remove = calls.remove(id, dropsUndos);
     const canHold = !isFinished(state) && job.holds.every(({ kind }) => allowAnotherHold.includes(kind));
     const signal: MenuItem = {
       label: "Send a signal",
@@ -117,10 +167,11 @@ export function useJobActions(onDeleted: () => void) {
       act: () => setDialog(<SignalDialog jobId={id} onClose={close} />),
     };
     const restart: MenuItem = {
-      label: "Retry from the start",
+      label: "Retry as new",
       icon: "retrying",
       method: JobService.method.retryJob,
-      act: () => setDialog(<RetryDialog jobId={id} state={state} from={{ asNew: true }} onClose={close} />),
+      needs: overrideNeeds,
+      act: preview(job, { asNew: true }),
     };
     const stop: MenuItem = {
       label: "Stop without undoing steps",
@@ -129,8 +180,8 @@ export function useJobActions(onDeleted: () => void) {
       act: force(id),
     };
     return [
-      ...(isOpen && !job.ending ? [withNote("Cancel", calls.cancel, cancelledText(job.stepCount))] : []),
-      ...(isOpen && !job.ending && job.stepCount > 0 ? [stop] : []),
+      ...(isOpen && !job.pointOfNoReturn ? [withNote("Cancel", calls.cancel, cancelledText(job.stepCount))] : []),
+      ...(isOpen && job.stepCount > 0 ? [stop] : []),
       ...(canHold ? [withNote("Hold", calls.hold, "Job held")] : []),
       {
         label: "Move",
@@ -148,7 +199,8 @@ export function useJobActions(onDeleted: () => void) {
             },
           ]
         : []),
-      ...(!isFinished(state) ? [signal] : job.stepCount > 0 ? [restart] : []),
+      ...(!isFinished(state) && !job.ending ? [signal] : []),
+      ...(canRetryAsNew(job) ? [restart] : []),
       {
         label: "Duplicate",
         icon: "plus",
@@ -158,8 +210,8 @@ export function useJobActions(onDeleted: () => void) {
       {
         label: "Delete",
         icon: "trash",
-        call: calls.remove(id),
-        act: () => setDialog(<DeleteDialog jobId={id} onDeleted={onDeleted} onClose={close} />),
+        call: remove,
+        act: confirm(remove, dropsUndos ? confirmations.removeWithUndos : confirmations.remove, onDeleted),
       },
     ];
   };
@@ -205,40 +257,69 @@ interface JobDialogProps {
   onClose(): void;
 }
 
-function DeleteDialog({ jobId, onDeleted, onClose }: JobDialogProps & { onDeleted(): void }) {
-  const act = useAct();
-  const remove = async (): Promise<boolean> => {
-    const done = await act(calls.remove(jobId), { done: "Job deleted" });
-    if (done) onDeleted();
-    return done;
-  };
-  return (
-    <Dialog
-      title="Delete this job"
-      action="Delete job"
-      danger
-      call={calls.remove(jobId)}
-      onClose={onClose}
-      onAct={remove}
-    >
-      <p>The job's payload, result and history will be deleted. Only a backup can undo this.</p>
-    </Dialog>
-  );
+interface Confirmation {
+  title: string;
+  action: string;
+  text: string;
+  /** The toast after a success. */
+  done: string;
 }
 
-function ForceDialog({ jobId, onClose }: JobDialogProps) {
+const confirmations = {
+  cancel: {
+    title: "Cancel this workflow",
+    action: "Cancel job",
+    text: "It starts no more steps, its children are cancelled, and its steps are undone, latest first.",
+    done: "Job asked to cancel",
+  },
+  stop: {
+    title: "Stop this job now",
+    action: "Stop job",
+    text: "The job and its children are cancelled at once. No further step is undone, so a payment stays in place.",
+    done: "Job cancelled",
+  },
+  undoAnyway: {
+    title: "Undo this workflow anyway",
+    action: "Cancel and undo",
+    text: "It has passed a point of no return. Its other steps are undone, but the irreversible step's work stays in place.",
+    done: "Job asked to cancel",
+  },
+  skipUndo: {
+    title: "Skip the failed undo",
+    action: "Skip undo",
+    text: "That undo never runs again, so its step's work stays in place. The rollback continues with the earlier steps.",
+    done: "Undo skipped",
+  },
+  remove: {
+    title: "Delete this job",
+    action: "Delete job",
+    text: "The job's payload, result and history will be deleted. Only a backup can undo this.",
+    done: "Job deleted",
+  },
+  removeWithUndos: {
+    title: "Delete this unfinished workflow",
+    action: "Delete without undoing",
+    text: "Its remaining undos never run, so a payment stays in place. Only a backup can bring the job back.",
+    done: "Job deleted",
+  },
+} satisfies Record<string, Confirmation>;
+
+interface ConfirmDialogProps extends Confirmation {
+  call: Call;
+  onDone?(): void;
+  onClose(): void;
+}
+
+function ConfirmDialog({ text, done, onDone, ...dialog }: ConfirmDialogProps) {
   const act = useAct();
-  const call = calls.forceCancel(jobId);
+  const send = async (): Promise<boolean> => {
+    const isDone = await act(dialog.call, { done });
+    if (isDone) onDone?.();
+    return isDone;
+  };
   return (
-    <Dialog
-      title="Stop this job now"
-      action="Stop job"
-      danger
-      call={call}
-      onAct={() => act(call, { done: "Job cancelled" })}
-      onClose={onClose}
-    >
-      <p>The job and its children are cancelled at once. Their handlers do not get to undo steps, such as a payment.</p>
+    <Dialog {...dialog} danger onAct={send}>
+      <p>{text}</p>
     </Dialog>
   );
 }
@@ -275,7 +356,7 @@ function RejectDialog({ jobId, hold, onClose }: JobDialogProps & { hold: Hold })
       onClose={onClose}
     >
       <p className="question">{holdText(hold)}</p>
-      <p>A rejected job becomes dead. If you retry it, it is held again.</p>
+      <p>A rejected job becomes dead, after a rollback if it has undos. If you retry it, it is held again.</p>
       <TextField label="Reason" value={note} onText={setNote} maxLength={4096} />
     </Dialog>
   );

@@ -18,6 +18,7 @@ import type { StateName } from "../../words/states.js";
 import { clock } from "../../words/time.js";
 import { withoutLibraryFrames } from "../../words/trace.js";
 import { firstLine } from "../../words/why.js";
+import { failureWords } from "../../words/workflows.js";
 
 /** Lists every attempt with its worker, duration and error, newest first. */
 export function Attempts({ job, attempts }: { job: Job; attempts: readonly Attempt[] }) {
@@ -63,7 +64,7 @@ const tones: Readonly<Record<Outcome, StateName>> = {
   held: "held",
   continued: "completed",
   released: "pending",
-  suspended: "scheduled",
+  suspended: "waiting",
   ended: "pending",
 };
 
@@ -77,7 +78,10 @@ function AttemptRow({ attempt, laterError }: { attempt: Attempt; laterError?: Jo
   return (
     <article className="attempt">
       <header>
-        <StateMark state={tones[outcome]} word={`Attempt ${number} ${outcome}`} />
+        <StateMark
+          state={tones[outcome]}
+          word={(error && failureWords[error.kind]) ?? `Attempt ${number} ${outcome}`}
+        />
         <span className="muted">
           {atMs !== undefined && `${attempt.endedMs === undefined ? "started " : ""}at ${clock(atMs, now)}`}
           {workerId && ` on ${workerId}`}

@@ -14,6 +14,7 @@ import { duration, exact, money } from "../../words/numbers.js";
 import { priorityNames } from "../../words/states.js";
 import { clock, msOf } from "../../words/time.js";
 import { objectOf, shown, valueText } from "../../words/untrusted.js";
+import { cancelWords } from "../../words/workflows.js";
 
 /** Shows the options with which a job was enqueued, and what it has cost. */
 export function JobFacts({ job }: { job: Job }) {
@@ -27,6 +28,10 @@ export function JobFacts({ job }: { job: Job }) {
   const upTo = job.retryMaxDelayMs > 0n ? `to ${duration(Number(job.retryMaxDelayMs))}` : "with no maximum";
   const backoff = job.maxRetries > 1 && (delays[job.retryBackoff] ?? `${base} ${upTo}`);
   const rows: Fact[] = [
+    ["Retried as", job.retriedAs && <JobLink id={job.retriedAs} />],
+    ["Undoes", job.undoing?.name],
+    ["Cancelled by", cancelWords[job.cancelCause]],
+    ["Point of no return", job.pointOfNoReturn],
     ["Priority", priorityNames[job.priority] ?? String(job.priority)],
     ["Tags", job.tagsJson.length > 2 && <Tags key="tags" json={job.tagsJson} />],
     ["Creator", job.creator && <span className="mono">{job.creator}</span>],
@@ -41,10 +46,10 @@ export function JobFacts({ job }: { job: Job }) {
     ["Lease expires", time(job.leaseExpiresAt)],
     ["Scheduled for", !job.awaited && time(job.scheduledAt)],
     ["Expires", time(job.expireAt)],
-    ["Parent", job.parentId && <JobLink id={job.parentId} step={job.parentStep} />],
+    [job.undoing ? "Workflow" : "Parent", job.parentId && <JobLink id={job.parentId} step={job.parentStep} />],
     [
       "Parent's step",
-      job.parentStep && (
+      !job.undoing && job.parentStep && (
         <Link className="link" to={withQuery(at("jobs", job.parentId), { step: job.parentStep })}>
           {job.parentStep}
         </Link>

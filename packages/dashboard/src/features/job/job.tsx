@@ -19,6 +19,7 @@ import { eventWords } from "../../words/events.js";
 import { bytes, exact } from "../../words/numbers.js";
 import { stateName } from "../../words/states.js";
 import { bothZones, msOf, precise } from "../../words/time.js";
+import { rollbackText } from "../../words/workflows.js";
 import { StepsPanel } from "../steps/steps-panel.js";
 import { useJobActions } from "./actions.js";
 import { Attempts } from "./attempts.js";
@@ -94,8 +95,7 @@ function Summary({ job }: { job: Job }) {
   return (
     <>
       <StateMark state={stateName(job.state)} chip /> <Link to={at("queues", job.queue)}>{job.queue}</Link>{" "}
-      <span className="faint">·</span> {job.ending > 0 && "undoing its steps, "}
-      {attempt}
+      <span className="faint">·</span> {rollbackText(job) || attempt}
       {diedEarly && ", discarded without further retries"} <span className="faint">·</span>{" "}
       <span>
         enqueued <Ago since={msOf(job.createdAt)} />
@@ -108,12 +108,12 @@ function Details({ job, events }: { job: Job; events: readonly SubscribeEvent[] 
   const attempts = attemptsOf(job, events);
   // An attempt that resumes after a suspension has several rows.
   const attemptCount = attempts.filter((_, i) => attempts[i - 1]?.outcome !== "suspended").length;
-  const document = (title: string, text: string, empty: string): Tab => ({
+  const document = (title: string, text: string, empty: string, reason?: string): Tab => ({
     title,
     note: text === "" ? undefined : bytes(new Blob([text]).size),
     content: () =>
       text === "" ? (
-        <Empty title={empty} />
+        <Empty title={empty}>{reason}</Empty>
       ) : (
         <JsonView
           text={text}
@@ -146,7 +146,7 @@ function Details({ job, events }: { job: Job; events: readonly SubscribeEvent[] 
           label="Job data"
           tabs={[
             document("Payload", job.payloadJson, "No payload"),
-            document("Result", job.resultJson, "No result"),
+            document("Result", job.resultJson, "No result", job.resultError),
             document("Checkpoint", job.checkpointJson, "No checkpoint"),
           ]}
         />

@@ -5,7 +5,7 @@ import {
   type ExplainReason,
   type RootCause,
 } from "@corvo/gen/corvo/v1/explain_pb.js";
-import type { Job } from "@corvo/gen/corvo/v1/job_pb.js";
+import { type Job, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { inNamespace } from "../../api/call.js";
 import { useNow } from "../../api/server-status.js";
 import { useAct } from "../../components/act.js";
@@ -24,6 +24,7 @@ import { isOpen, kindOf, suspensionText } from "../../words/steps.js";
 import { clock, msOf, withLocalTimes } from "../../words/time.js";
 import { shown } from "../../words/untrusted.js";
 import { firstLine, reasonText } from "../../words/why.js";
+import { rollbackText } from "../../words/workflows.js";
 import { resumeKey } from "../limits/calls.js";
 import { resume } from "../queue/calls.js";
 import { OpenSteps, UnreadSignals } from "../steps/open-steps.js";
@@ -51,7 +52,9 @@ export function Why({ job, explained, steps, unreadSignals }: WhyProps) {
   const showsPlace = place > 0n && !isPlace(reasons[0]?.code);
   return (
     <div className="w4 why-box">
-      <h2 id="why">{sentence(isSuspended ? `This job is ${suspensionText(open, now)}` : headline(explained, now))}</h2>
+      <h2 id="why">
+        {sentence(isSuspended ? `This job is ${suspensionText(open, now)}` : headline(job, explained, now))}
+      </h2>
       {place > 0n && start !== undefined && (
         <p className="muted">
           {place > 1n ? `At ${rate(ratePerSecond)} jobs per second, it` : "It"} should start at about{" "}
@@ -70,12 +73,13 @@ export function Why({ job, explained, steps, unreadSignals }: WhyProps) {
           <UnreadSignals job={job} signals={unreadSignals} />
           {reasons
             .filter(({ code }) => code !== Code.FINISHED && code !== Code.DEPENDENCY_FAILED && !isPlace(code))
-            .filter(({ code }) => code !== Code.CANCELLING)
             .filter(({ code }) => code !== Code.WAITS_FOR_STEP || open.length === 0)
             .filter(({ remedy }) => !holds.some(({ id }) => remedy.endsWith(id)))
             .map((reason) => (
               <li key={`${reason.code}${reason.message}`}>
-                <span title={reason.message}>{capital(reasonText(reason, now))}</span>
+                <span title={reason.message}>
+                  {capital(reason.code === Code.PARKED ? parkedText(reason) : reasonText(reason, now))}
+                </span>
                 <span className="n">
                   {reason.limit > 0n &&
                     reason.code !== Code.WAITS_FOR_JOBS &&
@@ -131,6 +135,10 @@ function RootCauseRow({ root: { jobId, queue, reason } }: { root: RootCause }) {
   );
 }
 
+/** The heading has a parked job's error, so its row says what a person can do. */
+const parkedText = ({ name, message }: ExplainReason): string =>
+  name ? `the undo of “${name}” has failed. Retry it, or skip it if you have undone the step in another way.` : message;
+
 const isPlace = (code: Code | undefined): boolean => code === Code.IN_LINE || code === Code.READY;
 
 /** A button where one click does it; elsewhere the command. */
@@ -177,16 +185,19 @@ const sentence = (text: string): string => `${capital(text)}${/[.!?]$/.test(text
 
 const endings: Readonly<Record<string, string>> = { dead: "died", completed: "completed", cancelled: "was cancelled" };
 
-function headline({ summary, state, reasons: [first] }: ExplainJobResponse, nowMs: number): string {
-  if (first?.code === Code.CANCELLING)
-    return first.name
-      ? `This job is rolling back, and undoes “${first.name}” next`
-      : "This job is being cancelled, and its handler has yet to undo its steps";
+function headline(job: Job, { summary, state, reasons }: ExplainJobResponse, nowMs: number): string {
+  const [first] = reasons;
+  const rollback = rollbackText(job);
+  const errorOf = ({ detail }: ExplainReason): string => detail && `: ${shown(firstLine(detail), 200)}`;
+  const parked = reasons.find(({ code }) => code === Code.PARKED);
+  if (parked) return `This job is parked${errorOf(parked)}`;
+  if (job.state === JobState.ROLLING_BACK) return `This job is rolling back${rollback && `, ${rollback}`}`;
   if (first?.code === Code.DEADLOCK) return "This job is blocked by jobs that wait for each other";
   if (first?.code === Code.WAITS_FOR_JOBS) return "This job is blocked until its dependencies complete";
   if (first?.code === Code.DEPENDENCY_FAILED) return "This job is blocked by a dependency that did not complete";
   if (first?.code !== Code.FINISHED) return withLocalTimes(summary, nowMs);
   const atMs = msOf(first.at);
-  const error = first.detail && `: ${shown(firstLine(first.detail), 200)}`;
-  return `This job ${endings[state] ?? state}${atMs ? ` at ${clock(atMs, nowMs)}` : ""}${error}`;
+  const remark = job.resultError ? "but its result was not stored" : rollback;
+  const when = atMs ? ` at ${clock(atMs, nowMs)}` : "";
+  return `This job ${endings[state] ?? state}${when}${remark && `, ${remark}`}${errorOf(first)}`;
 }

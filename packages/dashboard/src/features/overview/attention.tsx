@@ -30,6 +30,12 @@ const kinds: Readonly<Record<string, Kind>> = {
   backup: { tone: "dead", icon: "warn", action: "View cluster", to: () => "cluster" },
   disk: { tone: "held", icon: "warn", action: "View forecast", to: () => "cluster" },
   no_worker: { tone: "blocked", icon: "blocked", action: "View queue", to: queue },
+  parked: {
+    tone: "parked",
+    icon: "parked",
+    action: "View errors",
+    to: ({ name }) => withQuery("workflows", { queue: name }),
+  },
   dying: {
     tone: "dead",
     icon: "dead",

@@ -132,6 +132,7 @@ function Content({ queue, workers }: { queue: Queue; workers: readonly Worker[] 
         )}
         <Limits queue={queue} />
       </section>
+      <WorkflowChart queue={queue} stats={stats} range={range} />
       <Storage queue={queue} />
       <FlowControl queue={queue.name} />
       <section className="band" aria-label="Jobs and workers">
@@ -144,6 +145,8 @@ function Content({ queue, workers }: { queue: Queue; workers: readonly Worker[] 
               { title: "Scheduled", note: amount(queue.scheduled), states: "scheduled" },
               { title: "Waiting", note: amount(queue.waiting), states: "waiting" },
               { title: "Held", note: amount(queue.held), states: "held" },
+              { title: "Rolling back", note: amount(queue.rollingBack), states: "rolling_back" },
+              { title: "Parked", note: amount(queue.parked), states: "parked" },
               { title: "Dead", note: amount(queue.dead), states: "dead" },
               { title: "Completed", note: amount(queue.completed), states: "completed" },
             ]
@@ -254,6 +257,46 @@ function Charts({ stats: { data: stats, atMs: now, isLoading }, range }: { stats
         range={range}
       />
     </>
+  );
+}
+
+/** Shows how many workflows were in each of their three states. A queue without workflows has no such chart. */
+function WorkflowChart({
+  queue,
+  stats: { data, atMs: now, isLoading },
+  range,
+}: {
+  queue: Queue;
+  stats: Stats;
+  range: Range;
+}) {
+  const points = data?.points ?? [];
+  if ([...points, queue].every(({ waiting, rollingBack, parked }) => waiting + rollingBack + parked === 0n))
+    return null;
+  const jobs = (of: "waiting" | "rollingBack" | "parked") => {
+    const values = eachStep(points, now, range, ({ points: [first] }) => first && Number(first[of]));
+    // The server leaves out quiet minutes, so they have the count with which the next active one has started.
+    let next = range.toMs === undefined ? Number(queue[of]) : undefined;
+    for (let i = values.length - 1; i >= 0; i--) next = values[i] ??= next;
+    return values;
+  };
+  return (
+    <section className="band" aria-label="Workflows">
+      <Chart
+        title="Workflows"
+        isLoading={isLoading}
+        wide
+        endMs={lastStepMs(now, range)}
+        stepMs={range.stepMs}
+        range={range}
+        format={amount}
+        lines={[
+          { name: "waiting", tone: "waiting", dashed: true, values: jobs("waiting") },
+          { name: "rolling back", tone: "rolling_back", values: jobs("rollingBack") },
+          { name: "parked", tone: "parked", area: true, values: jobs("parked") },
+        ]}
+      />
+    </section>
   );
 }
 

@@ -16,8 +16,9 @@ import { useJobs } from "../jobs/use-jobs.js";
 
 const choices = [
   { value: "", label: "All" },
-  { value: "active,pending,retrying,scheduled", label: "In progress" },
+  { value: "active,pending,retrying,scheduled,waiting,rolling_back", label: "In progress" },
   { value: "held", label: "Held" },
+  { value: "parked", label: "Parked" },
   { value: "completed,dead,cancelled", label: "Finished" },
 ];
 

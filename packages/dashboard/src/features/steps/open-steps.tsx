@@ -7,7 +7,7 @@ import { Icon } from "../../components/icon.js";
 import { RelatedJob } from "../../components/related-job.js";
 import { count, duration } from "../../words/numbers.js";
 import { isFinished } from "../../words/states.js";
-import { deadlineOf, groupSteps, kindOf, type StepGroup, statusOf, waitText } from "../../words/steps.js";
+import { deadlineOf, kindOf, statusOf, waitText } from "../../words/steps.js";
 import { bothZones, msOf } from "../../words/time.js";
 import { payloadText } from "../../words/why.js";
 import { DeleteSignals, WaitActions } from "./step-actions.js";
@@ -16,23 +16,22 @@ const rowsMax = 5;
 
 /** Lists open steps, beginning with those that the user can complete. */
 export function OpenSteps({ jobId, open }: { jobId: string; open: readonly StepRecord[] }) {
-  const rank = ({ steps: [step] }: StepGroup): number => (step.question !== "" ? 0 : step.signals.length > 0 ? 1 : 2);
-  const groups = groupSteps(open).sort((a, b) => rank(a) - rank(b));
+  const rank = (step: StepRecord): number => (step.question !== "" ? 0 : step.signals.length > 0 ? 1 : 2);
+  const sorted = open.toSorted((a, b) => rank(a) - rank(b));
   return (
     <>
-      {groups.slice(0, rowsMax).map((group) => (
-        <OpenStep key={group.steps[0].name} jobId={jobId} group={group} />
+      {sorted.slice(0, rowsMax).map((step) => (
+        <OpenStep key={step.name} jobId={jobId} step={step} />
       ))}
-      {groups.length > rowsMax && (
-        <li className="open-step muted">The timeline has {count(groups.length - rowsMax, "more open step")}.</li>
+      {open.length > rowsMax && (
+        <li className="open-step muted">The timeline has {count(open.length - rowsMax, "more open step")}.</li>
       )}
     </>
   );
 }
 
-function OpenStep({ jobId, group: { name, steps } }: { jobId: string; group: StepGroup }) {
+function OpenStep({ jobId, step }: { jobId: string; step: StepRecord }) {
   const now = useNow();
-  const [step] = steps;
   const { state } = statusOf(step);
   const deadlineMs = deadlineOf(step);
   return (
@@ -40,17 +39,14 @@ function OpenStep({ jobId, group: { name, steps } }: { jobId: string; group: Ste
       <Icon name={state} className="tone" />
       <div>
         <p className="question">
-          <b>{name}</b>{" "}
-          {step.question
-            ? `asks: ${step.question}`
-            : `is ${steps.length > 1 ? `waiting for ${count(steps.length, "child job")}` : waitText(step, now)}`}
+          <b>{step.name}</b> {step.question ? `asks: ${step.question}` : `is ${waitText(step, now)}`}
         </p>
         {deadlineMs && (
           <time className="t-12 muted" title={bothZones(deadlineMs)}>
             {kindOf(step) === "sleep" ? "Wakes up" : "Times out"} in {duration(deadlineMs - now)}
           </time>
         )}
-        {steps.slice(0, 3).map(({ childJobId }) => childJobId && <RelatedJob key={childJobId} id={childJobId} />)}
+        {step.childJobId && <RelatedJob id={step.childJobId} />}
       </div>
       <WaitActions jobId={jobId} step={step} />
     </li>

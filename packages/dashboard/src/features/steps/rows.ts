@@ -6,11 +6,12 @@ import { summaryOf } from "../../words/approval-request.js";
 import {
   countsText,
   groupStatus,
-  groupSteps,
   isOpen,
+  leavesOf,
+  nestSteps,
   outcomeText,
   type Status,
-  type StepGroup,
+  type StepNode,
   statusOf,
 } from "../../words/steps.js";
 import { msOf } from "../../words/time.js";
@@ -19,11 +20,13 @@ import type { Segment } from "../../words/timeline.js";
 import { objectOf } from "../../words/untrusted.js";
 import type { ChildSteps } from "./use-steps.js";
 
-/** A row shows a step, an iteration, or a group of child jobs. */
+/** A row shows a step, a group of steps, or an iteration. */
 export interface Row extends Span {
   key: string;
   jobId: string;
   name: string;
+  /** The name without that of the enclosing group. */
+  label: string;
   depth: number;
   status: Status;
   costUsd: number;
@@ -36,22 +39,19 @@ export interface Row extends Span {
 
 export const stepKey = (jobId: string, name: string): string => `step ${jobId} ${name}`;
 
-/** Returns one row for each group, with the rows of its steps or its child job nested inside. */
-export function groupRows(jobId: string, groups: readonly StepGroup[], childSteps: ChildSteps, depth = 0): Row[] {
-  return groups.map(({ name, steps }) => {
-    if (steps.length === 1) return stepRow(jobId, steps[0], childSteps, depth);
-    const children = steps.map((step) => stepRow(jobId, step, childSteps, depth + 1));
+/** Returns one row for each step, with the rows of its branches or its child job nested inside. */
+export function nodeRows(jobId: string, nodes: readonly StepNode[], childSteps: ChildSteps, depth = 0): Row[] {
+  return nodes.map((node) => {
+    const row = stepRow(jobId, node.step, childSteps, depth);
+    if (node.members.length === 0) return row;
+    const steps = leavesOf(node);
+    const members = nodeRows(jobId, node.members, childSteps, depth + 1);
     return {
-      key: `group ${children[0].key}`,
-      jobId,
-      name,
-      depth,
-      children,
+      ...row,
+      children: members.map((member) => ({ ...member, label: member.name.slice(row.name.length + 1) })),
       status: groupStatus(steps),
-      fromMs: children[0].fromMs,
-      toMs: steps.some(isOpen) ? undefined : Math.max(...children.map(({ toMs = 0 }) => toMs)),
-      isWork: false,
-      costUsd: costOf(children),
+      toMs: steps.some(isOpen) ? undefined : Math.max(...members.map(({ toMs = 0 }) => toMs)),
+      costUsd: costOf(members),
       outcome: () => countsText(steps),
     };
   });
@@ -68,15 +68,16 @@ function stepRow(jobId: string, step: StepRecord, childSteps: ChildSteps, depth:
     key: stepKey(jobId, step.name),
     jobId,
     name: step.name,
+    label: step.name,
     depth,
     step,
     status: statusOf(step),
     fromMs: msOf(step.startedAt) ?? 0,
     toMs: msOf(step.finishedAt),
-    isWork: step.kind === StepKind.RUN && (!isOpen(step) || step.reservedUsd > 0),
+    isWork: step.kind === StepKind.RUN && !step.deadline,
     costUsd: step.usage?.costUsd ?? 0,
     outcome: (nowMs) => remark + outcomeText(step, nowMs),
-    children: step.childJobId ? groupRows(step.childJobId, groupSteps(nested ?? []), childSteps, depth + 1) : undefined,
+    children: step.childJobId ? nodeRows(step.childJobId, nestSteps(nested ?? []), childSteps, depth + 1) : undefined,
   };
 }
 
@@ -84,11 +85,13 @@ function stepRow(jobId: string, step: StepRecord, childSteps: ChildSteps, depth:
 export function iterationRows(jobId: string, iterations: readonly Iteration[], segments: readonly Segment[]): Row[] {
   return iterations.map((iteration, i) => {
     const toMs = msOf(iteration.createdAt) ?? 0;
+    const name = `Iteration ${iteration.iteration}`;
     const attempt = segments.find((each) => each.kind === "run" && Math.abs((each.toMs ?? 0) - toMs) < 1);
     return {
       key: `iteration ${iteration.id}`,
       jobId,
-      name: `Iteration ${iteration.iteration}`,
+      name,
+      label: name,
       depth: 0,
       iteration,
       status: iteration.status === "hold" ? { state: "held", word: "held" } : { state: "completed", word: "completed" },

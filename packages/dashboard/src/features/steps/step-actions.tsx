@@ -69,7 +69,11 @@ function AnswerDialog({ jobId, step, verb, onClose }: JobDialogProps & Answer) {
       onClose={onClose}
     >
       <p className="question">{step.question}</p>
-      <p className="muted">The job receives your answer and your note, and then continues.</p>
+      <p className="muted">
+        {verb === "approve"
+          ? "The job receives your answer and your note, and then continues."
+          : "The step fails. Unless its handler catches that, the job rolls back and becomes dead."}
+      </p>
       <TextField label="Note (optional)" value={note} onText={setNote} maxLength={4096} />
     </Dialog>
   );

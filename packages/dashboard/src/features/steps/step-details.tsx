@@ -4,19 +4,19 @@ import { type Job, JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
 import { useEffect, useRef, useState } from "react";
 import { useNow } from "../../api/server-status.js";
-import { ActionButton, Button } from "../../components/button.js";
+import { ActionButton, Button, missingPermission } from "../../components/button.js";
 import { StateMark } from "../../components/data.js";
 import { type Fact, FactList } from "../../components/fact-list.js";
 import { JobLink } from "../../components/job-link.js";
 import { JsonView } from "../../components/json-view.js";
 import { LongText } from "../../components/long-text.js";
 import { duration, exact, money } from "../../words/numbers.js";
-import { isFinished } from "../../words/states.js";
 import { deadlineOf, kindOf } from "../../words/steps.js";
 import { clock } from "../../words/time.js";
-import { RetryDialog } from "./retry-dialog.js";
+import { canRetryAsNew, RetryDialog, useOverrideNeeds } from "./retry-dialog.js";
 import type { Row } from "./rows.js";
 import { WaitActions } from "./step-actions.js";
+import { UndoText } from "./undos.js";
 
 interface StepDetailsProps {
   job: Job;
@@ -28,6 +28,7 @@ export function StepDetails({ job, row, onClose }: StepDetailsProps) {
   const { step, iteration, jobId, name, fromMs, toMs } = row;
   const now = useNow();
   const [isRetrying, setRetrying] = useState(false);
+  const forbidden = missingPermission(useOverrideNeeds());
   const panel = useRef<HTMLElement>(null);
   useEffect(() => {
     // On a phone the details are below the list, where they would go unnoticed after a tap.
@@ -37,7 +38,7 @@ export function StepDetails({ job, row, onClose }: StepDetailsProps) {
   const facts: Fact[] = [
     ["Job", jobId !== job.id && <JobLink key="job" id={jobId} step={name} />],
     ...(step ? stepFacts(step, now) : []),
-    ["Started", `${clock(fromMs, now)}${step ? `, attempt ${step.runs}` : ""}`],
+    ["Started", `${clock(fromMs, now)}${step && step.runs > 1 ? `, ran ${exact(step.runs)} times` : ""}`],
     ["Duration", duration((toMs ?? now) - fromMs)],
     ...usageFacts(step?.usage ?? iteration, step?.costEstimated),
   ];
@@ -57,9 +58,14 @@ export function StepDetails({ job, row, onClose }: StepDetailsProps) {
       <FactList facts={facts} />
       <div className="acts">
         {step && <WaitActions jobId={jobId} step={step} />}
-        {step && step.branch === "" && jobId === job.id && isFinished(job.state) && (
-          <ActionButton method={JobService.method.retryJob} icon="retrying" onClick={() => setRetrying(true)}>
-            Retry from this step
+        {step && row.depth === 0 && canRetryAsNew(job) && (
+          <ActionButton
+            method={JobService.method.retryJob}
+            icon="retrying"
+            blocked={forbidden}
+            onClick={() => setRetrying(true)}
+          >
+            Retry as new from here
           </ActionButton>
         )}
       </div>
@@ -87,11 +93,21 @@ export function StepDetails({ job, row, onClose }: StepDetailsProps) {
 function stepFacts(step: StepRecord, nowMs: number): Fact[] {
   const deadlineMs = deadlineOf(step);
   return [
-    ["Kind", `${kindOf(step)}${step.detached ? ", detached" : ""}${step.undos.length > 0 ? ", with an undo" : ""}`],
+    ["Kind", `${kindOf(step)}${step.detached ? ", detached" : ""}${step.irreversible ? ", point of no return" : ""}`],
+    ["Key", step.key && <span className="mono">{step.key}</span>],
+    ...step.undos.map(
+      (undo, i): Fact => [
+        step.undos.length > 1 ? `Undo ${i + 1}` : "Undo",
+        <>
+          {undo.step !== step.name && `${undo.step}: `}
+          <UndoText undo={undo} />
+        </>,
+      ],
+    ),
     ["Child job", step.childJobId && <JobLink key="child" id={step.childJobId} />],
     ["Question", step.question],
     ["Waits for", [...step.signals, ...step.children].join(", ")],
-    ["Deadline", deadlineMs && clock(deadlineMs, nowMs)],
+    [kindOf(step) === "function" ? "Next attempt" : "Deadline", deadlineMs && clock(deadlineMs, nowMs)],
     ["Completed by", step.signal || step.child],
     ["Answered by", step.actor],
     ["Note", step.note],

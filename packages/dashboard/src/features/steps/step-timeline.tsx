@@ -7,6 +7,7 @@ import { duration, money } from "../../words/numbers.js";
 import { type Span, type TimeScale, timeScale } from "../../words/time-scale.js";
 import { type Segment, segmentWords, timeSpentText } from "../../words/timeline.js";
 import type { Row } from "./rows.js";
+import { UndoSummary } from "./undos.js";
 
 interface RowControls {
   selected: Row | undefined;
@@ -120,7 +121,15 @@ function JobRow({
   scale,
   now,
 }: Pick<StepTimelineProps, "queue" | "segments"> & { scale: TimeScale; now: number }) {
-  const tones = { wait: "pending", run: "active", back: "retrying", held: "held", suspended: "scheduled" };
+  const tones = {
+    wait: "pending",
+    run: "active",
+    back: "retrying",
+    held: "held",
+    suspended: "waiting",
+    undo: "rolling_back",
+    parked: "parked",
+  };
   const spent = timeSpentText(segments, now);
   return (
     <div className="step-row">
@@ -172,7 +181,7 @@ function StepRow({
           aria-current={row === selected || undefined}
           onClick={() => onSelect(row)}
         >
-          {name}
+          {onExpand ? row.label : name}
         </button>
         <span className="hidden">{status.word}</span>
         {row.children && onExpand && (
@@ -197,6 +206,8 @@ function StepRow({
       <span className="step-time">{duration((toMs ?? now) - fromMs)}</span>
       <span className="step-cost">{costUsd > 0 && `${step?.costEstimated ? "~" : ""}${money(costUsd)}`}</span>
       <span className="step-outcome">
+        {step?.irreversible && <span className="step-mark s-held">point of no return</span>}
+        {step && <UndoSummary undos={step.undos} />}
         {row.outcome(now)}
         {step && step.reservedUsd > 0 && `, ${money(step.reservedUsd)} reserved`}
       </span>

@@ -8,9 +8,9 @@ import { Segments } from "../../components/form.js";
 import { Icon } from "../../components/icon.js";
 import { useQueryParameter } from "../../router/location.js";
 import { count, money } from "../../words/numbers.js";
-import { countsText, groupSteps, isFailed } from "../../words/steps.js";
+import { countsText, isFailed, isGroup, nestSteps } from "../../words/steps.js";
 import { timelineOf } from "../../words/timeline.js";
-import { costOf, flatten, groupRows, iterationRows, type Row, stepKey } from "./rows.js";
+import { costOf, flatten, iterationRows, nodeRows, type Row, stepKey } from "./rows.js";
 import { StepDetails } from "./step-details.js";
 import { StepGraph } from "./step-graph.js";
 import { StepTimeline } from "./step-timeline.js";
@@ -29,29 +29,26 @@ const views = [
   { value: "graph", label: "Graph" },
 ];
 const filterFromRows = 12;
+/** A group with more steps than this starts collapsed. */
+const expandedMax = 20;
 
 export function StepsPanel(props: StepsPanelProps) {
   const { job, steps, iterations = [] } = props;
   const [view, setView] = useState("timeline");
   const [filter, setFilter] = useState("");
   const [linkedStep] = useQueryParameter("step");
+  const hasFailed = job.state === JobState.DEAD || job.state === JobState.PARKED;
   const [selectedKey, setSelectedKey] = useState(() =>
-    stepKey(job.id, linkedStep || (job.state === JobState.DEAD && steps.findLast(isFailed)?.name) || ""),
+    stepKey(job.id, linkedStep || (hasFailed && steps.findLast(isFailed)?.name) || ""),
   );
-  const { groups, stepRows, segments, all, visible, isExpanded, expand } = useRows(props, selectedKey, filter);
+  const { tree, stepRows, segments, all, visible, isExpanded, expand } = useRows(props, selectedKey, filter);
   const selected = all.find(({ key }) => key === selectedKey);
   const isGraph = view === "graph" && steps.length > 0;
-  const select = (row: Row): void => {
-    if (row.step || row.iteration) setSelectedKey(row === selected ? "" : row.key);
-    else {
-      expand(row, isGraph || !isExpanded(row));
-      setView("timeline");
-    }
-  };
+  const select = (row: Row): void => setSelectedKey(row === selected ? "" : row.key);
   const title = steps.length > 0 ? "Steps" : "Iterations";
   const summary = [
     iterations.length > 0 && (steps.length > 0 ? count(iterations.length, "iteration") : iterations.length),
-    steps.length > 0 && countsText(steps),
+    steps.length > 0 && countsText(steps.filter((step) => !isGroup(step))),
     costOf(stepRows) > 0 && money(costOf(stepRows)),
   ];
   return (
@@ -75,7 +72,7 @@ export function StepsPanel(props: StepsPanelProps) {
       </div>
       <div className="steps-body">
         {isGraph ? (
-          <StepGraph queue={job.queue} groups={groups} rows={stepRows} selected={selected} onSelect={select} />
+          <StepGraph queue={job.queue} tree={tree} rows={stepRows} selected={selected} onSelect={select} />
         ) : (
           <StepTimeline
             key={filter}
@@ -97,25 +94,25 @@ export function StepsPanel(props: StepsPanelProps) {
 
 /** Builds the rows, and loads the steps of the child jobs that the user expands. */
 function useRows({ job: { id }, steps, iterations, events }: StepsPanelProps, selectedKey: string, filter: string) {
-  const groups = useMemo(() => groupSteps(steps), [steps]);
-  // The group that contains the initially selected step starts expanded.
-  const [expanded, setExpanded] = useState(() =>
-    groupRows(id, groups, new Map()).filter((row) => row.children?.some(({ key }) => key === selectedKey)),
+  const tree = useMemo(() => nestSteps(steps), [steps]);
+  const [firstKey] = useState(selectedKey);
+  const [choices, setChoices] = useState<(Row & { isOn: boolean })[]>([]);
+  const childSteps = useChildSteps(
+    useMemo(() => choices.flatMap(({ step, isOn }) => (isOn && step?.childJobId) || []), [choices]),
   );
-  const childSteps = useChildSteps(useMemo(() => expanded.flatMap(({ step }) => step?.childJobId ?? []), [expanded]));
   const segments = useMemo(() => timelineOf(events ?? []), [events]);
   const rows = useMemo(() => {
-    // A retry can give a step a new child job.
-    const isExpanded = (row: Row): boolean =>
-      expanded.some(({ key, step }) => key === row.key && step?.childJobId === row.step?.childJobId);
-    const stepRows = groupRows(id, groups, childSteps);
+    const startsExpanded = ({ key, step, children = [] }: Row): boolean =>
+      step !== undefined && isGroup(step) && (children.length <= expandedMax || firstKey.startsWith(`${key}/`));
+    const isExpanded = (row: Row): boolean => choices.find(({ key }) => key === row.key)?.isOn ?? startsExpanded(row);
+    const stepRows = nodeRows(id, tree, childSteps);
     const top = [...iterationRows(id, iterations ?? [], segments), ...stepRows];
     const all = flatten(top, () => true);
     const matches = ({ name, status }: Row): boolean =>
       `${name} ${status.word}`.toLowerCase().includes(filter.toLowerCase());
     return { stepRows, all, isExpanded, visible: filter === "" ? flatten(top, isExpanded) : all.filter(matches) };
-  }, [id, groups, childSteps, iterations, segments, expanded, filter]);
+  }, [id, tree, childSteps, iterations, segments, choices, firstKey, filter]);
   const expand = (row: Row, isOn: boolean): void =>
-    setExpanded(expanded.filter(({ key }) => key !== row.key).concat(isOn ? row : []));
-  return { ...rows, groups, segments, expand };
+    setChoices([...choices.filter(({ key }) => key !== row.key), { ...row, isOn }]);
+  return { ...rows, tree, segments, expand };
 }

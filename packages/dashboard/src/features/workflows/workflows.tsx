@@ -1,4 +1,4 @@
-// The page that shows at which steps jobs are waiting, and for how long.
+// The page that shows which workflows are parked, and at which steps the others are waiting.
 import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { QueueService, type WaitingStep, WaitKind } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { useState } from "react";
@@ -19,6 +19,7 @@ import { exactly } from "../../words/conditions.js";
 import { age, count } from "../../words/numbers.js";
 import { actionWords, type BulkAction } from "../bulk/actions.js";
 import { PlanDialog } from "../bulk/plan-dialog.js";
+import { Parked, useParkedCount } from "./parked.js";
 
 const { listWaitingSteps } = QueueService.method;
 const stepsShown = 200;
@@ -34,7 +35,7 @@ const kinds: Readonly<Record<number, { term: string; label: string; icon: IconNa
   [WaitKind.ATTEMPT]: { term: "attempt", label: "its next attempt", icon: "scheduled" },
 };
 
-const toneOf = ({ waitingFor }: WaitingStep) => (waitingFor === WaitKind.QUESTION ? "held" : "scheduled");
+const toneOf = ({ waitingFor }: WaitingStep) => (waitingFor === WaitKind.QUESTION ? "held" : "waiting");
 
 /** Returns the search for the jobs of a row. */
 function queryOf({ queue, step, waitingFor }: WaitingStep): string {
@@ -45,6 +46,7 @@ function queryOf({ queue, step, waitingFor }: WaitingStep): string {
 export default function WorkflowsPage() {
   const [queue, setQueue] = useQueryParameter("queue");
   const found = useLive(listWaitingSteps, { queue, limit: stepsShown });
+  const parked = useParkedCount(queue);
   const [sorting, setSorting] = useState<Sorting>({ title: "Jobs", down: true });
   const [plan, setPlan] = useState<{ action: BulkAction; query: string }>();
   const rows = useStableOrder(
@@ -77,10 +79,16 @@ export default function WorkflowsPage() {
       <PageHead
         title="Workflows"
         call={call(listWaitingSteps, { queue }, corvo("job", "waiting-steps", ...flag("queue", queue)))}
-        summary={found.data?.steps.length ? <Summary {...found.data} queue={queue} /> : undefined}
+        summary={
+          <>
+            {parked > 0n && <b>{count(parked, "workflow is", "workflows are")} parked. </b>}
+            {found.data?.steps.length ? <Summary {...found.data} queue={queue} /> : undefined}
+          </>
+        }
       >
         {queue !== "" && <Button onClick={() => setQueue("")}>Show all queues</Button>}
       </PageHead>
+      <Parked key={queue} queue={queue} parked={parked} />
       <Loaded query={found}>
         {({ steps, omitted }) =>
           steps.length === 0 ? (
