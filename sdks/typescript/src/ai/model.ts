@@ -32,7 +32,7 @@ export function durableModel(run: Run, model: Model, maxRetries: number | undefi
       if (part.type === "tool-approval-request") return run.fail(new TypeError(providerApproval));
       if (part.type !== "tool-call" || part.providerExecuted) continue;
       while (run.toolCalls.has(part.toolCallId)) part.toolCallId += "_"; // Some models give all their calls the same ID.
-      run.toolCalls.set(part.toolCallId, false);
+      run.toolCalls.set(part.toolCallId, streamed);
     }
     return response;
   }

@@ -53,8 +53,14 @@ export class Run {
   turn = 0;
   /** The signal of the latest call of the model. It covers the run's `abortSignal` and `timeout`, but not a tool's timeout. */
   signal: AbortSignal | undefined;
-  /** The IDs of the latest response's calls that the provider does not execute, and whether the AI SDK has accepted each. */
+  /**
+   * The IDs of the latest response's calls that the provider does not execute, and whether each will reach `execute`.
+   * `generateText` accepts all calls before it executes any. Early releases of version 6 execute a stream's calls one by
+   * one, so those are expected until they pass through the stream as invalid.
+   */
   readonly toolCalls = new Map<string, boolean>();
+  /** Receives each tool call that the AI SDK has parsed from a stream. */
+  onStreamedCall?: (call: { toolCallId: string; toolName: string; invalid?: boolean }) => void;
   /** Rejects with the error that has ended the run. */
   readonly failure: Promise<never>;
   /** Set for a sub-agent. It runs inside the step of the tool that has called it, because steps cannot be nested. */

@@ -97,6 +97,13 @@ function failingCallbacks<Owner extends object>(run: Run, owner: Owner): Owner {
 
 /** Makes a stream throw when the run fails. The AI SDK would only log an error, and end the stream as usual. */
 function failingStream(run: Run, settings: Settings): Settings {
+  const first = () =>
+    new TransformStream({
+      transform(part, stream) {
+        if (part.type === "tool-call") run.onStreamedCall?.(part);
+        stream.enqueue(part);
+      },
+    });
   const last = () =>
     new TransformStream<{ type: string; error?: unknown; reason?: string }>({
       start: failWith(run),
@@ -106,7 +113,7 @@ function failingStream(run: Run, settings: Settings): Settings {
         return stream.enqueue(part);
       },
     });
-  return { ...settings, experimental_transform: [settings.experimental_transform ?? [], last].flat() };
+  return { ...settings, experimental_transform: [first, settings.experimental_transform ?? [], last].flat() };
 }
 
 /**

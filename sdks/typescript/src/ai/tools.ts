@@ -101,10 +101,10 @@ export function durableTools(run: Run, settings: ToolSettings): ToolSettings {
   }
 
   let pending = new Map<string, Pending>();
-  /** Opens the group once every call that the AI SDK has accepted is pending. It accepts all before it executes any. */
+  /** Opens the group once every call that will reach `execute` is pending. */
   async function runGroup(id: string): Promise<void> {
     const accepted = [...run.toolCalls.keys()].filter((id) => run.toolCalls.get(id));
-    if (!accepted.every((id) => pending.has(id))) return;
+    if (pending.size === 0 || !accepted.every((id) => pending.has(id))) return;
     const calls = pending;
     pending = new Map();
     // Before the first response, the AI SDK executes calls from the message history without announcing them.
@@ -125,6 +125,12 @@ export function durableTools(run: Run, settings: ToolSettings): ToolSettings {
     for (const id of ids) rules.delete(id);
     for (const [id, stored] of results) calls.get(id)!.resolve(stored);
   }
+
+  run.onStreamedCall = ({ toolCallId, toolName, invalid }) => {
+    if (!invalid && tools[toolName]?.execute) return;
+    run.toolCalls.delete(toolCallId);
+    void runGroup(toolCallId);
+  };
 
   const wrap = (tool: Tool, name: string): Tool => ({
     ...tool,
