@@ -256,7 +256,11 @@ func (w *Worker) callHandler(ctx context.Context, d *Delivery) error {
 	if d.endedBy(Shutdown) && own != errHandlerSkipped && isPlainError(own) { // middleware has seen the error, but cannot replace it
 		return shuttingDown()
 	}
-	return w.applyOnError(d, cmp.Or(err, own))
+	err = w.applyOnError(d, cmp.Or(err, own))
+	if e := d.execution.Load(); e != nil && own == errHandlerSkipped && outcomeOf(err).rank() == 0 { // the job comes back
+		e.Skip(err)
+	}
+	return err
 }
 
 // keptHandler remembers how a handler has ended, so that middleware cannot drop that by accident.

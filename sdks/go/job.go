@@ -88,7 +88,8 @@ type Delivery struct {
 	result         string
 	resultError    string // why the result cannot be stored
 	artifacts      []Artifact
-	charges        map[string]int // the sum of the calls of Charge, by limit
+	charges        map[string]int           // the sum of the calls of Charge, by limit
+	pauses         map[string]time.Duration // what the functions of steps have asked for with RateLimited, by limit
 	exitsChain     bool
 	acknowledged   bool   // by a commit: nothing is left to report
 	stoppedBy      *Error // is why the worker has cancelled the handler's context

@@ -80,13 +80,30 @@ func (d *Delivery) limitReports(o *outcome) (reports []LimitReport) {
 	defer d.mu.Unlock()
 	for _, use := range d.Flow.Limits {
 		cost, isCharged := d.charges[use.Name]
+		pause := d.pauses[use.Name]
 		if o.kind == outcomeRateLimited && o.limit == use.Name {
-			reports = append(reports, LimitReport{use.Name, &cost, o.delay})
+			pause = o.delay
+		}
+		if pause > 0 {
+			reports = append(reports, LimitReport{use.Name, &cost, pause})
 		} else if isCharged {
 			reports = append(reports, LimitReport{Name: use.Name, Cost: &cost})
 		}
 	}
 	return reports
+}
+
+// notePause keeps the pause that a step's function has asked for, until the job leaves this worker.
+func (d *Delivery) notePause(o *outcome) {
+	if o.kind != outcomeRateLimited {
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.pauses == nil {
+		d.pauses = make(map[string]time.Duration)
+	}
+	d.pauses[o.limit] = o.delay
 }
 
 // checkedOutcome returns the outcome for what a handler has returned. An invalid [RateLimited] is an ordinary failure.

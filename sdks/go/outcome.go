@@ -166,7 +166,8 @@ func outcomeOf(err error) *outcome {
 }
 
 // choiceIn returns the outermost outcome or failure of a step among an error's causes, or nil. If errors.Join has combined
-// several, it chooses as a group does.
+// several, it chooses by rank. An ordinary error beside them changes nothing, because it may only be a label, as in
+// fmt.Errorf("%w: %w", ErrUnpaid, err).
 func choiceIn(err error) (chosen *outcome) {
 	switch err := err.(type) {
 	case *outcome:
@@ -193,8 +194,11 @@ func causesOf(err error) []error {
 }
 
 // rank orders the errors of a group. An ordinary error comes first, so that nothing is undone while the code has a bug.
+// The end of an iteration comes last, so that it hides no failure.
 func (o *outcome) rank() int {
 	switch {
+	case o.kind == outcomeContinue || o.kind == outcomeHold:
+		return 3
 	case o.failure == ReasonExhausted:
 		return 2
 	case o.failure != "" || o.kind == outcomeCancel:

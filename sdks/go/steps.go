@@ -198,7 +198,9 @@ func Step[T any](
 		value, err := callFunction(context.WithValue(ctx, scopeKey{}, &scope{job: c.job, step: step}), step, do, o.timeout)
 		finish := &corvov1.StepFinish{Usage: step.usageReport()}
 		if err != nil {
-			return finish, describeFailure(finish, c.job.checkedOutcome(c.job.worker.applyOnError(c.job, err)))
+			ending := c.job.checkedOutcome(c.job.worker.applyOnError(c.job, err))
+			c.job.notePause(ending)
+			return finish, describeFailure(finish, ending)
 		}
 		return finish, describeResult(finish, value)
 	})

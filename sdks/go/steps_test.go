@@ -21,7 +21,7 @@ import (
 type workflow = func(ctx context.Context, job *corvo.Job[any]) error
 
 // runWorkflow runs a job that has a single attempt, and returns it when it has finished or is parked.
-func runWorkflow(t *testing.T, client *corvo.Client, handler workflow) *corvo.JobInfo {
+func runWorkflow(t *testing.T, client *corvo.Client, handler workflow, middleware ...func(corvo.HandlerFunc) corvo.HandlerFunc) *corvo.JobInfo {
 	t.Helper()
 	queue, ended := QueueName(t), make(chan bool, 1)
 	worker := corvo.NewWorker(client, corvo.WithOnEvent(func(e corvo.WorkerEvent) {
@@ -29,6 +29,7 @@ func runWorkflow(t *testing.T, client *corvo.Client, handler workflow) *corvo.Jo
 			ended <- true
 		}
 	}))
+	worker.Use(middleware...)
 	corvo.HandleQueue(worker, queue, handler)
 	added, err := client.Enqueue(Within(t), corvo.To(queue, nil), corvo.WithMaxAttempts(1))
 	Must(t, err)
@@ -106,6 +107,9 @@ func TestHowAWorkflowEnds(t *testing.T) {
 			outage := runStep(ctx, "a", func() error { return broken }, undo)
 			return errors.Join(outage, runStep(ctx, "b", func() error { return corvo.Discard(broken) }))
 		}},
+		"a decision is wrapped together with a sentinel": {corvo.StateRollingBack, "unpaid", func(ctx context.Context, _ *corvo.Job[any]) error {
+			return fmt.Errorf("%w: %w", errors.New("unpaid"), runStep(ctx, "a", func() error { return corvo.Discard(broken) }, undo))
+		}},
 		"an outage is given up": {corvo.StateRollingBack, "broken", func(ctx context.Context, _ *corvo.Job[any]) error {
 			return corvo.Discard(runStep(ctx, "a", func() error { return broken }, undo))
 		}},
@@ -117,6 +121,23 @@ func TestHowAWorkflowEnds(t *testing.T) {
 				t.Errorf("the job is %s with the errors %v", job.State, job.Errors)
 			}
 		})
+	}
+}
+
+func TestMiddlewareCanSnoozeAWorkflowBeforeItsReplay(t *testing.T) {
+	client, _ := Connect(t)
+	var runs atomic.Int32
+	snoozeOnce := func(next corvo.HandlerFunc) corvo.HandlerFunc {
+		return func(ctx context.Context, job *corvo.Delivery) error {
+			if runs.Add(1) == 2 {
+				return corvo.Snooze(time.Millisecond)
+			}
+			return next(ctx, job)
+		}
+	}
+	sleep := func(ctx context.Context, _ *corvo.Job[any]) error { return corvo.Sleep(ctx, "wait", time.Millisecond) }
+	if job := runWorkflow(t, client, sleep, snoozeOnce); job.State != corvo.StateCompleted || runs.Load() != 3 {
+		t.Errorf("the job is %s after %d runs, with the errors %v", job.State, runs.Load(), job.Errors)
 	}
 }
 

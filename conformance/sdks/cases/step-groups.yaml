@@ -118,6 +118,13 @@
     - reaches: dead
     - { acted: {}, gives: [pay] }
 
+- name: a group begins no more branches after one has thrown without making a call
+  steps:
+    - deploy: { =q: [{ all: both, branches: { a: [{ discard: { cause: invalid } }], b: [{ step: pay }] } }] }
+    - *enqueue
+    - reaches: dead
+    - { acted: {}, gives: [] }
+
 # The branch `a` ends after the branch `b`.
 - name: "a group throws {what}"
   each:
@@ -131,6 +138,11 @@
       second: *discards
       state: completed
       gives: { result: [{ failed: both/a/pay, reason: discarded }] }
+    - what: a failure before an outcome that would end the job or its iteration well
+      first: { continue: { checkpoint: 1 } }
+      second: *exhausts
+      state: completed
+      gives: { result: [{ failed: both/a/pay, reason: exhausted }] }
     - what: the first of two decisions
       first: *discards
       second: { waitFor: pay, timeoutMs: 0 }

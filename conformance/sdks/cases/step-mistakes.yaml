@@ -24,6 +24,16 @@
     - { taken: { event: ran, step: refund }, gives: { count: 0 } }
     - { steps: { id: $job.id }, gives: { steps: { 0: { name: charge, state: completed } } } }
 
+- name: "finally runs after {what}"
+  each:
+    - { what: a repeated name, call: { step: charge } }
+    - { what: an invalid option, call: { step: culprit, attempts: 5000 } }
+  steps:
+    - deploy: { =q: [*charge, { catchAll: [$call], catch: [] }] }
+    - *enqueue
+    - reaches: parked
+    - event: { event: finally }
+
 - name: "a step that returns {what} parks the job, and runs again with its key after a fix"
   each:
     - { what: NaN, result: { edge: nan } }

@@ -69,6 +69,15 @@
     - { reaches: completed, gives: { result: [shipped, null] } }
     - { acted: {}, gives: [mail] }
 
+- name: a result that arrives after the handler's timeout is recorded, and the job goes on
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - { queue: =q, handlerTimeoutMs: 2000, program: [{ step: ship, program: [{ catchAll: *endless, catch: [] }, { return: shipped }] }, { step: mail }] }
+    - { enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1 } }, as: job }
+    - { reaches: completed, gives: { result: [shipped, null] } }
+
 - name: a step that was interrupted by the death of its worker runs again with its key
   steps:
     - *enqueueFast

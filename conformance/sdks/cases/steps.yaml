@@ -87,6 +87,15 @@
     - outcomes: [{ label: ship, outcomes: [{ return: shipped }] }]
     - { reaches: completed, gives: { result: [shipped] } }
 
+- name: a function that ends with rateLimited pauses its limit for other jobs
+  steps:
+    - limits.put: { name: =api, queues: [=q, =other], rate: 100, periodMs: 1000 }
+    - deploy: { =q: [{ step: ship, program: [{ rateLimited: { limit: =api, pauseMs: 30000 } }] }] }
+    - { enqueue: { queue: =q, payload: 1, options: &limited { flow: { limits: { =api: {} } } } }, as: job }
+    - reaches: waiting
+    - enqueue: { queue: =other, payload: 1, options: *limited }
+    - { fetch: { queues: [=other], waitMs: 0 }, gives: { jobs: [] } }
+
 - name: a function that ends with release runs again without using an attempt
   steps:
     - deploy: { =q: [{ step: ship, attempts: 1, program: [{ wait: ship }] }] }

@@ -293,7 +293,7 @@ func (c *call) advanceGroup() {
 		e.ready = append(e.ready, func() {
 			b := e.newBranch(c.name + "/" + escaper.Replace(g.keys[index]) + "/")
 			e.giveTurn(b)
-			go c.runBranch(index, b, e.isOver)
+			go c.runBranch(index, b, e.isOver || len(g.errors) > 0)
 		})
 	}
 	if g.ended == g.begun {
@@ -313,7 +313,7 @@ func (c *call) runBranch(index int, b *Branch, isTooLate bool) {
 		c.advanceGroup()
 	}()
 	if isTooLate {
-		err = ErrInterrupted
+		err = nil // the group has another branch's error, or is interrupted
 	} else {
 		err = g.code(index, b)
 	}

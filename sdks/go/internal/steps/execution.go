@@ -164,6 +164,13 @@ func (e *Execution) Lose() {
 	e.stop(ErrInterrupted)
 }
 
+// Skip stops an execution whose handler was not called, so that its records need not be reached. Halt then returns why.
+func (e *Execution) Skip(why error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.stop(why)
+}
+
 // BeforeCommit waits until the outcomes that the handler has seen are recorded. It fails if the handler must not commit.
 func (e *Execution) BeforeCommit(endsJob bool) error {
 	e.mu.Lock()

@@ -46,11 +46,14 @@ export class Call {
   }
 }
 
-/** Makes a call in a branch. After a mistake, the promise never settles. */
+/** Makes a call in a branch. If it overlaps with another or is not awaited, the promise never settles. */
 export async function makeCall<T>(call: Call, body: (call: Call) => Promise<T>): Promise<T> {
   const { execution, branch, name, shortName } = call;
+  if (branch.openCall !== undefined || branch.hasEnded) {
+    execution.park(overlap(call), branch);
+    return new Promise(() => {});
+  }
   try {
-    if (branch.openCall !== undefined || branch.hasEnded) throw overlap(call);
     branch.openCall = name;
     if (execution.halt) await call.outcomes([]);
     // A lone surrogate would come back from the server as a different name.
@@ -59,9 +62,12 @@ export async function makeCall<T>(call: Call, body: (call: Call) => Promise<T>):
     const result = await body(call);
     if (!branch.isFrozen) return result;
   } catch (thrown) {
-    if (thrown instanceof Mistake) execution.park(thrown, branch);
-    else if (!call.hasBegun)
-      execution.park(new Mistake("INVALID_STEP", `The call "${name}" is invalid. ${describe(thrown).error}`), branch);
+    if (thrown instanceof Mistake || !call.hasBegun) {
+      const message = `The call "${name}" is invalid. ${describe(thrown).error}`;
+      execution.park(thrown instanceof Mistake ? thrown : new Mistake("INVALID_STEP", message));
+      // This throws `Interrupted` in the branch's turn, so that `finally` can release a lock or a connection.
+      await call.outcomes([]);
+    }
     if (!branch.isFrozen) throw thrown;
   } finally {
     if (!branch.isFrozen) branch.openCall = undefined;

@@ -97,7 +97,7 @@ export function failedStepsOf(thrown: unknown): string[] {
   );
 }
 
-/** Chooses what a group throws: an ordinary error before a decision, a decision before `exhausted`, and then the first. */
+/** Chooses what a group throws, which is the first error with the lowest rank. */
 export function errorOfGroup(errors: readonly unknown[]): unknown {
   const chosen = errors.reduce((best, error) => (rankOf(error) < rankOf(best) ? error : best));
   const meaning = meaningOf(chosen);
@@ -105,8 +105,11 @@ export function errorOfGroup(errors: readonly unknown[]): unknown {
   return chosen;
 }
 
+/** An ordinary error comes before a decision, and that before `exhausted`. A success must hide none of them. */
 function rankOf(thrown: unknown): number {
   const meaning = meaningOf(thrown);
   if (meaning instanceof StepFailed) return meaning.reason === "exhausted" ? 2 : 1;
-  return meaning?.ending.kind === "discard" || meaning?.ending.kind === "cancel" ? 1 : 0;
+  const kind = meaning?.ending.kind;
+  if (kind === "done" || kind === "continue" || kind === "hold") return 3;
+  return kind === "discard" || kind === "cancel" ? 1 : 0;
 }

@@ -31,6 +31,8 @@ export class Execution {
   halt: Verdict | undefined;
   /** True while the server may have ended the lease at our own request, so that its end is not a loss. */
   isLeaving = false;
+  /** True once a function has ended. */
+  hasRun = false;
   /** The answers of `patched`. */
   readonly patches = new Map<string, boolean>();
   private readonly unreached = new Set<string>();
@@ -224,7 +226,7 @@ export class Execution {
     this.wake();
   }
 
-  /** Parks the job, and freezes the branch that has made the mistake. */
+  /** Parks the job, and freezes `branch`, whose calls nobody may be awaiting. */
   park(mistake: Mistake, branch?: Branch): void {
     if (branch) {
       branch.isFrozen = true;
@@ -343,6 +345,7 @@ export class Execution {
   private addOutcome({ start, resultJson }: StepFunction, finish: Finish): void {
     if (this.isOver) return;
     this.journal.finishes.push(finish);
+    this.hasRun = true;
     this.hasNews = true;
     this.outcomeTimer ??= setTimeout(() => this.send(false), outcomeDelayMs);
     if (resultJson === undefined) this.journal.starts.set(start.name, start);

@@ -52,7 +52,7 @@ export class Journal {
    * Sends as many of the queued outcomes and of `starts` as fit into one update, and removes them from their lists.
    * `ending` is added if that is all of them.
    */
-  async send(starts: Start[], ending: Pick<Update, "suspend" | "park">): Promise<StepUpdateResult> {
+  async send(starts: Start[], ending: Pick<Update, "suspend">): Promise<StepUpdateResult> {
     const items = [...this.finishes, ...starts].map((item) => ({ bytes: itemBytesMin + bytesAtMost(item) }));
     this.isPaid ||= this.finishes.some(({ usage }) => usage) || starts.some(({ reserveUsd }) => reserveUsd);
     const batch = takeBatch(items, this.isPaid ? paidStepsMax : undefined);

@@ -6,7 +6,10 @@ export class Branch {
   /** The full name of the call that the branch is making. */
   openCall: string | undefined;
   hasEnded = false;
-  /** True after a mistake. The branch's calls then never settle, because an unhandled rejection would end the process. */
+  /**
+   * True once calls have overlapped or were not awaited.
+   * The branch's calls then never settle, because an unhandled rejection would end the process.
+   */
   isFrozen = false;
 
   /** `prefix` comes before the names of the branch's calls, as in `prepare/money/`. */

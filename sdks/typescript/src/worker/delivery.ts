@@ -181,9 +181,11 @@ export class Delivery implements Holder, StepHost {
     return this.stopCause !== undefined && this.stoppedBy?.reason !== "TIMEOUT";
   }
 
-  /** What to report if a workflow must start no more steps here. The server knows every cause but the handler's timeout. */
+  /** What to report if a workflow must start no more steps here. */
   get verdictOnStop(): Verdict | undefined {
-    if (this.stopCause === "handler_timeout") return { call: "fail", thrown: this.stoppedBy, how: {} };
+    // The server does not know of the handler's timeout, into which a job that makes no progress would run for ever.
+    if (this.stopCause === "handler_timeout" && !this.execution?.hasRun)
+      return { call: "fail", thrown: this.stoppedBy, how: {} };
     return this.stoppedBy || this.backend.isStopping ? { call: "release", how: {} } : undefined;
   }
 

@@ -9,7 +9,7 @@ from types import TracebackType
 
 from .._core.errors import StepFailed
 from .job import OnError
-from .outcome import Cancel, Discard, Failed, Outcome, Retry, text_of
+from .outcome import Cancel, Continue, Discard, Done, Failed, Hold, Outcome, Retry, text_of
 
 TEXT_MAX = 64 * 1024
 """The server truncates longer text."""
@@ -30,7 +30,9 @@ def _signals(error: BaseException | None) -> Iterator[Outcome | StepFailed]:
 
 
 def _rank(meaning: Outcome | StepFailed | None) -> int:
-    """Among several errors, an ordinary one comes before a decision, and a decision before `exhausted`."""
+    """An ordinary error comes before a decision, and that before `exhausted`. A success must hide none of them."""
+    if isinstance(meaning, (Done, Continue, Hold)):
+        return 3
     if isinstance(meaning, StepFailed):
         return 2 if meaning.reason == "exhausted" else 1
     return 1 if isinstance(meaning, (Discard, Cancel)) else 0

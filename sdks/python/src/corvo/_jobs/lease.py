@@ -6,8 +6,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import datetime
 
+from corvo.v1.worker_pb2 import FetchBatchJob
+
 from .._core.errors import JobCancelledError
-from .flow import COST_MAX
+from .flow import COST_MAX, LimitReport
 
 
 @dataclass(slots=True)
@@ -24,6 +26,7 @@ class LeaseState:
         was_signalled: The handler's process of the pool has received SIGTERM or SIGINT.
         lease_expires_at: When the lease expires, by the server's clock. It is None until the first heartbeat.
         charges: The limit and the cost of each call of `charge`.
+        pauses: The pause that a step's function has asked for with `RateLimited`, in seconds, for each limit.
         stop_reason: Names the budget that has stopped the job, if any.
         on_stop: Called from any thread with the reason for a request to stop, and whether the lease is lost.
         on_cursor: Called from any thread with the cursor of the job's steps, if a heartbeat has one.
@@ -38,6 +41,7 @@ class LeaseState:
     was_signalled: bool = False
     lease_expires_at: datetime | None = None
     charges: list[tuple[str, int]] = field(default_factory=list)
+    pauses: dict[str, float] = field(default_factory=dict)
     stop_reason: str = ""
     on_stop: Callable[[str, bool], None] | None = None
     on_cursor: Callable[[str], None] | None = None
@@ -59,9 +63,10 @@ class LeaseState:
             error.args = (f"a budget has stopped the job: {self.stop_reason}",)
         return error
 
-    def costs(self) -> dict[str, int]:
-        """Returns the sum of the charges for each limit."""
-        costs: dict[str, int] = {}
+    def limit_reports(self, job: FetchBatchJob, last_pause: dict[str, float] | None = None) -> list[LimitReport]:
+        """Returns the sum of the charges, and the pause, for each of the job's limits that has either."""
+        pauses = self.pauses | (last_pause or {})
+        costs = {use.name: 0 for use in job.flow.limits if use.name in pauses}
         for limit, cost in self.charges:
             costs[limit] = min(COST_MAX, costs.get(limit, 0) + cost)
-        return costs
+        return [LimitReport(limit, cost=cost, pause=pauses.get(limit, 0)) for limit, cost in costs.items()]

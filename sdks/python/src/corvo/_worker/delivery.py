@@ -115,12 +115,10 @@ class _Held(FetchedJob[In], Generic[In, State]):
 
     def _limit_reports(self, outcome: Outcome | None = None) -> list[LimitReport]:
         """Returns what the attempt reports to its limits. Raises `ValueError` if the outcome names another limit."""
-        costs = self._lease_state.costs()
-        paused = []
+        pause = None
         if isinstance(outcome, RateLimited):
-            limit = self._own_limit("RateLimited", outcome.limit)
-            paused.append(LimitReport(limit, cost=costs.pop(limit, 0), pause=outcome.pause))
-        return [*paused, *(LimitReport(limit, cost=cost) for limit, cost in costs.items())]
+            pause = {self._own_limit("RateLimited", outcome.limit): outcome.pause}
+        return self._lease_state.limit_reports(self._message, pause)
 
     def _shutdown_outcome(self) -> Release | Final:
         """Returns the outcome of a handler that the worker's shutdown has cut off."""

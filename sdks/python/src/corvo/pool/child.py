@@ -165,7 +165,7 @@ class _Child:
         definition = copy.copy(_definition(assignment.loader))
         self._lease.acknowledged, self._lease.charges, self._lease.lease_expires_at = False, [], None
         self._lease.was_signalled = self._lease.can_resume = False
-        self._lease.stop_reason = ""
+        self._lease.stop_reason, self._lease.pauses = "", {}
         wire = _Forwarding(self._pipes, self._send, self._interrupts)
         work, variables = self._attempt(definition, assignment, wire), contextvars.copy_context()
         if definition.is_async:
@@ -219,7 +219,7 @@ class _Child:
         finished.is_verdict = outcome is self._context.verdict
         finished.can_resume, finished.was_signalled = self._lease.can_resume, self._lease.was_signalled
         finished.is_cut_off = isinstance(outcome, Failed) and self._context.is_cut_off
-        finished.charges, finished.is_stuck = self._lease.charges, is_stuck
+        finished.charges, finished.pauses, finished.is_stuck = self._lease.charges, self._lease.pauses, is_stuck
         finished.resident_bytes = resident_bytes() if self._setup.measures_memory else 0
         self._send(finished)
 

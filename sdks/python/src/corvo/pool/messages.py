@@ -133,4 +133,5 @@ class Finished:
     was_signalled: bool = False
     is_cut_off: bool = False
     charges: list[tuple[str, int]] = field(default_factory=list)
+    pauses: dict[str, float] = field(default_factory=dict)
     resident_bytes: int = 0

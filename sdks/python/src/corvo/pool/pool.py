@@ -369,6 +369,7 @@ def _unpack(finished: Finished, job: Job[Any, Any]) -> Any:
     """Shows middleware a result or an exception, as if the handler had run in this process."""
     outcome = finished.outcome
     job._lease_state.charges += finished.charges
+    job._lease_state.pauses |= finished.pauses
     job._lease_state.can_resume |= finished.can_resume
     job._lease_state.was_signalled = finished.was_signalled
     job._context.is_cut_off = finished.is_cut_off  # An error loses its causes on the way to this process.

@@ -19,7 +19,7 @@ from corvo.v1.worker_pb2 import FetchBatchJob
 from .._core.calls import fill
 from .._core.errors import Interrupted
 from .._core.threads import post, soon
-from .._jobs.flow import LimitReport, encode_reports
+from .._jobs.flow import encode_reports
 from .._jobs.lease import LeaseState
 from .._jobs.outcome import Failed, Outcome, Parked, Release, Suspend
 from . import problems
@@ -51,7 +51,7 @@ class Execution:
     ) -> None:
         """`give_up` is told how many seconds an interrupted handler has left before it counts as stuck."""
         self._host, self._lease, self._output, self._give_up = host, lease, output, give_up
-        self.loop = host.loop
+        self._job, self.loop = job, host.loop
         self.root = Branch()
         self.turns = Turns(self.root)
         self.verdict: Outcome | None = None
@@ -171,9 +171,8 @@ class Execution:
         if self._running or any(finish.name in blocked for finish in self._journal.finishes):
             return None
         call = next(iter(blocked.values()))
-        reports = [LimitReport(limit, cost=cost) for limit, cost in self._lease.costs().items()]
         count = call.missing if len(call.parts) == len(blocked) else 1
-        return pb.Suspension(count=count, limits=encode_reports(reports))
+        return pb.Suspension(count=count, limits=encode_reports(self._lease.limit_reports(self._job)))
 
     async def _send(self, *, with_starts: bool = False, suspend: pb.Suspension | None = None) -> None:
         """Sends the queued outcomes, and does what the reply says."""

@@ -179,6 +179,8 @@ class StepRun:
     def _failure(self, outcome: Outcome) -> pb.StepFinish | Parked:
         if isinstance(outcome, (Snooze, Release)):
             pause = outcome.pause if isinstance(outcome, RateLimited) else getattr(outcome, "delay", 0)
+            if isinstance(outcome, RateLimited):
+                self._lease.pauses[outcome.limit] = outcome.pause
             return self._report(retry_after_ms=millis("delay", pause))
         if not isinstance(outcome, (Failed, Retry, Discard)):
             problem = f"its function raised corvo.{type(outcome).__name__}, which only the handler itself can raise"

@@ -158,6 +158,8 @@ class Turns:
         assert branch.group
         if self.is_unwinding:
             self.end(branch, None, Interrupted())
+        elif branch.group.errors:
+            self.end(branch, None, None)
         else:
             self.holder = branch
             branch.group.caller.start_branch(partial(branch.group.run, branch))
