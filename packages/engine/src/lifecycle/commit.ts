@@ -26,6 +26,7 @@ import type { State } from "../core/state.js";
 import { textOf } from "../core/tables/bytes.js";
 import { JobState, jobStateNames } from "../core/tables/job-table.js";
 import { acknowledge, stateOf } from "./ack.js";
+import { cancellingFlag } from "./cancellation.js";
 import { addJobs, type CheckedJobs, checkJobs } from "./enqueue-list.js";
 import { checkpointRefusal, type ProgressReport, recordHeartbeat, recordUsage, renewLease } from "./heartbeat.js";
 import { Inheritance } from "./inheritance.js";
@@ -65,7 +66,9 @@ export function commit(s: State, c: Command): Refusal | undefined {
       },
     );
   }
-  const inheritance = r.jobsCount === 0 ? undefined : new Inheritance(s, row);
+  // A workflow that was cancelled is not going to complete, so nothing may follow it.
+  const isCancelled = !r.keep && s.jobs.hasFlag(row, cancellingFlag);
+  const inheritance = r.jobsCount === 0 || isCancelled ? undefined : new Inheritance(s, row);
   const jobs = inheritance && (writeChildren(r, inheritance) ?? checkJobs(s, children.read(w.view())));
   if (jobs !== undefined && isRefusal(jobs)) return jobs;
   const refusal = r.keep
@@ -78,7 +81,7 @@ export function commit(s: State, c: Command): Refusal | undefined {
   const state = r.keep ? keep(s, row, r) : acknowledged ? stateOf(acknowledged) : "active";
   if (!s.needsResponse) return undefined;
   const { out } = s;
-  putText(out, CommitResponseTag.state, state);
+  putText(out, CommitResponseTag.state, isCancelled ? "cancelled" : state);
   if (acknowledged && acknowledged.iteration > 0) {
     const { holdReason, iteration } = acknowledged;
     if (holdReason.length > 0) putBytes(out, CommitResponseTag.holdReason, holdReason);

@@ -3103,6 +3103,7 @@ export type CommitResponse = Message<"corvo.v1.CommitResponse"> & {
   /**
    * The job's new state. It is `completed` by default, `pending` if an agent job continues, or `held` if the job needs
    * approval. If the request set `keep`, the state is `active`, or `cancelled` if the job exceeded its budget.
+   * Without `keep`, `cancelled` means that the job is a workflow that was cancelled, and that no jobs were added.
    *
    * @generated from field: string state = 1;
    */
