@@ -97,13 +97,17 @@ async def test_every_field_of_the_requests_for_jobs_can_be_set() -> None:
     limits = end["limits"] = [corvo.LimitReport("l", cost=1, pause=1)]
     await client.ack("j", hold_reason="r", artifacts=files, **end)
     await client.commit("j", hold_reason="r", add=[corvo.add("q", 1)], keep=True, **end)
+    await client.ack("j", result_error="e")
+    await client.commit("j", result_error="e")
     await client.fail("j", "e", backtrace="b", fence=1, retry_after=1, final=True, limits=limits)
-    flags: Any = {"cancel": True, "count_attempt": True, "unstarted": True, "between_steps": True}
+    await client.fail("j", "e", reason="exhausted", failed_steps=["s"])
+    flags: Any = {"cancel": True, "count_attempt": True, "unstarted": True}
     await client.release("j", fence=1, checkpoint=1, delay=1, reason="r", limits=limits, **flags)
     await client.heartbeat({"j": corvo.Heartbeat(fence=1, lease=1, progress={}, checkpoint={}, usage=USAGE)})
     job = corvo.FetchedJob(pb.FetchBatchJob(job_id="j", fence=1), str)
     for outcome in (corvo.Done(1, artifacts=files), corvo.Hold("r", checkpoint=1, usage=USAGE)):
         wire.note(ack_item(job, outcome, str))
+    wire.note(ack_item(job, corvo.Done(object()), corvo.define_job("any").result.encode))
     # The table of job options is proof enough, so that a new option needs no change here.
     for message in (pb.EnqueueRequest, pb.JobOptions):
         wire.seen[message.DESCRIPTOR] |= {field for field, _ in OPTION_FIELDS.values()}

@@ -70,6 +70,16 @@ def running_loop() -> asyncio.AbstractEventLoop | None:
         return None
 
 
+def running_task() -> asyncio.Task[Any] | None:
+    """Returns this thread's running task, or None if it has none."""
+    return asyncio.current_task() if running_loop() else None
+
+
+def is_collected(error: BaseException, task: asyncio.Task[Any] | None) -> bool:
+    """Whether an error is no failure of the code in a task, but the way in which Python closes an abandoned task."""
+    return isinstance(error, GeneratorExit) and task is not None and task is not running_task()
+
+
 def post(loop: asyncio.AbstractEventLoop, function: Callable[..., object], *arguments: Any) -> None:
     """Calls a function on an event loop soon, unless the loop is closed."""
     with suppress(RuntimeError):
@@ -143,7 +153,7 @@ class Threads:
             error: BaseException | None = None
             try:
                 value = context.run(function)
-            except (StopIteration, KeyboardInterrupt) as stop:  # a future refuses one; Ctrl-C never comes to a thread
+            except (StopIteration, GeneratorExit, KeyboardInterrupt) as stop:  # A future cannot pass these on.
                 error = RuntimeError(f"the handler raised {stop!r}")
                 error.__cause__ = stop
             except BaseException as thrown:  # noqa: BLE001 - raised where the result is awaited

@@ -10,6 +10,7 @@ from functools import partial
 from typing import Any
 
 from .._core.errors import Interrupted, JobCancelledError
+from .._core.threads import is_collected, running_task
 from .._jobs.failures import outcome_in
 from .._jobs.job import JobDefinition, OnError
 from .._jobs.outcome import Continue, Done, Failed, Hold, Outcome
@@ -57,16 +58,16 @@ async def attempt(
 
 
 async def _outcome_of(job: Job[Any, Any], step: Next) -> Outcome:
-    context = job._context
+    context, task = job._context, running_task()
     try:
         with in_trace(job, context.worker_span):
             try:
                 return Done(await step())
             except (Outcome, Interrupted) as raised:  # The span must not take them for errors.
                 return outcome_for(raised, context)
-    except (KeyboardInterrupt, GeneratorExit):
-        raise
-    except BaseException as error:  # noqa: BLE001 - even `SystemExit` would end each worker that gets the job
+    except BaseException as error:  # Even `SystemExit` would end each worker that gets the job.
+        if isinstance(error, KeyboardInterrupt) or is_collected(error, task):
+            raise
         return outcome_for(error, context)
 
 
@@ -185,14 +186,14 @@ async def _call_inside(around: AroundJob, definition: JobDefinition[Any, Any], j
 
 async def _call(definition: JobDefinition[Any, Any], job: Job[Any, Any], given: Any) -> Any:
     """Runs the handler as the outermost branch of its steps."""
-    context, blocking = job._context, not definition.is_async
+    context, blocking, task = job._context, not definition.is_async, running_task()
     if definition.awaits:
         given = job
     elif given is None and definition.takes == 2:
         given = job.for_thread()
     context.get_job = job.for_thread if given is None else lambda: given
     if not blocking:
-        context.follow(asyncio.current_task())
+        context.follow(task)
     if context.execution:
         raise RuntimeError("middleware called a handler again that has used steps; raise corvo.Retry instead")
     context.is_in_handler = True
@@ -205,10 +206,8 @@ async def _call(definition: JobDefinition[Any, Any], job: Job[Any, Any], given: 
             returned = await returned
         elif inspect.isawaitable(returned):  # A decorator has hidden an `async def` handler behind a `def`.
             returned = await context.call(_awaited(returned, context), blocking=True)
-    except GeneratorExit:
-        raise
     except BaseException as error:
-        if context.execution:
+        if context.execution and not is_collected(error, task):
             await context.end_steps(error, blocking=blocking)
         raise
     finally:

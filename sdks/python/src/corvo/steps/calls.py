@@ -21,6 +21,7 @@ from .._core.calls import fill
 from .._core.conversions import Duration, enum_word, items, millis, seconds, short, timestamp, whole
 from .._core.errors import Interrupted, StepFailed
 from .._core.payload import MISSING, Codec, parsed, reject_sets
+from .._core.threads import is_collected
 from .._jobs.failures import error_of_group
 from .._jobs.job import JobDefinition, enqueue_request
 from .._jobs.job_options import JobOptions
@@ -498,9 +499,9 @@ class Steps:
                     value = await value
                 if isinstance(value, Outcome):
                     raise value
-            except GeneratorExit:
-                raise
-            except BaseException as raised:  # noqa: BLE001 - the group raises it
+            except BaseException as raised:  # The group raises it.
+                if is_collected(raised, branch.task):
+                    raise
                 error = raised
             execution.tell(execution.end, branch, value, error)
 

@@ -17,7 +17,7 @@ from .._core.calls import fill
 from .._core.conversions import millis
 from .._core.errors import Interrupted
 from .._core.payload import Codec
-from .._core.threads import soon
+from .._core.threads import is_collected, soon
 from .._jobs.failures import described, meaning_of
 from .._jobs.lease import LeaseState
 from .._jobs.outcome import Discard, Failed, Outcome, Parked, RateLimited, Release, Retry, Snooze, Usage
@@ -152,9 +152,9 @@ class StepRun:
             if not isinstance(outcome, Outcome):
                 outcome = Failed(error) if self.cancelled else function.on_error(error)
             result = outcome
-        except GeneratorExit:
-            raise
-        except BaseException as error:  # noqa: BLE001 - a cancellation, or `SystemExit`
+        except BaseException as error:  # A cancellation, or `SystemExit`.
+            if is_collected(error, self._task):
+                raise
             result = Failed(error)
         finally:
             self._is_running = False
