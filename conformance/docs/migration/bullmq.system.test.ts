@@ -13,6 +13,7 @@ import {
   connect,
   defineJob,
   outcome,
+  StepFailed,
   Worker,
   type WorkerOptions,
 } from "../../../sdks/typescript/src/index.js";
@@ -656,7 +657,7 @@ compare("a failed child stops its parent", ["A child fails", "`failParentOnFailu
   const { id } = await corvo.enqueue("parent", 0);
   await reaches(id, "waiting");
   await corvoFail();
-  await reaches(id, "scheduled");
+  await reaches(id, "waiting");
   await corvoComplete();
   await reaches(id, "dead");
   await corvo.retry(id);

@@ -535,7 +535,7 @@ def check_purge(client):
     same((app.control.purge(), redis().llen("nobody")), (1, 0))
     corvo_worker(careful)
     parent = client.enqueue(careful, [1])
-    reaches(client, parent, "scheduled")
+    reaches(client, parent, "waiting")
     same(client.clear_queue("double", keep_delayed=True).kept, 1)
     client.clear_queue("double", keep_delayed=True, include_workflows=True)
     same((take(client, "double"), notes(1)), ([], ["alert"]))  # The handler alerts when it catches StepFailed.
