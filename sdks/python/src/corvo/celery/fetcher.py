@@ -120,7 +120,7 @@ class Fetcher:
             worker_id=worker.worker_id if worker else self._listener_id if self.listening else "",
             hostname=worker.hostname if worker else "",
             free_slots=free_slots,
-            stop_grace=_STOP_GRACE_S,
+            stop_grace=_STOP_GRACE_S if worker else None,
         )
         deliveries = [self.leases.add(job, self._ended) for job in jobs]
         self.unfinished.update(deliveries)
