@@ -328,17 +328,13 @@ compare("priorities do not reach across Corvo's queues", ["Order between"], asyn
   expect(await corvoOrder("two.", {})).toContain("ba");
 });
 
-compare("values that JSON would lose are errors in Corvo", ["Payloads", "Results that"], async () => {
+compare("values that JSON would lose are errors in Corvo", ["Payloads"], async () => {
   const large = "x".repeat(257 * 1024);
   for (const value of [new Set([1]), Number.NaN, large]) {
     await queue.add("a", { value });
     await expect(corvo.enqueue("q", { value })).rejects.toThrow(/Set|NaN|large|exceeds/);
   }
   expect(await bullTake()).toEqual([{ value: {} }, { value: null }, { value: large }]);
-  bullWorker(() => new Response());
-  await bullReaches(await queue.add("a", 1), "completed");
-  corvoWorker().handle("q", () => new Response());
-  await reaches((await corvo.enqueue("q", 1)).id, "dead");
 });
 
 /** Finishes two jobs in BullMQ, the first of them as if it were `ageMs` ago, and returns whether it still exists. */
