@@ -181,7 +181,7 @@ function Remedy({ reason, queue, command }: { reason: ExplainReason; queue: stri
 }
 
 const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
-const sentence = (text: string): string => `${capital(text)}${/[.!?]$/.test(text) ? "" : "."}`;
+const sentence = (text: string): string => `${capital(text)}${/[.!?…]$/.test(text) ? "" : "."}`;
 
 const endings: Readonly<Record<string, string>> = { dead: "died", completed: "completed", cancelled: "was cancelled" };
 

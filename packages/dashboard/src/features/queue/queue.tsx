@@ -274,10 +274,10 @@ function WorkflowChart({
   if ([...points, queue].every(({ waiting, rollingBack, parked }) => waiting + rollingBack + parked === 0n))
     return null;
   const jobs = (of: "waiting" | "rollingBack" | "parked") => {
-    const values = eachStep(points, now, range, ({ points: [first] }) => first && Number(first[of]));
-    // The server leaves out quiet minutes, so they have the count with which the next active one has started.
-    let next = range.toMs === undefined ? Number(queue[of]) : undefined;
-    for (let i = values.length - 1; i >= 0; i--) next = values[i] ??= next;
+    // An interval ends with the count with which the next one starts. The server leaves out quiet intervals.
+    const starts = eachStep(points, now, range, ({ points: [first] }) => first && Number(first[of]));
+    const values = [...starts.slice(1), range.toMs === undefined ? Number(queue[of]) : undefined];
+    for (let i = values.length - 2; i >= 0; i--) values[i] ??= values[i + 1];
     return values;
   };
   return (

@@ -36,7 +36,11 @@ interface RetryDialogProps {
 export function RetryDialog({ jobId, state, from = {}, onClose }: RetryDialogProps) {
   const act = useAct();
   const [seenState] = useState(state);
-  const { data, error } = useQuery(StepService.method.previewRetry, { jobId, ...from }, { gcTime: 0, retry: false });
+  const { data, error } = useQuery(
+    StepService.method.previewRetry,
+    { jobId, ...from },
+    { gcTime: 0, retry: false, meta: { keepsRows: true } },
+  );
   const call = retry(jobId, seenState, from);
   return (
     <Dialog
