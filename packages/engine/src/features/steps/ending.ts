@@ -292,6 +292,8 @@ export function parkWithError(run: Run, error: string, kind: FailureKind): numbe
     error: encodeUtf8(error),
     attempt: jobs.attempt(row),
     atMs: s.logTimeMs,
+    // A mistake ends an attempt, whereas a rollback is blocked after the last one has ended.
+    startedMs: kind === FailureKind.STEP_MISTAKE ? jobs.startedMs(row) : 0,
     worker,
   };
   const change = Object.assign(new DocumentEdit(), failure);
