@@ -74,7 +74,8 @@ export async function withWorker(
   });
   worker.handle("parcel", async (_payload, job) => {
     await job.step("charge", effect("parcel/charge"), { undo: { job: "refund", payload: {} } });
-    await job.call("delivery", "delivery", {});
+    // A stack trace would put the paths of this machine into the recording.
+    await job.call("delivery", "delivery", {}).catch((error) => Promise.reject(Object.assign(error, { stack: "" })));
   });
   worker.handle("delivery", async (_payload, job) => {
     function send(): void {
