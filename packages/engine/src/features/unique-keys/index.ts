@@ -81,7 +81,7 @@ export const uniqueKeys = defineFeature({
         if (state === 0) dropIdempotencyKey(s, s.jobs.seq(row), r, s.queueOfJob(row), hasStarted);
         else finishIdempotencyKey(s, row, r, state !== JobState.completed);
       }
-      if (state !== JobState.completed || s.jobs.state(row) !== JobState.active) return;
+      if (state !== JobState.completed) return;
       const lock = lockOfJob(s, row);
       const { uniquePeriod } = s.readRequest(row, request);
       if (lock === -1 || uniquePeriod <= 0) return;
