@@ -70,12 +70,16 @@ function copiesFor(job: ArchivedJobReader, fromStep: string): Copies | Refusal {
     const message = `Job "${id}" has no step ${quoted(fromStep)} outside of groups. Run "corvo job steps ${id}" to see its steps.`;
     return refuse(first ? "INVALID_VALUE" : "NOT_FOUND", message, { field: "from_step" });
   }
+  const { iteration, parentStepEnd, detached } = document.read(job.buf, job.documentStart, job.documentEnd);
+  if (iteration > 1) {
+    const message = `A new job cannot start at step ${quoted(fromStep)}, because that step belongs to iteration ${iteration} of job "${id}", and a new job begins with the first iteration. Omit "from_step" to repeat all iterations, or retry the job without "as_new" to continue it.`;
+    return refuse("WRONG_STATE", message, { field: "from_step" });
+  }
   const steps = all.filter(({ createdVersion }) => createdVersion < first.createdVersion);
   const names = new Set(steps.map(({ name }) => name));
   const undos = archivedOwnedRecords(undoTable, job).filter((bytes) =>
     names.has(decode(StoredUndoSchema, bytes).holder),
   );
-  const { parentStepEnd, detached } = document.read(job.buf, job.documentStart, job.documentEnd);
   if (undos.length > 0 && job.state === JobState.completed && parentStepEnd > 0 && !detached) {
     const message = `A new job cannot start at step ${quoted(fromStep)}, because job "${id}" has handed the undos of its earlier steps to its parent. Retry the parent instead, or omit "from_step".`;
     return refuse("WRONG_STATE", message, { field: "from_step" });
