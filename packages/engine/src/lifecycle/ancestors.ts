@@ -77,6 +77,22 @@ export function lineageOf(s: State, row: number): Lineage {
   return lineage;
 }
 
+/**
+ * Reports whether a job is an undo job, or a descendant that one waits for. Budgets count what such a job costs but do not
+ * stop it, because a spent budget must not keep a refund from being paid.
+ */
+export function isPartOfUndo(s: State, row: number): boolean {
+  if (readDocument(s, row).parentStepEnd === 0) return false;
+  for (const seq of [s.jobs.seq(row), ...lineageOf(s, row).ancestors.toReversed()]) {
+    const one = liveJobRow(s, seq);
+    if (one === -1) break;
+    const { undoingEnd, parentStepEnd, detached } = readDocument(s, one);
+    if (undoingEnd > 0) return true;
+    if (parentStepEnd === 0 || detached) break;
+  }
+  return false;
+}
+
 /** Gives a new job its encoded lineage. `endedMs` is set if the lineage is from a job that finished at that time. */
 export function setLineage(s: State, row: number, lineage: Uint8Array, endedMs = Infinity): void {
   updateFacts(s, row, { lineage });

@@ -40,6 +40,7 @@ import { isReference } from "../core/tables/value-reference.js";
 import type { Worker } from "../core/tables/workers.js";
 import { nameBytesFor } from "../core/tenant.js";
 import { bytesOfValues, referencesOfTexts } from "../core/values.js";
+import { isPartOfUndo } from "./ancestors.js";
 import { mayShareWorker, postpone } from "./crash-isolation.js";
 import { dueOf } from "./enqueue.js";
 import { noteValuesFetched } from "./read-ahead.js";
@@ -312,7 +313,7 @@ export function leaseJobs(s: State, r: FetchFields, countMax: number, write: (ro
       if (check !== undefined && (isTagWorkSpent(s) || isSchedulerWorkSpent(s))) return s.wake(queue);
       const row = nextJobIn(queue, s.logTimeMs);
       // A queue may have been open only for an undo job.
-      mayBeBlocked = check !== undefined && readDocument(s, row).undoingEnd > 0;
+      mayBeBlocked = check !== undefined && isPartOfUndo(s, row);
       if (s.granted >= freeSlots && !mayWaitInWorker(s, row, queue)) break;
       const takeOutOfLine = check?.(row);
       const suspicion = s.jobs.suspicion(row);

@@ -3,7 +3,6 @@
 
 import { type Lineage, LineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { namespaceIn, type Refusal } from "@corvo/protocol";
-import { readDocument } from "../../core/document.js";
 import { perCommand, perEngine } from "../../core/feature.js";
 import { tagWorkOfStep } from "../../core/limits.js";
 import { quotaExceeded } from "../../core/quotas.js";
@@ -13,7 +12,7 @@ import { decode, encodeUtf8 } from "../../core/tables/bytes.js";
 import { noNamespace } from "../../core/tables/entities.js";
 import { readTags, tagKeyHash } from "../../core/tags.js";
 import { defaultNamespace, isOther } from "../../core/tenant.js";
-import { hasAncestors, lineageOf, type Payer, payersOf } from "../../lifecycle/ancestors.js";
+import { hasAncestors, isPartOfUndo, lineageOf, type Payer, payersOf } from "../../lifecycle/ancestors.js";
 import { averageCost, dayMs } from "./usage.js";
 
 export const budgetScopes = ["queue", "tag", "global"];
@@ -206,14 +205,9 @@ export function exceededPerJobBudgets(s: State, row: number, addedNanos: number)
   return exceeded;
 }
 
-/** Budgets count what an undo job costs but do not stop it, because a spent budget must not keep a refund from being paid. */
-export function isUndoJob(s: State, row: number): boolean {
-  return readDocument(s, row).undoingEnd > 0;
-}
-
 /** Returns the strictest `OnExceed` among the budgets of `exceededPerJobBudgets`, or 0. */
 export function perJobVerdict(s: State, row: number, addedNanos = 0): number {
-  if (isUndoJob(s, row)) return 0;
+  if (isPartOfUndo(s, row)) return 0;
   return Math.max(0, ...Array.from(exceededPerJobBudgets(s, row, addedNanos).keys(), ({ onExceed }) => onExceed));
 }
 
