@@ -17,8 +17,7 @@ import { unmetDependencies } from "../dependencies/graph.js";
 import { dependencyLinks, hasDependents } from "../dependencies/index.js";
 import { linksAtEndOfSequence } from "../sequences/index.js";
 import { inSequence, linksAhead, memberOf, moveAhead } from "../sequences/members.js";
-import { needsChild, parentThatWouldWait } from "../steps/deadlocks.js";
-import { findOrigin } from "../steps/pins.js";
+import { isNeededByParent, parentThatWouldWait } from "../steps/deadlocks.js";
 import { explainWaiting, jobToRequeue } from "./explain.js";
 
 const request = new EnqueueRequestReader();
@@ -73,11 +72,7 @@ function goAheadOfWaiters(s: State, row: number): void {
 
 /** Reports whether a job may have a link to this one, other than through its sequence. */
 function isAwaited(s: State, row: number): boolean {
-  const origin = findOrigin(s, row);
-  return (
-    (origin !== undefined && needsChild(origin.run, origin.step)) ||
-    hasDependents(s, s.queueOfJob(row).namespace, s.jobId(row))
-  );
+  return isNeededByParent(s, row) || hasDependents(s, s.queueOfJob(row).namespace, s.jobId(row));
 }
 
 function retryRefusal(s: State, job: ArchivedJobReader, r: EnqueueRequestReader, queue: Queue) {

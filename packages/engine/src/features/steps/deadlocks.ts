@@ -16,6 +16,7 @@ import { linksAtEndOfSequence } from "../sequences/index.js";
 import { findChild } from "./continuation.js";
 import { oldestWait } from "./listeners.js";
 import { isSuspended } from "./outcomes.js";
+import { findOrigin, findParent } from "./pins.js";
 import { childIdOf, findStep, nameOf, readStep } from "./records.js";
 import { endingOf, findRun, type Run, type Step, stepsOf } from "./tables.js";
 import { currentUndo } from "./undos.js";
@@ -29,7 +30,7 @@ function isAwaited(run: Run, step: Step): boolean {
 }
 
 /** Reports whether a job cannot finish before the child of a step has. A detached child counts only while it is awaited. */
-export function needsChild(run: Run, step: Step): boolean {
+function needsChild(run: Run, step: Step): boolean {
   return step.hasChild && (!readStep(step).detached || isAwaited(run, step));
 }
 
@@ -48,7 +49,18 @@ export function listChildren(s: State, row: number, links: WaitLink[]): void {
   if (id) links.push({ kind: "call", id, row: Math.max(-1, findChild(run, id)), isBlocking: true });
 }
 
-/** Returns the row of the job whose dormant step is asking for a finished child, or -1. */
+/** Reports whether an unfinished job is a child or an undo job that its parent waits for. */
+export function isNeededByParent(s: State, row: number): boolean {
+  const origin = findOrigin(s, row);
+  if (origin !== undefined && needsChild(origin.run, origin.step)) return true;
+  return awaitsUndoJob(findParent(s, row), s.jobId(row));
+}
+
+function awaitsUndoJob(run: Run | undefined, jobId: string): boolean {
+  return run !== undefined && endingOf(run) !== 0 && currentUndo(run)?.load().jobId === jobId;
+}
+
+/** Returns the row of the job that is asking for a finished child or undo job, or -1. */
 export function parentThatWouldWait(s: State, job: ArchivedJobReader, queue: Queue): number {
   const { buf, parentStepStart, parentStepEnd } = document.read(job.buf, job.documentStart, job.documentEnd);
   if (parentStepEnd === 0) return -1;
@@ -56,7 +68,8 @@ export function parentThatWouldWait(s: State, job: ArchivedJobReader, queue: Que
   const parent = findJob(s, buf, parentIdStart, parentIdEnd, tenantOf(queue.namespace));
   const run = parent < 0 ? undefined : findRun(s, parent);
   const step = findStep(run, textOf(buf, parentStepStart, parentStepEnd));
-  return step && childIdOf(step) === formatJobId(job.createdMs, job.seq) && needsChild(run!, step) ? parent : -1;
+  const id = formatJobId(job.createdMs, job.seq);
+  return (step && childIdOf(step) === id && needsChild(run!, step)) || awaitsUndoJob(run, id) ? parent : -1;
 }
 
 /** Returns the links that an encoded `EnqueueRequest` would have to the jobs of its sequence. */
