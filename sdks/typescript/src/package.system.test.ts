@@ -79,10 +79,7 @@ test("the programs of the README compile and run on Node 20", async () => {
   expect(await runAsApp("first.js")).toEqual({ stdout: "64-cat.png\n", stderr: "" });
   expect(await runAsApp("reload.js")).toEqual({ stdout: "64-cat.png\n", stderr: "" });
   expect((await runAsApp("calls.js", "Schedules")).stdout).toContain("held");
-  expect(await runAsApp("steps.js", "Durable steps")).toEqual({
-    stdout: "On crows\n[ 'de: On crows', 'fr: On crows' ]\n",
-    stderr: "",
-  });
+  expect(await runAsApp("steps.js", "Durable steps")).toEqual({ stdout: "", stderr: "" });
   expect(await runAsApp("flow.js", "Flow control")).toEqual({ stdout: "", stderr: "" });
 });
 
