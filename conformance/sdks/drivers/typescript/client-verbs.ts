@@ -60,7 +60,7 @@ export function described(thrown: unknown): object {
 }
 
 /** Getters parse JSON when they are read, so JSON.stringify would leave them out. */
-export function delivery(job: FetchedJob | JobContext) {
+export function delivery(job: FetchedJob | JobContext): object {
   const { payload, lastCheckpoint: checkpoint, tags, enqueuedAt, dueAt } = job;
   return { ...job, payload, checkpoint, tags, enqueuedAt, dueAt };
 }
