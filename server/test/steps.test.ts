@@ -71,7 +71,11 @@ describe.each(layouts)("$name", (layout) => {
       ["INVALID_VALUE", "start[1].child.unique_key", call("wrong", { queue: "c", unique_key: "k" })],
       ["INVALID_VALUE", "start[1].undo.unique_key", run("wrong", { undo: { queue: "c", unique_key: "k" } })],
       ["INVALID_VALUE", "start[1].child.expire_after", call("wrong", { queue: "c", expire_after: "soon" })],
-      ["NOT_FOUND", "start[1].child.flow.limits[0].name", call("wrong", { queue: "c", flow: { limits: [{ name: "none" }] } })],
+      [
+        "NOT_FOUND",
+        "start[1].child.flow.limits[0].name",
+        call("wrong", { queue: "c", flow: { limits: [{ name: "none" }] } }),
+      ],
     ] as const;
     const updates = mistakes.map(([, , step]) => ({ ...bad, start: [run("right"), step] }));
     expect(await write([...updates, { ...good, start: [run("right")] }])).toMatchObject([

@@ -121,7 +121,7 @@ function wrongState(message: string): Refusal {
 const request = new EnqueueRequestReader();
 
 /** Makes a waiting or active job pending immediately, without resetting its attempts. */
-export function bringForward(s: State, row: number): Queue {
+function bringForward(s: State, row: number): Queue {
   const { jobs } = s;
   revokeLease(s, row, StopCause.RETRIED);
   const queue = leave(s, row);

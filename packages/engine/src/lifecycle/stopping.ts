@@ -142,12 +142,6 @@ export function renewRevokedLease(s: State, lease: StopRequest, expiresMs: numbe
   setTimer(s, lease);
 }
 
-/** Reports whether a job that is no longer active still has the lease that a request refers to. */
-export function holdsRevokedLease(s: State, row: number, claim: LeaseClaim): boolean {
-  const lease = revokedLeaseOf(s, s.jobs.seq(row));
-  return lease !== undefined && isClaimed(lease, claim, 0, 0);
-}
-
 /** Finds the revoked lease that a request refers to. `idStart` and `idEnd` locate the job's ID in the claim's buffer. */
 export function findRevokedLease(
   s: State,

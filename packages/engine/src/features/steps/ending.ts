@@ -151,7 +151,7 @@ export function advanceSoon({ s, journal: { namespace, seq } }: Run): void {
 }
 
 /** Takes a job that has begun to end as far as it can go now, and returns its state. It is safe to call this at any time. */
-export function advance(run: Run): number {
+function advance(run: Run): number {
   const { s, row, journal } = run;
   const ending = endingOf(run) as FinishedState | 0;
   if (ending === 0 || s.jobs.state(row) === JobState.active) return s.jobs.state(row);
