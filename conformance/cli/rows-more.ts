@@ -40,6 +40,11 @@ const failed = async (world: World) => {
   await world.rest.post(`fail/${values.id}`, { error: "boom", fence: values.fence });
   return values;
 };
+const parked = async (world: World) => {
+  const values = await aFetchedJob(world);
+  await world.rest.post("steps", { updates: [{ job_id: values.id, fence: values.fence, park: "a mistake" }] });
+  return values;
+};
 const anErrorGroup = async (world: World) => {
   const { queue } = await failed(world);
   return { group: (await world.rest.get(`errors?queue=${queue}`)).json.groups[0].id as string };
@@ -169,6 +174,7 @@ export const more: readonly CliRow[] = [
       { line: "schedule delete {queue}", given: aSchedule, out: "Schedule {queue} deleted\n" },
     ],
   },
+  { command: "error parked", cases: [{ line: "error parked", given: parked, out: /^GROUP +QUEUE +PARKED +CAUSE/ }] },
   { command: "error list", cases: [{ line: "error list", given: failed, out: /^GROUP +QUEUE +FAILURES/ }] },
   {
     command: "error resolve, mute, open, note",

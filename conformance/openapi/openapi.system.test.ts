@@ -161,8 +161,8 @@ function isAccepted({ template }: Described, { status, json }: Answer): boolean 
   // Sign-in checks the credential in the body, which is random.
   if (status === 401 || status === 403) return /^\/api\/v1\/auth\/(session|provider)/.test(template);
   if (status !== 400) return status < 500;
-  // OpenAPI cannot say that two query parameters exclude each other.
-  if (template.endsWith("/retry-preview") && /cannot be combined/.test(json.error)) return true;
+  // OpenAPI cannot say that one query parameter needs another.
+  if (template.endsWith("/retry-preview") && /needs "as_new"/.test(json.error)) return true;
   return expectedErrors.some((pattern) => pattern.test(`${json.code} ${json.error}`));
 }
 

@@ -1,5 +1,6 @@
 import { create, type DescField, type DescMessage, type DescMethod, ScalarType, toBinary } from "@bufbuild/protobuf";
 import { OutputKind } from "@corvo/gen/corvo/v1/output_pb.js";
+import { StepKind } from "@corvo/gen/corvo/v1/step_pb.js";
 import { methodPath, Names, namesOf, restExtensions } from "@corvo/transport";
 import { beforeAll, expect, it } from "vitest";
 import { scaled } from "../../tools/scale.js";
@@ -76,7 +77,7 @@ const requests: Record<string, () => Init | Promise<Init>> = {
   Release: active,
   Heartbeat: async () => ({ jobs: { [(await active()).jobId]: {} }, worker: { workerId: fresh() } }),
   AppendOutput: async () => ({ chunks: [{ ...(await lease()), entries: [{ kind: OutputKind.TEXT }] }] }),
-  WriteSteps: async () => ({ updates: [{ ...(await lease()), start: [{ name: "step", kind: "run" }] }] }),
+  WriteSteps: async () => ({ updates: [{ ...(await lease()), start: [{ name: "step", kind: StepKind.RUN }] }] }),
   DeleteSignals: async () => ({ ...(await active()), name: "paid" }),
   SignalJob: async () => ({ ...(await active()), name: "paid" }),
   Fetch: worker,

@@ -124,7 +124,7 @@ function samples({ name, fences }: Known, id: string): Record<string, JsonValue 
     "HeartbeatRequest.jobs": { [id]: { progress_json: "{}" } },
     "SetCallbackSecretRequest.secret": name,
     "SetWebhookRequest.enabled": false,
-    "StepUpdate.start": [{ name: "added", kind: "run" }],
+    "StepUpdate.start": [{ name: "added", kind: "STEP_KIND_RUN" }],
   };
 }
 

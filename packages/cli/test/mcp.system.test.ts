@@ -86,7 +86,7 @@ test("by default an agent can find out why a job failed, and can change nothing"
   await rest.add("mail", { payload: "x".repeat(100_000) });
   const { job_id, fence } = await rest.take("mail");
   await completeStep(rest, { job_id, fence }, "render");
-  await rest.post(`fail/${job_id}`, { error: "SMTP timeout", final: true });
+  await rest.post(`fail/${job_id}`, { error: "SMTP timeout", reason: "discarded" });
   await server.idle();
   const client = await connect(overStdio());
   const json = async (name: string, args = {}) => JSON.parse(await call(client, name, args));
@@ -157,9 +157,6 @@ test("tasks ask only callers who may approve, and belong to the key that created
   expect((await forger.post("enqueue", { queue: "research", tags, creator })).json.field).toBe("creator");
   expect(await app.get(appsId)).toMatchObject({ status: "working", statusMessage: expect.stringContaining("review") });
   await app.cancel(appsId);
-  // The job has steps, so it is cancelled only when a worker has let its handler undo them.
-  expect(await app.get(appsId)).toMatchObject({ status: "working", statusMessage: expect.stringMatching(/cancel/) });
-  await rest.post(`jobs/${appsId}/cancel`, { force: true });
   expect((await app.get(appsId)).status).toBe("cancelled");
 
   const task = await operator.get(id);

@@ -162,7 +162,7 @@ test("a backup file brings unfinished jobs back held, and only to its own cluste
   });
   const { out, err } = await undelete(live, `${file} --yes`, around);
 
-  expect(out).toMatch(/dead\s+dead.*scheduled\s+held.*Undeleted 2 jobs/s);
+  expect(out).toMatch(/dead\s+dead.*waiting\s+held.*Undeleted 2 jobs/s);
   expect(err).toContain(`${waiting}: The backup does not show what happened`);
   expect(await rest.job(dead)).toMatchObject({ state: "dead", payload: large });
   const filter = { hold_kind: ["undeleted"] };
@@ -250,7 +250,7 @@ async function chargedOrder() {
 
 test("a deleted order whose child has rolled back comes back, and can run again only as a new job", async () => {
   const { parent, child, effects, rest, undeleteAll, corvo, until } = await chargedOrder();
-  await corvo("queue delete orders --confirm");
+  await corvo(`job delete ${parent} --force`);
   await until(child, "cancelled");
 
   await undeleteAll();

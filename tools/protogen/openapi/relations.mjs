@@ -86,13 +86,15 @@ const jobsAreNamed = { properties: { job_ids: { type: "array", minItems: 1 } }, 
 const filterLimits = { properties: { filter: { anyOf: [{ type: "null" }, bulkFilter] } } };
 
 const someItems = { type: "array", minItems: 1 };
-const queuesOrPattern = [
+const ofFetch = [
+  whenGiven("stop_grace_ms", given("worker_id")),
   oneOf({ queues: someItems, pattern: someText }),
   implies(given("pattern"), { properties: { queues: noItems } }),
 ];
 
 const revises = { properties: { revise: { const: true } }, required: ["revise"] };
 
+const resultOrError = implies(given("result_error"), { properties: { result: { type: "null" } } });
 const hasArtifacts = { properties: { artifacts: { type: "array", minItems: 1 } }, required: ["artifacts"] };
 /** An acknowledgement completes its job unless it has one of these statuses. `agent_status` overrides `ack_status`. */
 const notUnfinished = { not: { enum: ["continue", "hold"] } };
@@ -119,11 +121,11 @@ export const relations = {
     when("mode", "collect", { properties: { size: { type: "integer", minimum: 2 } }, required: ["size"] }),
   ],
   PutLimitRequest: [implies({ properties: { rate: zero } }, withoutRate), oneOf(every("queues patterns", someItems))],
-  FetchRequest: queuesOrPattern,
-  FetchBatchRequest: queuesOrPattern,
+  FetchRequest: ofFetch,
+  FetchBatchRequest: ofFetch,
   SetLimitKeyRequest: [when("rate", 0, withoutRate)],
-  AckRequest: [implies(hasArtifacts, completes)],
-  AckBatchItem: [implies(hasArtifacts, { properties: { agent_status: notUnfinished } })],
+  AckRequest: [resultOrError, implies(hasArtifacts, completes)],
+  AckBatchItem: [resultOrError, implies(hasArtifacts, { properties: { agent_status: notUnfinished } })],
   FailRequest: [when("final", true, { properties: { retry_after_ms: { type: "null" } } })],
   ReleaseRequest: [when("cancel", true, { properties: undelayed })],
   // The field has no format in its proto, because an age can be longer than the 366 days of other durations.
@@ -146,7 +148,7 @@ export const relations = {
     when("action", "move", given("move_to_queue")),
     when("action", "change_priority", given("priority")),
     when("unchanged", true, given("token")),
-    when("force", true, { required: ["action"], properties: { action: { const: "cancel" } } }),
+    when("force", true, { required: ["action"], properties: { action: { enum: ["cancel", "delete"] } } }),
     noEmptyCondition,
     { properties: { expected_count: { not: { enum: [0, "0"] } } } },
     implies(oneOf({ token: someText, filter: { type: "object" } }), {
@@ -175,6 +177,7 @@ export const relations = {
     whenGiven("batch", eachJob({ batch_id: { enum: ["", null] }, ...neverMerged })),
   ],
   CommitRequest: [
+    resultOrError,
     eachJob({ ...whole, ...dependent }),
     when("keep", true, { properties: { result: { type: "null" }, agent_status: { enum: ["", null] } } }),
   ],
