@@ -225,13 +225,14 @@ test("a retried parent does not wait for a child whose record is lost", async ()
   const steps = [{ name: "pay", kind: "call", child: { queue: "pay" } }];
   await rest.post("steps", { updates: [{ job_id: parent, fence, start: steps }] });
   const { job_id: child } = await rest.take("pay");
-  for (const id of [child, parent]) await rest.post(`fail/${id}`, { error: "no stock", final: true });
+  await rest.post(`fail/${child}`, { error: "no stock", final: true });
+  await rest.post(`fail/${parent}`, { error: "no stock", reason: "exhausted", failed_steps: ["pay"] });
   await backUp(server);
   damageArchive(server.dir, "no stock");
   await rest.post(`jobs/${parent}/retry`);
   await rest.take("order");
   for (let second = 0; second < 3; second++) await server.advance(1000);
-  // The record may still become readable, and the parent must not undo its work before that is ruled out.
+  // The record may still become readable, and the step must not fail before that is ruled out.
   expect((await rest.get(`jobs/${parent}/steps`)).json.steps).toMatchObject([{ state: "open" }]);
   for (let second = 0; second < 4; second++) await server.advance(1000);
   await expect

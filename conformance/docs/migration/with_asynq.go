@@ -405,7 +405,7 @@ func (c *Case) CheckResults() {
 		}
 		return job.SetResult(7)
 	})
-	c.reach(c.addTask(""), c.addJob("large"), "gone dead")
+	c.reach(c.addTask(""), c.addJob("large"), "gone completed")
 	jobID := c.addJob("")
 	c.reach(c.addTask(""), jobID, "gone completed")
 	c.advance(6 * day)

@@ -176,7 +176,7 @@ test("tasks ask only callers who may approve, and belong to the key that created
   await rest.post("steps", { updates: [{ job_id: id, fence, start }] });
   const child = await rest.take("research");
   await expect(operator.cancel(child.job_id)).rejects.toMatchObject({ code: -32602 });
-  await rest.post(`fail/${id}`, { error: "The paper is gone", final: true });
+  await rest.post(`fail/${id}`, { error: "The paper is gone", reason: "discarded" });
   expect(await operator.get(id)).toMatchObject({ status: "completed", result: { isError: true } });
 });
 

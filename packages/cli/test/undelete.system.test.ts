@@ -168,7 +168,7 @@ test("a backup file brings unfinished jobs back held, and only to its own cluste
   const filter = { hold_kind: ["undeleted"] };
   await whenFound(rest, filter, 1);
   expect((await rest.post("jobs/bulk", { action: "approve", filter })).json).toMatchObject({ affected: 1 });
-  expect(await rest.job(waiting)).toMatchObject({ state: "scheduled", step_count: 2 });
+  expect(await rest.job(waiting)).toMatchObject({ state: "waiting", step_count: 2 });
 });
 
 test("a job just below 12 MiB comes back, and a larger or expired one is left out with the reason", async () => {
@@ -254,7 +254,9 @@ test("a deleted order whose child has rolled back comes back, and can run again 
   await until(child, "cancelled");
 
   await undeleteAll();
-  await until(parent, "dead");
+  await until(parent, "parked");
+  await corvo(`cancel ${parent}`);
+  await until(parent, "cancelled");
   expect((await corvo(`retry ${parent}`)).err).toContain("--as-new");
   await corvo(`retry ${parent} --as-new`);
 

@@ -2,42 +2,52 @@
 
 import type { Seeder } from "./seeder.js";
 
-interface Write {
-  name: string;
-  run?: object;
-  wait?: object;
-  call?: object;
+/** A workflow that has completed one function, and then waits for all the steps in `open`. */
+interface Sample {
+  done: { name: string; result: object };
+  open: { name: string; kind: "wait" | "sleep" | "question" | "call"; wait?: object; child?: object }[];
 }
 
 const dayMs = 86_400_000;
-const done = (name: string, result: object): Write => ({ name, run: { result, duration_ms: 3 } });
-const signal = (name: string, signal: string): Write => ({ name, wait: { signals: [signal], timeout_ms: 7 * dayMs } });
+const signal = (name: string, signal: string) =>
+  ({ name, kind: "wait", wait: { signals: [signal], timeout_ms: 7 * dayMs } }) as const;
 
-/** Returns the steps of each queue's job with the number `n`. The job then waits for all of them that are open. */
-const stepsByQueue: Readonly<Record<string, (n: number) => Write[]>> = {
-  "orders.return": (n) => [
-    done("send-label", { label: `RET-${n}` }),
-    n % 110 === 0
-      ? { name: "approve-refund", wait: { question: `Refund $${420 + n} for return ${n}?`, timeout_ms: 2 * dayMs } }
-      : signal("parcel-received", "received"),
-  ],
-  "trials.onboard": (n) => [
-    done("send-welcome", { to: `user${n}@example.com` }),
-    n % 4 === 1
-      ? signal("confirm-email", "confirmed")
-      : { name: `reminder-${1 + (n % 3)}`, wait: { timeout_ms: dayMs } },
-  ],
-  "videos.publish": (n) => [
-    done("transcribe", { words: 1800 + n }),
-    ...["de", "fr", "es"].map((language, i) => ({
+/** Returns each queue's workflow with the number `n`. */
+const samples: Readonly<Record<string, (n: number) => Sample>> = {
+  "orders.return": (n) => {
+    const question = { question: `Refund $${420 + n} for return ${n}?`, timeout_ms: 2 * dayMs };
+    return {
+      done: { name: "send-label", result: { label: `RET-${n}` } },
+      open: [
+        n % 110 === 0
+          ? { name: "approve-refund", kind: "question", wait: question }
+          : signal("parcel-received", "received"),
+      ],
+    };
+  },
+  "trials.onboard": (n) => ({
+    done: { name: "send-welcome", result: { to: `user${n}@example.com` } },
+    open: [
+      n % 4 === 1
+        ? signal("confirm-email", "confirmed")
+        : { name: `reminder-${1 + (n % 3)}`, kind: "sleep", wait: { timeout_ms: dayMs } },
+    ],
+  }),
+  "videos.publish": (n) => ({
+    done: { name: "transcribe", result: { words: 1800 + n } },
+    open: ["de", "fr", "es"].map((language, i) => ({
       name: `translate/${i}`,
-      call: { job: { queue: "videos.translate", payload: { video: n, language } } },
+      kind: "call",
+      child: { queue: "videos.translate", payload: { video: n, language } },
     })),
-  ],
-  "videos.translate": (n) => [done("draft", { lines: 240 }), signal(`proofread-user${40 + (n % 9)}`, "proofread")],
+  }),
+  "videos.translate": (n) => ({
+    done: { name: "draft", result: { lines: 240 } },
+    open: [signal(`proofread-user${40 + (n % 9)}`, "proofread")],
+  }),
 };
 
-export const workflowQueues = Object.keys(stepsByQueue);
+export const workflowQueues = Object.keys(samples);
 
 /** Starts the workflows of one minute of the sample history, and returns the number of jobs. */
 export async function startWorkflows(seeder: Seeder, minute: number): Promise<number> {
@@ -59,11 +69,22 @@ export async function startWorkflows(seeder: Seeder, minute: number): Promise<nu
 async function runUntilWaiting(seeder: Seeder, minute: number, count: number): Promise<number> {
   const worker = { worker_id: "general-1", hostname: "general-1.example" };
   const { jobs = [] } = await seeder.call("fetchBatch", { queues: workflowQueues, ...worker, timeout: 60, count });
-  const updates = jobs.map(({ job_id, fence, queue, payload }, i) => {
-    const steps = stepsByQueue[queue]((payload as { n?: number }).n ?? minute + i);
-    const open = steps.filter(({ run }) => run === undefined).map(({ name }) => name);
-    return { job_id, fence, steps, suspend: { steps: open, count: open.length } };
+  if (jobs.length === 0) return 0;
+  const runs = jobs.map(({ job_id, fence, queue, payload }, i) => ({
+    lease: { job_id, fence },
+    ...samples[queue]((payload as { n?: number }).n ?? minute + i),
+  }));
+  const { results = [] } = await seeder.call("writeSteps", {
+    updates: runs.map(({ lease, done }) => ({ ...lease, start: [{ name: done.name, kind: "run" as const }] })),
   });
-  if (updates.length > 0) await seeder.call("writeSteps", { updates });
-  return updates.flatMap(({ steps }) => steps).filter(({ call }) => call).length;
+  await seeder.call("writeSteps", {
+    updates: runs.map(({ lease, done, open }, i) => ({
+      ...lease,
+      cursor: results[i].cursor,
+      finish: [{ ...done, run: 1 }],
+      start: open,
+      suspend: { count: open.length },
+    })),
+  });
+  return runs.flatMap(({ open }) => open).filter(({ child }) => child).length;
 }

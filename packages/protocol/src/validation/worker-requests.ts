@@ -27,6 +27,8 @@ const artifact = new readers.JobArtifactReader();
 const child = new readers.EnqueueRequestReader();
 
 function sourceViolation(r: readers.FetchRequestReader | readers.FetchBatchRequestReader): Violation | undefined {
+  // A fetch that finds no job never reaches the engine, which stores the grace period with the worker.
+  if (r.hasStopGraceMs && r.workerIdEnd === r.workerIdStart) return missing("worker_id");
   if (r.patternEnd > r.patternStart) return r.queuesCount > 0 ? conflict("pattern", "queues") : undefined;
   return r.queuesCount === 0 ? missing("queues") : undefined;
 }
