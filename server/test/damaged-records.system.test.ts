@@ -237,7 +237,7 @@ test("a retried parent does not wait for a child whose record is lost", async ()
   for (let second = 0; second < 4; second++) await server.advance(1000);
   await expect
     .poll(async () => (await rest.get(`jobs/${parent}/steps`)).json.steps)
-    .toMatchObject([{ state: "failed", error: expect.stringContaining(`${child} is damaged`) }]);
+    .toMatchObject([{ state: "failed", child_job_id: child, error: expect.stringContaining("damaged") }]);
 });
 
 test("an export leaves out and names a job that has died of a lost payload", async () => {

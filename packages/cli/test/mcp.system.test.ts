@@ -177,6 +177,7 @@ test("tasks ask only callers who may approve, and belong to the key that created
   const child = await rest.take("research");
   await expect(operator.cancel(child.job_id)).rejects.toMatchObject({ code: -32602 });
   await rest.post(`fail/${id}`, { error: "The paper is gone", reason: "discarded" });
+  await rest.post(`release/${child.job_id}`, { fence: child.fence }); // The job ends when its child has left its worker.
   expect(await operator.get(id)).toMatchObject({ status: "completed", result: { isError: true } });
 });
 
