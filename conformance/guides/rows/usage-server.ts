@@ -7,7 +7,7 @@ import { asRealProcess } from "../../corvo-command.js";
 import { root } from "../../deploy/programs.js";
 import { documented } from "../../test/cluster/nodes.js";
 import { firstNode, join as joinCluster, startNode } from "../cluster.js";
-import { type Reader, type Served, type ServedByProcess, until } from "../reader.js";
+import { type Reader, type Served, until } from "../reader.js";
 import { type Check, type GuideLine, type GuideSection, line, noted, ours } from "../row.js";
 
 /** The line that starts the server for all other lines. */
@@ -38,7 +38,7 @@ function flag(
 }
 
 const tunedFlags =
-  "--raft-store pebble --apply-multi-mode individual --fetch-poll-interval 10ms --stream-max-inflight 9 --stream-max-open 1 --stream-max-fps 4 --idle-fetch-sleep 600ms --snapshot-threshold 50 --retention 1s --retention-interval 1s --raft-max-pending 999 --raft-max-fetch-inflight 2";
+  "--raft-store pebble --apply-multi-mode individual --fetch-poll-interval 10ms --stream-max-inflight 9 --stream-max-open 1 --stream-max-fps 4 --idle-fetch-sleep 600ms --snapshot-threshold 50 --retention 1s --retention-interval 1s --raft-max-pending 999";
 /** One server with all these flags, to check all their effects. */
 const tuned = (reader: Reader): Promise<Served> =>
   reader.share("tuned", () => reader.startProcess(`bin/corvo server --data-dir data/tuned ${tunedFlags}`));
@@ -203,7 +203,10 @@ export const usageServer: readonly GuideSection[] = [
         "64",
         "fetches of one queue at a time",
         async (reader) => {
-          const { rest, process } = (await tuned(reader)) as ServedByProcess;
+          // The tuned server does not batch its writes, so on a fast disk it finishes each fetch before it reads the next.
+          const { rest, process } = await reader.startProcess(
+            "bin/corvo server --data-dir data/crowded --raft-max-fetch-inflight 2",
+          );
           const crowd = Array.from({ length: 40 });
           await Promise.all(crowd.map(() => rest.post("enqueue", { queue: "crowded" })));
           // The connections are open now. The server is paused while they send, so that it finds all fetches at once.
