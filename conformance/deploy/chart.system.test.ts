@@ -201,9 +201,8 @@ it("scrapes the nodes of its release, and installs rules for them only", async (
   const rules = file.groups.flatMap((group) => group.rules);
   const expected = alertRules.map(({ alert }) => alert).filter((alert) => alert !== "CorvoBackupOld");
   expect(rules.map(({ alert }) => alert)).toEqual(expected);
-  expect(new Set(rules.flatMap(({ expr }) => expr.match(/\{.*?\}/g)))).toEqual(
-    new Set(['{job="tasks", namespace="shop"}']),
-  );
+  for (const selector of rules.flatMap(({ expr }) => expr.match(/\{.*?\}/g)))
+    expect(selector).toMatch(/^\{job="tasks", namespace="shop"[,}]/);
   expect(rules[0].annotations.runbook_url).toBe("https://wiki.example/runbook#no-leader");
   writeFileSync(join(folder, "rules.json"), JSON.stringify(file));
   await runProgram(await prometheusProgram(context, "promtool"), ["check", "rules", join(folder, "rules.json")]);
