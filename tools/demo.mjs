@@ -79,7 +79,7 @@ async function demo(values) {
     const nodes = await Nodes.start(count, home, children, flags);
     const url = nodes.urls.join(",");
     const notes = Array.from({ length: workers }, (_, i) => join(home, `worker-${i}.notes`));
-    const client = connect({ url, timeoutMs: 60_000, tries: 1000 });
+    const client = connect({ url, requestTimeoutMs: 60_000, tries: 1000 });
     producer = new Producer(nodes.urls);
     const progress = new Progress();
     const run = { jobs, count, completed: 0, kills: [] };

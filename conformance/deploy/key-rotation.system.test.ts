@@ -36,7 +36,7 @@ test("rotating the cluster key behind a TCP proxy loses no job, and locks out th
   await Promise.all(nodes.map((node) => node.start({ CORVO_CLUSTER_KEY: oldKey })));
   await waitForVoters();
 
-  const client = connect({ url, followLeader: false, timeoutMs: 180_000, tries: 1000 });
+  const client = connect({ url, followLeader: false, requestTimeoutMs: 180_000, tries: 1000 });
   onTestFinished(() => client.close());
   const acknowledged: string[] = [];
   const enqueue = async () => acknowledged.push((await client.enqueue("payments", {})).id);

@@ -9,7 +9,7 @@ import corvo
 
 @asynccontextmanager
 async def lifespan(app: FastAPI):
-    async with corvo.connect(timeout=5) as client:
+    async with corvo.connect(request_timeout=5) as client:
         yield {"corvo": client}
 
 

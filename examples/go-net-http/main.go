@@ -20,7 +20,7 @@ func main() {
 	isWorker := flag.Bool("worker", false, "run jobs instead of serving HTTP")
 	flag.Parse()
 
-	client, err := corvo.Connect(corvo.WithTimeout(5 * time.Second))
+	client, err := corvo.Connect(corvo.WithRequestTimeout(5 * time.Second))
 	if err != nil {
 		log.Fatal(err)
 	}

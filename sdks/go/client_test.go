@@ -16,7 +16,7 @@ import (
 
 func TestConnectRefusesOptions(t *testing.T) {
 	for field, option := range map[string]corvo.ClientOption{
-		"url": corvo.WithURL("localhost"), "timeout": corvo.WithTimeout(0), "tries": corvo.WithTries(0),
+		"url": corvo.WithURL("localhost"), "request_timeout": corvo.WithRequestTimeout(0), "tries": corvo.WithTries(0),
 		"transport": corvo.WithTransport("http3"), "namespace": corvo.WithNamespace(""),
 	} {
 		_, err := corvo.Connect(option)

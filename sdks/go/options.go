@@ -58,7 +58,7 @@ func (o *clientOptions) check() error {
 		return invalid("namespace", "(CORVO_NAMESPACE) is empty; name a namespace, or leave it unset")
 	}
 	if o.Timeout < time.Millisecond {
-		return invalid("timeout", fmt.Sprintf("must be at least 1ms, not %v", o.Timeout))
+		return invalid("request_timeout", fmt.Sprintf("must be at least 1ms, not %v", o.Timeout))
 	}
 	if o.transport != TransportAuto && o.transport != TransportHTTP1 {
 		return invalid("transport", fmt.Sprintf(`(CORVO_TRANSPORT) must be "auto" or "http1", not %q`, o.transport))
@@ -137,9 +137,11 @@ func WithRoundTripper(roundTripper http.RoundTripper) ClientOption {
 	return func(o *clientOptions) { o.RoundTripper = roundTripper }
 }
 
-// WithTimeout sets the time limit for a call, including its retries. If the call's context has a deadline, that
+// WithRequestTimeout sets how long a call may take, including its retries. If the call's context has a deadline, that
 // deadline applies instead. The minimum is 1ms. Default: 30s.
-func WithTimeout(d time.Duration) ClientOption { return func(o *clientOptions) { o.Timeout = d } }
+func WithRequestTimeout(d time.Duration) ClientOption {
+	return func(o *clientOptions) { o.Timeout = d }
+}
 
 // WithTries sets how many times a request is tried at most. Use 1 to turn retries off. Default: 30, which is enough for
 // about a minute, so that the call's time limit normally ends the retries.

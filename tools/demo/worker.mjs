@@ -6,7 +6,7 @@ import { digest } from "./deliveries.mjs";
 import { ordersQueue, runStep } from "./orders.mjs";
 
 const [url, notes, number] = process.argv.slice(2);
-const client = connect({ url, timeoutMs: 60_000, tries: 1000 });
+const client = connect({ url, requestTimeoutMs: 60_000, tries: 1000 });
 const out = createWriteStream(notes, { flags: "a" });
 const worker = new Worker(client, {
   concurrency: 64,

@@ -75,7 +75,7 @@
 
 - name: without a server a call fails in its time, and says that the outcome is unknown
   steps:
-    - connect: { client: hasty, timeoutMs: 300 }
+    - connect: { client: hasty, requestTimeoutMs: 300 }
     - net: { down: true }
     - enqueue: { client: hasty, queue: =q, payload: 1 }
       fails: UNAVAILABLE|TIMEOUT

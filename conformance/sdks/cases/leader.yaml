@@ -20,7 +20,7 @@
     - follower:
       as: follower
     - leaderUrl: $url
-    - connect: { client: app, url: $follower.url, tries: 1, timeoutMs: 10000 }
+    - connect: { client: app, url: $follower.url, tries: 1, requestTimeoutMs: 10000 }
     - enqueue: { client: app, queue: =q, payload: 1 }
       as: job
     - enqueue: { client: app, queue: =other, payload: 2 }
@@ -70,7 +70,7 @@
     - proxy: { program: haproxy, http2Upstream: $http2, direct: true }
       as: proxy
     - net: $net
-    - connect: { client: app, url: $proxy.url, tries: 1, timeoutMs: 6000 }
+    - connect: { client: app, url: $proxy.url, tries: 1, requestTimeoutMs: 6000 }
     - work: { worker: =w, client: app, handlers: [{ queue: =q, echo: true }] }
     - &enqueue
       enqueueEach: { client: app, jobs: [{ $times: 5, queue: =q, payload: { n: $i }, options: { maxAttempts: 1 } }] }

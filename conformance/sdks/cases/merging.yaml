@@ -40,7 +40,7 @@
 
 - name: "a caller that {what} does not disturb the others"
   each:
-    - { what: runs out of time, impatient: { queue: =other, payload: 0, timeoutMs: 50 }, reason: TIMEOUT }
+    - { what: runs out of time, impatient: { queue: =other, payload: 0, requestTimeoutMs: 50 }, reason: TIMEOUT }
     - { what: aborts, impatient: { queue: =other, payload: 0, abortAfterMs: 50 }, reason: ABORTED }
   steps:
     - enqueue: { queue: =warm, payload: 0 }

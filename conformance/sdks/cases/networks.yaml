@@ -22,7 +22,7 @@
     - serveAt: 127.0.0.2
       as: server
     - process: { resolves: true }
-    - connect: { url: "http://${server.name}:${server.port}", timeoutMs: 5000 }
+    - connect: { url: "http://${server.name}:${server.port}", requestTimeoutMs: 5000 }
     - work: { worker: =w, handlers: [{ queue: =q, echo: true }] }
     - enqueue: { queue: =q, payload: { n: 1 } }
     - event: { event: started, worker: =w }

@@ -85,7 +85,7 @@ async function prepareWorkers(folder: string) {
 test("an order is charged once and shipped, unless it is refused or cancelled, and then it is refunded once", async () => {
   const nodes = await threeVoters();
   const url = nodes.map((node) => node.url).join();
-  const corvo = connect({ url, timeoutMs: 120_000 });
+  const corvo = connect({ url, requestTimeoutMs: 120_000 });
   onTestFinished(() => corvo.close());
 
   const ids: Promise<string>[] = [];

@@ -37,7 +37,7 @@ function findRepeatedSteps(journal: string[][], runs: number): string[] {
 test("every result is right, no recorded step runs again, and no signal or wake-up is lost", async () => {
   const nodes = await threeVoters(undefined, shortProof ? documentedWithoutSearch : documented);
   const env = { CORVO_SERVER: nodes.map(({ url }) => url).join(), JOURNAL: join(nodes[0].folder, "journal") };
-  const corvo = connect({ url: env.CORVO_SERVER, timeoutMs: 120_000 });
+  const corvo = connect({ url: env.CORVO_SERVER, requestTimeoutMs: 120_000 });
   onTestFinished(() => corvo.close());
   const workers = [1, 2].map(() => startScript(join(import.meta.dirname, "steps-worker.mjs"), env));
   const completed = async (queue: string) => (await corvo.queues()).find(({ name }) => name === queue)?.completed ?? 0;

@@ -18,7 +18,7 @@ export const backlogPayload = (n: number): string => textOf(`backlog ${n}`, payl
 
 /** Enqueues the whole backlog in order. */
 export async function addBacklog(url: string): Promise<void> {
-  const client = connect({ url, timeoutMs: 120_000 });
+  const client = connect({ url, requestTimeoutMs: 120_000 });
   try {
     for (let n = 0; n < backlogJobs; n += jobsPerCall) {
       const length = Math.min(jobsPerCall, backlogJobs - n);
@@ -31,7 +31,7 @@ export async function addBacklog(url: string): Promise<void> {
 
 /** Completes the jobs with the numbers from `from` up to `to`, and checks that they arrive in order and unchanged. */
 export async function drainBacklog(url: string, from = 0, to = backlogJobs): Promise<void> {
-  const client = connect({ url, timeoutMs: 120_000 });
+  const client = connect({ url, requestTimeoutMs: 120_000 });
   try {
     const pending = async () => (await client.queues()).find(({ name }) => name === queue)?.pending;
     expect(await pending()).toBe(backlogJobs - from);

@@ -32,7 +32,7 @@ export async function crash(dir: string, history: History, random: () => number,
   );
   const ready = await server.line(/corvo server ready.* bind=(\S+)/).catch(() => undefined);
   if (ready !== undefined) {
-    const client = connect({ url: `http://${ready[1]}`, tries: 1, timeoutMs: 60_000 });
+    const client = connect({ url: `http://${ready[1]}`, tries: 1, requestTimeoutMs: 60_000 });
     const [wanted, delayMs] = [history.jobs.size + 1 + random() * 100, afterMs + random() * 50];
     const loaded = load(client, history, random, server.exit);
     // Only a clean stop passes the failpoints that begin with "stop-".

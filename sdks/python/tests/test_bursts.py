@@ -71,7 +71,7 @@ async def test_jobs_go_alone_if_a_proxy_rejects_their_frame() -> None:
 async def test_a_job_that_may_succeed_later_is_retried_alone(client: corvo.Client, queue: str) -> None:
     await client.enqueue(queue, 0)
     await client.set_depth_limit(queue, 1)
-    patient = client.with_options(tries=1_000, timeout=60)
+    patient = client.with_options(tries=1_000, request_timeout=60)
     first, full, other = (asyncio.create_task(patient.enqueue(name, 1)) for name in (f"{queue}-a", queue, f"{queue}-b"))
     await asyncio.gather(first, other)
     assert not full.done()
@@ -99,13 +99,13 @@ async def test_calls_wait_for_a_connection_within_their_timeout_but_those_of_lea
         return pb.GetServerInfoResponse()  # an empty message fits every method
 
     with FakeServer(answer, passes_info=True) as url:
-        async with corvo.connect(url, timeout=60) as client:
+        async with corvo.connect(url, request_timeout=60) as client:
             calls = asyncio.gather(*(client.server_info() for _ in range(50)))
             await until(lambda: len(arrived) >= 32)
             await client.release("job_1")
             await client.fetch(["q"])
             with pytest.raises(corvo.CallTimeoutError, match="32 other calls"):
-                await client.with_options(timeout=0.01).server_info()
+                await client.with_options(request_timeout=0.01).server_info()
             assert arrived.count("GetServerInfo") == 32
             answers.set()
             await calls

@@ -56,7 +56,7 @@ async def test_many_calls_share_one_stream(client: corvo.Client, queue: str, str
     async def double(task: int) -> int:
         return task * 2
 
-    patient = client.with_options(timeout=120)
+    patient = client.with_options(request_timeout=120)
     calls = asyncio.gather(*(patient.call(double, n, timeout=120) for n in range(count)))
     await until(lambda: len(client._job_waiters._waiters) == count, 120)
     async with corvo.Worker(client, [double], concurrency=200):

@@ -48,11 +48,11 @@ async def test_calls_that_share_a_lookup_time_out_and_are_cancelled_alone() -> N
         return answers.wait(60) and INFO if method == "GetServerInfo" else accept(method, request)
 
     with FakeServer(answer, passes_info=True) as url:
-        async with corvo.connect(url, timeout=60) as client:
+        async with corvo.connect(url, request_timeout=60) as client:
             first, second = (asyncio.create_task(client.enqueue("q", i)) for i in range(2))
             await until(lambda: bool(methods))
             with pytest.raises(corvo.CallTimeoutError):
-                await client.with_options(timeout=0.01).enqueue("q", 2)
+                await client.with_options(request_timeout=0.01).enqueue("q", 2)
             first.cancel()
             await asyncio.wait([first])
             answers.set()

@@ -30,7 +30,10 @@ async def test_workers_survive_kill_9_of_their_server(mortal: RealServer) -> Non
         return number
 
     events = Events()
-    async with corvo.connect(mortal.url, tries=1_000, timeout=120) as client, corvo.connect(mortal.url) as other:
+    async with (
+        corvo.connect(mortal.url, tries=1_000, request_timeout=120) as client,
+        corvo.connect(mortal.url) as other,
+    ):
         workers = [
             corvo.Worker(own, [ride], concurrency=16, prefetch=16, lease=3, on_event=events) for own in (client, other)
         ]

@@ -91,7 +91,7 @@ monkey.patch_all()
 import sys, corvo
 tls = corvo.Tls(ca=open(sys.argv[2], "rb").read())
 try:
-    corvo.connect_sync(sys.argv[1], tls=tls, timeout=2).enqueue_many([corvo.add("q", "x" * 250_000)] * 60)
+    corvo.connect_sync(sys.argv[1], tls=tls, request_timeout=2).enqueue_many([corvo.add("q", "x" * 250_000)] * 60)
 except corvo.CallTimeoutError:
     print("timed out")
 """

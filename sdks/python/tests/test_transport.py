@@ -138,7 +138,7 @@ async def test_a_host_name_is_resolved_within_the_timeout_and_without_the_defaul
     monkeypatch.setattr(loop, "run_in_executor", lambda *_: pytest.fail("all of its threads may be busy"))
     async with corvo.connect(server.url.replace("127.0.0.1", "localhost")) as client:
         with pytest.raises(corvo.CallTimeoutError):
-            await client.with_options(timeout=0.01).server_version()
+            await client.with_options(request_timeout=0.01).server_version()
         has_dns.set()
         assert await client.server_version()
 

@@ -39,8 +39,8 @@ export function connectWeb(options: ConnectWebOptions): CorvoClient {
     useBinaryFormat: true, // in JSON a message may be twice as large, and has a smaller limit
     interceptors: [identify(identity)],
   });
-  const { timeoutMs, tries, backoff } = options;
-  return new CorvoClient({ timeoutMs, tries, backoff, transport, onClose: identity.cancel });
+  const { requestTimeoutMs, tries, backoff } = options;
+  return new CorvoClient({ requestTimeoutMs, tries, backoff, transport, onClose: identity.cancel });
 }
 
 /**

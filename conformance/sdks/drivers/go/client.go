@@ -15,7 +15,8 @@ import (
 type args struct {
 	Client string
 	newJob
-	Callback *newJob
+	Callback  *newJob
+	TimeoutMs float64
 
 	ID, Name, Note, Reason, Action, Cron, OnExceed string
 	IDs                                            []string
@@ -103,8 +104,8 @@ func enqueueOne(ctx context.Context, c *corvo.Client, job newJob, options []corv
 	if job.AbortAfterMs != nil {
 		defer time.AfterFunc(ms(*job.AbortAfterMs), cancel).Stop()
 	}
-	if job.TimeoutMs > 0 {
-		ctx, cancel = context.WithTimeout(ctx, ms(job.TimeoutMs))
+	if job.RequestTimeoutMs > 0 {
+		ctx, cancel = context.WithTimeout(ctx, ms(job.RequestTimeoutMs))
 		defer cancel()
 	}
 	added, err := c.Enqueue(ctx, payload(job.Queue, job.Payload), options...)

@@ -259,7 +259,7 @@ func withRun(do func(r *run, a workerArgs) (any, error)) func(d *driver, raw jso
 func (d *driver) connect(raw json.RawMessage) (any, error) {
 	var a struct {
 		Client, URL, APIKey string
-		TimeoutMs           *float64
+		RequestTimeoutMs    *float64
 		Tries               *float64
 		Transport           *corvo.Transport
 		FollowLeader        *bool
@@ -274,8 +274,8 @@ func (d *driver) connect(raw json.RawMessage) (any, error) {
 	if a.APIKey != "" {
 		options = append(options, corvo.WithAPIKey(a.APIKey))
 	}
-	if a.TimeoutMs != nil {
-		options = append(options, corvo.WithTimeout(ms(*a.TimeoutMs)))
+	if a.RequestTimeoutMs != nil {
+		options = append(options, corvo.WithRequestTimeout(ms(*a.RequestTimeoutMs)))
 	}
 	if a.Tries != nil {
 		options = append(options, corvo.WithTries(whole("tries", *a.Tries)))

@@ -50,7 +50,7 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
 
     async def connect(args: Args) -> None:
         url, api_key = args.get("url"), args.get("apiKey")
-        words = given(args, "timeoutMs", "tries", "transport", "followLeader")
+        words = given(args, "requestTimeoutMs", "tries", "transport", "followLeader")
         clients[args.get("client", "main")] = corvo.connect(url, api_key=api_key, **words)
 
     async def close(args: Args) -> None:
@@ -61,7 +61,7 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
 
     async def enqueue_each(args: Args) -> Args:
         async def outcome(job: Args) -> Args:
-            own = client(args).with_options(**given(job, "timeoutMs")) if "timeoutMs" in job else client(args)
+            own = client(args).with_options(**given(job, "requestTimeoutMs"))
             try:
                 async with asyncio.timeout(given(job, "abortAfterMs").get("abort_after")) as abort:
                     return added(await own.enqueue(job["queue"], job.get("payload"), **options(job.get("options"))))

@@ -38,10 +38,10 @@ function later(one: Args | undefined): FollowUp | undefined {
 export const newJob = ({ queue, payload, options }: Args) => ({ job: queue, payload, options: optionsOf(options) });
 const lease = ({ fence, ...others }: Args) => ({ ...others, ...(fence && { fence: Number(fence) }) });
 
-async function enqueueAlone(client: CorvoClient, { queue, payload, options, timeoutMs, abortAfterMs }: Args) {
+async function enqueueAlone(client: CorvoClient, { queue, payload, options, requestTimeoutMs, abortAfterMs }: Args) {
   const signal = abortAfterMs === undefined ? undefined : AbortSignal.timeout(abortAfterMs);
   try {
-    return await client.enqueue(queue, payload, { ...optionsOf(options), timeoutMs, signal });
+    return await client.enqueue(queue, payload, { ...optionsOf(options), requestTimeoutMs, signal });
   } catch (thrown) {
     const isAborted = signal?.aborted && (thrown as Error).cause === signal.reason;
     return { error: isAborted ? { reason: "ABORTED" } : described(thrown) };

@@ -92,7 +92,7 @@ func doubling(t *testing.T, client *corvo.Client, queue string) {
 func TestManyCallsAtOnce(t *testing.T) {
 	calls := Scaled(100, 5_000)
 	other, queue := Connect(t)
-	client := ConnectTo(t, servertest.Shared(t).URL, corvo.WithTimeout(10*time.Minute))
+	client := ConnectTo(t, servertest.Shared(t).URL, corvo.WithRequestTimeout(10*time.Minute))
 	ctx := t.Context()
 	var all sync.WaitGroup
 	var failed atomic.Int64

@@ -31,7 +31,7 @@ func TestAHostThatIsGoneIsLeft(t *testing.T) {
 	others.Protocols.SetUnencryptedHTTP2(true)
 	t.Cleanup(others.CloseIdleConnections)
 	network := corvo.WithRoundTripper(lostHost{"127.0.0.1:1", others})
-	client := ConnectTo(t, "http://127.0.0.1:1,"+servertest.Shared(t).URL, network, corvo.WithTimeout(20*time.Second))
+	client := ConnectTo(t, "http://127.0.0.1:1,"+servertest.Shared(t).URL, network, corvo.WithRequestTimeout(20*time.Second))
 	_, err := admin.New(client).ServerInfo(t.Context())
 	Must(t, err)
 }

@@ -76,7 +76,7 @@ def signals_of(log: Path, result) -> list[str]:
     return [line.removeprefix(prefix) for line in log.read_text().splitlines() if line.startswith(prefix)]
 
 
-@pytest.mark.parametrize(("options", "limit"), [({}, 10), ({"timeout": 60}, 60)])
+@pytest.mark.parametrize(("options", "limit"), [({}, 10), ({"request_timeout": 60}, 60)])
 def test_an_enqueue_gives_up_after_ten_seconds_by_default(tasks, monkeypatch, options, limit) -> None:
     limits = []
 

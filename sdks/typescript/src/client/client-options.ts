@@ -9,11 +9,11 @@ import type { Enqueuer } from "./enqueuer.js";
 
 /** How the client retries requests that fail because of the network or an unavailable server. */
 export interface RetryOptions {
-  /** The time limit for a call, including its retries, in ms. `fetch` adds its `waitMs` to it. Default: 30,000. */
-  timeoutMs?: number;
+  /** How long a call may take, including its retries, in ms. `fetch` adds its `waitMs` to it. Default: 30,000. */
+  requestTimeoutMs?: number;
   /**
    * How many times a request is tried at most. Use 1 to turn retries off. Default: 30, which is enough for about
-   * a minute, so that `timeoutMs` normally ends the retries. Raise both to outlast a longer outage.
+   * a minute, so that `requestTimeoutMs` normally ends the retries. Raise both to outlast a longer outage.
    */
   tries?: number;
   /** How long the client waits between two tries of a request. */

@@ -176,7 +176,7 @@ export class CorvoClient extends ClientBase {
   async call<Payload, Result>(
     job: JobDefinition<Payload, Result, unknown> | string,
     payload: NoInfer<Payload>,
-    options: EnqueueOptions & ChangeOptions = {},
+    options: EnqueueOptions & ChangeOptions & { timeoutMs?: number } = {},
   ): Promise<Result> {
     const { timeoutMs, ...others } = options;
     const late = timeoutMs === undefined ? undefined : AbortSignal.timeout(checkedMs("timeoutMs", timeoutMs));

@@ -120,7 +120,7 @@ test("a server that says nothing: the time is over when it is over", async () =>
   const silent = createServer((socket) => sockets.push(socket)).listen(0, "127.0.0.1");
   await once(silent, "listening");
   const waiting = connect({ url: `http://127.0.0.1:${(silent.address() as { port: number }).port}` });
-  expect(await refused(waiting.enqueue("silent", 1, { timeoutMs: 100 }))).toMatchObject({
+  expect(await refused(waiting.enqueue("silent", 1, { requestTimeoutMs: 100 }))).toMatchObject({
     reason: "TIMEOUT",
     outcomeUnknown: true,
   });

@@ -19,7 +19,7 @@ import type { ClientOptions, RetryOptions } from "./client-options.js";
 import type { Enqueuer } from "./enqueuer.js";
 import { ServerCheck } from "./server-check.js";
 
-export const retryOptionNames: OptionNames<RetryOptions> = { timeoutMs: true, tries: true, backoff: true };
+export const retryOptionNames: OptionNames<RetryOptions> = { requestTimeoutMs: true, tries: true, backoff: true };
 const clientOptionNames: OptionNames<ClientOptions> = {
   ...retryOptionNames,
   transport: true,
@@ -45,7 +45,7 @@ export class Connection {
     readonly batches: Client<typeof BatchService>;
   };
   readonly backoff: Backoff;
-  protected readonly timeoutMs: number;
+  protected readonly requestTimeoutMs: number;
   /** Aborted when the client is closed. */
   protected readonly life = new AbortController();
   /** Lets parts of the client, such as `schedules`, send requests with the same retry policy. */
@@ -59,7 +59,7 @@ export class Connection {
       const requestId = options.requestId ?? newRequestId();
       return this.repeat(options, (wireOptions) => call(wireOptions, requestId));
     },
-    checkServer: ({ timeoutMs, signal }) => this.serverCheck.pass(this.limitMs(timeoutMs), signal),
+    checkServer: ({ requestTimeoutMs, signal }) => this.serverCheck.pass(this.limitMs(requestTimeoutMs), signal),
   };
   /** @internal */
   protected readonly serverCheck = new ServerCheck((options) =>
@@ -91,7 +91,7 @@ export class Connection {
       explain: stub(ExplainService),
       batches: stub(BatchService),
     };
-    this.timeoutMs = checkedMs("timeoutMs", options.timeoutMs ?? 30_000);
+    this.requestTimeoutMs = checkedMs("requestTimeoutMs", options.requestTimeoutMs ?? 30_000);
     this.tries = options.tries ?? 30;
     this.backoff = {
       baseMs: checkedMs("backoff.baseMs", options.backoff?.baseMs ?? defaultBackoff.baseMs, 0),
@@ -123,13 +123,16 @@ export class Connection {
 
   /** Returns the time limit of a call. */
   protected limitMs(given: number | undefined): number {
-    return given === undefined ? this.timeoutMs : checkedMs("timeoutMs", given);
+    return given === undefined ? this.requestTimeoutMs : checkedMs("requestTimeoutMs", given);
   }
 
-  protected repeat<T>({ signal, timeoutMs }: CallOptions, call: (options: WireOptions) => Promise<T>): Promise<T> {
+  protected repeat<T>(
+    { signal, requestTimeoutMs }: CallOptions,
+    call: (options: WireOptions) => Promise<T>,
+  ): Promise<T> {
     if (this.life.signal.aborted) return Promise.reject(cancelled(this.life.signal.reason));
     return repeat(call, {
-      timeoutMs: this.limitMs(timeoutMs),
+      timeoutMs: this.limitMs(requestTimeoutMs),
       tries: this.tries,
       backoff: this.backoff,
       signal,

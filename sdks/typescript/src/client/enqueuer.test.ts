@@ -101,7 +101,7 @@ test("a frame is resent unchanged if its stream was ended with an error, because
       throw new CorvoError("the server is shutting down", shuttingDown);
     },
   );
-  await client.enqueue("q", 1, { timeoutMs: 5_000 });
+  await client.enqueue("q", 1, { requestTimeoutMs: 5_000 });
   expect(retryIds).toEqual(Array(3).fill(retryIds[0]));
 });
 
@@ -130,7 +130,7 @@ test("a job whose caller was told that nothing happened is never sent again", as
   const frameError = { ...overloaded, retryAfterMs: 20_000 };
   const { client, enqueue, contents } = setUp(() => ({ frameError }));
   const patient = enqueue(2);
-  expect(await enqueue(1, { timeoutMs: 19_000 })).toBe("OVERLOADED");
+  expect(await enqueue(1, { requestTimeoutMs: 19_000 })).toBe("OVERLOADED");
   client.close();
   expect(await patient).toBe("CANCELLED?");
   expect(contents()).toEqual(["2,1"]);
@@ -153,7 +153,7 @@ test("each caller has its own time limit, and a frame is cancelled when its last
     return never(signal).finally(cancelled.open);
   });
   const patient = enqueue(1, { signal: abort.signal });
-  expect(await enqueue(2, { timeoutMs: 20 })).toBe("TIMEOUT?");
+  expect(await enqueue(2, { requestTimeoutMs: 20 })).toBe("TIMEOUT?");
   await arrived.promise;
   abort.abort();
   expect(await patient).toBe("CANCELLED?");

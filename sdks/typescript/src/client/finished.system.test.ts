@@ -53,8 +53,8 @@ test.each(["clearQueue", "destroyQueue"] as const)("finished: rejects when %s ta
 
 describe("the stream that waiters share", () => {
   /** `other` is a second client. `streams`: the signals of the client's subscriptions. `reads`: of jobs, answered. */
-  async function started(timeoutMs?: number) {
-    const [client, other] = [connect({ url: server.url, timeoutMs }), connect({ url: server.url })];
+  async function started(requestTimeoutMs?: number) {
+    const [client, other] = [connect({ url: server.url, requestTimeoutMs }), connect({ url: server.url })];
     onTestFinished(() => {
       client.close();
       other.close();

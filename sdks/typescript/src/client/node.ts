@@ -76,8 +76,8 @@ export function connect(options: ConnectOptions = {}): CorvoClient {
     return typeof options.bearerToken === "function" ? undefined : new Enqueuer(routes, policy);
   };
   const node = { connecting, routes, openEnqueuer };
-  const { timeoutMs, tries, backoff } = options;
-  return new CorvoClient({ timeoutMs, tries, backoff, transport: routes.transport, node, onClose: close });
+  const { requestTimeoutMs, tries, backoff } = options;
+  return new CorvoClient({ requestTimeoutMs, tries, backoff, transport: routes.transport, node, onClose: close });
 }
 
 /** Returns the option, or else the variable, or else the first of the allowed values. */

@@ -99,7 +99,7 @@ export class Search extends SearchBase {
 
   /**
    * Iterates over all matching jobs, newest first, and loads them page by page. `pageSize` is 1 to 1,000, and 200 by
-   * default. A search of payloads goes on for as long as it takes, and `timeoutMs` applies to each request.
+   * default. A search of payloads goes on for as long as it takes, and `requestTimeoutMs` applies to each request.
    *
    * If the search needs payloads that are damaged on the server's disk, it first yields all other matches. It then passes
    * those jobs' IDs to `onDamaged`, or throws a `DATA_LOST` error if you have not set that.
@@ -152,9 +152,9 @@ export class Search extends SearchBase {
    * Checks an expected count of 0, which the server takes for no check. A filter is replaced with its preview, so that
    * jobs that start to match after the check stay unchanged.
    */
-  private async expectNoJobs(action: BulkAction, which: Selection, { signal, timeoutMs }: CallOptions) {
+  private async expectNoJobs(action: BulkAction, which: Selection, { signal, requestTimeoutMs }: CallOptions) {
     const isFilter = !Array.isArray(which) && !("token" in which);
-    const fixed = isFilter ? await this.preview(action, which as JobFilter, { signal, timeoutMs }) : which;
+    const fixed = isFilter ? await this.preview(action, which as JobFilter, { signal, requestTimeoutMs }) : which;
     const count = Array.isArray(fixed) ? fixed.length : (fixed as { count?: number }).count;
     if (count === undefined)
       throw new TypeError("An expectedCount of 0 cannot be checked with a token alone. Pass the whole preview.");

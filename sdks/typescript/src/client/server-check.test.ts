@@ -25,7 +25,7 @@ function serverWith(answer: () => Promise<string[]> | string[]) {
 
 test("the first enqueues share one lookup and keep their order, whatever their options", async () => {
   const { client, received } = serverWith(() => ["flow"]);
-  const options = [{ timeoutMs: 60_000 }, {}, { signal: new AbortController().signal }];
+  const options = [{ requestTimeoutMs: 60_000 }, {}, { signal: new AbortController().signal }];
   const payloads = Array.from({ length: 50 }, (_, i) => i);
   await Promise.all(payloads.map((i) => client.enqueue("q", i, options[i % 3])));
   await client.enqueue("q", "later");
@@ -39,7 +39,7 @@ test("a call that waits for the lookup has its own time limit and signal", async
   const asking = client.enqueue("q", 1, { signal: abort.signal });
   const aborted = client.enqueue("q", 2, { signal: abort.signal });
   const patient = client.enqueue("q", 3);
-  await expect(client.enqueue("q", 4, { timeoutMs: 20 })).rejects.toMatchObject({ reason: "TIMEOUT" });
+  await expect(client.enqueue("q", 4, { requestTimeoutMs: 20 })).rejects.toMatchObject({ reason: "TIMEOUT" });
   abort.abort();
   await Promise.all([asking, aborted].map((call) => expect(call).rejects.toMatchObject({ reason: "CANCELLED" })));
   answered.open();

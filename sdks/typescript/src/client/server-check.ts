@@ -26,7 +26,7 @@ export class ServerCheck {
     const leftMs = () => Math.max(1, untilMs - performance.now());
     const turn = new AbortController();
     const before = (isWorkerd ? Promise.resolve() : this.line).then(() => turn.abort());
-    const check = pause(timeoutMs, signal, turn.signal).then(() => this.check({ signal, timeoutMs: leftMs() }));
+    const check = pause(timeoutMs, signal, turn.signal).then(() => this.check({ signal, requestTimeoutMs: leftMs() }));
     this.line = before.then(() => check).catch(() => {});
     this.waiting++;
     return check.then(leftMs).finally(() => this.waiting--);

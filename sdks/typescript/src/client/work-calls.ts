@@ -109,13 +109,13 @@ export class WorkCalls extends Connection {
     if (isTracing()) traced([request]);
     const { signal } = options;
     const timeoutMs = this.serverCheck.isDone
-      ? this.limitMs(options.timeoutMs)
+      ? this.limitMs(options.requestTimeoutMs)
       : await this.caller.checkServer(options);
     if (this.enqueuer && canShareFrame(request))
       return (await this.enqueuer.add(request, timeoutMs, signal)) as Enqueued<Result>;
     await this.messagesOf([request], options);
     request.requestId = options.requestId ?? newRequestId();
-    const answer = await this.repeat({ signal, timeoutMs }, (o) =>
+    const answer = await this.repeat({ signal, requestTimeoutMs: timeoutMs }, (o) =>
       this.rpc.worker.enqueue(request, o).then(this.withIds),
     );
     const status = answer.status as Enqueued["status"];
@@ -234,8 +234,8 @@ export class WorkCalls extends Connection {
     // The server stops waiting 50 ms before the deadline. If it needs longer than that to lease the jobs, the request
     // times out. The retry then gets more time, and returns the jobs that were leased.
     let marginMs = 50;
-    const timeoutMs = (options.timeoutMs ?? this.timeoutMs) + waitMs;
-    const answer = await this.repeat({ signal: options.signal, timeoutMs }, (o) => {
+    const requestTimeoutMs = (options.requestTimeoutMs ?? this.requestTimeoutMs) + waitMs;
+    const answer = await this.repeat({ signal: options.signal, requestTimeoutMs }, (o) => {
       const deadlineMs = waitMs < longestMs ? Math.ceil(waitMs) + marginMs : undefined;
       const contextValues = createContextValues().set(serverTimeoutMs, deadlineMs);
       return this.rpc.worker.fetchBatch(request, { ...o, contextValues }).catch((thrown) => {

@@ -8,8 +8,8 @@ import type { OptionNames } from "./option-names.js";
 export interface CallOptions {
   /** Aborts the call, which then rejects with the reason `CANCELLED`. The request may already have taken effect. */
   signal?: AbortSignal;
-  /** The time limit for this call, including its retries, in ms. Default: the client's `timeoutMs`. */
-  timeoutMs?: number;
+  /** How long this call may take, including its retries, in ms. Default: the client's `requestTimeoutMs`. */
+  requestTimeoutMs?: number;
 }
 
 /** The options of calls that change something on the server. */
@@ -23,7 +23,7 @@ export interface ChangeOptions extends CallOptions {
   requestId?: string;
 }
 
-export const callOptionNames: OptionNames<CallOptions> = { signal: true, timeoutMs: true };
+export const callOptionNames: OptionNames<CallOptions> = { signal: true, requestTimeoutMs: true };
 export const changeOptionNames: OptionNames<ChangeOptions> = { ...callOptionNames, requestId: true };
 
 /** Sends requests with the client's retry policy. */

@@ -12,8 +12,11 @@ export function checkOptions(owner: string, given: object | undefined, names: Re
 }
 
 function unknownOption(owner: string, name: string, names: string[]): TypeError {
-  // Other libraries often have a part of our name, such as `attempts` for `maxAttempts`.
-  const meant = closest(name, names) ?? names.find((one) => one.toLowerCase().includes(name.toLowerCase()));
+  // Other libraries often have a part of our name, such as `attempts` for `maxAttempts`, and call a time limit a timeout.
+  const meant =
+    closest(name.startsWith("timeout") ? "timeLimitMs" : name, names) ??
+    closest(name, names) ??
+    names.find((one) => one.toLowerCase().includes(name.toLowerCase()));
   const remedy = meant ? `Did you mean "${meant}"?` : `The options are: ${names.join(", ")}.`;
   return new TypeError(`Unknown option "${name}" of ${owner}. ${remedy}`);
 }

@@ -22,7 +22,7 @@ const added = (id: string) => ({ enqueuedJobIds: [id], enqueueOutcomes: [Enqueue
 
 function clientOf(...nodes: CuttingProxy[]) {
   // A PING would notice the silence only after 11 s.
-  const client = connect({ url: nodes.map(({ url }) => url), timeoutMs: 14_000 });
+  const client = connect({ url: nodes.map(({ url }) => url), requestTimeoutMs: 14_000 });
   onTestFinished(client.close);
   return client;
 }
@@ -102,6 +102,6 @@ test("calls with short time limits do not keep a dead connection open", async ()
   const client = connect({ url: only.url, tries: 1 });
   onTestFinished(client.close);
   only.mute = true;
-  const reason = () => client.enqueue("q", 1, { timeoutMs: 30 }).catch((error) => error.reason);
+  const reason = () => client.enqueue("q", 1, { requestTimeoutMs: 30 }).catch((error) => error.reason);
   while (only.connections < 2) expect(await reason()).toMatch(/TIMEOUT|UNAVAILABLE/);
 });

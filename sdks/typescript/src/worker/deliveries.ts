@@ -259,7 +259,7 @@ export class Deliveries {
   }
 
   /** Releases a job whose handler the shutdown has cut off, or makes it dead if it must not start again. */
-  private reportShutdown(delivery: Delivery, how: { timeoutMs?: number } = {}): Promise<void> {
+  private reportShutdown(delivery: Delivery, how: { requestTimeoutMs?: number } = {}): Promise<void> {
     if (delivery.mayRestart) return this.release(delivery, how);
     const message =
       "The worker shut down before the handler finished, and a job with a single attempt is not started again. Raise shutdownTimeoutMs or maxAttempts.";
@@ -268,14 +268,18 @@ export class Deliveries {
   }
 
   /** Reports a failed attempt. Never rejects. */
-  async fail(delivery: Delivery, thrown: unknown, how: FailOptions & { timeoutMs?: number } = {}): Promise<void> {
+  async fail(
+    delivery: Delivery,
+    thrown: unknown,
+    how: FailOptions & { requestTimeoutMs?: number } = {},
+  ): Promise<void> {
     const { job } = delivery;
     const { error, backtrace } = describe(thrown);
     try {
       const options = { ...how, backtrace, limits: delivery.limitReports, fence: job.fence };
       const { status } = await this.persist(
         (once) => this.worker.client.fail(job.id, error, { ...options, ...once }),
-        how.timeoutMs === undefined,
+        how.requestTimeoutMs === undefined,
       );
       this.forget(delivery, { type: "failed", job, error: thrown, status });
     } catch (cause) {
@@ -291,7 +295,7 @@ export class Deliveries {
       const options = { ...how, limits: delivery.limitReports, fence: job.fence };
       await this.persist(
         (once) => this.worker.client.release(job.id, { ...options, ...once }),
-        how.timeoutMs === undefined,
+        how.requestTimeoutMs === undefined,
       );
       this.forget(delivery, { type: how.cancel ? "cancelled" : "released", job });
     } catch (cause) {
@@ -385,7 +389,7 @@ export class Deliveries {
     delivery.end(
       new CorvoError("The worker shut down before the handler finished.", { code: "aborted", reason: "SHUTDOWN" }),
     );
-    await this.reportShutdown(delivery, { timeoutMs: lastReleaseMs });
+    await this.reportShutdown(delivery, { requestTimeoutMs: lastReleaseMs });
   }
 
   private async whenEmpty(withinMs: number): Promise<void> {

@@ -67,7 +67,7 @@ export class LeaseKeeper {
   async confirmed(jobs: FetchBatchJob[], signal: AbortSignal): Promise<FetchBatchJob[]> {
     if (jobs.length === 0) return jobs;
     const leases = jobs.map(({ jobId, fence }) => ({ id: jobId, fence: Number(fence) }));
-    const answer = await this.client.beat(this.renewals(leases), { timeoutMs: this.o.leaseMs / 3, signal });
+    const answer = await this.client.beat(this.renewals(leases), { requestTimeoutMs: this.o.leaseMs / 3, signal });
     return jobs.filter(({ jobId }) => answer.jobs.get(jobId)?.status !== "cancel");
   }
 
@@ -132,7 +132,7 @@ export class LeaseKeeper {
       leases: () => (this.threadIsSending ? undefined : this.leases.values().map(({ job }) => job)),
       send: (leases) =>
         this.client.beat(this.renewals(leases), {
-          timeoutMs: intervalMs,
+          requestTimeoutMs: intervalMs,
           signal,
           worker: this.o.facts(),
         }),

@@ -207,7 +207,9 @@ export class Worker {
   private async leave(): Promise<void> {
     const facts = this.counters.get("answeredAtMs") > 0 ? this.facts() : undefined;
     if (facts)
-      await this.client.beat(new Map(), { worker: { ...facts, leaving: true }, timeoutMs: leaveMs }).catch(() => {});
+      await this.client
+        .beat(new Map(), { worker: { ...facts, leaving: true }, requestTimeoutMs: leaveMs })
+        .catch(() => {});
   }
 
   /**

@@ -82,11 +82,11 @@ class Client(WorkCalls, JobCalls, StepCalls):
         """Manages API keys, roles and namespaces, and reads the audit log."""
         return Access(self._connection)
 
-    def with_options(self, *, timeout: Duration | None = None, tries: int | None = None) -> Self:
-        """Returns a client with a different `timeout` or `tries` that shares this client's connections."""
+    def with_options(self, *, request_timeout: Duration | None = None, tries: int | None = None) -> Self:
+        """Returns a client with a different `request_timeout` or `tries` that shares this client's connections."""
         changed = self._connection
-        if timeout is not None:
-            changed = replace(changed, timeout=seconds("timeout", timeout, 0.001))
+        if request_timeout is not None:
+            changed = replace(changed, timeout=seconds("request_timeout", request_timeout, 0.001))
         if tries is not None:
             changed = replace(changed, tries=whole("tries", tries, 1, 1_000_000))
         return type(self)(changed, self._job_waiters)
@@ -178,7 +178,7 @@ def connection(
     api_key: str | None,
     namespace: str | None,
     bearer_token: str | Callable[[], str] | None,
-    timeout: Duration,
+    request_timeout: Duration,
     tries: int,
     tls: Tls | None,
     transport: Transport | None,
@@ -198,7 +198,7 @@ def connection(
     return Connection(
         wire=Blocking(servers) if blocking else Awaiting(servers),
         servers=servers,
-        timeout=seconds("timeout", timeout, 0.001),
+        timeout=seconds("request_timeout", request_timeout, 0.001),
         tries=whole("tries", tries, 1, 1_000_000),
         api_key=api_key or os.environ.get("CORVO_API_KEY"),
         namespace=namespace,
@@ -212,7 +212,7 @@ def connect(
     api_key: str | None = None,
     namespace: str | None = None,
     bearer_token: str | Callable[[], str] | None = None,
-    timeout: Duration = 30,
+    request_timeout: Duration = 30,
     tries: int = 30,
     tls: Tls | None = None,
     transport: Transport | None = None,
@@ -229,7 +229,7 @@ def connect(
         namespace: The namespace to work in, which must exist. Default: `CORVO_NAMESPACE`, or else the API key's
             namespace.
         bearer_token: A token for the `Authorization` header, or a function that returns one before every request.
-        timeout: The time limit for a call, including its retries, in seconds or as a `timedelta`.
+        request_timeout: How long a call may take, including its retries, in seconds or as a `timedelta`.
         tries: How many times a request is tried at most. The default is enough for about a minute.
         tls: Certificates for `https` URLs.
         transport: With `auto`, the client uses HTTP/1.1, and switches to HTTP/2 if a proxy accepts nothing else. With
@@ -244,7 +244,7 @@ def connect(
             api_key=api_key,
             namespace=namespace,
             bearer_token=bearer_token,
-            timeout=timeout,
+            request_timeout=request_timeout,
             tries=tries,
             tls=tls,
             transport=transport,

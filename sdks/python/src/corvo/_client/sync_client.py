@@ -254,9 +254,9 @@ class SyncClient(SyncClientBase):
     backup = iterating(Client.backup)
     restore = blocking(Client.restore)
 
-    def with_options(self, *, timeout: Duration | None = None, tries: int | None = None) -> Self:
-        """Returns a client with a different `timeout` or `tries` that shares this client's connections."""
-        return type(self)(self._calls.with_options(timeout=timeout, tries=tries))
+    def with_options(self, *, request_timeout: Duration | None = None, tries: int | None = None) -> Self:
+        """Returns a client with a different `request_timeout` or `tries` that shares this client's connections."""
+        return type(self)(self._calls.with_options(request_timeout=request_timeout, tries=tries))
 
     def validate_only(self) -> Self:
         """Returns a client for dry runs.
@@ -306,7 +306,7 @@ def connect_sync(
     api_key: str | None = None,
     namespace: str | None = None,
     bearer_token: str | Callable[[], str] | None = None,
-    timeout: Duration = 30,
+    request_timeout: Duration = 30,
     tries: int = 30,
     tls: Tls | None = None,
     transport: Transport | None = None,
@@ -321,7 +321,7 @@ def connect_sync(
                 api_key=api_key,
                 namespace=namespace,
                 bearer_token=bearer_token,
-                timeout=timeout,
+                request_timeout=request_timeout,
                 tries=tries,
                 tls=tls,
                 transport=transport,

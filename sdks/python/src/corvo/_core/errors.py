@@ -75,7 +75,7 @@ class UnavailableError(CorvoError):
 
 
 class CallTimeoutError(CorvoError, TimeoutError):
-    """The call took longer than its `timeout`. It may have taken effect."""
+    """The call took longer than its `request_timeout` or `timeout`. It may have taken effect."""
 
 
 class InvalidRequestError(CorvoError, ValueError):

@@ -42,7 +42,7 @@ class WorkerLog:
     """Turns the events of a worker into log lines."""
 
     def __init__(self, client: Client, describe: Callable[[FetchedJob[Any]], str]) -> None:
-        self._client = client.with_options(timeout=5, tries=1)
+        self._client = client.with_options(request_timeout=5, tries=1)
         self._describe = describe
         self._started_at: dict[tuple[str, int], float] = {}
         self._last_warning = ("", -math.inf)

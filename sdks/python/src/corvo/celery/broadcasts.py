@@ -73,7 +73,7 @@ class Events:
     _PAUSE_S = 5.0
 
     def __init__(self, client: corvo.SyncClient) -> None:
-        self._client = client.with_options(timeout=2)
+        self._client = client.with_options(request_timeout=2)
         self._listeners: dict[str, tuple[float, list[str]]] = {}
 
     def send(self, exchange: str, payload: object) -> None:

@@ -113,7 +113,7 @@ class Leases:
     def leave(self, worker: corvo.WorkerFacts) -> None:
         """Removes a worker from the dashboard, unless the server is down."""
         with suppress(corvo.CorvoError):
-            self.client.with_options(timeout=2).heartbeat({}, worker=replace(worker, leaving=True))
+            self.client.with_options(request_timeout=2).heartbeat({}, worker=replace(worker, leaving=True))
 
     def _report_outcomes(self) -> None:
         while True:
@@ -156,7 +156,7 @@ class Leases:
             if not beats and not self.worker:
                 continue
             with suppress(corvo.CorvoError):  # Leases are paused while the server is down.
-                leases = client.with_options(timeout=lease / 3).heartbeat(beats, worker=self.worker)
+                leases = client.with_options(request_timeout=lease / 3).heartbeat(beats, worker=self.worker)
                 for delivery in (held[job_id] for job_id, renewed in leases.items() if not renewed.ok):
                     on_lost, delivery.on_lost = delivery.on_lost, None
                     if on_lost and not delivery.has_ended:

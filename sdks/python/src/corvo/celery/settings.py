@@ -39,7 +39,7 @@ class Settings:
     def connect(self) -> corvo.SyncClient:
         """Returns a new client."""
         return corvo.connect_sync(
-            self.urls, api_key=self.api_key, namespace=self.namespace, timeout=self.timeout, tls=self.tls
+            self.urls, api_key=self.api_key, namespace=self.namespace, request_timeout=self.timeout, tls=self.tls
         )
 
 

@@ -318,7 +318,7 @@ class Transport(virtual.Transport):
         client = shared_client(self.settings)
         with _connection_errors(), suppress(corvo.PermissionDeniedError):
             client.with_options(
-                timeout=self.client.connect_timeout or None, tries=len(self.settings.urls)
+                request_timeout=self.client.connect_timeout or None, tries=len(self.settings.urls)
             ).server_info()
         return super().establish_connection()
 

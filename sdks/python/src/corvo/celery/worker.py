@@ -59,7 +59,7 @@ def start_task(
         return _NOT_STARTED
     started = corvo.Heartbeat(fence=fence, lease=settings.lease, checkpoint={"started": True})
     try:
-        if not shared_client(settings).with_options(timeout=timeout).heartbeat({job_id: started})[job_id].ok:
+        if not shared_client(settings).with_options(request_timeout=timeout).heartbeat({job_id: started})[job_id].ok:
             return _LEASE_LOST
     except Exception as error:  # noqa: BLE001 - it can also be the task's soft time limit
         log.warning("Could not start job %s, so it returns to its queue: %s", job_id, error)

@@ -93,7 +93,7 @@ class Backend(BaseTaskBackend):
         if key not in _clients:
             if problem := next(self._option_problems(), None):
                 raise ImproperlyConfigured(f"TASKS[{self.alias!r}]: {problem}")
-            _clients.setdefault(key, connect_sync(**{"timeout": _TIMEOUT_SECONDS, **self.connection_options}))
+            _clients.setdefault(key, connect_sync(**{"request_timeout": _TIMEOUT_SECONDS, **self.connection_options}))
         return _clients[key]
 
     def enqueue(self, task: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
