@@ -117,8 +117,11 @@ export interface FetchFields {
 
 /** Hooks that run for enqueue requests with one of the feature's `jobOptions`. The option may be present but empty. */
 export interface OptionHooks {
-  /** Returns the job that an earlier copy of this request added. The request then skips all checks and adds nothing. */
-  findOriginal(s: State, request: EnqueueRequestReader): JobRef | undefined;
+  /**
+   * Returns the job that an earlier copy of this request added, or an error if a different request has used its key. The request
+   * then skips all checks and adds nothing.
+   */
+  findOriginal(s: State, request: EnqueueRequestReader): JobRef | Refusal | undefined;
   /**
    * Returns why the job cannot be added. It must change nothing. `isUnattended` says that a schedule, a chain or a batch
    * is adding the job, so that nobody would see the error and the job would be lost.

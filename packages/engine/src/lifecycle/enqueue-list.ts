@@ -7,7 +7,7 @@ import {
   EnqueueRequestTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
-import { isRefusal, limits, type Refusal, WordView } from "@corvo/protocol";
+import { isRefusal, limits, namespaceIn, type Refusal, WordView } from "@corvo/protocol";
 import { staleLookup } from "../core/command.js";
 import { findQueue, queueQuota, tenantOfQueue } from "../core/resolve.js";
 import type { State } from "../core/state.js";
@@ -21,6 +21,7 @@ import {
   insertPrevalidated,
   jobMemoryRefusal,
   jobRefusal,
+  keyOfOtherQueue,
   type OnCreated,
 } from "./enqueue.js";
 import { ItemKeys, requestIdReused } from "./request-ids.js";
@@ -106,6 +107,8 @@ export function checkJobs(s: State, r: EnqueueBatchRequestReader, ignoresDepth =
 /** The changes that the earlier items of a list will make, which the checks of later items must take into account. */
 class SeenItems {
   readonly ids = new Map<string, string>();
+  /** The queue that will take each idempotency key, by namespace and key. */
+  readonly keys = new Map<string, string>();
   /** The names of the queues that will be created, by namespace number. */
   readonly queues = new Map<number, Set<string>>();
 }
@@ -116,15 +119,30 @@ function itemRefusal(s: State, seen: SeenItems, found: number, ignoresDepth: boo
 
   if (item.hasScheduledAt) timestamp.read(buf, item.scheduledAtStart, item.scheduledAtEnd);
   // A retried item gets its original job back, even if its queue is full or its dependencies are gone by now.
-  if (found > 0 || findOriginal(s, item) !== undefined) return jobRefusal(s, item) ?? checkRequestId(found, seen.ids);
+  const original = found > 0 ? undefined : findOriginal(s, item);
+  if (isRefusal(original)) return original;
+  if (found > 0 || original !== undefined) return jobRefusal(s, item) ?? checkRequestId(found, seen.ids);
   return (
     jobRefusal(s, item) ??
+    checkIdempotencyKey(s, seen.keys) ??
     s.hooks.admit.first(s.registry.optionsIn(item), s, item, false) ??
     checkRequestId(found, seen.ids) ??
     (ignoresDepth ? undefined : gateRefusal(s, item, true)) ??
     jobMemoryRefusal(s, item) ??
     newQueueRefusal(s, seen.queues)
   );
+}
+
+/** Returns an error if an earlier item takes the same key for another queue. With a queue scope, each queue has its own keys. */
+function checkIdempotencyKey(s: State, keys: Map<string, string>): Refusal | undefined {
+  if (item.idempotencyKeyEnd === item.idempotencyKeyStart || s.tenant.inScope !== undefined) return undefined;
+  const written = textOf(item.buf, item.queueStart, item.queueEnd);
+  const namespace = namespaceIn(written) || s.namespaceNames[s.tenant.namespace];
+  const queue = written.replace(`${namespace}::`, "");
+  const key = `${namespace} ${textOf(item.buf, item.idempotencyKeyStart, item.idempotencyKeyEnd)}`;
+  const first = keys.get(key) ?? queue;
+  keys.set(key, first);
+  return first === queue ? undefined : keyOfOtherQueue(item, "an earlier job of this list", first);
 }
 
 function newQueueRefusal(s: State, fresh: Map<number, Set<string>>): Refusal | undefined {

@@ -6,7 +6,7 @@ import { putInt32, putRaw, putText, putUint64, Writer } from "@corvo/gen/corvo/f
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { EnqueueRequestReader, EnqueueRequestTag, EnqueueResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
-import { durationMs, isRefusal, limits, overflowPrefix, type Refusal, rangeIs } from "@corvo/protocol";
+import { durationMs, isRefusal, limits, overflowPrefix, quoted, type Refusal, rangeIs, refuse } from "@corvo/protocol";
 import type { Command } from "../core/command.js";
 import { textTooLong } from "../core/command.js";
 import { always, type JobRef } from "../core/hooks.js";
@@ -80,8 +80,14 @@ export function gateRefusal(s: State, r: EnqueueRequestReader, inList: boolean):
   return s.hooks.admitToQueue.first(always, s, r, queue, inList);
 }
 
-export function findOriginal(s: State, r: EnqueueRequestReader): JobRef | undefined {
+export function findOriginal(s: State, r: EnqueueRequestReader): JobRef | Refusal | undefined {
   return s.hooks.findOriginal.first(s.registry.optionsIn(r), s, r);
+}
+
+export function keyOfOtherQueue(r: EnqueueRequestReader, holder: string, queue: string): Refusal {
+  const key = textOf(r.buf, r.idempotencyKeyStart, r.idempotencyKeyEnd);
+  const message = `The idempotency key ${quoted(key)} belongs to ${holder}, in the queue ${quoted(queue)}. Give each job its own key, for example by starting the key with the queue's name.`;
+  return refuse("ALREADY_EXISTS", message, { field: "idempotency_key" });
 }
 
 /** Returns an error if the job's namespace has no memory for it. */
@@ -138,6 +144,7 @@ function add(
   const options = s.registry.optionsIn(r);
   if (options !== 0) {
     const original = hooks.findOriginal.first(options, s, r);
+    if (isRefusal(original)) return original;
     if (original !== undefined) return { ...original, outcome: EnqueueOutcome.duplicate };
     const notAdmitted = isChecked ? undefined : hooks.admit.first(options, s, r, admission === "unattended");
     if (notAdmitted !== undefined) return notAdmitted;
@@ -208,11 +215,12 @@ export function priorityName(priority: number): string {
   return priorityNames[priority] ?? String(priority);
 }
 
-/** Parses a priority: `critical`, `high`, or a digit from 3 to 9. Anything else means `normal`. */
+/** Parses a priority: `critical`, `high`, a digit from 3 to 9, or `low` for 5. Anything else means `normal`. */
 export function priorityOf(buf: Uint8Array, start: number, end: number): number {
   if (end === start) return 2;
   if (end === start + 1) return buf[start] > 0x32 && buf[start] <= 0x39 ? buf[start] - 0x30 : 2;
   if (rangeIs(buf, start, end, "critical")) return 0;
+  if (rangeIs(buf, start, end, "low")) return 5;
   return rangeIs(buf, start, end, "high") ? 1 : 2;
 }
 

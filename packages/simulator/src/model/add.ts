@@ -44,12 +44,12 @@ export function addJob(state: State, given: NewJob, of?: JobOrigin): { jobId: st
   const lock = given.uniqueKey ? lockName(given.queue, given.uniqueKey) : "";
   const holder = state.holder(lock);
   if (holder) {
-    if (again) state.locks.set(again, { jobId: holder, untilMs: state.nowMs + idempotencyMs });
+    if (again) state.locks.set(again, { jobId: holder, untilMs: state.nowMs + idempotencyMs, queue: given.queue });
     return { jobId: holder, status: "duplicate" };
   }
   if (willMerge(state, given)) {
     const target = merge(state, given);
-    if (again) state.locks.set(again, { jobId: target.id, untilMs: state.nowMs + idempotencyMs });
+    if (again) state.locks.set(again, { jobId: target.id, untilMs: state.nowMs + idempotencyMs, queue: given.queue });
     return { jobId: target.id, status: "merged" };
   }
   const queue = state.queue(given.queue);
@@ -72,6 +72,7 @@ export function addJob(state: State, given: NewJob, of?: JobOrigin): { jobId: st
     uniqueKey: given.uniqueKey ?? "",
     lock,
     idempotencyKey: given.idempotencyKey ?? "",
+    addedTo: given.queue,
     uniquePeriodMs: Math.max(0, given.uniquePeriod ?? 0) * 1_000,
     workerId: "",
     hostname: "",

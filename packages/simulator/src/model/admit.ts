@@ -23,7 +23,7 @@ function full(state: State, given: NewJob): Refused | undefined {
 /** Returns an error if a single job cannot be added. */
 export function refusalOf(state: State, given: NewJob): Refused | undefined {
   return isRepeated(state, given)
-    ? undefined
+    ? keyOfOtherQueue(state, given)
     : (full(state, given) ?? cannotJoin(state, given) ?? unknownLimit(state, given));
 }
 
@@ -32,6 +32,17 @@ export function refusalOf(state: State, given: NewJob): Refused | undefined {
  */
 export function isRepeated(state: State, { queue, idempotencyKey }: NewJob): boolean {
   return Boolean(idempotencyKey && state.holder(idempotencyLock(queue, idempotencyKey)));
+}
+
+/** Returns an error if a job's idempotency key was taken for another queue, by a stored job or one that is earlier in its list. */
+export function keyOfOtherQueue(state: State, given: NewJob, earlier: readonly NewJob[] = []): Refused | undefined {
+  if (!given.idempotencyKey) return undefined;
+  const lockOf = (job: NewJob) => idempotencyLock(job.queue, job.idempotencyKey ?? "");
+  const first = isRepeated(state, given)
+    ? state.locks.get(lockOf(given))
+    : earlier.find((job) => lockOf(job) === lockOf(given));
+  if (first?.queue === undefined || ownNameOf(first.queue) === ownNameOf(given.queue)) return undefined;
+  return { kind: "refused", code: "already_exists", reason: "ALREADY_EXISTS" };
 }
 
 /** The jobs of an atomic request that have been accepted so far. */
@@ -75,20 +86,24 @@ function groupFull(state: State, { queue: name, flow }: NewJob, earlier: readonl
 /** Returns the first error that keeps these jobs from being added together. */
 export function refusalOfAll(state: State, jobs: readonly NewJob[]): Refused | undefined {
   const before = new Admitted();
+  const added: NewJob[] = [];
   for (const [i, given] of jobs.entries()) {
     const { requestId } = given;
     const came =
       requestId && (state.recall(state.items, state.itemKey(requestId))?.hash ?? before.ids.get(requestId.id));
+    const isRecalled = requestId && state.recall(state.items, state.itemKey(requestId))?.hash === requestId.hash;
     const refusal =
       (given.queue
         ? undefined
         : ({ kind: "refused", code: "invalid_argument", reason: "REQUIRED", message: "queue is required" } as const)) ??
+      (isRecalled ? undefined : keyOfOtherQueue(state, given, added)) ??
       ((came && came === requestId.hash) || isRepeated(state, given)
         ? undefined
         : (cannotJoin(state, given) ?? unknownLimit(state, given))) ??
       (came && came !== requestId.hash ? reused : undefined) ??
       (came || isRepeated(state, given) ? undefined : noRoom(state, given, before));
     if (refusal) return { ...refusal, message: refusal.message && `job ${i}: ${refusal.message}` };
+    if (!isRecalled) added.push(given);
     if (requestId) before.ids.set(requestId.id, requestId.hash);
   }
   return undefined;

@@ -60,6 +60,8 @@ export interface Job {
    */
   lock: string;
   idempotencyKey: string;
+  /** The queue to which the job was added. */
+  addedTo: string;
   /** How long the job keeps its unique key after it has completed. */
   uniquePeriodMs: number;
   workerId: string;
@@ -219,7 +221,7 @@ export class State {
   /**
    * The job that holds each unique key. A completed job holds it until `untilMs`, and any other job until it finishes.
    */
-  readonly locks = new Map<string, { jobId: string; untilMs?: number; followsJob?: boolean }>();
+  readonly locks = new Map<string, { jobId: string; untilMs?: number; followsJob?: boolean; queue?: string }>();
   readonly requests = new Map<string, IdempotencyRecord<Outcome>>();
   /** The request IDs of items in batches and frames. */
   readonly items = new Map<string, IdempotencyRecord<{ jobId: string; status: EnqueueStatus }>>();
@@ -377,8 +379,8 @@ export class State {
     return held && this.nowMs < (held.untilMs ?? Infinity) ? held.jobId : undefined;
   }
 
-  takeIdempotencyKey({ id: jobId, queue, idempotencyKey }: Job): void {
-    const held = { jobId, untilMs: this.nowMs + idempotencyMs, followsJob: true };
+  takeIdempotencyKey({ id: jobId, queue, addedTo, idempotencyKey }: Job): void {
+    const held = { jobId, untilMs: this.nowMs + idempotencyMs, followsJob: true, queue: addedTo };
     if (idempotencyKey) this.locks.set(idempotencyLock(queue, idempotencyKey), held);
   }
 
@@ -454,7 +456,7 @@ export interface IdempotencyRecord<T> {
 }
 
 export function priorityOf(word = ""): number {
-  return word === "critical" ? 0 : word === "high" ? 1 : /^[3-9]$/.test(word) ? Number(word) : 2;
+  return word === "critical" ? 0 : word === "high" ? 1 : word === "low" ? 5 : /^[3-9]$/.test(word) ? Number(word) : 2;
 }
 
 export function lockName(queue: string, key: string): string {

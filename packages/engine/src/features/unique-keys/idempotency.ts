@@ -1,6 +1,6 @@
 // An idempotency key belongs to a namespace. It lasts for a day, and beyond that while its job is unfinished. A key whose request
 // was merged into another job, or was a duplicate by its unique key, lasts only for the day, because one job could otherwise collect
-// keys without a limit.
+// keys without a limit. Only a request for the queue to which the job was added can be a duplicate, even if the job is moved later.
 //
 // A caller with a queue scope takes the key only for its job's queue, so that it cannot keep jobs out of other queues. It does not
 // see the keys that were taken outside its scope either.
@@ -16,6 +16,7 @@ import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { type Tenant, tenantOf, unknownNamespace, writtenNameFor } from "../../core/tenant.js";
+import { keyOfOtherQueue } from "../../lifecycle/enqueue.js";
 import { dayMs, locks, Mark, separator } from "./locks.js";
 
 /** Marks a job whose key applies only to its queue. The flag is archived with the job, so a retry takes the key in the same way. */
@@ -24,18 +25,25 @@ export const hasIdempotencyKey = jobFlag(30);
 /** With either of these marks, a key outlives the deletion of a job that does not look as if it has started. */
 const countsAsStarted = Mark.started | Mark.mayHaveRun;
 
-/** Returns the job that holds the key of an enqueue request. */
-export function findOriginal(s: State, r: EnqueueRequestReader): JobRef | undefined {
+/** Returns the job that holds the key of an enqueue request, or an error if that job was added to another queue. */
+export function findOriginal(s: State, r: EnqueueRequestReader): JobRef | Refusal | undefined {
   if (r.idempotencyKeyEnd === r.idempotencyKeyStart) return undefined;
   const { namespace } = s.tenant.allNamespaces ? tenantOfQueue(s, r.buf, r.queueStart, r.queueEnd) : s.tenant;
   const held = locksOf(s, namespace, keyOf(r)).filter((lock) => isHeld(s, lock));
   if (held.length === 0) return undefined;
   const table = locks.of(s);
-  const queue = writtenNameFor(s, tenantOf(namespace), namespace, textOf(r.buf, r.queueStart, r.queueEnd));
-  const lock =
-    held.find((one) => table.has(one, Mark.allQueues) && isInScope(s, s.tenant, one)) ??
-    held.find((one) => table.queueName(one) === queue);
-  return lock === undefined ? undefined : table.job(lock);
+  const own = held.find((one) => table.queueName(one) === addedTo(s, namespace, r));
+  const lock = own ?? held.find((one) => table.has(one, Mark.allQueues) && isInScope(s, s.tenant, one));
+  if (lock === undefined) return undefined;
+  const job = table.job(lock);
+  // In codeQ, a key returns the existing task whatever its command is.
+  if (own !== undefined || r.idempotencyFixed) return job;
+  return keyOfOtherQueue(r, `job "${formatJobId(job.createdMs, job.seq)}"`, table.queueName(lock));
+}
+
+/** Returns the name of a request's queue, without its namespace. */
+function addedTo(s: State, namespace: number, r: EnqueueRequestReader): string {
+  return writtenNameFor(s, tenantOf(namespace), namespace, textOf(r.buf, r.queueStart, r.queueEnd));
 }
 
 /** Returns the lock of the job that the tenant means by a key, or -1. A key that is held comes before a remembered one. */
@@ -86,7 +94,7 @@ export function takenKeyRefusal(
 function rivalLocks(s: State, job: ArchivedJobReader, r: EnqueueRequestReader, queue: Queue): number[] {
   const table = locks.of(s);
   const applies = (lock: number): boolean =>
-    table.queueName(lock) === queue.ownName ||
+    table.queueName(lock) === addedTo(s, queue.namespace, r) ||
     (table.has(lock, Mark.allQueues) && (job.jobFlags & hasKeyInQueue) === 0);
   return locksOf(s, queue.namespace, keyOf(r)).filter((lock) => table.seq(lock) !== job.seq && applies(lock));
 }
@@ -192,7 +200,7 @@ function put(s: State, job: JobRef, r: EnqueueRequestReader, queue: Queue, marks
   const { namespace } = queue;
   const key = keyOf(r);
   if (marks & Mark.allQueues) for (const lock of locksOf(s, namespace, key)) if (!isHeld(s, lock)) table.remove(lock);
-  const text = Buffer.concat([key, separatorBytes, queue.ownBytes]);
+  const text = Buffer.concat([key, separatorBytes, encodeUtf8(addedTo(s, namespace, r))]);
   const lock = table.put(namespaceScope(namespace), namespace, text, job);
   table.keepUntil(lock, s.logTimeMs + dayMs, marks);
   return lock;
