@@ -102,8 +102,8 @@ class Flows {
     const mode = flow?.sequence?.mode;
     const merges = mode === "replace" || mode === "collect";
     const { payload, priority, maxRetries, retryBackoff, expireAfterMs, idempotencyKey, delayMs, after } = given;
-    const plain = { queue: this.#queue(), payload, priority, maxRetries, retryBackoff, expireAfterMs, idempotencyKey };
-    const job: JobToAdd = merges ? plain : rng.oneIn(4) ? { ...given } : { ...plain, delayMs, after };
+    const plain = { queue: this.#queue(), payload, priority, maxRetries, retryBackoff, idempotencyKey };
+    const job: JobToAdd = merges ? plain : rng.oneIn(4) ? { ...given } : { ...plain, expireAfterMs, delayMs, after };
     if (flow?.sequence?.holdOnFailure && rng.oneIn(2)) job.maxRetries = 1;
     if (merges && rng.oneIn(2)) job.delayMs = rng.pick([1, 100, 1_000]);
     if (mode === "collect") job.payload = JSON.stringify(some(rng, 1, rng.pick([1, 1, 2]), () => collectedItem(rng)));

@@ -90,6 +90,8 @@ test("a job that may be merged cannot have an option that needs a job of its own
     agent: { agent: { maxIterations: 2 } },
     scheduled_at: { scheduledAt: { seconds: 1n } },
     callback_url: { callbackUrl: "https://example.com/" },
+    expire_after: { expireAfter: "3s" },
+    expire_after_ms: { expireAfterMs: 3000n },
   };
   for (const [name, option] of Object.entries(others)) {
     const job = (mode: SequenceMode) => ({ queue: "q", ...option, flow: { sequence: { key: "k", mode } } });

@@ -60,6 +60,8 @@ function unmergeableOption(r: EnqueueRequestReader): string | undefined {
   if (r.hasChain) return "chain";
   if (r.hasAgent) return "agent";
   if (r.hasScheduledAt) return "scheduled_at";
+  if (r.expireAfterEnd > r.expireAfterStart) return "expire_after";
+  if (r.expireAfterMs > 0) return "expire_after_ms";
   if (r.callbackUrlEnd > r.callbackUrlStart) return "callback_url";
   if (r.creatorEnd > r.creatorStart) return "creator";
   return undefined;

@@ -112,10 +112,9 @@ function close(state: State, job: Job): void {
   setDue(state, job, state.nowMs);
 }
 
-/** Changes when a job is due, and moves its expiry along. A pending job that need not wait keeps its place in line. */
+/** Changes when a job is due. A pending job that need not wait keeps its place in line. */
 function setDue(state: State, job: Job, dueMs: number): void {
   if (dueMs <= state.nowMs && job.state === "pending") return;
-  if (job.expireAfterMs !== undefined) job.expireMs = Math.max(dueMs, state.nowMs) + job.expireAfterMs;
   if (dueMs <= state.nowMs) return state.makePending(job);
   state.leaveLine(job);
   Object.assign(job, { state: "scheduled", dueMs, delayed: true });

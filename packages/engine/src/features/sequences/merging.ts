@@ -24,7 +24,6 @@ import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { Hashed } from "../../core/tables/rolling-hash.js";
 import { resemblesReference } from "../../core/values.js";
-import { expiryOf } from "../../lifecycle/enqueue.js";
 import { textBytes } from "../../lifecycle/fetch.js";
 import { lastMember, type Member } from "./members.js";
 
@@ -165,10 +164,7 @@ export function open(
   if (job.mode !== SequenceMode.COLLECT) return;
   if (previous?.mode === SequenceMode.COLLECT && openRow(s, previous) !== -1) closeFullJob(s, previous);
   if (member.isOpen) member.room = job.room;
-  else {
-    s.jobs.setDueMs(row, 0);
-    s.jobs.setExpireMs(row, expiryOf(r, s.logTimeMs));
-  }
+  else s.jobs.setDueMs(row, 0);
 }
 
 /** Reports whether later requests can add items to a job. */
@@ -189,14 +185,13 @@ function closeFullJob(s: State, member: Member): void {
   reschedule(s, liveJobRow(s, member.seq), s.logTimeMs);
 }
 
-/** Changes when a pending or scheduled job is due, and its expiry with it. A job that stays pending keeps its place. */
+/** Changes when a pending or scheduled job is due. A job that stays pending keeps its place. */
 function reschedule(s: State, row: number, dueMs: number): void {
   const { jobs } = s;
   const isDue = dueMs <= s.logTimeMs;
   if (isDue && jobs.state(row) === JobState.pending) return;
   const queue = leave(s, row);
   jobs.setDueMs(row, dueMs);
-  jobs.setExpireMs(row, expiryOf(s.readRequest(row, stored), Math.max(dueMs, s.logTimeMs)));
   enter(s, row, queue, isDue ? JobState.pending : JobState.scheduled);
   if (isDue) s.emitJobEvent(EventType.promoted, row, queue);
 }
