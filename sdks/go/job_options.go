@@ -48,6 +48,7 @@ type Priority string
 // The named priorities. A steady stream of higher-priority jobs can keep the other jobs in the same queue from ever
 // running.
 const (
+	Low      Priority = "low" // The same as LowPriority(5).
 	Normal   Priority = "normal"
 	High     Priority = "high"
 	Critical Priority = "critical"

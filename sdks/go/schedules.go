@@ -14,7 +14,7 @@ import (
 type Schedule struct {
 	// Timezone is the IANA time zone in which the cron expression is evaluated, such as "Europe/Madrid". Default: UTC.
 	Timezone string
-	// Overlap says what to do if a run is due while the previous job is unfinished. Default: [OverlapSkip].
+	// Overlap says what to do if a run is due while the previous job is unfinished. Default: [OverlapAllow].
 	Overlap Overlap
 	// CatchUp says what to do about runs that were missed while the server was down. Default: [CatchUpLast].
 	CatchUp CatchUp

@@ -174,6 +174,14 @@ it("each queue has its own counters and durations, which a restart does not coun
   await restarted.stop();
 });
 
+it("the runs that a schedule skips are counted for its queue", async () => {
+  const server = await serve(withoutSearch);
+  await server.rest.post("schedules", { name: "beat", cron: "@every 10s", overlap: "skip", job: { queue: "mail" } });
+  for (let run = 0; run < 3; run++) await server.advance(10_000);
+  expect((await scrape(server)).value('corvo_queue_skipped_runs_total{queue="mail"}')).toBe(2);
+  await server.stop();
+});
+
 it("a queue's latency starts when its job is due, and its workers count while they can take jobs", async () => {
   const server = await serve(withoutSearch);
   const { rest } = server;

@@ -56,11 +56,20 @@ it("rejects a pattern as a filter's queue unless that queue exists, and only war
   const warned = [200, expect.stringContaining("is not a wildcard")];
   expect(await overRest("jobs/search", filter)).toEqual(warned);
   expect(await overRest("jobs/bulk", { action: "cancel", filter })).toEqual(warned);
-  expect(await overRest("events?queues=t.*")).toEqual(warned);
 
   await fill(server, ["t.*"]);
   expect(await corvo.search.page(filter)).toMatchObject({ total: 1 });
   expect(await overRest("jobs/search", filter)).toEqual([200, null]);
+});
+
+it("rejects a pattern among the queues of a subscription, a webhook or an approval policy", async () => {
+  const { rest, rpc } = await serve(withoutSearch);
+  const rejected = { reason: "INVALID_VALUE", error: expect.stringContaining("List each queue") };
+  expect((await rest.post("webhooks", { url: "https://example.com/", queues: ["t.*"] })).json).toMatchObject(rejected);
+  expect((await rest.get("events?queues=a,t.*")).json).toMatchObject(rejected);
+  expect((await rest.post("approval-policies", { name: "p", queue: "t.*" })).json).toMatchObject({ field: "queue" });
+  const events = rpc.worker.subscribe({ queues: ["t.*"] })[Symbol.asyncIterator]();
+  await expect(events.next()).rejects.toThrow("List each queue");
 });
 
 it("gives every queue a turn, although one has a backlog and a fetch can name only 100", async () => {

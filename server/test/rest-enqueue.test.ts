@@ -74,12 +74,16 @@ describe("POST /enqueue", () => {
     expect(Date.parse(job.expire_at) - Date.parse(job.created_at)).toBe(86_400_000);
   });
 
-  it("takes what v0.3 took: names in any case, unknown fields, low priority, empty durations, null retries", async () => {
+  it.each(["low", "5", 5])("takes %j as the priority 5", async (priority) => {
+    expect(await rest.job(await rest.add("lenient", { priority }))).toMatchObject({ priority: 5 });
+  });
+
+  it("takes what v0.3 took: names in any case, unknown fields, an unknown priority, empty durations, null retries", async () => {
     const id = await rest.add("lenient", {
       Payload: null,
       MAX_RETRIES: null,
       unheard_of: [1],
-      priority: "low",
+      priority: "urgent",
       retry_base_delay: "",
       retry_max_delay: "",
     });

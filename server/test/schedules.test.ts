@@ -32,7 +32,7 @@ describe("a schedule over REST", () => {
       name: "nightly",
       cron: "30 2 * * *",
       timezone: "Europe/Madrid",
-      overlap: "skip",
+      overlap: "allow",
       catch_up: "last",
       jitter: "10s",
       paused: false,

@@ -7,7 +7,7 @@ beforeAll(async () => {
   server = await serve(withoutSearch);
 });
 
-const priorities = "(use critical, high, normal, 3, 4, 5, 6, 7, 8, 9)";
+const priorities = "(use critical, high, normal, low, 3, 4, 5, 6, 7, 8, 9)";
 const shortened = '"retry_base_delay" is shortened to 10m, so also set "retry_max_delay"';
 
 test("an enqueue accepts delay and max_attempts", async () => {
@@ -54,7 +54,7 @@ test.each<[path: string, body: object, warning: string | undefined]>([
     'the value of "chain.steps[2].payload" is wrapped in a field "payload" (use a JSON object)',
   ],
   ["enqueue?delay=1h", { queue: "q" }, 'unknown query parameter "delay"'],
-  ["webhooks/q?priority=low", {}, `unknown value "low" in "priority" ${priorities}`],
+  ["webhooks/q?priority=lowest", {}, `unknown value "lowest" in "priority" ${priorities}`],
   [
     "enqueue",
     { queue: "q", a: 1, b: 1, c: 1, d: 1, e: 1, f: 1, g: 1 },

@@ -849,17 +849,6 @@ compare("only BullMQ starts an interval with a run", ["`every:"], async () => {
   expect(await corvoTake()).toEqual([1]);
 });
 
-compare("only BullMQ lets runs overlap by default", ["A scheduled job is"], async () => {
-  await queue.upsertJobScheduler("s", { every: 50 });
-  await expect.poll(() => bullNext().then(() => queue.getActiveCount())).toBe(2);
-  await corvo.schedules.put("a", "@every 10s", "q.a", "default");
-  await corvo.schedules.put("b", "@every 10s", "q.b", "allow", { overlap: "allow" });
-  await advance(10_000);
-  expect(await corvoTake(queues)).toHaveLength(2);
-  await advance(10_000);
-  expect(await corvoTake(queues)).toEqual(["allow"]);
-});
-
 compare("a pattern counts all names", ["`queue.getJobCounts`"], async () => {
   await addTwoOfEachName();
   both((await queue.getJobCounts()).waiting, (await corvo.countQueues("q.*")).pending, 4);

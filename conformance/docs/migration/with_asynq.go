@@ -604,7 +604,6 @@ func (c *Case) CheckAggregation() {
 }
 
 // Row: `scheduler.Register`
-// Row: A periodic task
 func (c *Case) CheckSchedules() {
 	const leapDay = "30 7 29 2 *"
 	options := asynq.SchedulerOpts{Location: time.FixedZone("Tokyo", 9*3600), HeartbeatInterval: time.Second}
@@ -626,11 +625,10 @@ func (c *Case) CheckSchedules() {
 
 	becomes(func() any { pending, _ := c.inspector.ListPendingTasks("default"); return len(pending) > 1 }, true)
 	must(c.client.Schedules.Put(ctx, "default", "@every 1s", Text("default"), corvo.Schedule{}))
-	must(c.client.Schedules.Put(ctx, "allow", "@every 1s", Text("allow"), corvo.Schedule{Overlap: corvo.OverlapAllow}))
 	c.advance(time.Second)
-	same(len(c.take()), 2)
+	same(c.take(), "[default]")
 	c.advance(time.Second)
-	same(c.take(), "[allow]")
+	same(c.take(), "[default]")
 }
 
 // Row: none

@@ -654,7 +654,6 @@ def check_time_limits(client):
 
 # Row: `beat_schedule`
 # Row: An interval
-# Row: A periodic task
 tick = as_task(lambda value: note(value) and bool(redis().blpop("gate")), name="tick")
 
 
@@ -674,11 +673,10 @@ def check_periodic_tasks(client):
     corvo_command("--queues", "tick", "--schedule-set", "app")
     becomes(lambda: len(list(client.schedules.list())), 1)
     client.schedules.put("default", "@every 20s", "q", "default")
-    client.schedules.put("allow", "@every 20s", "q", "allow", overlap="allow")
     advance(20)
-    same(sorted(take(client)), ["allow", "default"])
+    same(take(client), ["default"])
     advance(20)
-    same((take(client), notes(1)), (["allow"], ["tick"]))
+    same((take(client), notes(1)), (["default"], ["tick"]))
 
 
 # Row: `crontab(minute

@@ -47,6 +47,13 @@
     - job: { id: $job.id }
       gives: { priority: $priority }
 
+- name: the priority low means 5
+  steps:
+    - enqueue: { queue: =q, payload: 1, options: { priority: low } }
+      as: job
+    - job: { id: $job.id }
+      gives: { priority: "5" }
+
 - name: critical jobs are fetched before high ones, those before normal ones
   steps:
     - enqueueMany:
@@ -110,6 +117,13 @@
     - enqueueMany: { jobs: [{ queue: =q, payload: 1 }, { queue: =q, payload: 2, options: { uniqueKey: $long:256 } }] }
       fails: TOO_LARGE|INVALID_ARGUMENT
     - fetch: { queues: [=q], count: 9, waitMs: 0 }
+      gives: { jobs: [] }
+
+- name: a list that is too long to be atomic is rejected
+  steps:
+    - enqueueMany: { jobs: [{ $times: 10001, queue: =q, payload: 1 }] }
+      fails: TOO_LARGE
+    - fetch: { queues: [=q], waitMs: 0 }
       gives: { jobs: [] }
 
 - name: the answer for a list has the order of the list

@@ -10,5 +10,6 @@ export function priorityName(priority: number): string {
 /** Returns the priority with this name. An unknown name means normal, as in the engine. */
 export function priorityNumber(name: string): number {
   if (/^[3-9]$/.test(name)) return Number(name);
+  if (name === "low") return 5;
   return name === "critical" ? 0 : name === "high" ? 1 : 2;
 }

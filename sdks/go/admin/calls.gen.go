@@ -4834,7 +4834,7 @@ func encodeJobFilter(check *convert.Check, value JobFilter) *corvov1.SearchFilte
 	message := new(corvov1.SearchFilter)
 	message.Queue = convert.NotEmptyText(check, "queue", value.Queue)
 	message.State = convert.MapList(convert.CheckedWords(check, "state", convert.NotEmptyList(check, "state", value.States), "pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"), func(item corvo.JobState) string { return string(item) })
-	message.Priority = string(convert.CheckedWord(check, "priority", convert.NotEmptyText(check, "priority", value.Priority), "critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"))
+	message.Priority = string(convert.CheckedWord(check, "priority", convert.NotEmptyText(check, "priority", value.Priority), "critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"))
 	message.Tags = convert.NotEmptyMap(check, "tags", value.Tags)
 	message.PayloadContains = convert.NotEmptyText(check, "payload_contains", value.PayloadContains)
 	message.PayloadJq = convert.NotEmptyText(check, "payload_jq", value.PayloadJQ)

@@ -24,9 +24,9 @@ type ChainStep struct {
 	Payload any
 }
 
-// WithPriority sets the priority: "critical", "high" or "normal". Anything else is normal.
+// WithPriority sets the priority: "critical", "high", "normal" or "low". Anything else is normal.
 func WithPriority(priority string) EnqueueOption {
-	if p := corvo.Priority(priority); p == corvo.Critical || p == corvo.High {
+	if p := corvo.Priority(priority); p == corvo.Critical || p == corvo.High || p == corvo.Low {
 		return corvo.WithPriority(p)
 	}
 	return corvo.WithPriority(corvo.Normal)

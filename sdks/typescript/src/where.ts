@@ -31,7 +31,7 @@ const states = [
   "rolling_back",
   "parked",
 ];
-const priorities = ["critical", "high", "normal"];
+const priorities = ["critical", "high", "normal", "low", ..."3456789"];
 const waitKinds = ["signal", "sleep", "question", "child", "race", "attempt"];
 const holdKinds = [
   "operator",

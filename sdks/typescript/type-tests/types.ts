@@ -26,6 +26,7 @@ defineJob<{ orders: { lines?: Map<string, number> }[] }>("late");
 
 export async function producers(client: CorvoClient): Promise<void> {
   await client.enqueue(resize, { width: 64 }, { priority: "high", delayMs: 500 });
+  await client.enqueue(resize, { width: 64 }, { priority: 5 });
   await client.enqueue("anything", { goes: true });
   await client.enqueue(anything, 1);
   await client.enqueue(beat, undefined);
@@ -37,7 +38,7 @@ export async function producers(client: CorvoClient): Promise<void> {
   // @ts-expect-error: not a number
   await client.enqueue(resize, { width: "64" });
   // @ts-expect-error: no such priority
-  await client.enqueue(resize, { width: 64 }, { priority: "low" });
+  await client.enqueue(resize, { width: 64 }, { priority: "lowest" });
   // @ts-expect-error: not what its schema takes
   await client.enqueue(invoice, { due: 7 });
   // @ts-expect-error: a request id belongs to one call, not to a kind of job

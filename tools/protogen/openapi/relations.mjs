@@ -79,7 +79,7 @@ const conditions = {
 /** A search treats an unknown priority as `normal`, but a bulk operation rejects it. */
 const bulkFilter = {
   ...oneOf(conditions),
-  properties: { priority: { enum: ["critical", "high", "normal", ..."23456789"] } },
+  properties: { priority: { enum: ["critical", "high", "normal", "low", ..."23456789"] } },
 };
 const noEmptyCondition = { properties: { filter: { properties: conditions } } };
 const jobsAreNamed = { properties: { job_ids: { type: "array", minItems: 1 } }, required: ["job_ids"] };

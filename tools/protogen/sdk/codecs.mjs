@@ -207,3 +207,8 @@ export function checksFor(field, rules, codec, allowed) {
 export function apply(expression = "$", value, name) {
   return expression.replace(/\$|\bNAME\b/g, (hole) => (hole === "$" ? value : `"${name}"`));
 }
+
+/** Returns the literals of a type's words. A digit, such as a low priority, can also be written as a number. */
+export function literalsOf(words) {
+  return [...words.map((word) => `"${word}"`), ...words.filter((word) => /^\d$/.test(word))];
+}

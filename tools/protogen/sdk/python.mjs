@@ -1,7 +1,7 @@
 // Prints the Python SDK's result types with their converters, and its administrative calls. Every call has an
 // asynchronous form, and a synchronous form that runs the asynchronous one over a blocking transport.
 import { splitByAudience } from "./audience.mjs";
-import { apply } from "./codecs.mjs";
+import { apply, literalsOf } from "./codecs.mjs";
 import { documenter, fileName, pascal, withoutUnit } from "./model.mjs";
 
 const isKeyword = (name) => ["from", "async", "in", "is", "global", "class", "import", "pass"].includes(name);
@@ -102,10 +102,7 @@ export function pythonFiles(model) {
       '"""The generated types whose values are words. Import them from `corvo` or `corvo.admin`."""\n',
       "from typing import Literal",
       `${everydayList(everyday.wordTypes)}\n`,
-      model.wordTypes.map((type) => [
-        `${type.name} = Literal[${type.words.map((word) => `"${word}"`).join(", ")}]`,
-        doc(type, ""),
-      ]),
+      model.wordTypes.map((type) => [`${type.name} = Literal[${literalsOf(type.words).join(", ")}]`, doc(type, "")]),
     ],
     "sdks/python/src/corvo/_gen/types_gen.py": [
       '"""The generated types, with their converters. Import them from `corvo` or `corvo.admin`."""\n',

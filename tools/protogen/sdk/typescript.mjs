@@ -1,7 +1,7 @@
 // Prints the TypeScript SDK's result types with their converters, and its administrative calls.
 import { create } from "@bufbuild/protobuf";
 import { splitByAudience } from "./audience.mjs";
-import { apply, typescriptName } from "./codecs.mjs";
+import { apply, literalsOf, typescriptName } from "./codecs.mjs";
 import { camel, documenter, fileName, pascal } from "./model.mjs";
 
 const valueName = ({ name }) => camel(name);
@@ -26,7 +26,7 @@ export function typescriptFiles(model) {
   const types = [
     model.wordTypes.map((type) => [
       doc(type, ""),
-      `export type ${typescriptName(type.name)} = ${type.words.map((word) => `"${word}"`).join(" | ")};\n`,
+      `export type ${typescriptName(type.name)} = ${literalsOf(type.words).join(" | ")};\n`,
     ]),
     model.types.map((type) => typeDeclaration(type, doc)),
     pageDeclaration,

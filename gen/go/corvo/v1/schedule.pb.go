@@ -30,7 +30,7 @@ const (
 type OverlapPolicy int32
 
 const (
-	// Uses the default policy, which is `skip`.
+	// Uses the default policy, which is `allow`.
 	OverlapPolicy_OVERLAP_POLICY_UNSPECIFIED OverlapPolicy = 0
 	// Skips the new run.
 	OverlapPolicy_OVERLAP_POLICY_SKIP OverlapPolicy = 1
@@ -166,7 +166,7 @@ type PutScheduleRequest struct {
 	Timezone string `protobuf:"bytes,3,opt,name=timezone,proto3" json:"timezone,omitempty"`
 	// The job to enqueue on each run. It cannot use `scheduled_at`, `delay_ms`, `depends_on` or `request_id`.
 	Job *EnqueueRequest `protobuf:"bytes,4,opt,name=job,proto3" json:"job,omitempty"`
-	// What to do when a run is due but the previous run's job has not finished. The default is `skip`.
+	// What to do when a run is due but the previous run's job has not finished. The default is `allow`.
 	Overlap OverlapPolicy `protobuf:"varint,5,opt,name=overlap,proto3,enum=corvo.v1.OverlapPolicy" json:"overlap,omitempty"`
 	// What to do about runs that were missed while the server was down. The default is `last`.
 	CatchUp CatchUpPolicy `protobuf:"varint,6,opt,name=catch_up,json=catchUp,proto3,enum=corvo.v1.CatchUpPolicy" json:"catch_up,omitempty"`
@@ -726,7 +726,7 @@ type Schedule struct {
 	Timezone string `protobuf:"bytes,4,opt,name=timezone,proto3" json:"timezone,omitempty"`
 	// The job that the schedule enqueues on each run.
 	Job *EnqueueRequest `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"`
-	// What to do when a run is due but the previous run's job has not finished. The default is `skip`.
+	// What to do when a run is due but the previous run's job has not finished. The default is `allow`.
 	Overlap OverlapPolicy `protobuf:"varint,6,opt,name=overlap,proto3,enum=corvo.v1.OverlapPolicy" json:"overlap,omitempty"`
 	// What to do about runs that were missed while the server was down. The default is `last`.
 	CatchUp CatchUpPolicy `protobuf:"varint,7,opt,name=catch_up,json=catchUp,proto3,enum=corvo.v1.CatchUpPolicy" json:"catch_up,omitempty"`

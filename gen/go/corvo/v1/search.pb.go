@@ -1920,11 +1920,11 @@ var File_corvo_v1_search_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_search_proto_rawDesc = "" +
 	"\n" +
-	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x85\x11\n" +
+	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x89\x11\n" +
 	"\fSearchFilter\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
-	"\x05state\x18\x02 \x03(\tR\x05state\x12E\n" +
-	"\bpriority\x18\x03 \x01(\tB)\x8a\xb5\x18%\xb2\x02\"critical high normal 3 4 5 6 7 8 9R\bpriority\x124\n" +
+	"\x05state\x18\x02 \x03(\tR\x05state\x12I\n" +
+	"\bpriority\x18\x03 \x01(\tB-\x8a\xb5\x18)\xb2\x02&critical high normal low 3 4 5 6 7 8 9R\bpriority\x124\n" +
 	"\x04tags\x18\x04 \x03(\v2 .corvo.v1.SearchFilter.TagsEntryR\x04tags\x12)\n" +
 	"\x10payload_contains\x18\x05 \x01(\tR\x0fpayloadContains\x12&\n" +
 	"\n" +
@@ -1977,11 +1977,11 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\f_attempt_minB\x0e\n" +
 	"\f_attempt_maxB\f\n" +
 	"\n" +
-	"_limit_key\"\x8b\x13\n" +
+	"_limit_key\"\x8f\x13\n" +
 	"\x11SearchJobsRequest\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
-	"\x05state\x18\x02 \x03(\tR\x05state\x12E\n" +
-	"\bpriority\x18\x03 \x01(\tB)\x8a\xb5\x18%\xb2\x02\"critical high normal 3 4 5 6 7 8 9R\bpriority\x129\n" +
+	"\x05state\x18\x02 \x03(\tR\x05state\x12I\n" +
+	"\bpriority\x18\x03 \x01(\tB-\x8a\xb5\x18)\xb2\x02&critical high normal low 3 4 5 6 7 8 9R\bpriority\x129\n" +
 	"\x04tags\x18\x04 \x03(\v2%.corvo.v1.SearchJobsRequest.TagsEntryR\x04tags\x12)\n" +
 	"\x10payload_contains\x18\x05 \x01(\tR\x0fpayloadContains\x12&\n" +
 	"\n" +

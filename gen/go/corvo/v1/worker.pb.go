@@ -607,7 +607,7 @@ type JobOptions struct {
 	// Makes the job an agent job, which runs in several iterations within the limits that you set here.
 	Agent *AgentConfig `protobuf:"bytes,3,opt,name=agent,proto3" json:"agent,omitempty"`
 	// The job's priority within its queue. From highest to lowest, the priorities are `critical`, `high`, `normal`, and
-	// the digits `3` to `9`. The default is `normal`, which also applies to unknown values.
+	// the digits `3` to `9`. `low` means `5`. The default is `normal`, which also applies to unknown values.
 	Priority string `protobuf:"bytes,100,opt,name=priority,proto3" json:"priority,omitempty"`
 	// The maximum number of attempts, including the first attempt. The default is 3, and both 0 and 1 mean that the job
 	// is never retried. REST also accepts this field under the name `max_attempts`.
@@ -785,7 +785,7 @@ type EnqueueRequest struct {
 	// Makes the job an agent job, which runs in several iterations within the limits that you set here.
 	Agent *AgentConfig `protobuf:"bytes,3,opt,name=agent,proto3" json:"agent,omitempty"`
 	// The job's priority within its queue. From highest to lowest, the priorities are `critical`, `high`, `normal`, and
-	// the digits `3` to `9`. The default is `normal`, which also applies to unknown values.
+	// the digits `3` to `9`. `low` means `5`. The default is `normal`, which also applies to unknown values.
 	Priority string `protobuf:"bytes,100,opt,name=priority,proto3" json:"priority,omitempty"`
 	// Prevents duplicate jobs. While a job with this key is unfinished, enqueuing another job with the same key in the
 	// same queue returns the existing job. The key is released when the job is completed, dead, cancelled or deleted.
@@ -836,8 +836,8 @@ type EnqueueRequest struct {
 	// The batch whose completion enqueued this job as its callback. Only the server sets this field, and it rejects
 	// requests that contain it.
 	CallbackOf *JobBatch `protobuf:"bytes,176,opt,name=callback_of,json=callbackOf,proto3" json:"callback_of,omitempty"`
-	// Makes the idempotency key last exactly 24 hours, even if the job is unfinished or deleted. The codeQ API sets this
-	// field.
+	// Makes the idempotency key last exactly 24 hours, even if the job is unfinished or deleted, and makes it return a job
+	// of any queue. The codeQ API sets this field.
 	IdempotencyFixed bool `protobuf:"varint,177,opt,name=idempotency_fixed,json=idempotencyFixed,proto3" json:"idempotency_fixed,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
@@ -874,9 +874,9 @@ type EnqueueRequest struct {
 	// combine this field with `scheduled_at`. REST also accepts `delay` with a duration such as `1h`.
 	DelayMs int64 `protobuf:"varint,122,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
 	// Ensures that the job is enqueued only once. The key lasts while the job is unfinished, and for at least 24 hours.
-	// During that time, another request with the same key in the same namespace returns this job's ID, regardless of the
-	// request's other fields. If your API key is limited to certain queues, the idempotency key applies only within the
-	// job's queue.
+	// During that time, another request with the same key and queue returns this job's ID, regardless of the request's
+	// other fields. A request for another queue of the namespace fails with `ALREADY_EXISTS`. If your API key is limited
+	// to certain queues, the idempotency key applies only within the job's queue.
 	IdempotencyKey string `protobuf:"bytes,131,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// An HTTP or HTTPS URL that receives a POST request when the job is completed, dead or cancelled. Write international
 	// host names in Punycode.
@@ -1608,7 +1608,7 @@ type EnqueueWebhookRequest struct {
 	// and an empty body becomes `{}`.
 	PayloadJson string `protobuf:"bytes,2,opt,name=payload_json,json=payloadJson,proto3" json:"payload_json,omitempty"`
 	// The job's priority within its queue. From highest to lowest, the priorities are `critical`, `high`, `normal`, and
-	// the digits `3` to `9`. The default is `normal`, which also applies to unknown values.
+	// the digits `3` to `9`. `low` means `5`. The default is `normal`, which also applies to unknown values.
 	Priority string `protobuf:"bytes,3,opt,name=priority,proto3" json:"priority,omitempty"`
 	// Prevents duplicate jobs. While a job with this key is unfinished, another request with the same key for the same
 	// queue returns the existing job.
@@ -3660,7 +3660,7 @@ type LifecycleEnqueueItem struct {
 	// Makes the job an agent job, which runs in several iterations within the limits that you set here.
 	Agent *AgentConfig `protobuf:"bytes,3,opt,name=agent,proto3" json:"agent,omitempty"`
 	// The job's priority within its queue. From highest to lowest, the priorities are `critical`, `high`, `normal`, and
-	// the digits `3` to `9`. The default is `normal`, which also applies to unknown values.
+	// the digits `3` to `9`. `low` means `5`. The default is `normal`, which also applies to unknown values.
 	Priority string `protobuf:"bytes,100,opt,name=priority,proto3" json:"priority,omitempty"`
 	// Prevents duplicate jobs. While a job with this key is unfinished, enqueuing another job with the same key in the
 	// same queue returns the existing job. The key is released when the job is completed, dead, cancelled or deleted.
@@ -3722,8 +3722,8 @@ type LifecycleEnqueueItem struct {
 	// The batch whose completion enqueued this job as its callback. Only the server sets this field, and it rejects
 	// requests that contain it.
 	CallbackOf *JobBatch `protobuf:"bytes,176,opt,name=callback_of,json=callbackOf,proto3" json:"callback_of,omitempty"`
-	// Makes the idempotency key last exactly 24 hours, even if the job is unfinished or deleted. The codeQ API sets this
-	// field.
+	// Makes the idempotency key last exactly 24 hours, even if the job is unfinished or deleted, and makes it return a job
+	// of any queue. The codeQ API sets this field.
 	IdempotencyFixed bool `protobuf:"varint,177,opt,name=idempotency_fixed,json=idempotencyFixed,proto3" json:"idempotency_fixed,omitempty"`
 	// Do not set this field, because `StreamLifecycle` does not support dry runs. The server rejects a job that sets this
 	// field.
@@ -3749,9 +3749,9 @@ type LifecycleEnqueueItem struct {
 	// combine this field with `scheduled_at`. REST also accepts `delay` with a duration such as `1h`.
 	DelayMs int64 `protobuf:"varint,122,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
 	// Ensures that the job is enqueued only once. The key lasts while the job is unfinished, and for at least 24 hours.
-	// During that time, another request with the same key in the same namespace returns this job's ID, regardless of the
-	// request's other fields. If your API key is limited to certain queues, the idempotency key applies only within the
-	// job's queue.
+	// During that time, another request with the same key and queue returns this job's ID, regardless of the request's
+	// other fields. A request for another queue of the namespace fails with `ALREADY_EXISTS`. If your API key is limited
+	// to certain queues, the idempotency key applies only within the job's queue.
 	IdempotencyKey string `protobuf:"bytes,131,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// An HTTP or HTTPS URL that receives a POST request when the job is completed, dead or cancelled. Write international
 	// host names in Punycode.
@@ -6205,11 +6205,11 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x05queue\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x05queue\x121\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\x0e\x8a\xb5\x18\n" +
 	"\b\x018\x01\xc8\x01\x01\xe8\x02\x01R\vpayloadJson\x12.\n" +
-	"\aoptions\x18d \x01(\v2\x14.corvo.v1.JobOptionsR\aoptions:\x06\x9a\xb5\x18\x02\b\x01\"\xe5\x06\n" +
+	"\aoptions\x18d \x01(\v2\x14.corvo.v1.JobOptionsR\aoptions:\x06\x9a\xb5\x18\x02\b\x01\"\xe9\x06\n" +
 	"\n" +
 	"JobOptions\x12+\n" +
-	"\x05agent\x18\x03 \x01(\v2\x15.corvo.v1.AgentConfigR\x05agent\x12G\n" +
-	"\bpriority\x18d \x01(\tB+\x8a\xb5\x18'`@\xb2\x02\"critical high normal 3 4 5 6 7 8 9R\bpriority\x12B\n" +
+	"\x05agent\x18\x03 \x01(\v2\x15.corvo.v1.AgentConfigR\x05agent\x12K\n" +
+	"\bpriority\x18d \x01(\tB/\x8a\xb5\x18+`@\xb2\x02&critical high normal low 3 4 5 6 7 8 9R\bpriority\x12B\n" +
 	"\vmax_retries\x18g \x01(\x05B\x1c\x8a\xb5\x18\x18y\x00\x00\x00\x00\x80\x84.A\xaa\x02\fmax_attemptsH\x00R\n" +
 	"maxRetries\x88\x01\x01\x12d\n" +
 	"\rretry_backoff\x18h \x01(\tB?\x8a\xb5\x18;`@\xb2\x026exponential linear fixed none full_jitter equal_jitterR\fretryBackoff\x121\n" +
@@ -6224,12 +6224,12 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x06\x8a\xb5\x18\x02P\x01R\x04flow\x12L\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B'\x8a\xb5\x18#2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
 	"time_limitR\vtimeLimitMsB\x0e\n" +
-	"\f_max_retries\"\x99\x10\n" +
+	"\f_max_retries\"\x9d\x10\n" +
 	"\x0eEnqueueRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12.\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\vpayloadJson\x12+\n" +
-	"\x05agent\x18\x03 \x01(\v2\x15.corvo.v1.AgentConfigR\x05agent\x12G\n" +
-	"\bpriority\x18d \x01(\tB+\x8a\xb5\x18'`@\xb2\x02\"critical high normal 3 4 5 6 7 8 9R\bpriority\x12&\n" +
+	"\x05agent\x18\x03 \x01(\v2\x15.corvo.v1.AgentConfigR\x05agent\x12K\n" +
+	"\bpriority\x18d \x01(\tB/\x8a\xb5\x18+`@\xb2\x02&critical high normal low 3 4 5 6 7 8 9R\bpriority\x12&\n" +
 	"\n" +
 	"unique_key\x18e \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\tuniqueKey\x122\n" +
 	"\runique_period\x18f \x01(\x03B\r\x8a\xb5\x18\ty\x00\x00\x00\x00P(~AR\funiquePeriod\x12B\n" +
@@ -6305,11 +6305,11 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\vEnqueuedJob\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x14\n" +
-	"\x05state\x18\x03 \x01(\tR\x05state:\x06\x9a\xb5\x18\x02\b\x01\"\xc9\x03\n" +
+	"\x05state\x18\x03 \x01(\tR\x05state:\x06\x9a\xb5\x18\x02\b\x01\"\xcd\x03\n" +
 	"\x15EnqueueWebhookRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12)\n" +
-	"\fpayload_json\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\vpayloadJson\x12G\n" +
-	"\bpriority\x18\x03 \x01(\tB+\x8a\xb5\x18'`@\xb2\x02\"critical high normal 3 4 5 6 7 8 9R\bpriority\x12&\n" +
+	"\fpayload_json\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\vpayloadJson\x12K\n" +
+	"\bpriority\x18\x03 \x01(\tB/\x8a\xb5\x18+`@\xb2\x02&critical high normal low 3 4 5 6 7 8 9R\bpriority\x12&\n" +
 	"\n" +
 	"unique_key\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\tuniqueKey\x12B\n" +
 	"\vmax_retries\x18\x05 \x01(\x05B\x1c\x8a\xb5\x18\x18y\x00\x00\x00\x00\x80\x84.A\xaa\x02\fmax_attemptsH\x00R\n" +

@@ -147,7 +147,7 @@ export const ReplayJobRequestRules = /*@__PURE__*/ (() => ({
 export const SetApprovalPolicyRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255 },
   mode: { ...noRules, words: ["any","all"], refusal: "mode must be one of: any, all" },
-  queue: { ...noRules, maxLength: 255 },
+  queue: { ...noRules, maxLength: 255, pattern: "[^*]*", refusal: "Invalid queue %: a policy cannot have a pattern. Create a policy for each queue." },
   tagKey: { ...noRules, maxLength: 255 },
   tagValue: { ...noRules, maxLength: 255 },
   tagsJson: { ...noRules, maxBytes: 16384, jsonObject: true, jsonText: true, format: 13 },
@@ -789,7 +789,7 @@ export const SetWebhookRequestRules = /*@__PURE__*/ (() => ({
   events: { ...noRules, maxItems: 64, items: { ...noRules, required: true, maxLength: 64, format: 17 } },
   secret: { ...noRules, maxLength: 256 },
   retryLimit: { ...noRules, max: 100 },
-  queues: { ...noRules, maxItems: 100, items: { ...noRules, required: true, maxLength: 255 } },
+  queues: { ...noRules, maxItems: 100, items: { ...noRules, required: true, maxLength: 255, pattern: "[^*]*", refusal: "Invalid queue %: events cannot be selected by a pattern. List each queue, or leave out \"queues\"." } },
   requestId: { ...noRules, maxLength: 128 },
 }))();
 

@@ -56,7 +56,7 @@ const conditionFlags = new RequestFlags(fields, {
     },
     priority: {
       flag: "priority <name>",
-      description: "matches jobs with this priority: critical, high, normal, or 3 to 9",
+      description: "matches jobs with this priority: critical, high, normal, low, or 3 to 9",
     },
     payload_jq: {
       flag: "payload-jq <expression>",

@@ -20,7 +20,7 @@ export const jobStates = [
   "rolling_back",
   "parked",
 ];
-export const priorities = ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"];
+export const priorities = ["critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"];
 
 /** Checks that a time is in RFC 3339 format, with seconds and an offset, and returns it unchanged. */
 export function timeFlag(flag: string, text: string): string {

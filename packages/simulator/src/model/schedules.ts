@@ -2,7 +2,7 @@
 // intervals itself, and the leader reports those of cron expressions.
 
 import { addJob } from "./add.js";
-import { isRepeated } from "./admit.js";
+import { isRepeated, keyOfOtherQueue } from "./admit.js";
 import type { CommandOf, NewJob, Outcome, ReportedSlots, ScheduleRecord } from "./command.js";
 import { durationMs } from "./duration.js";
 import { cancelJob } from "./operator-verbs.js";
@@ -279,7 +279,7 @@ function catchUp(state: State, schedule: Schedule, passed: readonly number[], to
 /** Handles one slot according to the overlap policy. */
 function run(state: State, schedule: Schedule, slotMs: number): void {
   const { content, last, bufferedMs } = schedule;
-  if (!hasLiveJob(state, schedule) || content.overlap === "allow") return runSlot(state, schedule, slotMs);
+  if (!hasLiveJob(state, schedule) || (content.overlap || "allow") === "allow") return runSlot(state, schedule, slotMs);
   if (content.overlap === "cancel_previous") {
     if (last!.holds.length === 0 && last!.queue === content.job.queue)
       cancelJob(state, last!, "replaced by the next scheduled run");
@@ -364,5 +364,5 @@ export function scheduleRecord(state: State, schedule: Schedule): ScheduleRecord
 }
 
 function refusalOfJob(state: State, { content: { job } }: Schedule): Outcome | undefined {
-  return isRepeated(state, job) ? undefined : cannotJoin(state, job);
+  return isRepeated(state, job) ? keyOfOtherQueue(state, job) : cannotJoin(state, job);
 }

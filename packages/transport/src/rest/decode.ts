@@ -274,10 +274,22 @@ export class JsonToProto extends JsonValues {
   /** Reads a string, and records it as an unknown value if it is not one of `words`. */
   private knownWord(words: readonly Uint8Array[], tag: number, zero: boolean): void {
     const start = this.pos;
+    if (this.buf[start] !== 0x22 && this.bareDigit(words, tag)) return;
     this.string(tag, zero);
     const length = this.pos - start - 2;
     for (const word of words) if (word.length === length && hasBytes(this.buf, start + 1, word)) return;
     if (length > 0) this.unknownWord(words, start);
+  }
+
+  /** Reads a word such as the priority "5" that is written as a number. Returns false for any other value. */
+  private bareDigit(words: readonly Uint8Array[], tag: number): boolean {
+    const digit = words.find((word) => word.length === 1 && word[0] === this.buf[this.pos]);
+    if (digit === undefined || /[\d.e]/i.test(String.fromCharCode(this.buf[this.pos + 1]))) return false;
+    this.out.tag(tag);
+    this.out.varint(1);
+    this.out.put(digit, 0, 1);
+    this.pos++;
+    return true;
   }
 
   private unknownWord(words: readonly Uint8Array[], start: number): void {

@@ -24,10 +24,10 @@ func CheckQueue(queue string) error {
 }
 
 func CheckPriority(p string) error {
-	if p == "" || p == "normal" || p == "high" || p == "critical" || (len(p) == 1 && p >= "3" && p <= "9") {
+	if p == "" || p == "low" || p == "normal" || p == "high" || p == "critical" || (len(p) == 1 && p >= "3" && p <= "9") {
 		return nil
 	}
-	return Invalid("priority", fmt.Sprintf(`must be "critical", "high", "normal" or "3" to "9", not %q`, p))
+	return Invalid("priority", fmt.Sprintf(`must be "critical", "high", "normal", "low" or "3" to "9", not %q`, p))
 }
 
 func ValidText(text string) string {

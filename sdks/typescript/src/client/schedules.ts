@@ -64,7 +64,7 @@ export async function scheduleRequest(
     timezone,
     // A kind of job can have a delay, but the schedule says when its jobs run.
     job: { ...request, scheduledAt: undefined, delayMs: 0n },
-    overlap: enumNumber("overlap", OverlapPolicySchema, options.overlap ?? "skip"),
+    overlap: enumNumber("overlap", OverlapPolicySchema, options.overlap ?? "allow"),
     catchUp: enumNumber("catchUp", CatchUpPolicySchema, options.catchUp ?? "last"),
     jitter: checkedType("jitter", jitter, "string"),
     paused: paused === undefined ? undefined : checkedType("paused", paused, "boolean"),

@@ -21,7 +21,7 @@ export function checkedQueue(queue: string): string {
 }
 
 /** Rejects `false` and an empty string, list or object as a restriction, because the server would ignore it. */
-export function notEmpty<T extends string | boolean | object>(name: string, value: T): T {
+export function notEmpty<T extends string | number | boolean | object>(name: string, value: T): T {
   if (value !== null && value !== "" && value !== false && (typeof value !== "object" || Object.keys(value).length > 0))
     return value;
   const given = value === false ? "false" : "an empty value";
@@ -70,8 +70,9 @@ export function checkedObject<T>(name: string, value: T): T {
 }
 
 /** Throws unless the value is one of the allowed words. The server would ignore another word or use its default. */
-export function checkedWord<T extends string>(name: string, value: T, allowed: readonly string[]): T {
-  if (allowed.includes(checkedType(name, value, "string"))) return value;
+export function checkedWord(name: string, given: string | number, allowed: readonly string[]): string {
+  const value = typeof given === "number" ? String(given) : checkedType(name, given, "string");
+  if (allowed.includes(value)) return value;
   const meant = closest(value, allowed);
   const remedy = `use one of ${allowed.filter(Boolean).join(", ")}.${meant ? ` Did you mean "${meant}"?` : ""}`;
   throw new TypeError(`Invalid ${name} "${value.slice(0, 64)}": ${remedy}`);
@@ -127,10 +128,10 @@ export function policyTags({ tagsJson, tagKey, tagValue }: ApprovalPolicy): Reco
   return { ...(parseJson(tagsJson, {}) as Record<string, string>), ...(tagKey && { [tagKey]: tagValue }) };
 }
 
-const priorities = ["critical", "high", "normal", ..."3456789"];
+const priorities = ["critical", "high", "normal", "low", ..."3456789"];
 
 /** Throws unless the value is the name of a priority. The server would take any other word for `normal`. */
-export function checkedPriority(priority: Priority): Priority {
+export function checkedPriority(priority: Priority): string {
   return checkedWord("priority", priority, priorities);
 }
 

@@ -541,7 +541,7 @@ export function encodeJobFilter(value: JobFilter): MessageInitShape<typeof searc
   return {
     queue: value.queue === undefined ? undefined : convert.checkedType("queue", convert.notEmpty("queue", value.queue), "string"),
     state: value.state === undefined ? undefined : convert.notEmpty("state", convert.checkedList("state", value.state)).map((item) => convert.checkedWord("state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"])),
-    priority: value.priority === undefined ? undefined : convert.checkedWord("priority", convert.notEmpty("priority", value.priority), ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]),
+    priority: value.priority === undefined ? undefined : convert.checkedWord("priority", convert.notEmpty("priority", value.priority), ["critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"]),
     tags: value.tags === undefined ? undefined : convert.mapValues(convert.notEmpty("tags", convert.checkedObject("tags", value.tags)), (item) => convert.checkedType("tags", item, "string")),
     payloadContains: value.payloadContains === undefined ? undefined : convert.checkedType("payloadContains", convert.notEmpty("payloadContains", value.payloadContains), "string"),
     payloadJq: value.payloadJq === undefined ? undefined : convert.checkedType("payloadJq", convert.notEmpty("payloadJq", value.payloadJq), "string"),

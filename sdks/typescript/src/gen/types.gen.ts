@@ -70,9 +70,9 @@ export type CancelStatus = "cancelled" | "cancelling";
 
 /**
  * The new priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and the digits `3`
- * to `9`. Unknown values mean `normal`.
+ * to `9`. `low` means `5`. Unknown values mean `normal`.
  */
-export type Priority = "critical" | "high" | "normal" | "3" | "4" | "5" | "6" | "7" | "8" | "9";
+export type Priority = "critical" | "high" | "normal" | "low" | "3" | "4" | "5" | "6" | "7" | "8" | "9" | 3 | 4 | 5 | 6 | 7 | 8 | 9;
 
 /**
  * What happens when the budget is exceeded: `hold` (the default) holds jobs, `reject` rejects requests, and
@@ -2206,7 +2206,7 @@ export interface ScheduleInfo {
   payload: unknown;
   /** The JSON text of `payload`, which keeps every digit of large integers. It is empty if there is no value. */
   payloadJson: string;
-  /** What to do when a run is due but the previous run's job has not finished. The default is `skip`. */
+  /** What to do when a run is due but the previous run's job has not finished. The default is `allow`. */
   overlap: Overlap;
   /** What to do about runs that were missed while the server was down. The default is `last`. */
   catchUp: CatchUp;

@@ -8,7 +8,7 @@ export interface ScheduleOptions {
   /** The IANA time zone in which the cron expression is evaluated, such as `Europe/Madrid`. Default: UTC. */
   timezone?: string;
   /**
-   * What to do if a run is due while the previous job is unfinished: `skip` the run (the default), `allow` both jobs,
+   * What to do if a run is due while the previous job is unfinished: `allow` both jobs (the default), `skip` the run,
    * delay the run until that job finishes (`buffer_one`), or cancel that job (`cancel_previous`).
    */
   overlap?: Overlap;

@@ -201,7 +201,7 @@ function scheduleMessage(reads: Reads, r: ScheduleRecord): MessageInitShape<type
     ...r,
     timezone: put.timezone || splitTimezone(put.cron).zone || "UTC",
     job: put.job && withOwnNames(put.job, (queue) => reads.writtenName(r.namespace, queue)),
-    overlap: put.overlap || pb.OverlapPolicy.SKIP,
+    overlap: put.overlap || pb.OverlapPolicy.ALLOW,
     catchUp: put.catchUp || pb.CatchUpPolicy.LAST,
     nextRunMs: nextMs,
     bufferedSlotMs: r.bufferedMs,

@@ -86,10 +86,10 @@ async function chooseJobs(deps: BulkContext, call: Call, request: BulkRequest): 
 export async function select(deps: BulkContext, call: Call, given: SearchFilter, minIndex = 0) {
   // A search treats an unknown priority as `normal`. A bulk action rejects it, because a typo would change the wrong
   // jobs.
-  if (!/^(critical|high|normal|[2-9])?$/.test(given.priority))
+  if (!/^(critical|high|normal|low|[2-9])?$/.test(given.priority))
     throw rejected(
       "INVALID_VALUE",
-      `Invalid priority "${given.priority.slice(0, 64)}" in the filter: use critical, high, normal, or a number from 2 to 9.`,
+      `Invalid priority "${given.priority.slice(0, 64)}" in the filter: use critical, high, normal, low, or a number from 2 to 9.`,
       {
         field: "filter.priority",
         restCode: "VALIDATION_ERROR",

@@ -17,14 +17,19 @@ export interface EventQuery {
 const namesMax = 1000;
 
 /**
- * Returns the query if it is valid. Throws if one of its lists is too long, or if the caller may not filter by one of
- * its queues.
+ * Returns the query if it is valid. Throws if one of its lists is too long, if it has a queue pattern, or if the caller
+ * may not filter by one of its queues.
  */
 export function checkQuery<Query extends EventQuery>(query: Query, view: EventView | undefined): Query {
   const lists = { queues: query.queues, job_ids: query.jobIds, types: query.types };
   for (const [field, { length }] of Object.entries(lists))
     if (length > namesMax)
       throw rejected("TOO_LARGE", `${field} has more than ${namesMax} entries. Use a shorter filter.`, { field });
+  const pattern = query.queues.find((name) => name.includes("*"));
+  if (pattern !== undefined) {
+    const message = `Invalid queue ${quotedAscii(pattern)}: events cannot be selected by a pattern. List each queue, or leave out "queues".`;
+    throw rejected("INVALID_VALUE", message, { field: "queues" });
+  }
   if (view?.checkName !== undefined) query.queues.forEach(view.checkName);
   return query;
 }
@@ -40,13 +45,12 @@ export function splitQuery({ queues, jobIds, types }: EventQuery, view: EventVie
 const knownTypes = new Set<string>([...eventTypes, "gap"]);
 
 /**
- * Returns the text of the `Corvo-Warning` header if a filter has an unknown event type or a `*` in a queue name. Such
- * filters are not rejected, because Corvo 0.3 accepted them.
+ * Returns the text of the `Corvo-Warning` header if a filter has an unknown event type. Such filters are not rejected,
+ * because Corvo 0.3 accepted them.
  */
-export function filterWarning({ types, queues }: EventQuery): string | undefined {
+export function filterWarning({ types }: EventQuery): string | undefined {
   const unknown = types.find((type) => !knownTypes.has(type.trim().toLowerCase()));
-  if (unknown !== undefined) return `unknown value ${quotedAscii(unknown)} in "types" matches no event`;
-  return queues.some((name) => name.includes("*")) ? 'a * in "queues" is not a wildcard: list each queue' : undefined;
+  return unknown === undefined ? undefined : `unknown value ${quotedAscii(unknown)} in "types" matches no event`;
 }
 
 /**

@@ -83,6 +83,10 @@ const families = {
   corvo_queue_failed_total: ["counter", "Job attempts that failed while this node was the leader."],
   corvo_queue_dead_total: ["counter", "Jobs that failed permanently (became dead) while this node was the leader."],
   corvo_queue_lease_expiries_total: ["counter", "Leases that expired while this node was the leader."],
+  corvo_queue_skipped_runs_total: [
+    "counter",
+    "Runs of schedules that added no job while this node was the leader, for example because the previous job was unfinished.",
+  ],
   corvo_queue_wait_seconds: [
     "histogram",
     "Time from when a job was ready to run until a worker fetched it, in seconds.",
@@ -143,6 +147,7 @@ class Page {
     for (const event of ["enqueued", "completed", "failed", "dead"] as const)
       this.add(`corvo_queue_${event}_total`, queue, totals[event]);
     this.add("corvo_queue_lease_expiries_total", queue, totals.leaseExpiries);
+    this.add("corvo_queue_skipped_runs_total", queue, totals.skippedRuns);
     this.addHistogram("corvo_queue_wait_seconds", queue, totals.waiting);
     this.addHistogram("corvo_queue_run_seconds", queue, totals.running);
   }
@@ -227,7 +232,7 @@ export async function queueMetrics(shards: readonly MeasuredShard[], clockMs: nu
 function sumOf(parts: readonly QueueTotals[]): QueueTotals {
   const sum = new QueueTotals();
   for (const part of parts) {
-    for (const field of ["enqueued", "completed", "failed", "dead", "leaseExpiries"] as const)
+    for (const field of ["enqueued", "completed", "failed", "dead", "leaseExpiries", "skippedRuns"] as const)
       sum[field] += part[field];
     for (const field of ["waiting", "running"] as const) {
       for (const [i, count] of part[field].counts.entries()) sum[field].counts[i] += count;

@@ -65,7 +65,7 @@ export type PutScheduleRequest = Message<"corvo.v1.PutScheduleRequest"> & {
   job?: EnqueueRequest | undefined;
 
   /**
-   * What to do when a run is due but the previous run's job has not finished. The default is `skip`.
+   * What to do when a run is due but the previous run's job has not finished. The default is `allow`.
    *
    * @generated from field: corvo.v1.OverlapPolicy overlap = 5;
    */
@@ -422,7 +422,7 @@ export type Schedule = Message<"corvo.v1.Schedule"> & {
   job?: EnqueueRequest | undefined;
 
   /**
-   * What to do when a run is due but the previous run's job has not finished. The default is `skip`.
+   * What to do when a run is due but the previous run's job has not finished. The default is `allow`.
    *
    * @generated from field: corvo.v1.OverlapPolicy overlap = 6;
    */
@@ -1015,7 +1015,7 @@ export const NextRunsResponseSchema: GenMessage<NextRunsResponse> = /*@__PURE__*
  */
 export enum OverlapPolicy {
   /**
-   * Uses the default policy, which is `skip`.
+   * Uses the default policy, which is `allow`.
    *
    * @generated from enum value: OVERLAP_POLICY_UNSPECIFIED = 0;
    */

@@ -31,7 +31,7 @@ export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps
   const [payload, setPayload] = useState(like?.payloadJson || "{}");
   // Priorities below normal have a digit for a name.
   const firstPriority: string = priorityNames[like?.priority ?? 2] ?? String(like?.priority);
-  const priorities = [...new Set(["normal", "high", "critical", firstPriority])].map((name) => ({
+  const priorities = [...new Set(["normal", "high", "critical", "low", firstPriority])].map((name) => ({
     value: name,
     label: name,
   }));

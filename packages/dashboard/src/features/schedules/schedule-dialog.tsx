@@ -16,8 +16,8 @@ import { putCall, putFields, readSchedule } from "./put.js";
 const { nextRuns } = ScheduleService.method;
 
 const overlaps = [
-  { value: "skip", label: "Skip this run", policy: OverlapPolicy.SKIP },
   { value: "allow", label: "Run anyway", policy: OverlapPolicy.ALLOW },
+  { value: "skip", label: "Skip this run", policy: OverlapPolicy.SKIP },
   { value: "buffer_one", label: "Run when the previous job finishes", policy: OverlapPolicy.BUFFER_ONE },
   { value: "cancel_previous", label: "Cancel the previous job, then run", policy: OverlapPolicy.CANCEL_PREVIOUS },
 ];

@@ -86,6 +86,8 @@ export class QueueTotals {
   failed = 0;
   dead = 0;
   leaseExpiries = 0;
+  /** Scheduled runs that added no job. */
+  skippedRuns = 0;
   readonly waiting = new Durations();
   readonly running = new Durations();
 }

@@ -71,6 +71,7 @@ export function parseContent(bytes: Uint8Array): ScheduleContent {
   const { jobStart, jobEnd } = new PutScheduleRequestReader().read(bytes);
   const content = decode(PutScheduleRequestSchema, replaceField(bytes, PutScheduleRequestTag.job, ""));
   const cron = encodeUtf8(content.cron);
+  content.overlap ||= OverlapPolicy.ALLOW;
   return { ...content, job: bytes.subarray(jobStart, jobEnd), intervalMs: everyMs(cron, 0, cron.length) };
 }
 
@@ -218,7 +219,15 @@ function applyOverlapPolicy(s: State, schedule: ScheduleRow, content: ScheduleCo
     schedule.bufferedMs = slotMs;
     awaitingJob(s).set(schedule.lastSeq, schedule.serial);
   } else if (!waits && (previous === undefined || replaces)) runSlot(s, schedule, content, slotMs, false);
-  else schedule.skipped++;
+  else countSkipped(s, schedule, content);
+}
+
+function countSkipped(s: State, schedule: ScheduleRow, content: ScheduleContent): void {
+  schedule.skipped++;
+  const { buf, queueStart, queueEnd } = request.read(content.job);
+  const queue = findQueue(s, buf, queueStart, queueEnd, tenantOf(schedule.namespace));
+  const totals = queue && s.measured.of(queue);
+  if (totals !== undefined) totals.skippedRuns++;
 }
 
 /** Returns the row of the latest job if it has not ended. A job that was moved may be beyond the schedule's access. */
@@ -262,7 +271,7 @@ export function runSlot(
       slot_ms: slotMs,
       by_hand: byHand || undefined,
     });
-  } else if (!byHand) schedule.skipped++;
+  } else if (!byHand) countSkipped(s, schedule, content);
   events.actor = actor;
   s.tenant = tenant;
   return inserted;

@@ -31,7 +31,7 @@ class Schedules(SchedulesBase):
         payload: In,
         *,
         timezone: str = "",
-        overlap: Overlap = "skip",
+        overlap: Overlap = "allow",
         catch_up: CatchUp = "last",
         jitter: Duration | str = "",
         paused: bool | None = None,

@@ -88,7 +88,7 @@ class SyncSchedules(SyncSchedulesBase):
         payload: In,
         *,
         timezone: str = "",
-        overlap: Overlap = "skip",
+        overlap: Overlap = "allow",
         catch_up: CatchUp = "last",
         jitter: Duration | str = "",
         paused: bool | None = None,

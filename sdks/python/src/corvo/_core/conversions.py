@@ -56,11 +56,12 @@ def whole(name: str, value: int, least: int, most: int) -> int:
     raise ValueError(f"{name} must be a whole number from {least} to {most}, not {value!r}")
 
 
-def one_of(name: str, value: str, words: Iterable[str]) -> str:
-    """Checks that a value is one of the allowed words."""
+def one_of(name: str, value: str | int, words: Iterable[str]) -> str:
+    """Checks that a value is one of the allowed words. A digit can also be a number."""
     allowed = list(words)
-    if value in allowed:
-        return value
+    word = str(value) if isinstance(value, int) else value
+    if word in allowed:
+        return word
     raise ValueError(f"{name} must be one of {', '.join(allowed)}, not {value!r}")
 
 

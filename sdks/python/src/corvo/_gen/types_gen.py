@@ -1772,7 +1772,7 @@ def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
     return search_pb2.SearchFilter(
         queue=None if value.queue is None else convert.not_empty("queue", value.queue),
         state=None if value.state is None else [convert.one_of("state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]) for item in convert.items("state", convert.not_empty("state", value.state))],
-        priority=None if value.priority is None else convert.one_of("priority", convert.not_empty("priority", value.priority), ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]),
+        priority=None if value.priority is None else convert.one_of("priority", convert.not_empty("priority", value.priority), ["critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"]),
         tags=None if value.tags is None else {key: item for key, item in convert.not_empty("tags", value.tags).items()},
         payload_contains=None if value.payload_contains is None else convert.not_empty("payload_contains", value.payload_contains),
         payload_jq=None if value.payload_jq is None else convert.not_empty("payload_jq", value.payload_jq),
@@ -3348,7 +3348,7 @@ class ScheduleInfo:
         timezone: The time zone of the cron expression, for example `UTC` or `Europe/Madrid`.
         queue: The name of the queue. Corvo creates the queue when you first use it.
         overlap: What to do when a run is due but the previous run's job has not finished. The default is
-            `skip`.
+            `allow`.
         catch_up: What to do about runs that were missed while the server was down. The default is `last`.
         jitter: Delays each run by a random amount up to this duration, so that schedules do not all start at
             once. For example, `30s` delays runs by up to 30 seconds. The maximum is `1h`, and the default is no

@@ -67,9 +67,9 @@ CancelStatus = Literal["cancelled", "cancelling"]
 `cancelling` means that the job is already cancelled and its worker has yet to find out. Without `force`, a job
 with steps stays unfinished until it has rolled back.
 """
-Priority = Literal["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]
+Priority = Literal["critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9", 3, 4, 5, 6, 7, 8, 9]
 """The new priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and the digits `3` to
-`9`. Unknown values mean `normal`.
+`9`. `low` means `5`. Unknown values mean `normal`.
 """
 OnExceed = Literal["hold", "reject", "alert_only"]
 """What happens when the budget is exceeded: `hold` (the default) holds jobs, `reject` rejects requests, and

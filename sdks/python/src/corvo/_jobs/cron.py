@@ -29,7 +29,7 @@ class Cron:
     _: KW_ONLY
     name: str = ""
     timezone: str = ""
-    overlap: Overlap = "skip"
+    overlap: Overlap = "allow"
     catch_up: CatchUp = "last"
     jitter: Duration | str = ""
     paused: bool | None = None

@@ -34,8 +34,8 @@ class JobOptions(TypedDict, Generic[In], total=False):
 
     Attributes:
         priority: Jobs with a higher priority are fetched first within their queue. From highest to lowest, the values
-            are `critical`, `high`, `normal` (the default), and `"3"` to `"9"`. A child that a step or a commit adds
-            has its parent's priority by default.
+            are `critical`, `high`, `normal` (the default), and 3 to 9. `low` means 5. A child that a step or a commit
+            adds has its parent's priority by default.
         max_attempts: How many times the job is tried, including the first attempt, before it is dead. Default: 3.
         backoff: How the delay between attempts grows. The default, `equal_jitter`, waits between half and all of the
             `exponential` delay. `full_jitter` waits between zero and all of it.
@@ -159,7 +159,7 @@ def _unchanged(_: str, value: Any) -> Any:
 
 
 OPTION_FIELDS: dict[str, tuple[str, Callable[[str, Any], Any]]] = {
-    "priority": ("priority", partial(one_of, words=get_args(Priority))),
+    "priority": ("priority", partial(one_of, words=[word for word in get_args(Priority) if isinstance(word, str)])),
     "max_attempts": ("max_retries", partial(whole, least=0, most=1_000_000)),
     "backoff": ("retry_backoff", partial(one_of, words=get_args(Backoff))),
     "backoff_base": ("retry_base_delay", _duration),
