@@ -97,23 +97,18 @@ func TestARequestIDTakesEffectOnce(t *testing.T) {
 	}
 }
 
-func TestALongListTakesSeveralRequests(t *testing.T) {
+func TestAListOfMoreThan15MiBIsRejected(t *testing.T) {
 	client, queue := Connect(t)
 	text := strings.Repeat("x", 200<<10)
 	var jobs []corvo.NewJob
 	for range 100 { // 20 MB
 		jobs = append(jobs, corvo.Add(corvo.To(queue, text)))
 	}
-	added, err := client.EnqueueMany(Within(t), jobs...)
-	if err != nil || len(added) != 100 {
-		t.Fatal(len(added), err)
-	}
-	_, err = client.EnqueueMany(Within(t), append(jobs, corvo.Add(corvo.To(queue, text+text)))...)
+	_, err := client.EnqueueMany(Within(t), jobs...)
 	var refused *corvo.Error
-	if !errors.As(err, &refused) || refused.Reason != corvo.PayloadTooLarge || refused.Field != "jobs[100].payload_json" {
+	if !errors.As(err, &refused) || refused.Reason != corvo.TooLarge || refused.Field != "jobs" {
 		t.Fatal(err)
 	}
-	Must(t, admin.New(client).DestroyQueue(Within(t), queue))
 }
 
 func TestJobsWithoutAWorker(t *testing.T) {

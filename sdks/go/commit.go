@@ -7,7 +7,6 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
-	"corvo.dev/corvo/internal/enqueue"
 )
 
 // Usage holds the tokens and cost of a model call or another paid operation. Budgets and usage reports are based on it.
@@ -88,16 +87,6 @@ func (c *Client) commit(ctx context.Context, id string, fence uint64, commit Com
 	jobs, err := c.requests(ctx, commit.Jobs)
 	if err != nil {
 		return Committed{}, err
-	}
-	if len(jobs) > 0 {
-		messages, err := enqueue.Split(ctx, c.conn, jobs)
-		if err != nil {
-			return Committed{}, err
-		}
-		if len(messages) > 1 {
-			return Committed{}, &Error{Reason: TooLarge, Code: "invalid_argument", Field: "jobs",
-				Message: "a commit can add at most 10,000 jobs or 15 MiB; split the jobs over several commits"}
-		}
 	}
 	answer, err := call(ctx, c, c.rpc.worker.Commit, &corvov1.CommitRequest{
 		JobId:          id,

@@ -6,8 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
-	"strconv"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
@@ -56,9 +54,6 @@ func (c *Client) Enqueue(ctx context.Context, payload Payload, options ...Enqueu
 			return c.enqueuer.Enqueue(ctx, item)
 		}
 	}
-	if _, err := enqueue.Split(ctx, c.conn, requests); err != nil {
-		return Enqueued{}, err
-	}
 	answer, err := call(ctx, c, c.rpc.worker.Enqueue, requests[0])
 	if err != nil {
 		return Enqueued{}, err
@@ -68,14 +63,12 @@ func (c *Client) Enqueue(ctx context.Context, payload Payload, options ...Enqueu
 
 // EnqueueMany enqueues a list of jobs atomically, and returns one result for each job. Create the jobs with [Add].
 //
-// A list of more than 10,000 jobs or 15 MiB is split into several atomic requests. If one of them fails, the error's
-// Enqueued field lists the jobs that were stored.
+// It fails with [TooLarge] if the list has more than 10,000 jobs or 15 MiB.
 func (c *Client) EnqueueMany(ctx context.Context, jobs ...NewJob) ([]Enqueued, error) {
 	return c.enqueueMany(ctx, jobs)
 }
 
-// EnqueueManyWith is like [Client.EnqueueMany], but takes options for the call. If it fails, calling it again with the
-// same [WithRequestID] enqueues only the jobs that are missing.
+// EnqueueManyWith is like [Client.EnqueueMany], but takes options for the call.
 func (c *Client) EnqueueManyWith(ctx context.Context, jobs []NewJob, options ...CallOption) ([]Enqueued, error) {
 	return c.enqueueMany(ctx, jobs, options...)
 }
@@ -95,24 +88,20 @@ func (c *Client) enqueueMany(ctx context.Context, jobs []NewJob, options ...Call
 	if err != nil {
 		return nil, err
 	}
-	messages, err := enqueue.Split(ctx, c.conn, requests)
+	answer, err := call(ctx, c, c.rpc.worker.EnqueueBatch, &corvov1.EnqueueBatchRequest{Jobs: requests, RequestId: requestID})
 	if err != nil {
 		return nil, err
 	}
-	return c.addAll(ctx, messages, requestID)
+	return enqueuedOf(answer), nil
 }
 
 // EnqueueBatch enqueues a list of jobs as a sealed batch. When all of them have finished, the server enqueues the
-// callback, which may be nil. Long lists are split as in [Client.EnqueueMany]. To fill a batch gradually, use
+// callback, which may be nil. The list has the same limits as in [Client.EnqueueMany]. To fill a larger batch, use
 // [Batches.Create].
 func (c *Client) EnqueueBatch(
 	ctx context.Context, jobs []NewJob, callback Payload, options ...CallOption,
 ) (batchID string, added []Enqueued, err error) {
 	requests, err := c.requests(ctx, jobs)
-	if err != nil {
-		return "", nil, err
-	}
-	messages, err := enqueue.Split(ctx, c.conn, requests)
 	if err != nil {
 		return "", nil, err
 	}
@@ -124,34 +113,24 @@ func (c *Client) EnqueueBatch(
 	if err != nil {
 		return "", nil, err
 	}
-	if len(jobs) == 0 {
-		messages = nil
-	}
-	if len(messages) == 1 {
-		request := &corvov1.EnqueueBatchRequest{Jobs: messages[0], Batch: batch, RequestId: requestID}
+	if len(jobs) > 0 {
+		request := &corvov1.EnqueueBatchRequest{Jobs: requests, Batch: batch, RequestId: requestID}
 		answer, err := call(ctx, c, c.rpc.worker.EnqueueBatch, request)
 		if err != nil {
 			return "", nil, err
 		}
 		return answer.BatchId, enqueuedOf(answer), nil
 	}
-	batchID, err = c.Batches.Create(ctx, callback, partID(requestID, "batch"))
-	if err != nil {
-		return "", nil, err
-	}
-	for _, request := range requests {
-		request.BatchId = batchID
-	}
-	if added, err = c.addAll(ctx, messages, requestID); err != nil {
-		return batchID, added, err
-	}
+	// The server takes no empty list.
+	batchID, err = c.Batches.Create(ctx, callback, RequestIDOption(requestID))
 	if batchID != "" { // a dry run makes none
-		_, err = c.Batches.Seal(ctx, batchID, partID(requestID, "seal"))
+		_, err = c.Batches.Seal(ctx, batchID, RequestIDOption(batchID+"/seal"))
 	}
-	return batchID, added, err
+	return batchID, nil, err
 }
 
-// requests converts jobs and adds the caller's trace context. It fails if the server is too old for them.
+// requests converts jobs and adds the caller's trace context. It fails if they do not fit into one request, or if the
+// server is too old for them.
 func (c *Client) requests(ctx context.Context, jobs []NewJob) ([]*corvov1.EnqueueRequest, error) {
 	if len(jobs) == 0 {
 		return nil, nil
@@ -167,6 +146,9 @@ func (c *Client) requests(ctx context.Context, jobs []NewJob) ([]*corvov1.Enqueu
 			request.Traceparent = trace
 		}
 		requests[i] = request
+	}
+	if err := enqueue.CheckFit(requests); err != nil {
+		return nil, err
 	}
 	return requests, c.enqueuer.CheckVersion(ctx)
 }
@@ -187,40 +169,6 @@ func inList(err error, jobs, i int) error {
 	return nested(fmt.Sprintf("jobs[%d]", i), err)
 }
 
-func (c *Client) addAll(ctx context.Context, messages [][]*corvov1.EnqueueRequest, requestID string) ([]Enqueued, error) {
-	var added []Enqueued
-	for i, jobs := range messages {
-		id := requestID
-		if i > 0 {
-			id = string(partID(requestID, strconv.Itoa(i+1)))
-		}
-		request := &corvov1.EnqueueBatchRequest{Jobs: jobs, RequestId: id}
-		answer, err := call(ctx, c, c.rpc.worker.EnqueueBatch, request)
-		if err != nil {
-			if refused, ok := err.(*Error); ok && i > 0 {
-				err = inWholeList(*refused, added)
-			}
-			return added, err
-		}
-		added = append(added, enqueuedOf(answer)...)
-	}
-	return added, nil
-}
-
-var jobPlace = regexp.MustCompile(`jobs\[(\d+)\]`)
-
-// inWholeList rewrites the error of one request, so that its job indexes refer to the caller's whole list.
-func inWholeList(e Error, added []Enqueued) *Error {
-	shift := func(text string) string {
-		return jobPlace.ReplaceAllStringFunc(text, func(place string) string {
-			at, _ := strconv.Atoi(place[len("jobs[") : len(place)-1])
-			return fmt.Sprintf("jobs[%d]", at+len(added))
-		})
-	}
-	e.Field, e.Message, e.Enqueued = shift(e.Field), shift(e.Message), added
-	return &e
-}
-
 func requestIDOf(options []CallOption) (string, error) {
 	var o callOptions
 	for _, option := range options {
@@ -234,9 +182,6 @@ func requestIDOf(options []CallOption) (string, error) {
 	}
 	return o.requestID, nil
 }
-
-// partID derives the request ID for one of a call's requests, so that it stays the same when the call is retried.
-func partID(requestID, part string) RequestIDOption { return RequestIDOption(requestID + "/" + part) }
 
 func enqueuedOf(answer *corvov1.EnqueueBatchResponse) []Enqueued {
 	return enqueuedIDs(answer.JobIds, answer.Outcomes)

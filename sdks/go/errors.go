@@ -75,8 +75,6 @@ const (
 //   - Message describes the error for people.
 //   - Field is the invalid field as the request names it, such as "jobs[3].queue". It is empty for other errors.
 //   - RetryAfter is how long the server asks you to wait before you retry, or 0 if it did not say.
-//   - Enqueued lists the jobs that were stored before the failure, if [Client.EnqueueMany] or [Client.EnqueueBatch] split
-//     a long list into several requests.
 //
 // It has these methods:
 //

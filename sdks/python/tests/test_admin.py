@@ -118,7 +118,7 @@ def test_roles_of_a_key_and_the_audit_log() -> None:
 async def test_a_backup_is_restored(own: RealServer, queue: str) -> None:
     """It is larger than a message, and than what is read ahead."""
     async with corvo.connect(own.url) as client:
-        added = await client.enqueue_many([corvo.add(queue, os.urandom(120_000).hex()) for _ in range(150)])
+        added = [await client.enqueue(queue, os.urandom(120_000).hex()) for _ in range(150)]
         archive = b"".join([part async for part in client.backup()])
         assert len(archive) > 17 * 2**20
         await client.destroy_queue(queue)

@@ -56,7 +56,7 @@ async def test_jobs_do_not_go_alone_if_their_frame_may_have_been_executed(reason
         async with corvo.connect(url) as client:
             _, in_frame = await asyncio.gather(client.enqueue("q", 0), client.enqueue("q", 1), return_exceptions=True)
     assert isinstance(in_frame, corvo.CorvoError)
-    assert (in_frame.reason, in_frame.outcome_unknown) == (reason, True)
+    assert (in_frame.reason, in_frame.outcome_unknown) == ("OUTCOME_UNKNOWN", True)
 
 
 async def test_jobs_go_alone_if_a_proxy_rejects_their_frame() -> None:

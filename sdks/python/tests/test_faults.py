@@ -88,7 +88,7 @@ async def test_a_size_limit_at_another_url_does_not_hide_that_an_earlier_try_had
         async with corvo.connect([node, proxy]) as client:
             with pytest.raises(corvo.CorvoError) as raised:
                 await client.enqueue("q", 1)
-    assert (raised.value.reason, raised.value.outcome_unknown) == ("TOO_LARGE", True)
+    assert (raised.value.reason, raised.value.outcome_unknown) == ("OUTCOME_UNKNOWN", True)
 
 
 async def test_a_timeout_that_the_server_reports_is_no_outage() -> None:

@@ -3,6 +3,7 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -46,11 +47,10 @@ type Error struct {
 	Message    string
 	Field      string
 	RetryAfter time.Duration
-	Enqueued   []Enqueued
 
 	cause error
-	// afterUnknown is true if the server rejected the last try, but an earlier try may have taken effect.
-	afterUnknown bool
+	// retryReason is why a retry was rejected. It is not the cause, because errors.Is must not find it.
+	retryReason Reason
 }
 
 // Enqueued is corvo.Enqueued.
@@ -81,7 +81,7 @@ func (e *Error) OutcomeUnknown() bool {
 	case Unavailable, Timeout, Cancelled, OutcomeUnknown:
 		return true
 	}
-	return e.afterUnknown || e.Code == "unknown"
+	return e.Code == "unknown"
 }
 
 // Retryable reports whether the request changed nothing and may succeed when you try it again later.
@@ -103,14 +103,20 @@ func OfCall(e *Error, wasUnknown bool) *Error {
 	if !wasUnknown || !leavesDoubt {
 		return e
 	}
-	return AfterUnknown(*e)
+	return AfterUnknown(e)
 }
 
-// AfterUnknown returns e as the error of a call of which an earlier try may have taken effect.
-func AfterUnknown(e Error) *Error {
-	e.afterUnknown = true
-	return &e
+// AfterUnknown wraps the rejection of a retry, whose own reason would make callers believe that nothing has happened.
+func AfterUnknown(e *Error) *Error {
+	if e.OutcomeUnknown() {
+		return e
+	}
+	message := "the request may have taken effect, because its first try got no response; the retry was rejected: " + e.Message
+	return &Error{Reason: OutcomeUnknown, Code: "unavailable", Message: message, RetryAfter: e.RetryAfter, retryReason: e.Reason}
 }
+
+// LastReason returns why the last try of a call has failed.
+func LastReason(e *Error) Reason { return cmp.Or(e.retryReason, e.Reason) }
 
 // CausedBy returns e with a cause, which its method Unwrap returns.
 func CausedBy(cause error, e Error) *Error {

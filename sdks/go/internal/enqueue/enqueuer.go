@@ -243,7 +243,7 @@ func (e *Enqueuer) send(ctx context.Context, calls []*enqueueCall, onFailedTry f
 		onFailedTry(err)
 		mayRetry := err.OutcomeUnknown() || (try > 1 && err.Retryable())
 		if try > 1 { // an earlier try may have added the jobs, so they must not go into another frame
-			err = core.AfterUnknown(*err)
+			err = core.AfterUnknown(err)
 		}
 		if mayRetry && e.client.AwaitRetry(ctx, err, try, e.client.Tries) {
 			continue

@@ -192,7 +192,7 @@ func TestAFrameWhoseStreamBrokeIsNotSplit(t *testing.T) {
 		resume()
 		for _, got := range []enqueueResult{Receive(t, one), Receive(t, two)} {
 			var failed *corvo.Error
-			if !errors.As(got.err, &failed) || failed.Reason != reason || !failed.OutcomeUnknown() {
+			if !errors.As(got.err, &failed) || failed.Reason != corvo.OutcomeUnknown || !failed.OutcomeUnknown() {
 				t.Errorf("%s: %#v", reason, got.err)
 			}
 		}

@@ -124,7 +124,7 @@ func (s *servers) leaveSilent(w *silenceWatch, other string) {
 // failed goes on to the next server if this one is gone, exits, or has found no leader for a while. Other calls may have
 // noticed it before.
 func (s *servers) failed(t target, err *core.Error) {
-	if err.Reason != core.Unavailable && err.Reason != core.ShuttingDown && err.Reason != core.NotLeader {
+	if reason := core.LastReason(err); reason != core.Unavailable && reason != core.ShuttingDown && reason != core.NotLeader {
 		return
 	}
 	s.mu.Lock()

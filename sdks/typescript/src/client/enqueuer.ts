@@ -5,7 +5,7 @@ import { nextTick } from "node:process";
 import { setImmediate } from "node:timers"; // a test may have replaced the global one
 import { EnqueueOutcome, type EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { Enqueued } from "../core/enqueued.js";
-import { CorvoError, cancelled } from "../core/errors.js";
+import { CorvoError, cancelled, unknownOutcome } from "../core/errors.js";
 import { InFlight } from "../core/in-flight.js";
 import { jitteredMs, pause, type RetryPolicy } from "../core/retry.js";
 import { enqueuedAs, textLengthOf } from "../jobs/requests.js";
@@ -139,7 +139,7 @@ export class Enqueuer {
       result = await this.tryOnce(frame);
       if (!(result instanceof CorvoError) || result.outcomeUnknown) continue;
       const isFinal = !result.retryable;
-      result = new CorvoError(result.message, { ...result, cause: result.cause, afterUnknown: true });
+      result = unknownOutcome(result);
       if (isFinal) for (const entry of entries) this.reject(entry, result);
     }
 

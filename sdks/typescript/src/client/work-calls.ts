@@ -10,7 +10,7 @@ import {
   newRequestId,
 } from "../core/calls.js";
 import type { Enqueued } from "../core/enqueued.js";
-import { CorvoError, emptyResponse, toCorvoError } from "../core/errors.js";
+import { emptyResponse, toCorvoError } from "../core/errors.js";
 import { jsonText, objectText } from "../core/json.js";
 import { checkOptions, type OptionNames } from "../core/option-names.js";
 import { checkedDelayMs, checkedQueue, enumNumber } from "../gen/conversions.js";
@@ -39,7 +39,7 @@ import {
   textLengthOf,
 } from "../jobs/requests.js";
 import { activeTraceparent, isTracing } from "../jobs/trace.js";
-import { bytesAtMost, jobMessages, messageBytesMax, split } from "../transport/message-size.js";
+import { bytesAtMost, checkJobsFit, messageBytesMax, split } from "../transport/message-size.js";
 import { serverTimeoutMs } from "../transport/transport-options.js";
 import type { FetchOptions, LeaseOptions } from "./client-options.js";
 import { type CommitOptions, type Committed, commitRequest } from "./commit.js";
@@ -47,6 +47,8 @@ import { Connection } from "./connection.js";
 
 /** The options that `ack`, `fail`, `release` and `commit` have in common. */
 type ReportOptions = LeaseOptions & LimitReportOptions;
+
+type CallbackFields = Awaited<ReturnType<typeof callbackOf>>;
 
 const enqueueCallNames = { ...enqueueOptionNames, ...changeOptionNames };
 const leaseNames: OptionNames<ReportOptions> = { ...changeOptionNames, fence: true, limits: true };
@@ -113,7 +115,7 @@ export class WorkCalls extends Connection {
       : await this.caller.checkServer(options);
     if (this.enqueuer && canShareFrame(request))
       return (await this.enqueuer.add(request, timeoutMs, signal)) as Enqueued<Result>;
-    await this.messagesOf([request], options);
+    checkJobsFit([request]);
     request.requestId = options.requestId ?? newRequestId();
     const answer = await this.repeat({ signal, requestTimeoutMs: timeoutMs }, (o) =>
       this.rpc.worker.enqueue(request, o).then(this.withIds),
@@ -124,22 +126,20 @@ export class WorkCalls extends Connection {
 
   /**
    * Enqueues a list of jobs atomically, and returns one result for each job.
-   *
-   * A list of more than 10,000 jobs or 15 MiB is split into several atomic requests. If one of them fails, the error's
-   * `enqueued` lists the jobs that were stored, and calling again with the same `requestId` enqueues the rest.
+   * Rejects with the reason `TOO_LARGE` if the list has more than 10,000 jobs or 15 MiB.
    */
   async enqueueMany<Payload, Payloads extends Tuple = never>(
     jobs: JobList<Payload, Payloads>,
     options: ChangeOptions = {},
   ): Promise<Enqueued[]> {
     checkOptions("enqueueMany", options, changeOptionNames);
-    const messages = await this.messagesOf(traced(await checkedRequests(jobs)), options);
-    return this.addAll(messages, { ...options, requestId: options.requestId ?? newRequestId() });
+    const requests = traced(await checkedRequests(jobs));
+    return requests.length === 0 ? [] : enqueuedOf(await this.addAll(requests, undefined, options));
   }
 
   /**
-   * Enqueues a list of jobs as a sealed batch. When all of them have finished, the server enqueues `callback`. Long
-   * lists are split as in `enqueueMany`.
+   * Enqueues a list of jobs as a sealed batch. When all of them have finished, the server enqueues `callback`. The
+   * list has the same limits as in `enqueueMany`. To fill a larger batch, use `batches.create`.
    */
   async enqueueBatch<Payload, Payloads extends Tuple = never>(
     jobs: JobList<Payload, Payloads>,
@@ -147,25 +147,20 @@ export class WorkCalls extends Connection {
     options: ChangeOptions = {},
   ): Promise<{ batchId: string; jobs: Enqueued[] }> {
     checkOptions("enqueueBatch", options, changeOptionNames);
-    const messages = await this.messagesOf(traced(await checkedRequests(jobs)), options);
+    const requests = traced(await checkedRequests(jobs));
     const batch = await callbackOf(callback);
-    await this.caller.checkServer(options);
-    const requestId = options.requestId ?? newRequestId();
-    if (messages.length === 1) {
-      const answer = await this.repeat(options, (o) =>
-        this.rpc.worker.enqueueBatch({ jobs: messages[0], batch, requestId }, o).then(this.withIds),
-      );
+    if (requests.length > 0) {
+      const answer = await this.addAll(requests, batch, options);
       return { batchId: answer.batchId, jobs: enqueuedOf(answer) };
     }
-    const { batchId } = await this.repeat(options, (o) =>
-      this.rpc.batches.createBatch({ ...batch, requestId: part(requestId, "batch") }, o),
-    );
-    for (const job of messages.flat()) job.batchId = batchId;
-    const added = await this.addAll(messages, { ...options, requestId });
+    // The server takes no empty list.
+    await this.caller.checkServer(options);
+    const requestId = options.requestId ?? newRequestId();
+    const { batchId } = await this.repeat(options, (o) => this.rpc.batches.createBatch({ ...batch, requestId }, o));
     // A dry run has made no batch.
     if (batchId !== "")
-      await this.repeat(options, (o) => this.rpc.batches.sealBatch({ batchId, requestId: part(requestId, "seal") }, o));
-    return { batchId, jobs: added };
+      await this.repeat(options, (o) => this.rpc.batches.sealBatch({ batchId, requestId: `${batchId}/seal` }, o));
+    return { batchId, jobs: [] };
   }
 
   private readonly withIds = <Response extends { jobId: string } | { jobIds: string[] }>(
@@ -175,37 +170,11 @@ export class WorkCalls extends Connection {
     throw emptyResponse();
   };
 
-  /** Splits jobs into messages. Rejects if the server is too old, or if a job is too large for it. */
-  private async messagesOf(jobs: readonly EnqueueRequest[], options: CallOptions): Promise<EnqueueRequest[][]> {
-    if (jobs.length === 0) return [];
+  private async addAll(jobs: EnqueueRequest[], batch: CallbackFields | undefined, options: ChangeOptions) {
+    checkJobsFit(jobs);
     await this.caller.checkServer(options);
-    return jobMessages(jobs, async () =>
-      Number((await this.repeat(options, (o) => this.rpc.worker.getServerInfo({}, o))).payloadBytesMax),
-    );
-  }
-
-  private async addAll(
-    messages: readonly EnqueueRequest[][],
-    options: ChangeOptions & { requestId: string },
-  ): Promise<Enqueued[]> {
-    const requestIds = messages.map((_, i) => (i === 0 ? options.requestId : part(options.requestId, String(i + 1))));
-    const added: Enqueued[] = [];
-    let before = 0;
-    for (const [i, jobs] of messages.entries()) {
-      try {
-        added.push(
-          ...enqueuedOf(
-            await this.repeat(options, (o) =>
-              this.rpc.worker.enqueueBatch({ jobs, requestId: requestIds[i] }, o).then(this.withIds),
-            ),
-          ),
-        );
-      } catch (error) {
-        throw i === 0 ? error : inWholeList(toCorvoError(error), before, added);
-      }
-      before += jobs.length;
-    }
-    return added;
+    const request = { jobs, batch, requestId: options.requestId ?? newRequestId() };
+    return this.repeat(options, (o) => this.rpc.worker.enqueueBatch(request, o).then(this.withIds));
   }
 
   /**
@@ -331,16 +300,8 @@ export class WorkCalls extends Connection {
   ): Promise<Committed> {
     checkOptions("commit", commit, commitNames);
     const request = await commitRequest(id, commit);
-    if ((await this.messagesOf(request.jobs, commit)).length > 1) {
-      throw new CorvoError(
-        "One call of commit() can enqueue at most 10,000 jobs or 15 MiB. Split the jobs over several calls.",
-        {
-          code: "invalid_argument",
-          reason: "TOO_LARGE",
-          field: "jobs",
-        },
-      );
-    }
+    checkJobsFit(request.jobs);
+    if (request.jobs.length > 0) await this.caller.checkServer(commit);
     const answer = await this.repeat(commit, (o) => this.rpc.worker.commit(request, o));
     return { state: answer.state as Committed["state"], jobIds: answer.jobIds };
   }
@@ -470,22 +431,6 @@ export function traced(jobs: EnqueueRequest[]): EnqueueRequest[] {
   const traceparent = activeTraceparent();
   if (traceparent !== "") for (const job of jobs) if (job.traceparent === "") job.traceparent = traceparent;
   return jobs;
-}
-
-/** Derives the request ID for one of a call's requests, so that it stays the same when the call is retried. */
-function part(requestId: string, name: string): string {
-  if (requestId.length > 118)
-    throw new RangeError(
-      `The requestId has ${requestId.length} characters. Use at most 118, because this list of jobs is sent in several requests, and each adds a suffix to the ID.`,
-    );
-  return `${requestId}/${name}`;
-}
-
-/** Rewrites the error of one request, so that its job indexes refer to the caller's whole list. */
-function inWholeList(error: CorvoError, before: number, enqueued: readonly Enqueued[]): CorvoError {
-  const field = error.field?.replace(/^jobs\[(\d+)\]/, (_, i) => `jobs[${Number(i) + before}]`);
-  const message = error.message.replace(/(?<=^job |"jobs\[)\d+/, (i) => `${Number(i) + before}`);
-  return new CorvoError(message, { ...error, cause: error.cause, field, enqueued });
 }
 
 function enqueuedOf({ jobIds, outcomes }: { jobIds: string[]; outcomes: EnqueueOutcome[] }): Enqueued[] {

@@ -2,7 +2,6 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { ErrorDetailSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { recognizeInAllCopies } from "./copies.js";
-import type { Enqueued } from "./enqueued.js";
 
 /** The details of a failed call, in addition to its message. */
 export interface ErrorFacts {
@@ -18,15 +17,8 @@ export interface ErrorFacts {
   field?: string | undefined;
   /** How long the server asks you to wait before you retry, in ms. */
   retryAfterMs?: number | undefined;
-  /**
-   * The jobs that were enqueued before the failure, if `enqueueMany` or `enqueueBatch` split a long list into several
-   * requests.
-   */
-  enqueued?: readonly Enqueued[];
   /** The ID of the job that `call` waited for, if the reason is `JOB_FAILED` or `RESULT_NOT_STORED`. */
   job?: string | undefined;
-  /** True if the server rejected the last try, but an earlier try may have taken effect. */
-  afterUnknown?: boolean;
   cause?: unknown;
 }
 
@@ -40,9 +32,7 @@ export class CorvoError extends Error implements ErrorFacts {
   readonly reason: string;
   readonly field: string | undefined;
   readonly retryAfterMs: number | undefined;
-  readonly enqueued: readonly Enqueued[];
   readonly job: string | undefined;
-  readonly afterUnknown: boolean;
 
   constructor(message: string, facts: ErrorFacts) {
     super(message, { cause: facts.cause });
@@ -51,9 +41,7 @@ export class CorvoError extends Error implements ErrorFacts {
     this.reason = facts.reason;
     this.field = facts.field;
     this.retryAfterMs = facts.retryAfterMs;
-    this.enqueued = facts.enqueued ?? [];
     this.job = facts.job;
-    this.afterUnknown = facts.afterUnknown ?? false;
   }
 
   /**
@@ -61,7 +49,7 @@ export class CorvoError extends Error implements ErrorFacts {
    * same `requestId`. If this is false, the request changed nothing.
    */
   get outcomeUnknown(): boolean {
-    return this.afterUnknown || unknownReasons.has(this.reason) || this.code === "unknown";
+    return unknownReasons.has(this.reason) || this.code === "unknown";
   }
 
   /** True if the request changed nothing and may succeed when you try it again later. */
@@ -98,7 +86,7 @@ export function toCorvoError(thrown: unknown, signal?: AbortSignal): CorvoError 
 }
 
 /**
- * Marks an error that follows a try with an unknown outcome. The server checks its load and the credentials before it
+ * Returns the error to report for one that follows a try with an unknown outcome. The server checks its load and the credentials before it
  * looks up the request ID, so those rejections say nothing about the earlier try. Neither does a proxy's size limit, nor
  * a reused ID, which the earlier try may have used on a node with other limits.
  */
@@ -110,7 +98,18 @@ export function afterUnknown(error: CorvoError): CorvoError {
     (error.reason === "TOO_LARGE" && error.code === "resource_exhausted") ||
     error.code === "unauthenticated" ||
     error.code === "permission_denied";
-  return early ? new CorvoError(error.message, { ...error, cause: error.cause, afterUnknown: true }) : error;
+  return early ? unknownOutcome(error) : error;
+}
+
+/** Wraps the rejection of a retry, whose own reason would make callers believe that nothing has happened. */
+export function unknownOutcome(cause: CorvoError): CorvoError {
+  const message = `The request may have taken effect, because its first try got no response. The retry was rejected: ${cause.message}`;
+  return new CorvoError(message, {
+    code: "unavailable",
+    reason: "OUTCOME_UNKNOWN",
+    retryAfterMs: cause.retryAfterMs,
+    cause,
+  });
 }
 
 /**

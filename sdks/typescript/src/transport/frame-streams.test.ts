@@ -85,7 +85,7 @@ test("a frame whose stream breaks is not split if a proxy then finds it too larg
   seen.cutsNextResponse = seen.rejectsCalls = true;
   const results = await Promise.all([1, 2].map((n) => client.enqueue("limited", n).catch((error) => error)));
   expect(await client.queue("limited")).toMatchObject({ enqueued: 2 });
-  expect(results).toMatchObject(Array(2).fill({ reason: "TOO_LARGE", outcomeUnknown: true }));
+  expect(results).toMatchObject(Array(2).fill({ reason: "OUTCOME_UNKNOWN", outcomeUnknown: true }));
 });
 
 test("a frame takes no stream until a call of its size has passed, so a proxy's limit gives a definite error", async () => {

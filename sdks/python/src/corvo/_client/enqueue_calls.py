@@ -9,14 +9,13 @@ from typing import Any, TypeVar, Unpack
 
 from corvo.v1 import batch_pb2, worker_pb2 as pb
 
-from .._core.calls import Calls, fill
+from .._core.calls import Calls
 from .._core.enqueued import Enqueued
-from .._core.errors import CorvoError
 from .._core.payload import MISSING
 from .._core.threads import PerLoop
 from .._jobs.job import JobDefinition, NewJob, enqueue_request, later_options, payload_text, queue_of
 from .._jobs.job_options import EnqueueOptions
-from .._jobs.requests import PAYLOAD_BYTES_DEFAULT, new_request_id, reject_large_payloads, split
+from .._jobs.requests import check_jobs_fit, new_request_id
 from .._transport.connection import Connection
 from .._transport.wire import Awaiting
 from .enqueue_merger import EnqueueMerger, enqueue_alone, enqueued
@@ -84,66 +83,44 @@ class EnqueueCalls(Calls):
     async def enqueue_many(self, jobs: Iterable[NewJob], *, request_id: str | None = None) -> list[Enqueued]:
         """Enqueues a list of jobs atomically, and returns one result for each job.
 
-        A list of more than 10,000 jobs or 15 MiB is split into several atomic requests. If one of them fails, the
-        error's `enqueued` lists the jobs that were stored, and calling again with the same `request_id` enqueues the
-        rest.
-
         Args:
-            jobs: The jobs, created with `corvo.add`.
-            request_id: An ID of up to 118 bytes that makes it safe to retry this call within an hour.
+            jobs: The jobs, created with `corvo.add`. More than 10,000 jobs or 15 MiB are rejected with `TOO_LARGE`.
+            request_id: An ID of up to 128 bytes that makes it safe to retry this call within an hour.
         """
         requests = [job._request for job in jobs]
         if not requests:
             return []
         await self._check(requests)
-        return await self._add_all(requests, request_id or new_request_id())
+        request = pb.EnqueueBatchRequest(jobs=requests, request_id=request_id or new_request_id())
+        return _enqueued(await self._connection.call(request, pb.EnqueueBatchResponse))
 
     async def enqueue_batch(
         self, jobs: Iterable[NewJob], callback: Callback | None = None, *, request_id: str | None = None
     ) -> Batch:
         """Enqueues a list of jobs as a sealed batch. When all of them have finished, the server enqueues `callback`.
 
-        Long lists are split as in `enqueue_many`. To fill a batch gradually, use `client.batches.create`.
+        The list has the same limits as in `enqueue_many`. To fill a larger batch, use `client.batches.create`.
         """
         requests = [job._request for job in jobs]
         await self._check(requests)
         key = request_id or new_request_id()
         words = await callback_fields(self._connection, callback)
-        if len(split(requests)) == 1:
+        if requests:
             batch = pb.BatchCallback(**words)
             request = pb.EnqueueBatchRequest(jobs=requests, batch=batch, request_id=key)
             answer = await self._connection.call(request, pb.EnqueueBatchResponse)
             return Batch(answer.batch_id, _enqueued(answer))
-        create = batch_pb2.CreateBatchRequest(**words, request_id=f"{key}/batch")
+        create = batch_pb2.CreateBatchRequest(**words, request_id=key)  # The server takes no empty list.
         batch_id = (await self._connection.call(create, batch_pb2.CreateBatchResponse)).batch_id
-        for one in requests:
-            fill(one, batch_id=batch_id)
-        added = await self._add_all(requests, key)
         if batch_id:  # a dry run has made none
-            seal = batch_pb2.SealBatchRequest(batch_id=batch_id, request_id=f"{key}/seal")
+            seal = batch_pb2.SealBatchRequest(batch_id=batch_id, request_id=f"{batch_id}/seal")
             await self._connection.call(seal, batch_pb2.SealBatchResponse)
-        return Batch(batch_id, added)
-
-    async def _add_all(self, requests: Sequence[pb.EnqueueRequest], key: str) -> list[Enqueued]:
-        added: list[Enqueued] = []
-        for at, jobs in enumerate(split(requests)):
-            request = pb.EnqueueBatchRequest(jobs=jobs, request_id=f"{key}/{at + 1}" if at else key)
-            try:
-                answer = await self._connection.call(request, pb.EnqueueBatchResponse)
-            except CorvoError as error:
-                error.enqueued = added
-                raise
-            added.extend(_enqueued(answer))
-        return added
+        return Batch(batch_id, [])
 
     async def _check(self, requests: Sequence[pb.EnqueueRequest]) -> None:
-        """Rejects an old server, and asks for the server's payload limit if one of these jobs is large."""
+        """Rejects jobs that do not fit into one request, and a server that is too old for them."""
+        check_jobs_fit(requests)
         await self._connection.reject_old_server()
-        for one in requests:
-            if one.ByteSize() > PAYLOAD_BYTES_DEFAULT:
-                info = await self._connection.call(pb.GetServerInfoRequest(), pb.GetServerInfoResponse)
-                reject_large_payloads(requests, info.payload_bytes_max or 15 * 1024 * 1024)
-                return
 
 
 async def callback_fields(connection: Connection, callback: Callback | None) -> dict[str, Any]:

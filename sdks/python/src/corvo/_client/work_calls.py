@@ -11,14 +11,14 @@ from typing import Any, Literal
 from corvo.v1 import worker_pb2 as pb
 
 from .._core.conversions import Duration, enum_word, millis, seconds, whole, word
-from .._core.errors import error_of, frame_error
+from .._core.errors import frame_error
 from .._core.payload import MISSING, object_json, optional_json, parsed
 from .._gen.types_gen import Artifact
 from .._jobs.fetched_job import FetchedJob
 from .._jobs.flow import LimitReport, encode_reports
 from .._jobs.job import JobDefinition, NewJob, queue_of
 from .._jobs.outcome import Usage
-from .._jobs.requests import artifact_messages, new_request_id, split, usage_report
+from .._jobs.requests import artifact_messages, new_request_id, usage_report
 from .._transport.connection import SDK_NAME, SDK_VERSION
 from .enqueue_calls import EnqueueCalls
 
@@ -362,9 +362,6 @@ class WorkCalls(EnqueueCalls):
         jobs = [one._request for one in add]
         if jobs:
             await self._check(jobs)
-        if len(split(jobs)) > 1:
-            message = "a commit can add at most 10,000 jobs or 15 MiB; split the jobs over several commits"
-            raise error_of(message, reason="TOO_LARGE", code="invalid_argument", field="jobs")
         request = pb.CommitRequest(
             job_id=job_id,
             fence=fence,

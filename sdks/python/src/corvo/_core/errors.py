@@ -9,8 +9,6 @@ if TYPE_CHECKING:
 
     from corvo.v1.worker_pb2 import ErrorDetail, FrameError
 
-    from .enqueued import Enqueued
-
 _UNKNOWN = frozenset({"OUTCOME_UNKNOWN", "UNAVAILABLE", "TIMEOUT", "CANCELLED"})
 _LATER = frozenset({"OVERLOADED", "NOT_LEADER", "SHUTTING_DOWN", "TOO_MANY_STREAMS"})
 
@@ -24,9 +22,6 @@ class CorvoError(Exception):
         code: The Connect status code, such as `invalid_argument`.
         field: The invalid field as the request names it, such as `jobs[3].queue`, or None.
         retry_after: How many seconds the server asks you to wait before you retry, or None.
-        enqueued: The jobs that were stored before the failure, if `enqueue_many` or `enqueue_batch` split a long list
-            into several requests.
-        after_unknown: True if the server rejected the last try, but an earlier try may have taken effect.
     """
 
     def __init__(
@@ -43,8 +38,6 @@ class CorvoError(Exception):
         self.code = code
         self.field = field
         self.retry_after = retry_after
-        self.enqueued: list[Enqueued] = []
-        self.after_unknown = False
 
     def __reduce__(self) -> tuple[Any, ...]:
         """Lets `pickle` and `copy` restore every subclass, whatever its constructor takes."""
@@ -56,7 +49,7 @@ class CorvoError(Exception):
 
         It is safe to retry with the same `request_id`. If this is False, the request changed nothing.
         """
-        return self.after_unknown or self.reason in _UNKNOWN or self.code == "unknown"
+        return self.reason in _UNKNOWN or self.code == "unknown"
 
     @property
     def retryable(self) -> bool:

@@ -8,7 +8,7 @@ from dataclasses import fields
 
 from corvo.v1 import worker_pb2 as pb
 
-from .._core.errors import PayloadTooLargeError
+from .._core.errors import error_of
 from .._gen.types_gen import Artifact
 from .._transport.wire import MESSAGE_BYTES_MAX
 from .outcome import Usage
@@ -45,35 +45,18 @@ def decode_usage(report: pb.UsageReport) -> Usage:
 
 
 JOB_BYTES_MAX = MESSAGE_BYTES_MAX - 512 * 1024
-"""For the jobs of a message. The rest is left for the request ID, and for a batch's callback or its ID on each job."""
+"""For the jobs of a message. The rest is left for the request ID, and for a batch's callback."""
 JOBS_MAX = 10_000
-PAYLOAD_BYTES_DEFAULT = 256 * 1024
-"""The longest payload, unless the server runs with another `--max-payload-size`."""
 
 
-def split(jobs: Sequence[pb.EnqueueRequest]) -> list[list[pb.EnqueueRequest]]:
-    """Splits jobs into as few messages as possible. A job that is too large by itself gets a message of its own."""
-    parts: list[list[pb.EnqueueRequest]] = [[]] if jobs else []
-    size = 0
-    for one in jobs:
-        length = one.ByteSize() + 5
-        if parts[-1] and (len(parts[-1]) == JOBS_MAX or size + length > JOB_BYTES_MAX):
-            parts.append([])
-            size = 0
-        parts[-1].append(one)
-        size += length
-    return parts
-
-
-def reject_large_payloads(jobs: Sequence[pb.EnqueueRequest], bytes_max: int) -> None:
-    """Rejects a payload as the server would, before any part of a long list is sent."""
-    for at, one in enumerate(jobs):
-        size = len(one.payload_json.encode())
-        if size > bytes_max:
-            where = "" if len(jobs) == 1 else f"jobs[{at}]"
-            raise PayloadTooLargeError(
-                f"{where and where + ': '}payload too large: {size} bytes (max {bytes_max})",
-                reason="PAYLOAD_TOO_LARGE",
-                code="invalid_argument",
-                field=f"{where and where + '.'}payload_json",
-            )
+def check_jobs_fit(jobs: Sequence[pb.EnqueueRequest]) -> None:
+    """Raises if jobs do not fit into one request. If they were split, a failure would leave some of them stored."""
+    size = sum(one.ByteSize() + 5 for one in jobs)
+    if len(jobs) <= JOBS_MAX and size <= JOB_BYTES_MAX:
+        return
+    if len(jobs) == 1:
+        message = f"job too large: {size} bytes (max {JOB_BYTES_MAX})"
+        raise error_of(message, reason="PAYLOAD_TOO_LARGE", code="invalid_argument", field="payload_json")
+    rule = "one call can enqueue at most 10,000 jobs or 15 MiB; split the jobs over several calls"
+    message = f"the list has {len(jobs)} jobs and {size} bytes, but {rule}"
+    raise error_of(message, reason="TOO_LARGE", code="invalid_argument", field="jobs")

@@ -114,7 +114,8 @@ class Connection:
                 wait = self.backoff.wait(attempt, error.retry_after)
                 attempt += 1
                 if not is_temporary(error) or attempt >= self.tries or time.monotonic() + wait >= until:
-                    error.after_unknown = was_unknown and _leaves_in_doubt(request, error)
+                    if was_unknown and not error.outcome_unknown and _leaves_in_doubt(request, error):
+                        raise _unknown_outcome(error) from error
                     raise
                 was_unknown = was_unknown or error.outcome_unknown
             await self.wire.sleep(wait)
@@ -204,6 +205,13 @@ def _leaves_in_doubt(request: Message, error: CorvoError) -> bool:
         return True
     reasons = ("READ_ONLY", "TOO_LARGE", "REQUEST_ID_REUSED")
     return error.retryable or error.reason in reasons or error.code in ("unauthenticated", "permission_denied")
+
+
+def _unknown_outcome(error: CorvoError) -> CorvoError:
+    """Wraps the rejection of a retry, whose own reason would make callers believe that nothing has happened."""
+    doubt = "the request may have taken effect, because its first try got no response"
+    message = f"{doubt}; the retry was rejected: {error}"
+    return error_of(message, reason="OUTCOME_UNKNOWN", code="unavailable", retry_after=error.retry_after)
 
 
 def _not_checkable(path: str) -> CorvoError:
