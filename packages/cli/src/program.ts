@@ -56,6 +56,13 @@ const listFlags = [
   ["--no-headers", "omit the table's header row"],
 ] as const;
 const dryRunFlag = ["--dry-run", "check whether the command would succeed, without changing anything"] as const;
+/** Flags can also be named after their fields in the REST API, as in Corvo 0.3. The help uses the SDKs' names. */
+const flagAliases = new Map([
+  ["--max-retries", "--max-attempts"],
+  ["--retry-backoff", "--backoff"],
+  ["--retry-base-delay", "--backoff-base"],
+  ["--retry-max-delay", "--backoff-max"],
+]);
 /** The width of the first column in a list of commands. */
 const termMax = 36;
 /** The number of examples in the help of a noun. */
@@ -309,6 +316,8 @@ function normalizeArguments(argv: readonly string[]): string[] {
   return argv.flatMap((arg, i) => {
     if (end >= 0 && i > end) return [arg];
     if (arg === "-w" || arg === "--watch") return ["--watch=2s"];
+    const [flag] = arg.split("=");
+    if (flagAliases.has(flag)) return [flagAliases.get(flag) + arg.slice(flag.length)];
     const bool = /^(--output-json|--confirm|--disabled)=(true|false)$/.exec(arg);
     if (!bool) return [arg];
     return bool[2] === "true" ? [bool[1]] : [];

@@ -140,7 +140,7 @@ test("a line that cannot be understood: code 2, what was meant, where to read", 
       "enqueue q {} --scheduled-at tomorrow",
       'error: --scheduled-at "tomorrow" is not a time\nhint:  use RFC 3339, for example 2026-05-01T09:30:00Z or 2026-05-01T11:30:00+02:00\n',
     ],
-    ["enqueue q {} --max-retries many", 'error: --max-retries "many" must be an integer from 0 to 1000000\n'],
+    ["enqueue q {} --max-attempts many", 'error: --max-attempts "many" must be an integer from 0 to 1000000\n'],
   ];
   for (const [line, err] of cases)
     expect([line, await corvo(line)]).toEqual([line, { code: 2, out: "", err, asked: [], files: {} }]);

@@ -6,6 +6,7 @@ import { type CommandGroup, type CommandSpec, durationFlagMs, flagValue } from "
 import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { backupChecks } from "../doctor/backup-checks.js";
+import { requireFlag } from "../input/values.js";
 import { printTable } from "../output/table.js";
 import { byteText, plural } from "../text/format.js";
 import { declared, rpcCommand } from "./rpc-command.js";
@@ -36,6 +37,7 @@ const status: CommandSpec = {
     "On a sharded server, admins also see each shard's leader, namespaces and events per second over roughly the last 10 seconds. On such a server, the first line of the output and the ROLE column describe only shard 0.",
   ],
   async run(session, _, flags) {
+    requireFlag(flags, "wait", "voters");
     const wait = flags.wait === true;
     const endMs = wait ? session.io.nowMs() + durationFlagMs("--timeout", flagValue(flags, "timeout") ?? "1m") : 0;
     const voters = Number(flagValue(flags, "voters") ?? 1);

@@ -5,7 +5,7 @@ import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { jobFlags, putSchedule, readJob, scheduleFlags } from "../input/job-options.js";
 import { rememberJob } from "../input/jobs.js";
-import { timeFlag } from "../input/values.js";
+import { camelCase, rejectTogether, timeFlag } from "../input/values.js";
 import { objectFields, unescapeHtmlCharacters } from "../text/json.js";
 import { waitForCompletion } from "./wait.js";
 
@@ -18,7 +18,7 @@ export const enqueue: CommandSpec = {
   examples: [
     `corvo enqueue emails.send '{"to": "ada@example.com"}'`,
     "corvo enqueue emails.send @mail.json --priority high --tag tenant=acme",
-    "corvo enqueue reports.build '{}' --delay 10m --max-retries 5 --unique-key daily",
+    "corvo enqueue reports.build '{}' --delay 10m --max-attempts 5 --unique-key daily",
     `echo '{"n": 1}' | corvo enqueue imports - -o name`,
     "corvo enqueue emails.send '{}' --schedule '0 9 * * MON-FRI' --timezone Europe/Madrid",
     "corvo enqueue summarize '{}' --group acme --use tenant:acme --use tokens=1200 --time-limit 5m",
@@ -64,6 +64,9 @@ export const enqueue: CommandSpec = {
   async run(session, [queue, payload], flags) {
     const [when, delay] = [flagValue(flags, "schedule"), flagValue(flags, "delay")];
     if (when !== undefined && !isTime(when)) return await enqueueOnSchedule(session, queue, payload, flags, when);
+    const stray = ["schedule-name", "timezone", "overlap", "catch-up", "jitter"].find((name) => flags[camelCase(name)]);
+    if (stray !== undefined) throw usageFailure(`--${stray} needs --schedule with a cron expression or an interval`);
+    rejectTogether(flags, "schedule", "scheduled-at");
     const at = flagValue(flags, "scheduledAt") || when;
     if (at && delay !== undefined) throw usageFailure("--scheduled-at and --delay cannot be used together");
     const response = await session.client.call("enqueue", {

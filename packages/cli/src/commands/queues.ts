@@ -123,6 +123,7 @@ const startDraining = rpcCommand("drainQueue", {
 export const drain: CommandSpec = {
   ...startDraining,
   async run(session, args, flags) {
+    if (flags.wait === false && flags.timeout) throw usageFailure("--no-wait and --timeout cannot be used together");
     const endMs = deadlineMs(session, flagValue(flags, "timeout"));
     await startDraining.run(session, args, flags);
     return flags.wait === false || session.dryRun ? exitCodes.ok : await untilIdle(session, args[0], endMs);

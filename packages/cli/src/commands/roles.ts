@@ -47,7 +47,9 @@ const setRole = rpcCommand("setRole", {
       },
     },
   },
-  async prepare({ session, request }) {
+  extraFlags: [{ flags: "--reset", description: "remove the role's permissions that you leave out" }],
+  async prepare({ session, request, flags }) {
+    if (!flags.reset) await rejectLostGrants(session, String(request.name), request.permissions as Permission[]);
     for (const one of await unknownGrants(session, request.permissions as Required<Permission>[]))
       session.note(
         `note: no API method uses the permission ${one}; list the valid permissions with corvo whoami --capabilities`,
@@ -55,6 +57,19 @@ const setRole = rpcCommand("setRole", {
   },
   success: (_, { request }) => `Role ${request.name} set`,
 });
+
+/** A permission that is left out is not kept by default, because someone who narrows a role must not believe that it has worked. */
+async function rejectLostGrants(session: Session, name: string, permissions: Permission[]): Promise<void> {
+  const grants = (list: Permission[]) =>
+    list.flatMap((one) => one.actions?.map((action) => `${one.resource}:${action}`));
+  const role = (await session.client.call("listRoles")).body.find((one) => one.name === name);
+  const lost = grants(role?.permissions ?? []).filter((grant) => !grants(permissions).includes(grant));
+  if (lost.length > 0)
+    throw usageFailure(
+      `the role ${name} would lose ${lost.join(", ")}`,
+      "keep them with --allow, or remove them with --reset",
+    );
+}
 
 /**
  * Returns the permissions that no API method uses, which are typos or belong to a newer server. Returns none if the

@@ -36,12 +36,12 @@ const set: CommandSpec = {
   name: "set",
   args: "<name> <when> <queue> [payload]",
   usage: "[options] <name> <when> <queue> [payload | @file | -]",
-  summary: "create or replace a schedule",
+  summary: "create or change a schedule",
   mutates: true,
   examples: [
     `corvo schedule set nightly '30 2 * * *' reports.build '{"kind": "daily"}' --timezone Europe/Madrid`,
     "corvo schedule set beat '@every 5m' health.check --overlap skip --jitter 10s",
-    "corvo schedule set weekly @weekly reports.build --priority high --max-retries 5 -o json",
+    "corvo schedule set weekly @weekly reports.build --priority high --max-attempts 5 -o json",
   ],
   flags: [
     ...scheduleFlags.specs,
@@ -50,12 +50,13 @@ const set: CommandSpec = {
       description: "pause the schedule; if you omit this flag, an already paused schedule stays paused",
     },
     { flags: "--description <text>", mayBeEmpty: true, description: "text that explains what the schedule is for" },
+    { flags: "--reset", description: "reset the settings that you leave out, instead of keeping their values" },
     ...jobFlags,
     requestIdFlag,
   ],
   notes: [
     "<when> is a cron expression with five fields, or six if the first field is seconds. You can also use @hourly, @daily, @weekly, @monthly, @yearly, or an interval such as '@every 5m'.",
-    "Running the command again with the same values changes nothing. If you change <when> or --timezone, the new timing applies only to future runs.",
+    "When you change a schedule, the payload and the settings that you leave out keep their values. If you change <when> or --timezone, the new timing applies only to future runs.",
   ],
   async run(session, [name, cron, queue, payload], flags) {
     const job = await readJob(session, queue, payload, flags);
@@ -76,6 +77,8 @@ const next = rpcCommand("nextRuns", {
   },
   prepare({ request }) {
     if (/[\s@]/.test(String(request.name))) Object.assign(request, { cron: request.name, name: undefined });
+    else if (request.timezone)
+      throw usageFailure("--timezone needs a cron expression, because a schedule has its own zone");
   },
   print({ runs }, session) {
     session.lines(runs);

@@ -6,7 +6,7 @@ import { usageFailure } from "./failure.js";
 import type { Session } from "./session.js";
 
 export interface FlagSpec {
-  /** The flag in commander's syntax, for example `--max-retries <n>`. */
+  /** The flag in commander's syntax, for example `--max-attempts <n>`. */
   flags: string;
   description: string;
   /** True if the flag can be repeated, so that its value is a list. */

@@ -2,7 +2,7 @@
 
 import { durationFlagMs, type FlagSpec, type Flags, flagValue, flagValues } from "../core/command.js";
 import { usageFailure } from "../core/failure.js";
-import { camelCase, integerFlag, parseChoice } from "./values.js";
+import { integerFlag, parseChoice, requireFlag } from "./values.js";
 
 const modes = ["append", "replace", "collect", "cancel"];
 const costMax = 1_000_000_000;
@@ -72,12 +72,8 @@ function readSequence(flags: Flags) {
   const [key, mode, maxDelay, size] = ["", "Mode", "MaxDelay", "Size"].map((part) =>
     flagValue(flags, `sequence${part}`),
   );
-  if (key === undefined) {
-    const options = ["sequence-mode", "sequence-max-delay", "sequence-size", "hold-on-failure"];
-    const stray = options.find((name) => flags[camelCase(name)] !== undefined);
-    if (stray !== undefined) throw usageFailure(`--${stray} needs --sequence`, "for example --sequence invoice-42");
-    return undefined;
-  }
+  requireFlag(flags, "sequence", "sequence-mode", "sequence-max-delay", "sequence-size", "hold-on-failure");
+  if (key === undefined) return undefined;
   const chosen = mode === undefined ? undefined : parseChoice("--sequence-mode", mode, modes);
   if (maxDelay !== undefined && chosen !== "replace")
     throw usageFailure("--sequence-max-delay needs --sequence-mode replace");

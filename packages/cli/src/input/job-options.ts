@@ -5,7 +5,7 @@ import { methods } from "@corvo/gen/corvo/cli.js";
 import { parseDurationMs } from "@corvo/sdk/where";
 import type { ApiRequest } from "../core/client.js";
 import { type FlagSpec, type Flags, flagValue, flagValues } from "../core/command.js";
-import { usageFailure } from "../core/failure.js";
+import { exitCodes, ServerError, usageFailure } from "../core/failure.js";
 import { featuresOfJob } from "../core/job-features.js";
 import type { Session } from "../core/session.js";
 import { elements, encodeObject, objectFields, RawJson, rawFields } from "../text/json.js";
@@ -13,7 +13,7 @@ import { flowFlags, readFlow } from "./flow-options.js";
 import { jobIds, lastJob } from "./jobs.js";
 import { readJson, readJsonObject } from "./json-input.js";
 import { RequestFlags } from "./request-flags.js";
-import { integerFlag, parseTag } from "./values.js";
+import { integerFlag, parseTag, requireFlag } from "./values.js";
 
 const payloadExample = `{"to": "ada@example.com"}`;
 
@@ -31,8 +31,8 @@ const optionFlags = new RequestFlags(methods.enqueue.fields, {
     "agent.iteration_timeout": { mayBeEmpty: true },
     // In Corvo 0.3, the default of this flag was -1, which means that it is not set.
     max_retries: {
-      description:
-        "total number of attempts; despite the flag's name, the first attempt counts too, so 1 means no retries (default: 3)",
+      flag: "max-attempts",
+      description: "total number of attempts, so 1 means no retries (default: 3)",
       parse: (given, _, label) => (/^-\d+$/.test(given) ? undefined : integerFlag(label, given, 0, 1_000_000)),
     },
     unique_period: {
@@ -41,13 +41,15 @@ const optionFlags = new RequestFlags(methods.enqueue.fields, {
         "how long jobs with the same unique key are still skipped after this job completes, in seconds or as a duration like 1h (default: 0)",
     },
     retry_backoff: {
-      flag: "retry-backoff <name>",
+      flag: "backoff <name>",
       description:
         "how the delay between retries grows: exponential, linear, fixed, none, full_jitter or equal_jitter (default: exponential)",
     },
+    retry_base_delay: "backoff-base",
     retry_max_delay: {
+      flag: "backoff-max",
       description:
-        "longest delay between two attempts, or 0s for no limit (default: 10m, or no limit if --retry-base-delay is longer than that)",
+        "longest delay between two attempts, or 0s for no limit (default: 10m, or no limit if --backoff-base is longer than that)",
     },
     parent_id: {
       flag: "parent-id <job>",
@@ -95,6 +97,13 @@ export const jobFlags: readonly FlagSpec[] = [
 
 /** Builds the request for a new job from `jobFlags`. Throws if the server would ignore one of its options. */
 export async function readJob(session: Session, queue: string, payload: string | undefined, flags: Flags) {
+  if (flags.timeout !== undefined && flags.wait !== true)
+    throw usageFailure(
+      "--timeout does not limit the job",
+      "use --time-limit to limit each attempt, or CORVO_TIMEOUT to limit the wait for the server's response",
+    );
+  requireFlag(flags, "unique-key", "unique-period");
+  requireFlag(flags, "depends-on", "ignore-missing-dependencies");
   const options = await optionFlags.read(session, flags);
   rejectZero("--expire-after", parseDurationMs(String(options.expire_after)));
   rejectZero("--time-limit", Number(options.time_limit_ms));
@@ -157,14 +166,8 @@ async function readChain(session: Session, queue: string, flags: Flags): Promise
   const given = flagValue(flags, "chain");
   const onFailure = flagValue(flags, "onFailure");
   const onExit = flagValue(flags, "onExit");
-  if (given === undefined) {
-    if (onFailure || onExit)
-      throw usageFailure(
-        "--on-failure and --on-exit need --chain",
-        "for example --chain clean,load --on-failure alarm",
-      );
-    return undefined;
-  }
+  requireFlag(flags, "chain", "on-failure", "on-exit");
+  if (given === undefined) return undefined;
   if (/^\s*[{@-]/.test(given)) {
     if (onFailure || onExit)
       throw usageFailure("when --chain is JSON, set on_failure and on_exit in the JSON instead of using flags");
@@ -196,13 +199,38 @@ export const scheduleFlags = new RequestFlags(methods.putSchedule.fields, {
   },
 });
 
+/** Returns what a schedule has of the settings that can be put, as JSON texts. A new schedule has none. */
+async function currentSettings(session: Session, name: string): Promise<Record<string, RawJson>> {
+  try {
+    const { text } = await session.client.call("getSchedule", { name });
+    const { timezone, overlap, catch_up, jitter, description, job } = rawFields(text);
+    return { timezone, overlap, catch_up, jitter, description, job };
+  } catch (error) {
+    if (error instanceof ServerError && error.exitCode === exitCodes.notFound) return {};
+    throw error;
+  }
+}
+
+/** Puts the given settings over the kept ones. Those of the job, its flow and its agent are each kept separately. */
+function merged(kept: Record<string, RawJson>, given: object): Record<string, unknown> {
+  const all: Record<string, unknown> = { ...kept };
+  for (const [name, value] of Object.entries(given)) {
+    if (value === undefined) continue;
+    const isNested = ["job", "flow", "agent"].includes(name) && kept[name] !== undefined;
+    all[name] = isNested ? merged(rawFields(kept[name].text), value) : value;
+    delete all[`${name}_ms`]; // A duration has two fields, and the one in milliseconds would win.
+  }
+  return all;
+}
+
 /** Creates or updates a schedule with the options in `scheduleFlags`, and says which of the two happened. */
 export async function putSchedule(
   session: Session,
   flags: Flags,
   schedule: ApiRequest<"putSchedule"> & { name: string },
 ) {
-  const request = { ...schedule, ...(await scheduleFlags.read(session, flags)), request_id: flags.requestId };
+  const given = { ...schedule, ...(await scheduleFlags.read(session, flags)), request_id: flags.requestId };
+  const request = flags.reset ? given : merged(await currentSettings(session, schedule.name), given);
   const response = await session.client.call("putSchedule", request);
   const { name, cron } = schedule;
   session.printChange(response, name, `Schedule ${name} ${response.body.replaced ? "updated" : "created"}: ${cron}`);

@@ -101,5 +101,11 @@ export function rejectTogether(flags: Flags, first: string, second: string): voi
     throw usageFailure(`--${first} and --${second} cannot be used together`);
 }
 
+/** Throws if one of the `dependents` was passed without the flag `needed`, because it would have no effect. */
+export function requireFlag(flags: Flags, needed: string, ...dependents: string[]): void {
+  const stray = dependents.find((name) => flags[camelCase(name)] !== undefined);
+  if (stray !== undefined && flags[camelCase(needed)] === undefined) throw usageFailure(`--${stray} needs --${needed}`);
+}
+
 /** Returns the key under which `Flags` has a flag, such as `retryAfter` for `retry-after`. */
 export const camelCase = (flag: string): string => flag.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());

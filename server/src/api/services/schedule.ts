@@ -199,7 +199,7 @@ function scheduleMessage(reads: Reads, r: ScheduleRecord): MessageInitShape<type
   return toMessage(pb.ScheduleSchema, {
     ...put,
     ...r,
-    timezone: put.timezone || splitTimezone(put.cron).zone || "UTC",
+    timezone: splitTimezone(put.cron).zone || put.timezone || "UTC",
     job: put.job && withOwnNames(put.job, (queue) => reads.writtenName(r.namespace, queue)),
     overlap: put.overlap || pb.OverlapPolicy.ALLOW,
     catchUp: put.catchUp || pb.CatchUpPolicy.LAST,

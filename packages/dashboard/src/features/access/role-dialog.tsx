@@ -44,7 +44,7 @@ export function RoleDialog({ role, onClose }: { role?: Role; onClose(): void }) 
     permissions.length === 0
       ? "Select at least one permission"
       : tooMuch && `You cannot grant ${tooMuch}, because you do not have that permission`;
-  const set = setRole(name, permissions);
+  const set = setRole(name, permissions, role !== undefined);
   return (
     <Dialog
       title={role ? `Edit ${role.name}` : "Create role"}
@@ -92,9 +92,15 @@ export function RoleDialog({ role, onClose }: { role?: Role; onClose(): void }) 
 
 type Permissions = readonly MessageInitShape<typeof PermissionSchema>[];
 
-const setRole = (name: string, permissions: Permissions) =>
+const setRole = (name: string, permissions: Permissions, exists: boolean) =>
   call(
     AuthService.method.setRole,
     { name, permissions: [...permissions] },
-    corvo("role", "set", name || "NAME", ...permissions.flatMap((one) => flag("allow", grantText(one)))),
+    corvo(
+      "role",
+      "set",
+      name || "NAME",
+      ...permissions.flatMap((one) => flag("allow", grantText(one))),
+      ...flag("reset", exists),
+    ),
   );

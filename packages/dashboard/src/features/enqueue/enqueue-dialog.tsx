@@ -156,9 +156,9 @@ function enqueueCommand(facts: EnqueueFields, settings: Partial<Settings> = {}):
   const { retryBackoff, retryBaseDelay, retryMaxDelay, callbackUrl, agent, flow, timeLimitMs } = settings;
   return corvo(
     ...["enqueue", queue || "QUEUE", payload, ...flag("priority", priority === "normal" ? "" : priority)],
-    ...[...flag("max-retries", maxRetries), ...flag("unique-key", uniqueKey), ...flag("tags", tags)],
-    ...[...flag("scheduled-at", startAt), ...flag("callback-url", callbackUrl), ...flag("retry-backoff", retryBackoff)],
-    ...[...flag("retry-base-delay", retryBaseDelay), ...flag("retry-max-delay", retryMaxDelay)],
+    ...[...flag("max-attempts", maxRetries), ...flag("unique-key", uniqueKey), ...flag("tags", tags)],
+    ...[...flag("scheduled-at", startAt), ...flag("callback-url", callbackUrl), ...flag("backoff", retryBackoff)],
+    ...[...flag("backoff-base", retryBaseDelay), ...flag("backoff-max", retryMaxDelay)],
     ...[...flag("agent-max-iterations", agent?.maxIterations), ...flag("agent-max-cost-usd", agent?.maxCostUsd)],
     ...flag("agent-iteration-timeout", agent?.iterationTimeout),
     ...[...flag("time-limit", timeLimitMs ? `${timeLimitMs}ms` : ""), ...(flow ? flowFlags(flow) : [])],

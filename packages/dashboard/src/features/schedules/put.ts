@@ -43,7 +43,7 @@ export function putCall({ name, cron, timezone, queue, payload, overlap }: Sched
     ...["schedule", "set", name || "NAME", cron || "WHEN", queue || "QUEUE", payload],
     ...[...flag("timezone", timezone), ...flag("overlap", OverlapPolicy[overlap].toLowerCase())],
     ...flag("catch-up", catchUp === undefined ? "" : CatchUpPolicy[catchUp].toLowerCase()),
-    ...[...flag("jitter", jitter), ...flag("description", description)],
+    ...[...flag("jitter", jitter), ...flag("description", description), ...flag("reset", before !== undefined)],
   );
   return call(
     ScheduleService.method.putSchedule,
