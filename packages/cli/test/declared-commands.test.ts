@@ -71,5 +71,6 @@ test("job options and filters are flags because the protos have them", async () 
 test("schedule set sends its description", async () => {
   server.on("PUT /api/v1/schedules/n", 201, { replaced: false });
   await corvo("schedule set n @daily q --description 'the daily report' --catch-up none");
-  expect(JSON.parse(server.seen.at(-1)!.body)).toMatchObject({ description: "the daily report", catch_up: "none" });
+  const sent = server.seen.find(({ method }) => method !== "GET")!;
+  expect(JSON.parse(sent.body)).toMatchObject({ description: "the daily report", catch_up: "none" });
 });

@@ -80,7 +80,7 @@ async def test_a_refusal_does_not_hide_that_an_earlier_try_had_no_answer(last: C
         async with corvo.connect(url) as client:
             with pytest.raises(corvo.CorvoError) as raised:
                 await client.enqueue("q", 1)
-    assert (raised.value.reason, raised.value.outcome_unknown) == (last.name, unknown)
+    assert (raised.value.reason, raised.value.outcome_unknown) == ("OUTCOME_UNKNOWN" if unknown else last.name, unknown)
 
 
 async def test_a_size_limit_at_another_url_does_not_hide_that_an_earlier_try_had_no_answer() -> None:

@@ -24,7 +24,11 @@ func TestARefusalDoesNotHideThatAnEarlierTryHadNoAnswer(t *testing.T) {
 			defer func() { next = last }()
 			return next
 		}).(*core.Error)
-		if e.Reason != last.Reason || e.OutcomeUnknown() != unknown || e.Retryable() {
+		reason := last.Reason
+		if unknown {
+			reason = corvo.OutcomeUnknown
+		}
+		if e.Reason != reason || e.OutcomeUnknown() != unknown || e.Retryable() {
 			t.Errorf("%s: %#v", last.Reason, e)
 		}
 	}

@@ -122,7 +122,7 @@ test("a frame is not split if its stream was ended with an error, and its retry 
 test("a rejection after an unknown outcome does not claim that nothing happened", async () => {
   const frameError = { code: "unauthenticated", reason: "UNAUTHENTICATED" };
   const { enqueue, frames } = setUp((count) => (count === 1 ? broken() : { frameError }));
-  expect(await enqueue(1)).toBe("UNAUTHENTICATED?");
+  expect(await enqueue(1)).toBe("OUTCOME_UNKNOWN?");
   expect(frames).toHaveLength(2);
 });
 

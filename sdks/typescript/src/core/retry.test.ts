@@ -118,6 +118,7 @@ test.each([
   async (code, reason, outcomeUnknown) => {
     const errors = [broken, new CorvoError("no", { code, reason })];
     const call = repeat(() => Promise.reject(errors.shift()), policy({ tries: 2 }));
-    await expect(call).rejects.toMatchObject({ message: "no", code, reason, outcomeUnknown, retryable: false });
+    const facts = outcomeUnknown ? { reason: "OUTCOME_UNKNOWN", cause: { code, reason } } : { code, reason };
+    await expect(call).rejects.toMatchObject({ ...facts, outcomeUnknown, retryable: false });
   },
 );
