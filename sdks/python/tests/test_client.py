@@ -167,7 +167,7 @@ async def test_schedules_add_jobs(client: corvo.Client, queue: str) -> None:
     assert not await client.schedules.put(queue, "0 9 * * *", queue, {"a": 1}, timezone="Europe/Madrid", max_attempts=2)
     assert await client.schedules.put(queue, "@daily", queue, {"a": 2})
     schedule = await client.schedules.get(queue)
-    assert (schedule.cron, schedule.payload, schedule.overlap, schedule.runs) == ("@daily", {"a": 2}, "skip", 0)
+    assert (schedule.cron, schedule.payload, schedule.overlap, schedule.runs) == ("@daily", {"a": 2}, "allow", 0)
     assert schedule.next_run_at
     job_id = (await client.schedules.run(queue)).job_id
     assert (await client.job(job_id)).payload == {"a": 2}

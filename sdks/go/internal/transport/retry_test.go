@@ -26,7 +26,7 @@ func TestARefusalDoesNotHideThatAnEarlierTryHadNoAnswer(t *testing.T) {
 		}).(*core.Error)
 		reason := last.Reason
 		if unknown {
-			reason = corvo.OutcomeUnknown
+			reason = core.OutcomeUnknown
 		}
 		if e.Reason != reason || e.OutcomeUnknown() != unknown || e.Retryable() {
 			t.Errorf("%s: %#v", last.Reason, e)
