@@ -29,8 +29,9 @@ test("each of Celery's integration tests that passes with Redis passes with Corv
     );
     await pip("install", "--target", join(into, "plugins"), ...plugins);
   });
-  // The suite's defaults are too short for a busy machine.
-  writeFileSync(join(suite, "integration-tests-config.json"), JSON.stringify({ worker_proc_alive_timeout: 60 }));
+  // The suite's default timeout is too short for a busy machine.
+  const settings = { worker_proc_alive_timeout: 60, broker_transport_options: { priority_order: "redis" } };
+  writeFileSync(join(suite, "integration-tests-config.json"), JSON.stringify(settings));
   const redisProgram = await redisServer(context);
 
   async function runSuite(broker: "corvo" | "redis", share: string) {

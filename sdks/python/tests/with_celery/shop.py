@@ -41,6 +41,10 @@ def create_app(broker: str, queue: str, folder: str, **settings: Any) -> Celery:
         return x + y
 
     @task()
+    def echo(value: Any) -> Any:
+        return value
+
+    @task()
     def total(numbers: list[int]) -> int:
         say("total", sum(numbers))
         return sum(numbers)

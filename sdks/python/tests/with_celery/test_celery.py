@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import math
 import os
 import pickle
 import re
@@ -19,7 +20,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from celery import chord, signals
+from celery import Celery, chord, signals
 from celery.exceptions import ImproperlyConfigured
 from kombu import Connection
 from kombu.exceptions import OperationalError
@@ -94,7 +95,6 @@ def open_shop(server: RealServer, queue: str, tmp_path: Path) -> Iterator[Callab
 
     yield create
     for shop in shops:
-        corvo.celery.messages.apps.discard(shop.app)
         shop.app.close()
         shop.client.close()
 
@@ -331,9 +331,8 @@ async def test_a_limit_holds_across_workers_with_celerys_default_settings(open_s
     async with shop.worker("-c", "3") as one, shop.worker("-c", "3", "-P", "threads") as other:
         results = [shop.hold_limited.delay(str(n)) for n in range(5)]
         # This sender does not know the task, so the worker has to apply the limit.
-        corvo.celery.messages.apps.discard(shop.app)
-        results.append(shop.app.send_task("hold_limited", ["5"]))
-        corvo.celery.install(shop.app)
+        with Celery(broker=shop.options["broker"], set_as_current=False) as stranger:
+            results.append(stranger.send_task("hold_limited", ["5"], queue=shop.queue))
         assert shop.ended(results[5]).state == "completed"
         shop.add.apply_async((1, 2), queue=f"{shop.queue}.all")
         await asyncio.gather(printed(one, "add 1 2"), printed(other, "add 1 2"))
@@ -425,7 +424,6 @@ async def test_tasks_run_with_a_worker_key_and_remote_control_needs_the_document
             with pytest.raises(corvo.PermissionDeniedError):
                 command()
     finally:
-        corvo.celery.messages.apps.clear()
         server.stop()
 
 
@@ -498,7 +496,7 @@ def test_a_signal_can_send_another_task(open_shop: Any) -> None:
 
 @pytest.mark.parametrize(
     ("options", "order"),
-    [({}, [9, 5, 0]), ({"priority_order": "redis"}, [0, 5, 9]), ({"priority_steps": [0]}, [0, 5, 9])],
+    [({"priority_order": "rabbitmq"}, [9, 5, 0]), ({"priority_order": "redis"}, [0, 5, 9])],
 )
 def test_priorities_and_bodies_arrive_as_they_were_sent(open_shop: Any, options: Any, order: list[int]) -> None:
     shop, body = open_shop(), pickle.dumps(os.getcwd)
@@ -508,6 +506,47 @@ def test_priorities_and_bodies_arrive_as_they_were_sent(open_shop: Any, options:
         messages = [connection.default_channel.basic_get(shop.queue) for _ in order]
     assert [(message.properties["priority"], message.body) for message in messages] == [(n, body) for n in order]
     assert shop.client.queue(shop.queue).pending == 3
+
+
+@pytest.mark.parametrize("options", [{}, {"priority_steps": [0, 9]}])
+def test_a_priority_needs_its_order(open_shop: Any, options: Any) -> None:
+    shop = open_shop(broker_transport_options=options)
+    shop.add.delay(1, 2)
+    with pytest.raises(ImproperlyConfigured, match="priority_order"):
+        shop.add.apply_async((1, 2), priority=9)
+    assert shop.client.queue(shop.queue).pending == 1
+
+
+async def test_a_task_gets_a_file_name_that_is_not_utf_8(open_shop: Any) -> None:
+    shop, name = open_shop(), os.fsdecode(b"caf\xe9.txt")
+    async with shop.worker("-P", "threads"):
+        assert shop.echo.delay(name).get(timeout=60, interval=0.05) == name
+
+
+@pytest.mark.parametrize("value", ["caf\udce9", {"\udce9": 1}, math.inf, 2**70, "\0", b"\xe9"], ids=ascii)
+def test_headers_and_bodies_can_have_whatever_kombu_serializes(open_shop: Any, value: Any) -> None:
+    shop, body = open_shop(), b'"caf\xe9"'
+    with Connection(shop.options["broker"]) as connection:
+        options = {"content_type": "application/json", "content_encoding": "binary", "reply_to": value}
+        connection.Producer().publish(body, shop.queue, headers={"note": value}, **options)
+        message = connection.default_channel.basic_get(shop.queue)
+    assert (message.headers["note"], message.properties["reply_to"], message.body) == (value, value, body)
+
+
+def test_each_application_has_its_own_limits(open_shop: Any) -> None:
+    shop = open_shop()
+    tasks = {}
+
+    def nothing() -> None: ...
+
+    for group in "ab":
+        app = Celery(broker=shop.options["broker"], set_as_current=False)
+        app.conf.task_default_queue = shop.queue
+        if group == "b":
+            app.send_task("sent before install")
+        corvo.celery.install(app)
+        tasks[group] = app.task(name="same", shared=False, corvo_flow=corvo.Flow(group=group))(nothing)
+    assert [shop.jobs(task.delay())[0].flow.group for task in tasks.values()] == list(tasks)
 
 
 @pytest.mark.parametrize(
@@ -530,7 +569,7 @@ def test_invalid_settings_are_rejected(open_shop: Any, url: str, options: dict[s
 
 def test_other_brokers_options_cause_one_warning_each(caplog: pytest.LogCaptureFixture) -> None:
     foreign = ["visibility_timeout", "socket_timeout", "read_timeout", "master_name", "region", "confirm_publish"]
-    options = dict.fromkeys([*foreign, "max_retries", "interval_step"], 1) | {"lease": 5, "priority_steps": [0]}
+    options = dict.fromkeys([*foreign, "max_retries", "interval_step"], 1) | {"lease": 5}
     for _ in range(2):
         assert Connection("corvo://localhost:1", transport_options=options).transport.settings.lease == 5
     assert [message.split("'")[1] for message in caplog.messages] == foreign

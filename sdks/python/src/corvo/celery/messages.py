@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import base64
 import json
+from collections.abc import Callable
+from contextlib import suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import cached_property
 from typing import Any
-from weakref import WeakSet
 
-from celery import current_app, signals
+from celery import current_app
+from celery.app.amqp import AMQP
+from celery.exceptions import ImproperlyConfigured
 from celery.utils.time import maybe_iso8601, maybe_make_aware
 from kombu.utils import json as kombu_json
 
@@ -22,58 +26,57 @@ DELIVERIES_MAX = 10
 """A job is dead after this many deliveries whose workers have died."""
 _PRIORITIES: tuple[corvo.Priority, ...] = ("critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9")
 
-apps: WeakSet[Any] = WeakSet()
-"""The applications that were passed to `install`."""
-
 
 @dataclass(slots=True)
 class TaskCall:
     """The task that a message calls.
 
     Attributes:
+        app: The application that sends it.
         arguments: Its positional and keyword arguments, if this process is sending it through Celery.
         request_id: Stays the same while Celery retries the sending.
     """
 
     name: str
     id: str
+    app: Any
     arguments: tuple[Any, Any] | None = None
     request_id: str | None = None
 
-    @property
-    def app(self) -> Any:
-        """The application that has this task. If several or none have it, this is the current one."""
-        candidates = sorted(apps, key=lambda app: app != current_app)
-        return next((app for app in candidates if self.name in app.tasks), current_app)
+
+_sending: ContextVar[TaskCall | None] = ContextVar("corvo_sending", default=None)
 
 
-_sending: ContextVar[tuple[TaskCall, ...]] = ContextVar("corvo_sending", default=())
-"""The tasks that are being sent. There are several if a signal's handler sends one, or if sending has failed."""
+class Sender(AMQP):
+    """Tells the transport which application is sending a task, and with which arguments. A message says neither."""
 
+    @cached_property
+    def send_task_message(self) -> Callable[..., Any]:
+        """Celery sends every task with this function."""
+        send = super().send_task_message
 
-def _remember_call(sender: str, body: Any, headers: dict[str, Any], **_: Any) -> None:
-    """Keeps the arguments for `corvo_flow`. Celery swallows a signal's exceptions, so that function runs later."""
-    if isinstance(body, dict):  # Celery's first message protocol has no headers.
-        call = TaskCall(sender, body["id"], (body["args"], body["kwargs"]))
-    else:
-        call = TaskCall(sender, headers["id"], (body[0], body[1]))
-    _sending.set((call, *_sending.get()[:3]))
+        def send_call(producer: Any, name: str, message: Any, *args: Any, **options: Any) -> Any:
+            headers, _, body, _ = message
+            if isinstance(body, dict):  # Celery's first message protocol has no headers.
+                call = TaskCall(name, body["id"], self.app, (body["args"], body["kwargs"]))
+            else:
+                call = TaskCall(name, headers["id"], self.app, (body[0], body[1]))
+            token = _sending.set(call)
+            try:
+                return send(producer, name, message, *args, **options)
+            finally:
+                _sending.reset(token)
 
-
-def _forget_call(**_: Any) -> None:
-    _sending.set(_sending.get()[1:])
-
-
-signals.before_task_publish.connect(_remember_call)
-signals.after_task_publish.connect(_forget_call)
+        return send_call
 
 
 def call_of(message: dict[str, Any]) -> TaskCall | None:
     """Returns the task that a message calls, or None if it is another kind of message, such as an event."""
-    headers = message["headers"]
+    headers, call = message["headers"], _sending.get()
     task_id = headers.get("id") or message["properties"].get("correlation_id")
-    call = next((call for call in _sending.get() if call.id == task_id), None)
-    return call or (TaskCall(headers["task"], task_id) if task_id and "task" in headers else None)
+    if call and call.id == task_id:
+        return call
+    return TaskCall(headers["task"], task_id, current_app) if task_id and "task" in headers else None
 
 
 def flow_of(task: Any, args: Any, kwargs: Any) -> corvo.Flow | None:
@@ -95,8 +98,13 @@ def flow_of(task: Any, args: Any, kwargs: Any) -> corvo.Flow | None:
 def options_of(message: dict[str, Any], call: TaskCall | None, settings: Settings) -> corvo.EnqueueOptions:
     """Returns the options of a message's job."""
     level = min(9, max(0, int(message["properties"].get("priority") or 0)))
+    if level and not settings.priority_order:  # kombu gives 0 to every message without a priority.
+        raise ImproperlyConfigured(
+            f"The priority {level} could be high or low. Set priority_order in broker_transport_options: "
+            'with "redis", 0 is the highest priority, and with "rabbitmq", 9 is.'
+        )
     options: corvo.EnqueueOptions = {
-        "priority": _PRIORITIES[level if settings.is_zero_highest else 9 - level],
+        "priority": _PRIORITIES[level if settings.priority_order == "redis" else 9 - level],
         "max_attempts": DELIVERIES_MAX,
         "backoff": "none",
     }
@@ -112,19 +120,33 @@ def options_of(message: dict[str, Any], call: TaskCall | None, settings: Setting
 def payload_of(message: dict[str, Any]) -> dict[str, Any]:
     """Returns the payload of a message's job. A JSON body stays text, so that searches find it."""
     body = message["body"].encode() if isinstance(message["body"], str) else bytes(message["body"])
-    is_text = message["content-type"] == "application/json" and not message["headers"].get("compression")
+    stored_body = {"body_base64": base64.b64encode(body).decode()}
+    if message["content-type"] == "application/json" and not message["headers"].get("compression"):
+        with suppress(UnicodeDecodeError):
+            stored_body = {"body": body.decode()}
     call = call_of(message)
-    payload = {
+    return {
         **({"task": call.name} if call else {}),  # The dashboard's list of jobs shows the start of each payload.
-        "body" if is_text else "body_base64": (body if is_text else base64.b64encode(body)).decode(),
+        **stored_body,
         "content_type": message["content-type"],
         "content_encoding": message["content-encoding"],
-        "headers": message["headers"],
-        "properties": message["properties"],
+        "headers": _stored(message["headers"]),
+        "properties": _stored(message["properties"]),
     }
-    # Headers can have values that only kombu can serialize, such as times.
-    plain: dict[str, Any] = json.loads(kombu_json.dumps(payload))
+
+
+def _stored(fields: dict[str, Any]) -> Any:
+    """Returns headers or properties as an object, or as text if they have what JSON forbids, like a lone surrogate."""
+    plain = json.loads(kombu_json.dumps(fields))  # Only kombu can serialize some values, such as times.
+    try:
+        json.dumps(plain, ensure_ascii=False, allow_nan=False).encode()
+    except ValueError:
+        return json.dumps(plain)
     return plain
+
+
+def _loaded(stored: Any) -> dict[str, Any]:
+    return {**kombu_json.loads(stored if isinstance(stored, str) else json.dumps(stored))}
 
 
 def has_started(checkpoint: Any) -> bool:
@@ -139,8 +161,8 @@ def is_revoked(job: corvo.FetchedJob[Any]) -> bool:
 
 def message_of(job: corvo.FetchedJob[Any]) -> dict[str, Any]:
     """Returns the arguments for kombu's `Message`. Raises an exception if the job does not contain a message."""
-    payload = kombu_json.loads(json.dumps(job.payload))
-    headers, properties = {**payload["headers"]}, {**payload["properties"]}
+    payload = job.payload
+    headers, properties = _loaded(payload["headers"]), _loaded(payload["properties"])
     properties.pop("delivery_tag", None)  # It was the sender's request ID, which a forwarded copy must not reuse.
     eta = headers.get("eta") and maybe_iso8601(headers["eta"])
     if eta and eta > datetime.now(UTC if eta.tzinfo else None):

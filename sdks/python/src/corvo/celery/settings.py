@@ -15,7 +15,7 @@ from celery.exceptions import ImproperlyConfigured
 
 import corvo
 
-_OWN_OPTIONS = ("lease", "timeout", "namespace", "priority_order", "priority_steps", "queue_order_strategy")
+_OWN_OPTIONS = ("lease", "timeout", "namespace", "priority_order", "queue_order_strategy")
 _KOMBU_OPTIONS = frozenset(
     {"max_retries", "interval_start", "interval_step", "interval_max", "connect_retries_timeout", "retry_errors"}
     | {"errback", "callback", "on_revive", "body_encoding", "deadletter_queue"}
@@ -33,7 +33,7 @@ class Settings:
     namespace: str | None
     lease: float
     timeout: float
-    is_zero_highest: bool
+    priority_order: str | None
     has_strict_order: bool
 
     def connect(self) -> corvo.SyncClient:
@@ -61,7 +61,6 @@ def settings_of(connection: Any) -> Settings:
         raise ImproperlyConfigured("broker_use_ssl is set, so the broker URL must start with corvos://.")
     files = connection.ssl if isinstance(connection.ssl, dict) else {}
     ca, cert, key = (files.get(name) or files.get(f"ssl_{name}") for name in ("ca_certs", "certfile", "keyfile"))
-    orders = ("redis", "rabbitmq") if "priority_steps" in options else ("rabbitmq", "redis")
     return Settings(
         urls=tuple(
             f"{url.scheme.replace('corvo', 'http')}://{url.netloc.rpartition('@')[2]}{url.path}" for url in urls
@@ -73,7 +72,7 @@ def settings_of(connection: Any) -> Settings:
         namespace=options.get("namespace"),
         lease=_seconds(options, "lease", 60, least=3),
         timeout=_seconds(options, "timeout", 10, least=0.001),
-        is_zero_highest=_choice(options, "priority_order", *orders) == "redis",
+        priority_order=_choice(options, "priority_order", "redis", "rabbitmq"),
         has_strict_order=_choice(options, "queue_order_strategy", "round_robin", "sorted", "priority") == "priority",
     )
 
@@ -109,10 +108,10 @@ def _seconds(options: dict[str, Any], name: str, default: float, least: float) -
     return value
 
 
-def _choice(options: dict[str, Any], name: str, *words: str) -> str:
-    """Returns an option that must be one of these words. The first is the default."""
-    value: str = options.get(name, words[0])
-    if value not in words:
+def _choice(options: dict[str, Any], name: str, *words: str) -> str | None:
+    """Returns an option that must be one of these words, or None if it is not set."""
+    value: str | None = options.get(name)
+    if value is not None and value not in words:
         raise ImproperlyConfigured(f"The transport option {name} is {value!r}, but must be one of {', '.join(words)}.")
     return value
 
