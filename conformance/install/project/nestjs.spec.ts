@@ -211,6 +211,48 @@ test("an Observable fails its job, which reaches the logger and only that job's 
   expect(error.mock.calls).toEqual([["The listener Handlers.failed failed: Error: dead", expect.any(String)]]);
 });
 
+test("a listener that several providers share is called once", async () => {
+  const calls: string[] = [];
+  class Listener {
+    @OnWorkerEvent("acked")
+    acked() {
+      calls.push("shared");
+    }
+  }
+  class Heir extends Listener {}
+  class Own extends Listener {
+    override acked() {
+      calls.push("own");
+    }
+  }
+  @Module({ providers: [Listener] })
+  class Feature {}
+  const app = await start([Doubler, Listener, Heir, Own], {}, [Feature]);
+  await server.client.call(double, 1);
+  await app.close();
+  expect(calls.sort()).toEqual(["own", "shared"]);
+});
+
+test("a schedule leaves the server with its worker's last handler, and can move to another worker", async () => {
+  const job = defineJob("nightly", { schedule: { cron: "0 3 * * *" } });
+  for (const [worker, expected] of [
+    ["default", "main"],
+    ["other", "other"],
+    [undefined, undefined],
+  ]) {
+    class Handlers {
+      @JobHandler(job, { worker: worker ?? "default" })
+      run() {}
+    }
+    // The second deploy adds the other worker.
+    const workers: CorvoModuleOptions["workers"] = worker === "default" ? {} : { other: { scheduleSet: "other" } };
+    const app = await start(worker ? [Handlers] : [], { worker: { scheduleSet: "main" }, workers });
+    while ((await server.client.schedules.get("nightly").catch(() => undefined))?.set !== expected)
+      await new Promise((resolve) => setTimeout(resolve, 20));
+    await app.close();
+  }
+});
+
 test("a worker that the server rejects is reported", async () => {
   jest.spyOn(Logger.prototype, "error").mockImplementation();
   class Scheduled {
@@ -247,7 +289,15 @@ test("a mistake in the configuration keeps the application from starting", async
     @OnWorkerEvent("acked")
     acked() {}
   }
+  class Video {
+    @JobHandler(double, { worker: "video" })
+    run() {
+      return 0;
+    }
+  }
   const worker = { scheduleSet: "app" };
+  await expect(start([Doubler, Video], { workers: { video: {} } })).rejects.toThrow(/Video.run.*already has a handler/);
+  await (await start([Doubler, Video], { workers: { video: { client: server.client } } })).close();
   await expect(start([Doubler, Second])).rejects.toThrow(/Second.run.*already has a handler/);
   await expect(start([Listener])).rejects.toThrow(/Listener.acked.*singleton/);
   await expect(start([], { autoStart: ["video"] })).rejects.toThrow('Unknown worker "video"');

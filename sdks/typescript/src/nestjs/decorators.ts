@@ -79,7 +79,8 @@ const hasJob: { [Type in WorkerEvent["type"]]: WorkerEventOf<Type> extends { job
 /**
  * Calls a provider's method for each event of this type from the application's workers. Pass a job definition or a
  * queue's name to receive only the events of its jobs. The application's shutdown waits for the method for up to the
- * default worker's `shutdownTimeoutMs`. The method's errors are logged.
+ * default worker's `shutdownTimeoutMs`. The method's errors are logged. If several providers have the same method, only
+ * the first one's is called.
  */
 export function OnWorkerEvent<Type extends WorkerEvent["type"]>(
   type: Type,

@@ -1,11 +1,13 @@
 // Finds the decorated methods among the providers and controllers of a NestJS application.
 import { ContextIdFactory, ModuleRef, type ModulesContainer } from "@nestjs/core";
-import { type DecoratedMethod, decorationsOf } from "./decorators.js";
+import { type DecoratedMethod, type Decoration, decorationsOf } from "./decorators.js";
 
 type Provider = Record<string | symbol, (...args: unknown[]) => unknown>;
 
 export function* findDecoratedMethods(container: ModulesContainer): Generator<DecoratedMethod> {
   const seen = new Set<unknown>();
+  /** The methods that already listen. Providers share one if they inherit it, or if several modules list their class. */
+  const listeners = new Map<Decoration, unknown[]>();
   for (const { providers, controllers } of container.values()) {
     const moduleRef = providers.get(ModuleRef)!.instance as ModuleRef;
     for (const wrapper of [...providers.values(), ...controllers.values()]) {
@@ -19,7 +21,12 @@ export function* findDecoratedMethods(container: ModulesContainer): Generator<De
         const call: DecoratedMethod["call"] = isSingleton
           ? (...args) => instance[name](...args)
           : async (...args) => (await createForJob(moduleRef, wrapper.token, args[1]))[name](...args);
-        for (const decoration of decorations) yield { label, decoration, isSingleton, call };
+        for (const decoration of decorations) {
+          const known = listeners.get(decoration) ?? [];
+          if (known.includes(instance[name])) continue;
+          if ("event" in decoration) listeners.set(decoration, [...known, instance[name]]);
+          yield { label, decoration, isSingleton, call };
+        }
       }
     }
   }

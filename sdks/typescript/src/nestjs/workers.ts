@@ -42,8 +42,11 @@ const reportMs = 2_000;
 export class CorvoWorkers {
   private readonly logger = new Logger("Corvo");
   private readonly workers = new Map<string, Worker>();
+  private readonly clients = new Map<Worker, CorvoClient>();
   /** The workers that have started, each with a promise that resolves when it has stopped. */
   private readonly runs = new Map<Worker, Promise<void>>();
+  /** The workers that had no handlers when they should start. They only declare their empty schedule sets. */
+  private readonly idle = new Set<Worker>();
   private readonly listeners: ((event: WorkerEvent) => void)[] = [];
   private readonly listenerCalls = new Set<Promise<void>>();
   /** False if a test has replaced the client with a recorder or a mock, from which no jobs can be fetched. */
@@ -77,6 +80,7 @@ export class CorvoWorkers {
       };
       const workerId = given.workerId ?? (name === "default" ? undefined : `${Worker.newId()}:${name}`);
       this.workers.set(name, new Worker(client, { ...given, workerId, onEvent }));
+      this.clients.set(this.get(name), client);
     }
     if (Array.isArray(autoStart)) for (const name of autoStart) this.get(name);
     else if (typeof autoStart !== "boolean")
@@ -93,23 +97,28 @@ export class CorvoWorkers {
     );
   }
 
-  /** Starts the named worker, or by default all workers. It skips those that have no handlers or have already started. */
+  /**
+   * Starts the named worker, or by default all workers that have not started. One without handlers fetches no jobs, but
+   * still has the server delete the schedules of its `scheduleSet`.
+   */
   start(name?: string): void {
     if (!this.isRegistered) throw new Error("The workers cannot start yet. Await app.init() or app.listen() first.");
     for (const each of name === undefined ? this.workers.keys() : [name]) {
       const worker = this.get(each);
-      if (this.isStopped || !this.hasServer || this.runs.has(worker) || worker.handlings.all.size === 0) continue;
-      this.runs.set(
-        worker,
-        worker.run().catch((error) => void this.fail(error, each)),
-      );
+      if (this.isStopped || !this.hasServer || this.runs.has(worker)) continue;
+      const fail = (error: unknown) => void this.fail(error, each);
+      if (worker.handlings.all.size > 0) this.runs.set(worker, worker.run().catch(fail));
+      else if (!this.idle.has(worker)) {
+        this.idle.add(worker);
+        worker.declareSchedules().catch(fail);
+      }
     }
   }
 
   /** Stops all workers for good, and resolves when their running jobs have finished. The module calls it at shutdown. */
   async stop(): Promise<void> {
     this.isStopped = true;
-    for (const worker of this.runs.keys()) worker.stop();
+    for (const worker of [...this.runs.keys(), ...this.idle]) worker.stop();
     await Promise.all(this.runs.values());
     await this.waitForListeners();
   }
@@ -149,8 +158,8 @@ export class CorvoWorkers {
   private add(method: DecoratedMethod): void {
     const { decoration } = method;
     if ("job" in decoration) {
-      const { worker, ...options } = decoration.options;
-      this.get(worker).handle(decoration.job, handlerOf(method), options);
+      const { worker: name, ...options } = decoration.options;
+      this.rejectSharedQueues(this.get(name).handle(decoration.job, handlerOf(method), options));
       return;
     }
     if (!method.isSingleton)
@@ -161,6 +170,15 @@ export class CorvoWorkers {
       const call = this.notify(method, event).finally(() => this.listenerCalls.delete(call));
       this.listenerCalls.add(call);
     });
+  }
+
+  /** Each of two workers with the same queue would get only some of its jobs. */
+  private rejectSharedQueues(worker: Worker): void {
+    for (const [name, other] of this.workers) {
+      if (other === worker || this.clients.get(other) !== this.clients.get(worker)) continue;
+      const queue = [...worker.handlings.all.keys()].find((one) => other.handlings.all.has(one));
+      if (queue) throw new Error(`Queue "${queue}" already has a handler in the worker "${name}". Remove one of them.`);
+    }
   }
 
   private async notify({ call, label }: DecoratedMethod, event: WorkerEvent): Promise<void> {

@@ -159,9 +159,7 @@ export class Worker {
     this.ran = true;
     this.loop.deliveries.keepContext();
     const endSignals = this.options.shutdownSignals ? stopOnSignal(this.stop) : undefined;
-    const declaring = this.schedules.run(this.client, (error, retryInMs) =>
-      this.emit({ type: "connection_lost", during: "schedules", error, retryInMs }),
-    );
+    const declaring = this.declareSchedules();
     declaring.catch(this.stop);
     try {
       await this.keeper.start();
@@ -172,6 +170,13 @@ export class Worker {
       this.schedules.stop();
       endSignals?.();
     }
+  }
+
+  /** @internal Declares the schedule set until `stop`. NestJS needs that even from a worker without handlers. */
+  declareSchedules(): Promise<void> {
+    return this.schedules.run(this.client, (error, retryInMs) =>
+      this.emit({ type: "connection_lost", during: "schedules", error, retryInMs }),
+    );
   }
 
   private async work(): Promise<void> {
