@@ -189,6 +189,6 @@ describe.each(["6.0.0", "7.0.0"])("the AI SDK %s", (ai) => {
       exactOptionalPropertyTypes: false,
       outDir: "dist",
     });
-    expect(await succeed(node, "dist/ai-agent.js")).toContain("completed 10 10 10, with 6 model calls and 3 payments");
+    expect(await succeed(node, "dist/ai-agent.js")).toContain("completed 10 10 10, with 6 model calls and 6 payments");
   });
 });

@@ -7,9 +7,10 @@ import { z } from "zod";
 
 let calls = 0;
 const keys: unknown[] = [];
-const call = { type: "tool-call", toolCallId: "a", toolName: "pay", input: '{"usd":5}' };
+// Early releases of version 6 execute a stream's first call before they have read the second.
+const toolCalls = ["a", "b"].map((id) => ({ type: "tool-call", toolCallId: id, toolName: "pay", input: '{"usd":5}' }));
 const end = { finishReason: { unified: "stop" }, usage: { inputTokens: {}, outputTokens: {} }, warnings: [] };
-const respond = (): object[] => (++calls % 2 === 1 ? [call] : []);
+const respond = (): object[] => (++calls % 2 === 1 ? toolCalls : []);
 const model = new MockLanguageModelV3({
   doGenerate: async () => ({ content: respond(), ...end }) as never,
   doStream: async () => ({
