@@ -13,8 +13,10 @@ from .outcome import Cancel, Continue, Discard, Done, Failed, Hold, Outcome, Ret
 
 TEXT_MAX = 64 * 1024
 """The server truncates longer text."""
-PROCESS_NOTE = "In the handler's process:"
-"""Starts the note that holds the traceback of an exception from the process pool."""
+
+
+class ProcessTraceback(str):
+    """The note that holds the traceback of an exception from the process pool."""
 
 
 def _signals(error: BaseException | None) -> Iterator[Outcome | StepFailed]:
@@ -121,7 +123,7 @@ def described(outcome: Outcome) -> tuple[str, str]:
 
 def frames_to_show(error: BaseException) -> TracebackType | None:
     """Returns an exception's traceback without the SDK's frames that lead to the application's code."""
-    if any(str(note).startswith(PROCESS_NOTE) for note in getattr(error, "__notes__", ())):
+    if any(isinstance(note, ProcessTraceback) for note in getattr(error, "__notes__", ())):
         return None  # The worker has only raised the exception again.
     frames = error.__traceback__
     while frames and frames.tb_frame.f_globals.get("__name__", "").partition(".")[0] in ("corvo", "concurrent"):

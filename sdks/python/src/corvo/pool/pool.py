@@ -27,7 +27,7 @@ from .._core.errors import CorvoError, Interrupted
 from .._core.payload import MISSING
 from .._core.retry import Backoff
 from .._core.threads import Threads, post, run
-from .._jobs.failures import PROCESS_NOTE, described
+from .._jobs.failures import ProcessTraceback, described
 from .._jobs.job import JobDefinition, OnError
 from .._jobs.outcome import Done, Failed, Outcome
 from .._jobs.trace import active_traceparent
@@ -392,5 +392,5 @@ def _exception(pickled: bytes, outcome: Outcome) -> BaseException:
     if isinstance(error, StopIteration):  # A coroutine cannot raise it.
         error = RuntimeError(text)
     with suppress(Exception):  # A frozen exception takes no note.
-        error.add_note(f"{PROCESS_NOTE}\n{backtrace.rstrip()}")
+        error.add_note(ProcessTraceback(f"In the handler's process:\n{backtrace.rstrip()}"))
     return error
