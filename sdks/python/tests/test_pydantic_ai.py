@@ -296,6 +296,16 @@ async def test_an_unknown_price_charges_the_reservation(bench: Bench, caplog: An
     assert ("Pass price=" in caplog.text) == (price is None)
 
 
+@pytest.mark.parametrize("has_tokens", [True, False])
+async def test_an_unknown_cost_parks_a_job_with_a_budget(bench: Bench, provider: Provider, has_tokens: bool) -> None:
+    await bench.client.budgets.set(queue=bench.queue, daily_usd=5)
+    provider.faults = ["no_usage"] * 2
+    model = Script("done") if has_tokens else openai_model(provider.port)
+    await bench.start(durable(model, options={"price": None, "stream": not has_tokens}))
+    assert '"price"' in await bench.error()
+    assert {name: one.state for name, one in (await bench.steps()).items()} == {"model:1": "completed"}
+
+
 async def test_an_agent_in_a_tool_counts_towards_the_tools_step(bench: Bench) -> None:
     expert = durable(Script(("think", {}), "42"), Tool(lambda: None, name="think"))
 
@@ -477,34 +487,32 @@ async def test_the_model_learns_of_rejections_and_timeouts(bench: Bench, refund:
 
 
 async def test_a_reused_call_id_needs_its_own_approval(bench: Bench, paid: list[int]) -> None:
-    async def refund(ctx: RunContext[None], usd: int) -> None:
-        if not ctx.tool_call_approved:
+    def check(ctx: RunContext[None], usd: int) -> None:
+        if usd > 1 and not ctx.tool_call_approved:
             raise ApprovalRequired
+
+    async def refund(usd: int) -> None:
         paid.append(usd)
 
-    await bench.start(durable(Script(("refund", {"usd": 5}), ("refund", {"usd": 5000}), "done"), refund))
+    model = Script(("refund", {"usd": 5}), ("refund", {"usd": 5000}), "done")
+    await bench.start(durable(model, Tool(refund, args_validator=check)))
     await bench.approve()
     question = await bench.question()
     assert (question.question, paid) == ("Run refund(usd=5000)?", [5])
-    assert list(await bench.steps())[1:5] == [
-        "tool:1:refund:c",
-        "tools:1",
-        "tools:1/c/approval:refund",
-        "tool:1:refund:c#2",
-    ]
+    assert [name for name in await bench.steps() if name.startswith("tool:")] == ["tool:1:refund:c"]
     await bench.client.reject(bench.id, hold_id=question.hold_id)
     assert (await bench.result(), paid) == ("done", [5])
 
 
-@pytest.mark.parametrize("options", [{"undo": corvo.Undo("refunds")}, {"irreversible": True}])
-async def test_a_tool_that_counts_as_done_once_it_starts_cannot_ask_by_itself(bench: Bench, options: Any) -> None:
+async def test_a_tool_cannot_ask_for_approval_once_it_runs(bench: Bench) -> None:
     async def pay() -> None:
         raise ApprovalRequired
 
-    await bench.start(durable(Script(("pay", {}), "done"), Tool(pay, metadata={"corvo": options})))
+    await bench.start(durable(Script(("pay", {}), "done"), pay))
     assert await bench.events.get() == "started"
     assert await bench.events.get() != "suspended"
-    assert "requires_approval=True" in await bench.error()
+    assert "args_validator" in await bench.error()
+    assert (await bench.steps())["tool:1:pay:c"].state != "completed"
 
 
 async def test_calls_with_the_same_id_do_not_share_an_approval(bench: Bench, refund: Any, paid: list[int]) -> None:

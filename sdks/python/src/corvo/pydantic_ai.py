@@ -106,6 +106,7 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
             each call, and charged if the real cost is unknown. Default: nothing is reserved. Inside a step, that
             step needs its own `reserve_usd`.
         price: Returns the cost of a response in US dollars. Default: the provider's figure, or that of `genai-prices`.
+            A call with neither a known cost nor a reservation parks a job that has a budget or a cost limit.
         stream: True streams every model call, also in `agent.run`. Streamed text always goes to the job's output,
             unless a tool has called the agent.
         approval_timeout: How long to wait for an approval, in seconds or as a `timedelta`. Default: 366 days.
@@ -317,26 +318,27 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
     def _report_usage(self, step: corvo.StepRun, response: ModelResponse) -> float:
         """Adds a response's usage to a step, and returns what it is charged in US dollars."""
         used, model = response.usage, response.model_name or ""
-        usage = corvo.Usage(model=model, provider=response.provider_name or "")
-        cost: float | None
         try:
             cost = self._cost_of(response)
         except Exception as error:  # noqa: BLE001 - a faulty `price` must not lose a response that has been paid for
-            cost = self._reserve_usd or None
+            cost = self._reserve_usd
             text = 'The cost of the model "%s" in step "%s" is unknown, so its reservation of $%g is charged: %r'
             _log.warning(text, model, step.name, self._reserve_usd, error)
-        if cost != 0:  # Tokens without a cost would make the server charge the reservation.
-            usage = replace(
-                usage,
-                input_tokens=max(used.input_tokens - used.cache_read_tokens - used.cache_write_tokens, 0),
-                output_tokens=used.output_tokens,
-                cache_creation_tokens=used.cache_write_tokens,
-                cache_read_tokens=used.cache_read_tokens,
-                cost_usd=cost or 0,
-            )
-        if cost is not None or used.total_tokens:
-            step.usage(usage)
-        return cost or 0
+        else:
+            if cost == 0:  # The server takes any other report without a cost for an unknown cost.
+                step.usage(corvo.Usage())
+                return 0
+        usage = corvo.Usage(
+            model=model or "unknown",
+            provider=response.provider_name or "",
+            input_tokens=max(used.input_tokens - used.cache_read_tokens - used.cache_write_tokens, 0),
+            output_tokens=used.output_tokens,
+            cache_creation_tokens=used.cache_write_tokens,
+            cache_read_tokens=used.cache_read_tokens,
+            cost_usd=cost,
+        )
+        step.usage(usage)
+        return cost
 
     def _cost_of(self, response: ModelResponse) -> float:
         """Returns a response's cost in US dollars, or raises an exception that says why it is unknown."""
@@ -411,9 +413,9 @@ class _Operation(durable.BoundDurableOperation[Any, Any, Any]):
                 step.write("")  # A response without text must still replace the text of a failed attempt.
             if is_paid:  # A stream that has ended early is charged its reservation instead.
                 self._owner._report_usage(step, getattr(result, "response", result))
-            if getattr(result, "kind", "") == "approval_required" and any(map(options.get, ("undo", "irreversible"))):
-                # This run has only asked, but would be undone or pin the job. Returning an error parks the job.
-                return TypeError("a tool with undo or irreversible needs requires_approval=True, not ApprovalRequired")
+            if isinstance(kind, durable.ToolsetCallToolId) and getattr(result, "kind", "") == "approval_required":
+                # The step would look as if the tool had done its work. Returning an error parks the job.
+                return TypeError("a running tool cannot raise ApprovalRequired: raise it in the tool's args_validator")
             try:
                 return self._operation.result_codec.dump(result)
             except (TypeError, ValueError) as error:

@@ -638,6 +638,19 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
     expect(await job.end()).toMatchObject({ state: "completed", costUsd: 1 });
   });
 
+  test("under a budget, an unknown cost parks the job, which goes on once its calls have a price", async () => {
+    const model = scripted([use("look")]);
+    let price: DurableOptions["price"];
+    const queue = work((job) => textOf(job, { model, tools: { look: tool(() => "found") } }, { price }));
+    await client.budgets.set({ queue }, { dailyUsd: 1 });
+    const job = await enqueue(queue);
+    expect(await job.end()).toMatchObject(parked(/"model:1".*"price"/));
+    price = () => 0;
+    await client.retry(job.id);
+    expect(await client.finished(job.id)).toMatchObject({ result: "found" });
+    expect(model.calls).toHaveBeenCalledTimes(2);
+  });
+
   test("a handler can fall back to another model when a budget rejects a call", async () => {
     const queue = work((job) =>
       textOf(job, { model: scripted([say("large")]) }, { reserveUsd: 2 }).catch(async (error: StepFailed) => [

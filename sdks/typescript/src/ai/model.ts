@@ -130,10 +130,10 @@ function charge({ options }: Run, step: StepRun, model: Model, { inputTokens, ou
     if (usage.inputTokens + usage.outputTokens === 0) throw new Error("the provider has reported no tokens");
     const costUsd = price?.(usage);
     if (costUsd === undefined) throw new Error("the option price gives no price for it");
-    // The server takes tokens without a cost for an unknown price, so a free call leaves them out.
-    step.usage(costUsd === 0 && reserveUsd > 0 ? { model: usage.model, costUsd } : { ...usage, costUsd });
+    // The server takes any other report without a cost for an unknown cost.
+    step.usage(costUsd === 0 ? { costUsd } : { ...usage, costUsd });
   } catch (error) {
-    if (usage.inputTokens + usage.outputTokens > 0) step.usage(usage);
+    step.usage(usage);
     if (price || reserveUsd > 0)
       step.log.warn(
         `The call of ${usage.model} is charged its reservation of $${reserveUsd}: ${(error as Error)?.message}`,

@@ -13,7 +13,8 @@ export interface DurableOptions {
   reserveUsd?: number;
   /**
    * Returns the cost of one call of the model in US dollars. `inputTokens` includes the cached tokens. If you omit the
-   * function or it returns undefined, or if the provider reports no tokens, the call is charged `reserveUsd`.
+   * function or it returns undefined, or if the provider reports no tokens, the call is charged `reserveUsd`. Without
+   * a reservation, such a call parks a job that has a budget or a cost limit.
    */
   price?: (usage: Required<Omit<Usage, "costUsd">>) => number | undefined;
   /** How long a tool waits for its approval before the call is denied, in ms. The default and the maximum are 366 days. */

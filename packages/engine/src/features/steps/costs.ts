@@ -10,7 +10,7 @@ import { readStep, type StepFields } from "./records.js";
 import type { Run, Step } from "./tables.js";
 
 /**
- * Replaces a step's reservation, if it has one, with its usage. Without a report, or with tokens but no cost, the whole
+ * Replaces a step's reservation, if it has one, with its usage. Without a report, or with an unknown cost, the whole
  * reservation is charged as an estimate. A report of no usage is `emptyUsage` itself. Pass the `change` of a job that is
  * finishing. Returns the fields of the step that change.
  */
@@ -28,6 +28,7 @@ export function chargeAttempt({ s, row }: Run, step: Step, usage?: Usage, change
   return { reservedUsd: 0, usage: { ...total, costUsd: usdOf(costNanos) }, ...(isEstimate && { costEstimated: true }) };
 }
 
-function lacksCost({ inputTokens, outputTokens, cacheCreationTokens, cacheReadTokens, costNanos }: Usage): boolean {
-  return costNanos === 0 && inputTokens + outputTokens + cacheCreationTokens + cacheReadTokens > 0;
+/** Reports whether a cost is unknown. Only an empty report says that a function was free. */
+export function lacksCost(usage: Usage): boolean {
+  return usage.costNanos === 0 && usage !== emptyUsage;
 }

@@ -12,21 +12,24 @@ import {
 } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepAction, StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { isRefusal, putRejectedUpdate, type Refusal, refuse } from "@corvo/protocol";
+import { isRefusal, putRejectedUpdate, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { badMessage, type Command, isWorkSpent } from "../../core/command.js";
 import { findClaimedJob, notFound, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { resumesAttempt } from "../../core/tables/queues.js";
+import { isPartOfUndo } from "../../lifecycle/ancestors.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { Inheritance } from "../../lifecycle/inheritance.js";
 import { applyReports, staleFence } from "../../lifecycle/leases.js";
-import { findRevokedLease, revokedLeaseOf, stopCauseOf } from "../../lifecycle/stopping.js";
+import { findRevokedLease, revokedLeaseOf, revokeLease, stopCauseOf } from "../../lifecycle/stopping.js";
 import { parkedFlag } from "../../lifecycle/suspension.js";
 import { type Excess, enforcePerJobLimit, holdForReservation } from "../budgets/enforcement.js";
+import { spendingLimits } from "../budgets/reservations.js";
 import { startChild } from "./children.js";
+import { lacksCost } from "./costs.js";
 import { deferEnd, parkWithError } from "./ending.js";
 import { abandonFunctions, finishFunction, runningFunctions, startFunction } from "./functions.js";
 import { noteOutcome, suspendRun } from "./outcomes.js";
@@ -149,6 +152,7 @@ function applyUpdate(s: State, update: Update, forcesReplay: boolean): Reply {
   // Usage that was reserved never stops the job, because its next reservation does.
   if (finished.hasUnreservedCost && s.jobs.state(row) === JobState.active) enforcePerJobLimit(s, row);
   if (s.jobs.state(row) === 0) return { action: StepAction.STOP };
+  if (finished.unpriced !== "" && !mustStop(s, row)) enforceKnownCost(run, finished.unpriced);
   if (mustStop(s, row) || (forcesReplay && finished.hasOutcome)) {
     run.journal.wasToldToStop = true;
     return { action: StepAction.STOP };
@@ -164,11 +168,14 @@ function applyUpdate(s: State, update: Update, forcesReplay: boolean): Reply {
 }
 
 function applyFinishes(run: Run, finishes: Finish[]) {
-  const result = { hasOutcome: false, hasFailure: false, hasUnreservedCost: false };
+  const result = { hasOutcome: false, hasFailure: false, hasUnreservedCost: false, unpriced: "" };
   for (const finish of finishes) {
     const step = findStep(run, finish.name)!;
     if (!step.isRunning || readStep(step).runs !== finish.run) continue;
-    result.hasUnreservedCost ||= finish.usage !== undefined && readStep(step).reservedUsd === 0;
+    if (finish.usage !== undefined && readStep(step).reservedUsd === 0) {
+      result.hasUnreservedCost = true;
+      if (lacksCost(finish.usage)) result.unpriced = finish.name;
+    }
     finishFunction(run, step, finish);
     result.hasOutcome ||= !step.isOpen;
     result.hasFailure ||= !step.isOpen && finish.result === undefined;
@@ -198,6 +205,16 @@ function applyStarts(run: Run, starts: Start[]) {
     result.hasOutcome ||= !step.isOpen && kind !== StepKind.GROUP && kind !== StepKind.PATCH;
   }
   return result;
+}
+
+/** Parks a job whose limits would otherwise never apply. Its running functions can still report their results. */
+function enforceKnownCost(run: Run, step: string): void {
+  const { s, row } = run;
+  if (isPartOfUndo(s, row) || spendingLimits(s, row).length === 0) return;
+  const error = `The cost of step ${quoted(step)} is unknown, so the job's budget or cost limit cannot count it. Give your AI agent a "price" function, or have the step report its cost or reserve money. Then retry the job.`;
+  revokeLease(s, row, StopCause.HELD);
+  markStartedWorkflow(s, row);
+  parkWithError(run, error, FailureKind.STEP_MISTAKE);
 }
 
 function parkForMistake(run: Run, mistake: string): Reply {
