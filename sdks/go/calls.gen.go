@@ -972,6 +972,9 @@ type JobError struct {
 
 	// Kind is what has caused the failure.
 	Kind FailureKind
+
+	// ErrorType is the name of the error's class, if the worker sent one. Django's workers do.
+	ErrorType string
 }
 
 func decodeRetryJobResult(message *corvov1.RetryJobResponse) (value RetryJobResult) {
@@ -1252,6 +1255,7 @@ func decodeJobError(message *corvov1.JobError) (value JobError) {
 	value.StartedAt = convert.TimeOf(message.GetStartedAt())
 	value.WorkerVersion = message.GetWorkerVersion()
 	value.Kind = FailureKind(convert.EnumWord("FAILURE_KIND_", message.GetKind()))
+	value.ErrorType = message.GetErrorType()
 	return value
 }
 

@@ -290,7 +290,9 @@ type JobError struct {
 	// The version of the application that ran the attempt, if its worker reported one.
 	WorkerVersion string `protobuf:"bytes,102,opt,name=worker_version,json=workerVersion,proto3" json:"worker_version,omitempty"`
 	// What has caused the failure.
-	Kind          FailureKind `protobuf:"varint,103,opt,name=kind,proto3,enum=corvo.v1.FailureKind" json:"kind,omitempty"`
+	Kind FailureKind `protobuf:"varint,103,opt,name=kind,proto3,enum=corvo.v1.FailureKind" json:"kind,omitempty"`
+	// The name of the error's class, if the worker sent one. Django's workers do.
+	ErrorType     string `protobuf:"bytes,104,opt,name=error_type,json=errorType,proto3" json:"error_type,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -393,6 +395,13 @@ func (x *JobError) GetKind() FailureKind {
 		return x.Kind
 	}
 	return FailureKind_FAILURE_KIND_UNSPECIFIED
+}
+
+func (x *JobError) GetErrorType() string {
+	if x != nil {
+		return x.ErrorType
+	}
+	return ""
 }
 
 // A job with all its details.
@@ -2616,7 +2625,7 @@ var File_corvo_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x12corvo/v1/job.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x84\x03\n" +
+	"\x12corvo/v1/job.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa3\x03\n" +
 	"\bJobError\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x1d\n" +
 	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12 \n" +
@@ -2629,7 +2638,9 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"started_at\x18e \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12%\n" +
 	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\x12)\n" +
-	"\x04kind\x18g \x01(\x0e2\x15.corvo.v1.FailureKindR\x04kind\"\xe2\x14\n" +
+	"\x04kind\x18g \x01(\x0e2\x15.corvo.v1.FailureKindR\x04kind\x12\x1d\n" +
+	"\n" +
+	"error_type\x18h \x01(\tR\terrorType\"\xe2\x14\n" +
 	"\x03Job\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +

@@ -871,7 +871,9 @@ type StepFinish struct {
 	// `error`, it snoozes the step, which uses no attempt.
 	RetryAfterMs *int64 `protobuf:"varint,6,opt,name=retry_after_ms,json=retryAfterMs,proto3,oneof" json:"retry_after_ms,omitempty"`
 	// The tokens and cost that the function used. They count towards the job's usage and its budgets. If you omit this
-	// field, or report tokens without a cost, the step's whole reservation is charged.
+	// field, the step's whole reservation is charged. So it is if you report tokens or a model without a cost, which
+	// means that the cost is unknown. Without a reservation, an unknown cost parks a job that a budget or a cost limit
+	// can stop. An empty report says that the function was free.
 	Usage         *UsageReport `protobuf:"bytes,7,opt,name=usage,proto3" json:"usage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

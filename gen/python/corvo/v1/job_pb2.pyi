@@ -95,6 +95,7 @@ class JobError(_message.Message):
     STARTED_AT_FIELD_NUMBER: _ClassVar[int]
     WORKER_VERSION_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
+    ERROR_TYPE_FIELD_NUMBER: _ClassVar[int]
     id: int
     job_id: str
     attempt: int
@@ -105,7 +106,8 @@ class JobError(_message.Message):
     started_at: _timestamp_pb2.Timestamp
     worker_version: str
     kind: FailureKind
-    def __init__(self, id: _Optional[int] = ..., job_id: _Optional[str] = ..., attempt: _Optional[int] = ..., error: _Optional[str] = ..., backtrace: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., worker_id: _Optional[str] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., worker_version: _Optional[str] = ..., kind: _Optional[_Union[FailureKind, str]] = ...) -> None: ...
+    error_type: str
+    def __init__(self, id: _Optional[int] = ..., job_id: _Optional[str] = ..., attempt: _Optional[int] = ..., error: _Optional[str] = ..., backtrace: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., worker_id: _Optional[str] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., worker_version: _Optional[str] = ..., kind: _Optional[_Union[FailureKind, str]] = ..., error_type: _Optional[str] = ...) -> None: ...
 
 class Job(_message.Message):
     __slots__ = ()

@@ -305,6 +305,7 @@ export const methods = {
     {"name":"limits","kind":"object","repeated":true,"help":["Reports for the limits in the job's flow.limits.","A report can correct how much of a rate limit the attempt used.","It can also pause the jobs that share this job's key in that limit, for example after an API responds with status 429."]},
     {"name":"reason","kind":"text","words":["discarded","rejected","timed_out","cancelled","exhausted"],"help":["Why the handler has ended, if it discarded the job or ended with the failure of a step.","It implies {final}.","Every reason except exhausted rolls a workflow back.","A workflow that fails for good without a reason is parked."]},
     {"name":"failed_steps","kind":"text","repeated":true,"help":["The full names of the failed steps whose errors ended the handler.","A retry of the job runs them again."]},
+    {"name":"error_type","kind":"text","help":["The name of the error's class, such as builtins.ValueError, for programs that read the job's errors.","Text beyond 255 bytes is truncated."]},
   ]},
   commit: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/commit","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},

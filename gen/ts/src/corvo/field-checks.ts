@@ -153,6 +153,7 @@ export function checkFailRequest<O, V>(r: FailRequestReader, c: FieldChecker<O, 
   if (r.failedStepsCount > 0 && (v = c.list(r.failedStepsCount, 0, "failed_steps", FailRequestRules.failedSteps)) !== undefined) return v;
   for (let i = 0; i < r.failedStepsCount; i++)
   if ((v = c.text(buf, r.failedStepsStart[i], r.failedStepsEnd[i], "", FailRequestRules.failedSteps.items, o)) !== undefined) return c.within(`failed_steps[${i}]`, v);
+  if (r.errorTypeEnd > r.errorTypeStart && (v = c.text(buf, r.errorTypeStart, r.errorTypeEnd, "error_type", FailRequestRules.errorType, o)) !== undefined) return v;
   return undefined;
 }
 

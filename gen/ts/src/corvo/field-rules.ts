@@ -321,6 +321,7 @@ export const FailRequestRules = /*@__PURE__*/ (() => ({
   retryAfterMs: { ...noRules, min: 0, max: 31622400000 },
   limits: { ...noRules, maxItems: 4 },
   failedSteps: { ...noRules, maxItems: 10000, items: { ...noRules, required: true, maxLength: 255 } },
+  errorType: { ...noRules, truncateBytes: 255 },
 }))();
 
 export const CommitRequestRules = /*@__PURE__*/ (() => ({

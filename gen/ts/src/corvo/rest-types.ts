@@ -1490,6 +1490,7 @@ export interface JobError {
   started_at?: string;
   worker_version?: string;
   kind?: string;
+  error_type?: string;
 }
 
 export interface JobDependency {

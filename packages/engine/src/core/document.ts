@@ -147,6 +147,7 @@ export class DocumentEdit {
   errorEnd = 0;
   backtraceStart = 0;
   backtraceEnd = 0;
+  errorType: Uint8Array | undefined;
   /** An error message that the server wrote. It takes precedence over `errorStart` and `errorEnd`. */
   error: Uint8Array | undefined;
   atMs = 0;
@@ -159,7 +160,7 @@ export class DocumentEdit {
     this.checkpointEnd = this.progressEnd = this.resultEnd = 0;
     this.resultObject = this.failure = false;
     this.errorStart = this.errorEnd = this.backtraceStart = this.backtraceEnd = 0;
-    this.error = this.worker = undefined;
+    this.error = this.errorType = this.worker = undefined;
     this.startedMs = this.reason = 0;
     this.kind = FailureKind.HANDLER;
     this.failuresKeptMax = limits.failuresKeptMax;
@@ -328,6 +329,7 @@ function writeFailure(w: Writer, s: State, row: number, change: DocumentEdit, to
   else putRange(w, JobFailureTag.error, change.source, change.errorStart, change.errorEnd);
   if (change.backtraceEnd !== 0)
     putNewText(w, JobFailureTag.backtrace, s, row, change.source, change.backtraceStart, change.backtraceEnd, to);
+  if (change.errorType?.length) putBytes(w, JobFailureTag.errorType, change.errorType);
   putUint64(w, JobFailureTag.atMs, change.atMs);
   putUint32(w, JobFailureTag.kind, change.kind);
   const { worker, startedMs } = change;

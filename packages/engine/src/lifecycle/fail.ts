@@ -66,6 +66,7 @@ export function fail(s: State, c: Command): Refusal | undefined {
   else if (!final && stopCauseOf(s, row) === StopCause.TIME_LIMIT) change.kind = FailureKind.TIME_LIMIT;
   change.errorStart = r.errorStart;
   change.errorEnd = cutText(c.buf, r.errorStart, r.errorEnd, limits.errorBytesMax);
+  change.errorType = c.buf.subarray(r.errorTypeStart, r.errorTypeEnd);
   change.backtraceStart = r.backtraceStart;
   change.backtraceEnd = cutText(c.buf, r.backtraceStart, r.backtraceEnd, limits.errorBytesMax);
   const afterMs = r.hasRetryAfterMs ? Math.min(Math.max(r.retryAfterMs, 0), limits.delayMsMax) : undefined;

@@ -33,6 +33,7 @@ export interface FailureRecord {
   attempt: number;
   kind: FailureKind;
   error: string;
+  errorType: string;
   backtrace: string;
   atMs: number;
   /** The ID of the worker that ran the attempt, which may be empty. */
@@ -425,6 +426,7 @@ function addDocument(s: State, record: JobRecord, source: Uint8Array, values: La
       attempt: f.attempt,
       kind: f.kind,
       error: textOf(source, f.errorStart, f.errorEnd),
+      errorType: textOf(source, f.errorTypeStart, f.errorTypeEnd),
       backtrace: textOf(source, f.backtraceStart, f.backtraceEnd),
       atMs: f.atMs,
       workerId: textOf(source, f.workerIdStart, f.workerIdEnd),

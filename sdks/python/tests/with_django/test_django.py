@@ -126,7 +126,6 @@ def test_a_failure_keeps_its_class_and_is_not_retried(tasks, finish, log: Path) 
     (error,) = result.errors
     assert error.exception_class is ValueError
     assert 'raise ValueError("no")' in error.traceback
-    assert tasks.fail.get_backend().client.job(result.id).errors[0].error == "builtins.ValueError: no"
     assert signals_of(log, result) == ["started RUNNING None", "finished FAILED <class 'ValueError'>"]
 
 
@@ -161,7 +160,7 @@ def test_a_payload_that_is_not_a_task_runs_nothing(tasks, log: Path, tmp_path: P
     job_id = backend.client.enqueue("default", {"task": path, "args": [f"touch {tmp_path}/ran"]}, max_attempts=3).id
     job = backend.client.finished(job_id, timeout=60)
     assert (job.state, job.attempt) == ("dead", 1)
-    assert "InvalidTask" in job.errors[0].error
+    assert "InvalidTask" in job.errors[0].error_type
     with pytest.raises(exceptions.TaskResultDoesNotExist):
         backend.get_result(job_id)
     assert not (tmp_path / "ran").exists()
@@ -211,6 +210,10 @@ def test_states(tasks) -> None:
     client.cancel(result.id)
     result.refresh()
     assert (result.status, result.errors[0].exception_class) == ("FAILED", corvo.JobFailedError)
+    result = idle.enqueue(1, 2)
+    client.fetch(["idle"], worker_id="by-hand")
+    client.fail(result.id, "example.com: no route to host")
+    assert tasks.add.get_result(result.id).errors[0].exception_class is corvo.JobFailedError
 
 
 def test_a_task_can_run_in_the_pool(tasks, finish) -> None:

@@ -1340,6 +1340,7 @@ export function decodeJobError(message: jobPb.JobError): JobError {
     startedAt: message.startedAt === undefined ? undefined : timestampDate(message.startedAt),
     workerVersion: message.workerVersion,
     kind: convert.enumWord(jobPb.FailureKindSchema, message.kind) as FailureKind,
+    errorType: message.errorType,
   };
 }
 

@@ -2662,6 +2662,8 @@ export interface JobError {
   workerVersion: string;
   /** What has caused the failure. */
   kind: FailureKind;
+  /** The name of the error's class, if the worker sent one. Django's workers do. */
+  errorType: string;
 }
 
 /** A page of search results. */

@@ -1061,7 +1061,9 @@ type JobFailure struct {
 	// Version of the worker's program.
 	WorkerVersion []byte `protobuf:"bytes,7,opt,name=worker_version,json=workerVersion,proto3" json:"worker_version,omitempty"`
 	// The corvo.v1.FailureKind.
-	Kind          uint32 `protobuf:"varint,8,opt,name=kind,proto3" json:"kind,omitempty"`
+	Kind uint32 `protobuf:"varint,8,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The name of the error's class.
+	ErrorType     []byte `protobuf:"bytes,9,opt,name=error_type,json=errorType,proto3" json:"error_type,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1150,6 +1152,13 @@ func (x *JobFailure) GetKind() uint32 {
 		return x.Kind
 	}
 	return 0
+}
+
+func (x *JobFailure) GetErrorType() []byte {
+	if x != nil {
+		return x.ErrorType
+	}
+	return nil
 }
 
 // What a lease keeps after its job has stopped being active. See `lifecycle/stopping.ts` in the engine.
@@ -1703,7 +1712,7 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\vresult_json\x18\x06 \x01(\fR\n" +
 	"resultJson\x12\x14\n" +
 	"\x05usage\x18\a \x01(\fR\x05usage\x12\x1d\n" +
-	"\x05at_ms\x18\b \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x04atMs:\x06\x9a\xb5\x18\x02\b\x01\"\x87\x02\n" +
+	"\x05at_ms\x18\b \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x04atMs:\x06\x9a\xb5\x18\x02\b\x01\"\xa6\x02\n" +
 	"\n" +
 	"JobFailure\x12\x18\n" +
 	"\aattempt\x18\x01 \x01(\rR\aattempt\x12\x14\n" +
@@ -1713,7 +1722,9 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\tworker_id\x18\x05 \x01(\fR\bworkerId\x12,\n" +
 	"\rstarted_at_ms\x18\x06 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\vstartedAtMs\x12%\n" +
 	"\x0eworker_version\x18\a \x01(\fR\rworkerVersion\x12\x12\n" +
-	"\x04kind\x18\b \x01(\rR\x04kind:\x06\x9a\xb5\x18\x02\b\x01\"\x9a\x01\n" +
+	"\x04kind\x18\b \x01(\rR\x04kind\x12\x1d\n" +
+	"\n" +
+	"error_type\x18\t \x01(\fR\terrorType:\x06\x9a\xb5\x18\x02\b\x01\"\x9a\x01\n" +
 	"\fRevokedLease\x12\x1d\n" +
 	"\n" +
 	"parent_seq\x18\x0f \x01(\x01R\tparentSeq\x12\x1b\n" +

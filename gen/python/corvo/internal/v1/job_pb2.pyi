@@ -206,6 +206,7 @@ class JobFailure(_message.Message):
     STARTED_AT_MS_FIELD_NUMBER: _ClassVar[int]
     WORKER_VERSION_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
+    ERROR_TYPE_FIELD_NUMBER: _ClassVar[int]
     attempt: int
     error: bytes
     backtrace: bytes
@@ -214,7 +215,8 @@ class JobFailure(_message.Message):
     started_at_ms: int
     worker_version: bytes
     kind: int
-    def __init__(self, attempt: _Optional[int] = ..., error: _Optional[bytes] = ..., backtrace: _Optional[bytes] = ..., at_ms: _Optional[int] = ..., worker_id: _Optional[bytes] = ..., started_at_ms: _Optional[int] = ..., worker_version: _Optional[bytes] = ..., kind: _Optional[int] = ...) -> None: ...
+    error_type: bytes
+    def __init__(self, attempt: _Optional[int] = ..., error: _Optional[bytes] = ..., backtrace: _Optional[bytes] = ..., at_ms: _Optional[int] = ..., worker_id: _Optional[bytes] = ..., started_at_ms: _Optional[int] = ..., worker_version: _Optional[bytes] = ..., kind: _Optional[int] = ..., error_type: _Optional[bytes] = ...) -> None: ...
 
 class RevokedLease(_message.Message):
     __slots__ = ()

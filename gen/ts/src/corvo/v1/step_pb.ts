@@ -464,7 +464,9 @@ export type StepFinish = Message<"corvo.v1.StepFinish"> & {
 
   /**
    * The tokens and cost that the function used. They count towards the job's usage and its budgets. If you omit this
-   * field, or report tokens without a cost, the step's whole reservation is charged.
+   * field, the step's whole reservation is charged. So it is if you report tokens or a model without a cost, which
+   * means that the cost is unknown. Without a reservation, an unknown cost parks a job that a budget or a cost limit
+   * can stop. An empty report says that the function was free.
    *
    * @generated from field: corvo.v1.UsageReport usage = 7;
    */

@@ -9107,6 +9107,8 @@ export class FailRequestReader extends Reader {
   failedStepsCount = 0;
   failedStepsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   failedStepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  errorTypeStart = 0;
+  errorTypeEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -9136,6 +9138,8 @@ export class FailRequestReader extends Reader {
     this.limitsCount = 0;
     this.reason = 0;
     this.failedStepsCount = 0;
+    this.errorTypeStart = 0;
+    this.errorTypeEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -9355,6 +9359,24 @@ export class FailRequestReader extends Reader {
           this.failedStepsEnd[i] = pos += n;
           break;
         }
+        case 124: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.errorTypeEnd !== 0) this.hasUnknown = true;
+          this.errorTypeStart = pos;
+          this.errorTypeEnd = pos += n;
+          break;
+        }
         case 140: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -9417,6 +9439,7 @@ export const FailRequestTag = {
   limits: 1122,
   reason: 976,
   failedSteps: 986,
+  errorType: 994,
 } as const;
 
 /** What `encodeFailRequest` writes. What is absent or zero is not written. */
@@ -9434,6 +9457,7 @@ export interface FailRequestInit {
   limits?: readonly LimitReportInit[];
   reason?: number;
   failedSteps?: readonly (string | Uint8Array)[];
+  errorType?: string | Uint8Array;
 }
 
 let limitsOfFailRequest = 0;
@@ -9450,6 +9474,7 @@ export function encodeFailRequest(w: Writer, init: FailRequestInit): void {
   if (init.final !== undefined && init.final) putBool(w, 968, init.final);
   if (init.reason !== undefined && init.reason !== 0) putInt32(w, 976, init.reason);
   if (init.failedSteps !== undefined) for (const one of init.failedSteps) putStringOrBytes(w, 986, one);
+  if (init.errorType !== undefined && init.errorType.length > 0) putStringOrBytes(w, 994, init.errorType);
   if (init.limits !== undefined) {
     for (const one of init.limits) {
       const at = beginMessage(w, 1122, limitsOfFailRequest);

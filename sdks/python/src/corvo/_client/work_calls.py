@@ -258,6 +258,7 @@ class WorkCalls(EnqueueCalls):
         error: str,
         *,
         backtrace: str = "",
+        error_type: str = "",
         fence: int = 0,
         retry_after: Duration | None = None,
         final: bool = False,
@@ -270,6 +271,7 @@ class WorkCalls(EnqueueCalls):
 
         Args:
             error, backtrace: The error message and the traceback. Each is truncated to 64 KiB.
+            error_type: The name of the exception's class, such as `builtins.ValueError`.
             retry_after: The delay before the next attempt. Default: the job's backoff.
             final: True makes the job dead even if it has attempts left.
             reason: Why the handler has given up, which implies `final`. All but `exhausted` roll a job's steps back.
@@ -280,6 +282,7 @@ class WorkCalls(EnqueueCalls):
             job_id=job_id,
             error=error,
             backtrace=backtrace,
+            error_type=error_type,
             fence=fence,
             request_id=request_id or new_request_id(),
             final=final,

@@ -4113,6 +4113,7 @@ class JobError:
         started_at: When the attempt started. It is not set if the job was not running when it failed.
         worker_version: The version of the application that ran the attempt, if its worker reported one.
         kind: What has caused the failure.
+        error_type: The name of the error's class, if the worker sent one. Django's workers do.
     """
 
     id: int
@@ -4125,6 +4126,7 @@ class JobError:
     started_at: datetime | None
     worker_version: str | None
     kind: FailureKind
+    error_type: str | None
 
 
 def decode_job_error(message: job_pb2.JobError) -> JobError:
@@ -4139,6 +4141,7 @@ def decode_job_error(message: job_pb2.JobError) -> JobError:
         started_at=message.started_at.ToDatetime(UTC) if message.HasField("started_at") else None,
         worker_version=message.worker_version or None,
         kind=convert.enum_word(job_pb2.FailureKind, "FAILURE_KIND_", message.kind),
+        error_type=message.error_type or None,
     )
 
 

@@ -35,6 +35,7 @@ class Outcome(Exception):
     """Tells the worker what to do with a job. Raise a subclass in a handler, or return it from `on_error`."""
 
     _failed_steps: Sequence[str] = ()
+    _error_type = ""
 
     def __reduce__(self) -> tuple[Any, ...]:
         return _revived, (type(self), self.args, self.__dict__)

@@ -74,6 +74,7 @@ async def _report(client: Client, job: Job[Any, Any], outcome: Outcome, request_
         client.fail,
         job.id,
         fence=job.fence,
+        error_type=outcome._error_type,
         retry_after=outcome.after if isinstance(outcome, Retry) else None,
         final=isinstance(outcome, (Discard, Final)),
         reason=why,

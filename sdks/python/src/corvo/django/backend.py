@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import inspect
-import re
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime
@@ -48,7 +47,6 @@ _STATUSES = {
     "dead": Status.FAILED,
     "cancelled": Status.FAILED,
 }
-_EXCEPTION_PATH = re.compile(r"(\w+(?:\.[\w<>]+)+)(?:: |$)")
 _OTHER_FAILURE = "corvo.JobFailedError"
 """The exception class of failures in which the task raised nothing, such as a crash of its worker."""
 
@@ -290,9 +288,7 @@ def add_history(result: Any, job: JobInfo) -> None:
 
 
 def _task_error(error: JobError) -> Any:
-    """The worker stores an error as `builtins.ValueError: message`."""
-    match = _EXCEPTION_PATH.match(error.error)
-    path = match[1] if match else _OTHER_FAILURE
+    path = error.error_type or _OTHER_FAILURE
     return base.TaskError(exception_class_path=path, traceback=error.backtrace or error.error)
 
 

@@ -29,7 +29,7 @@ from corvo import (
 from .._core.conversions import Duration
 from .._jobs.failures import outcome_in
 from .._jobs.job import OnError
-from .._jobs.outcome import Failed, Final, text_of
+from .._jobs.outcome import Failed, Final
 from . import framework
 from .backend import Backend, InvalidTask, Status, _find_task, add_history, base, signals, update
 from .cleanup import _close_all
@@ -78,7 +78,7 @@ class TaskRunner:
         try:
             result = self._backend.result_for(delivery.id, delivery.queue, payload)
         except InvalidTask as error:
-            raise Discard(_with_class(error)) from error
+            raise _with_type(Discard(), error) from error
         self._start(result, delivery)
         running_job.set(delivery)  # each job runs in a context of its own
         task, sender = result.task, type(self._backend)
@@ -116,13 +116,11 @@ class TaskRunner:
             outcome = context.outcome_of(error, [self._on_error])
         if type(outcome) is Failed and context.is_shutting_down:
             return delivery._shutdown_outcome()
-        if isinstance(outcome, Failed):  # `Retry` carries both a text for the server and the exception.
+        if isinstance(outcome, Failed):
             error = outcome.error if isinstance(outcome.error, BaseException) else error  # `on_error` can fail too.
             outcome = Retry()
             outcome.__cause__ = error
-        if isinstance(outcome, (Retry, Discard)):
-            outcome.reason = _with_class(error)
-        return outcome
+        return _with_type(outcome, error)
 
 
 def _load(
@@ -151,5 +149,7 @@ def _class_path(error: BaseException) -> str:
     return f"{type(error).__module__}.{type(error).__qualname__}"
 
 
-def _with_class(error: BaseException) -> str:
-    return f"{_class_path(error)}: {text_of(error)}".removesuffix(": ")
+def _with_type(outcome: Outcome, error: BaseException) -> Outcome:
+    """Has the server store the exception's class, which a `TaskError` needs."""
+    outcome._error_type = _class_path(error)
+    return outcome

@@ -1614,6 +1614,8 @@ export class JobFailureReader extends Reader {
   workerVersionStart = 0;
   workerVersionEnd = 0;
   kind = -0;
+  errorTypeStart = 0;
+  errorTypeEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1636,6 +1638,8 @@ export class JobFailureReader extends Reader {
     this.workerVersionStart = 0;
     this.workerVersionEnd = 0;
     this.kind = 0;
+    this.errorTypeStart = 0;
+    this.errorTypeEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1792,6 +1796,24 @@ export class JobFailureReader extends Reader {
           }
           break;
         }
+        case 9: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.errorTypeEnd !== 0) this.hasUnknown = true;
+          this.errorTypeStart = pos;
+          this.errorTypeEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1810,6 +1832,7 @@ export const JobFailureTag = {
   startedAtMs: 48,
   workerVersion: 58,
   kind: 64,
+  errorType: 74,
 } as const;
 
 /** What `encodeJobFailure` writes. What is absent or zero is not written. */
@@ -1822,6 +1845,7 @@ export interface JobFailureInit {
   startedAtMs?: number | bigint;
   workerVersion?: string | Uint8Array;
   kind?: number;
+  errorType?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.internal.v1.JobFailure, without a length before them. */
@@ -1834,6 +1858,7 @@ export function encodeJobFailure(w: Writer, init: JobFailureInit): void {
   if (init.startedAtMs !== undefined && init.startedAtMs != 0) putInt64OrBigInt(w, 48, init.startedAtMs);
   if (init.workerVersion !== undefined && init.workerVersion.length > 0) putStringOrBytes(w, 58, init.workerVersion);
   if (init.kind !== undefined && init.kind !== 0) putUint32(w, 64, init.kind);
+  if (init.errorType !== undefined && init.errorType.length > 0) putStringOrBytes(w, 74, init.errorType);
 }
 
 /** Reads corvo.internal.v1.ArchivedJob. */
