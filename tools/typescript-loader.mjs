@@ -22,7 +22,7 @@ const packageSources = [
   [/^@corvo\/sdk\/testing$/, "sdks/typescript/src/without-server.ts"],
   [/^@corvo\/sdk\/(.*)$/, "sdks/typescript/src/$1.ts"],
   [/^@corvo\/sdk$/, "sdks/typescript/src/index.ts"],
-  [/^@corvo\/protocol\/formats$/, "packages/protocol/src/formats.ts"],
+  [/^@corvo\/protocol\/(.+)$/, "packages/protocol/src/$1.ts"],
   [/^@corvo\/([a-z]+)$/, "packages/$1/src/index.ts"],
 ];
 

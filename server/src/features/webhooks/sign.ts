@@ -3,6 +3,7 @@
 
 import { createHmac, randomBytes } from "node:crypto";
 import type { WebhookDeliveryRecord, WebhookRecord } from "@corvo/engine";
+import { standardHeaders } from "@corvo/protocol/webhook-signature";
 import { revealsOthers } from "../events/budget-data.js";
 import { oneLine } from "../events/encode.js";
 
@@ -52,26 +53,14 @@ export function headersOf(hook: WebhookRecord, event: WebhookDeliveryRecord): Re
 
 /** Returns the headers with a message's ID and time, and with its signatures if there is a secret. */
 export function signatureHeaders(secret: string, id: string, body: Buffer, nowMs: number): Record<string, string> {
-  const seconds = String(Math.floor(nowMs / 1000));
-  const headers: Record<string, string> = { "webhook-id": id, "webhook-timestamp": seconds };
+  const headers = standardHeaders(secret, id, body, nowMs);
   if (secret === "") return headers;
   headers["X-Corvo-Signature"] = `sha256=${createHmac("sha256", secret).update(body).digest("hex")}`;
-  headers["webhook-signature"] =
-    `v1,${createHmac("sha256", standardKey(secret)).update(`${id}.${seconds}.`).update(body).digest("base64")}`;
   return headers;
 }
 
 export function newSecret(bytes: Buffer = randomBytes(24)): string {
   return `whsec_${bytes.toString("base64", 0, 24)}`;
-}
-
-/**
- * Returns the signing key. As in Standard Webhooks, the text after `whsec_` is the key in Base64. Any other secret is
- * used unchanged.
- */
-function standardKey(secret: string): Buffer | string {
-  const base64 = /^whsec_([A-Za-z0-9+/_-]+={0,2})$/.exec(secret)?.[1];
-  return base64 === undefined ? secret : Buffer.from(base64, "base64");
 }
 
 /** Percent-encodes an ID, because IDs can contain characters that are not allowed in HTTP headers. */
