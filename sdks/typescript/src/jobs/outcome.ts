@@ -28,6 +28,10 @@ export interface CompleteOptions extends IterationOptions {
   artifacts?: readonly Artifact[];
   /** If the job is a step of a chain, true skips the remaining steps. Default: false. */
   exitChain?: boolean;
+  /** The result as JSON text, which is stored unchanged. It takes the place of `result`. */
+  resultJson?: string;
+  /** Why the job has no result although its work is done. Code that reads the result gets this text in an error. */
+  resultError?: string;
 }
 
 /** What the functions of `outcome` and `agent` throw. If you catch it, throw it again, or the worker never sees it. */
@@ -42,8 +46,12 @@ export class Outcome extends Error {
     this.name = "Outcome";
     const { kind, ...options } = ending;
     checkOptions(`the outcome "${kind}"`, options, outcomeOptionNames[kind]);
+    if (kind === "done" && [ending.result, ending.resultJson, ending.resultError].filter(isGiven).length > 1)
+      throw new TypeError("A job can have only one of result, resultJson and resultError.");
   }
 }
+
+const isGiven = (value: unknown): boolean => value !== undefined;
 
 const iterationNames = { result: true, checkpoint: true, usage: true } as const;
 const outcomeOptionNames: Record<Ending["kind"], Record<string, true>> = {
@@ -54,7 +62,7 @@ const outcomeOptionNames: Record<Ending["kind"], Record<string, true>> = {
   release: { checkpoint: true },
   rateLimited: { limit: true, pauseMs: true, checkpoint: true },
   continue: iterationNames,
-  done: { ...iterationNames, artifacts: true, exitChain: true },
+  done: { ...iterationNames, artifacts: true, exitChain: true, resultJson: true, resultError: true },
   hold: { ...iterationNames, reason: true },
 };
 
@@ -187,8 +195,8 @@ export function verdictOnOutcome({ ending: by }: Outcome, job: FetchedJob): Verd
     }
     default: {
       const fields = () => ({
-        ...resultFields(by.result),
-        checkpointJson: storedJson(by.checkpoint, "checkpoint"),
+        ...resultFields(by.result, by.kind === "done" ? by : undefined),
+        checkpointJson: storable(jsonText(by.checkpoint, "checkpoint"), "checkpoint"),
         agentStatus: by.kind === "done" && !job.agent ? "" : by.kind,
         holdReason: by.kind === "hold" ? String(by.reason) : "",
         usage: usageReport(by.usage),
@@ -215,16 +223,22 @@ function acknowledgement(fields: () => AckFields, by?: Ending): Verdict {
  * Serializes a result, or says why it cannot be stored, which does not fail the job. Throws if the result is work that
  * has not run.
  */
-export function resultFields(result: unknown): Pick<AckFields, "resultJson" | "resultError"> {
+export function resultFields(result: unknown, given?: CompleteOptions): Pick<AckFields, "resultJson" | "resultError"> {
+  if (given?.resultError !== undefined) return { resultJson: "", resultError: wellFormed(given.resultError) };
   try {
-    return { resultJson: storedJson(result, "result") };
+    const text = given?.resultJson === undefined ? jsonText(result, "result") : wellFormed(given.resultJson);
+    return { resultJson: storable(text, "result") };
   } catch (thrown) {
     const work = unfinishedWork(result);
     if (work) throw new TypeError(`The result is ${work}, so its work has not finished. Run it and await it first.`);
     const message = thrown instanceof Error ? thrown.message : "The result cannot be serialized as JSON.";
-    // This replaces lone surrogates, because one value that cannot be encoded would block all acknowledgements.
-    return { resultJson: "", resultError: new TextDecoder().decode(new TextEncoder().encode(message)) };
+    return { resultJson: "", resultError: wellFormed(message) };
   }
+}
+
+/** Replaces lone surrogates, because one value that cannot be encoded would block all acknowledgements. */
+function wellFormed(text: string): string {
+  return new TextDecoder().decode(new TextEncoder().encode(text));
 }
 
 function unfinishedWork(result: unknown): string | undefined {
@@ -237,8 +251,7 @@ function unfinishedWork(result: unknown): string | undefined {
 /** The server's limit for a result or a checkpoint. */
 const storedBytesMax = 256 * 1024;
 
-function storedJson(value: unknown, what: string): string {
-  const text = jsonText(value, what);
+function storable(text: string, what: string): string {
   if (text.length * 3 <= storedBytesMax) return text; // a UTF-16 unit takes at most 3 bytes
   const bytes = new TextEncoder().encode(text).length;
   if (bytes <= storedBytesMax) return text;

@@ -24,9 +24,7 @@ import type { ResolvedWorkerOptions, WorkerEvent } from "./worker-options.js";
 
 /** The time limit for releasing a job that was given up at a shutdown. */
 const lastReleaseMs = 5_000;
-/** After their signals have fired at a shutdown, handlers have this long for a last checkpoint. */
-const lastCheckpointMs = 2_000;
-/** After that, the results and failures that the server has not confirmed have this long to reach it. */
+/** After the handlers' grace period, the results and failures that the server has not confirmed have this long to reach it. */
 const lastResultsMs = 2_000;
 /** Nothing is fetched while this many failures and releases wait for the server. */
 const reportsMax = 2_000;
@@ -55,6 +53,8 @@ interface Loop {
 }
 
 export class Deliveries {
+  /** How many jobs may run at once. The application can lower it below the option, and below the number that is running. */
+  concurrency: number;
   /** Every job that is leased to this worker, until the server has confirmed its outcome. */
   private readonly held = new InFlight<string, Delivery>();
   private waiting: Delivery[] = [];
@@ -76,6 +76,7 @@ export class Deliveries {
     private readonly worker: WorkerParts,
     private readonly loop: Loop,
   ) {
+    this.concurrency = worker.options.concurrency;
     this.prefetch = new Prefetch(worker.options.concurrency, worker.options.prefetch);
     this.backend = new StepBackend(worker.client, this.over.signal, (error, retryInMs) =>
       worker.emit({ type: "connection_lost", during: "steps", error, retryInMs }),
@@ -91,7 +92,7 @@ export class Deliveries {
 
   /** How many more jobs could start at once. */
   get freeSlots(): number {
-    return Math.max(0, this.worker.options.concurrency - this.running - this.waiting.length);
+    return Math.max(0, this.concurrency - this.running - this.waiting.length);
   }
 
   /**
@@ -104,10 +105,8 @@ export class Deliveries {
 
   /** Returns how many jobs may be fetched now. */
   room(): number {
-    if (this.reports >= reportsMax) return 0;
-    return (
-      this.worker.options.concurrency + this.prefetch.count(performance.now()) - this.running - this.waiting.length
-    );
+    if (this.reports >= reportsMax || this.concurrency === 0) return 0;
+    return this.concurrency + this.prefetch.count(performance.now()) - this.running - this.waiting.length;
   }
 
   take(jobs: readonly FetchBatchJob[]): void {
@@ -150,7 +149,7 @@ export class Deliveries {
 
   private fillSlots(nowMs: number): void {
     if (this.waiting.length > 0 && this.isOverdue(this.waiting[0], nowMs)) this.releaseOverdue();
-    while (this.running < this.worker.options.concurrency && !this.isStopping) {
+    while (this.running < this.concurrency && !this.isStopping) {
       const delivery = this.waiting.shift();
       if (!delivery) return;
       this.worker.counters.set("running", ++this.running);
@@ -166,7 +165,7 @@ export class Deliveries {
 
   /** Jobs that can start now are kept, because a release would only delay them further. */
   private releaseOverdue(): void {
-    const starting = this.waiting.slice(0, this.worker.options.concurrency - this.running);
+    const starting = this.waiting.slice(0, Math.max(0, this.concurrency - this.running));
     this.prefetch.reset();
     this.releaseWaiting((delivery) => !starting.includes(delivery));
   }
@@ -262,7 +261,7 @@ export class Deliveries {
   private reportShutdown(delivery: Delivery, how: { requestTimeoutMs?: number } = {}): Promise<void> {
     if (delivery.mayRestart) return this.release(delivery, how);
     const message =
-      "The worker shut down before the handler finished, and a job with a single attempt is not started again. Raise shutdownTimeoutMs or maxAttempts.";
+      "The worker shut down before the handler finished, and a job with a single attempt is not started again. Raise the worker's shutdown timeout or the job's attempts.";
     const error = new CorvoError(message, { code: "aborted", reason: "SHUTDOWN" });
     return this.fail(delivery, error, { ...how, final: true });
   }
@@ -363,15 +362,15 @@ export class Deliveries {
   }
 
   /**
-   * Lets running jobs finish within `shutdownTimeoutMs`. Then their signals fire, and 2 s later the rest is released:
-   * another worker takes over at once, and the attempt does not count. Results that are ready by then are still sent.
+   * Lets running jobs finish within `shutdownTimeoutMs`. Then their signals fire, and after `shutdownGraceMs` the rest is
+   * released: another worker takes over at once, and the attempt does not count. Results that are ready by then are still sent.
    */
   async finish(): Promise<void> {
     clearTimeout(this.overdueTimer);
     await this.whenEmpty(this.worker.options.shutdownTimeoutMs);
     const by = new CorvoError("The worker is shutting down.", { code: "aborted", reason: "SHUTDOWN" });
     for (const delivery of this.held.values()) if (delivery.state === "running") delivery.interrupt(by);
-    await this.whenEmpty(lastCheckpointMs);
+    await this.whenEmpty(this.worker.options.shutdownGraceMs);
     const unfinished = this.held.values().filter(({ state }) => state !== "finished");
     await Promise.all([...unfinished.map((delivery) => this.giveUp(delivery)), this.whenEmpty(lastResultsMs)]);
     // These are not released, because a result that the server has not confirmed may have reached it.
@@ -389,7 +388,8 @@ export class Deliveries {
     delivery.end(
       new CorvoError("The worker shut down before the handler finished.", { code: "aborted", reason: "SHUTDOWN" }),
     );
-    await this.reportShutdown(delivery, { requestTimeoutMs: lastReleaseMs });
+    if (this.worker.options.releaseOnShutdown) await this.reportShutdown(delivery, { requestTimeoutMs: lastReleaseMs });
+    else this.forget(delivery);
   }
 
   private async whenEmpty(withinMs: number): Promise<void> {

@@ -79,7 +79,7 @@ export class Delivery implements Holder, StepHost {
   /** Calls the handler, and settles as it does. If its steps halt, that takes the place of the handler's own end. */
   run(handler: Handler<unknown, unknown>): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      const { payload } = this.job;
+      const payload = this.handling?.parsePayload === false ? undefined : this.job.payload;
       const end = (settle: (value: unknown) => void, value: unknown) => {
         this.phase = "after";
         if (!this.execution) return settle(value);

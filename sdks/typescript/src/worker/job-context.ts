@@ -22,6 +22,7 @@ export type OnError = (error: unknown, job: JobContext) => unknown;
 export interface Handling {
   readonly handler: Handler<unknown, unknown>;
   readonly schema: StandardSchema | undefined;
+  readonly parsePayload: boolean;
   readonly onError: OnError | undefined;
   readonly timeoutMs: number | undefined;
   readonly weight: number | undefined;
@@ -42,7 +43,7 @@ export interface JobContext<Payload = unknown> extends JobFields<Payload>, StepC
    * `signal.reason` is a `CorvoError`. Its `reason` is `TIMEOUT` after the job's `timeLimitMs` or the handler's
    * `handlerTimeoutMs`, and a result that you still return then completes the job. It is `LEASE_LOST` if the job was
    * cancelled, held, retried or deleted, or if its lease has expired. It is `SHUTDOWN` after the worker's
-   * `shutdownTimeoutMs`, and you then have 2 seconds to save a checkpoint before the job is released to another worker.
+   * `shutdownTimeoutMs`, and you then have `shutdownGraceMs` to save a checkpoint before the job is released to another worker.
    *
    * Neither a suspension nor the cancellation of a workflow aborts the signal, unless the cancellation is forced.
    */

@@ -22,6 +22,7 @@ const turnsPerToken = 40;
 
 export interface KeeperOptions {
   readonly leaseMs: number;
+  readonly usesThread: boolean;
   readonly health: HealthAddress | undefined;
   /** Returns undefined if the worker has no ID. */
   readonly facts: () => WorkerFacts | undefined;
@@ -56,7 +57,7 @@ export class LeaseKeeper {
   hold(deliveries: readonly Delivery[]): void {
     if (deliveries.length === 0) return;
     for (const delivery of deliveries) this.leases.set(delivery.job.id, delivery);
-    if (!this.port && this.client.connecting) this.open();
+    if (!this.port && this.client.connecting && this.o.usesThread) this.open();
     this.post({ hold: { ids: deliveries.map(({ job }) => job.id), fences: deliveries.map(({ job }) => job.fence) } });
   }
 

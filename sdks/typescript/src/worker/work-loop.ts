@@ -217,8 +217,11 @@ export class WorkLoop {
         const response = await frame.send(client.routes);
         counters.set("answeredAtMs", Date.now());
         let { jobs } = response;
-        if (failures > 0 && performance.now() - sentMs > (options.leaseSeconds * 1000) / 3)
-          jobs = await keeper.confirmed(jobs, signal);
+        const leaseMs = options.leaseSeconds * 1000;
+        // The leases began at some time after the first try was sent.
+        const ageMs = performance.now() - sentMs;
+        const mayBeShort = options.minLeaseMs > 0 && leaseMs - ageMs < options.minLeaseMs;
+        if (mayBeShort || (failures > 0 && ageMs > leaseMs / 3)) jobs = await keeper.confirmed(jobs, signal);
         if (frame.isCancelled) break;
         if (freeSlots !== undefined) this.hasBacklog = jobs.length >= freeSlots && !response.fetchError;
         this.queues.record(frame.request, response);

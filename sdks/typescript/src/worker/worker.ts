@@ -7,7 +7,7 @@ import { checkedLimit, checkedQueue } from "../gen/conversions.js";
 import { describe } from "../jobs/failure.js";
 import type { WorkerFacts, WorkerOrder } from "../jobs/fetched-job.js";
 import type { AnyJob, JobDefinition } from "../jobs/job.js";
-import { sdkName, sdkVersion } from "../transport/transport-options.js";
+import { sdkVersion } from "../transport/transport-options.js";
 import { checkedPattern, Handlers, type QueuePattern } from "./handlers.js";
 import { WorkerCounters } from "./health.js";
 import type { Handler, OnError } from "./job-context.js";
@@ -41,9 +41,19 @@ export interface HandlerOptions {
    * `order: "strict"`. Default: 1.
    */
   weight?: number;
+  /**
+   * With false, the handler's first argument is undefined, and it reads `job.payloadJson` instead. Use it to pass on
+   * payloads with numbers that JavaScript would round. You cannot combine it with a schema. Default: true.
+   */
+  parsePayload?: boolean;
 }
 
-const handlerOptionNames: OptionNames<HandlerOptions> = { onError: true, handlerTimeoutMs: true, weight: true };
+const handlerOptionNames: OptionNames<HandlerOptions> = {
+  onError: true,
+  handlerTimeoutMs: true,
+  weight: true,
+  parsePayload: true,
+};
 
 /** The time limit of the last heartbeat. A worker that stops must not wait for a server that does not respond. */
 const leaveMs = 1_000;
@@ -77,14 +87,14 @@ export class Worker {
   ) {
     this.options = resolveWorkerOptions(options);
     this.schedules = new ScheduleSet(options.scheduleSet);
-    const { leaseSeconds, health, concurrency } = this.options;
+    const { leaseSeconds, health, concurrency, heartbeatThread } = this.options;
     this.counters.set("slots", concurrency);
     const emit = (event: WorkerEvent): void => this.emit(event);
     const facts = (): WorkerFacts | undefined => this.facts();
     this.keeper = new LeaseKeeper(
       client,
       this.counters,
-      { leaseMs: leaseSeconds * 1000, health, facts },
+      { leaseMs: leaseSeconds * 1000, health, facts, usesThread: heartbeatThread },
       {
         ordered: (order) => this.obey(order),
         blocked: (jobs, forMs) => emit({ type: "blocked", jobs, forMs }),
@@ -111,7 +121,7 @@ export class Worker {
     options: HandlerOptions = {},
   ): this {
     checkOptions("a handler", options, handlerOptionNames);
-    const { onError, handlerTimeoutMs } = options;
+    const { onError, handlerTimeoutMs, parsePayload = true } = options;
     const timeoutMs = handlerTimeoutMs === undefined ? undefined : checkedMs("handlerTimeoutMs", handlerTimeoutMs);
     const weight = options.weight === undefined ? undefined : checkedLimit("weight", options.weight, 1_000);
     if (weight !== undefined && this.options.order === "strict")
@@ -121,10 +131,14 @@ export class Worker {
       throw new Error(`Queue "${queue}" already has a handler. A worker can have only one handler for each queue.`);
     if (this.handlings.all.size >= 10_000)
       throw new Error("A worker can have at most 10,000 handlers. Use a pattern for related queues.");
+    const schema = typeof job === "string" || "pattern" in job ? undefined : job.schema;
+    if (schema && !parsePayload)
+      throw new RangeError("A job with a schema needs its payload parsed. Remove the schema or parsePayload.");
     this.schedules.add(job as AnyJob);
     this.handlings.add(queue, {
       handler: handler as Handler<unknown, unknown>,
-      schema: typeof job === "string" || "pattern" in job ? undefined : job.schema,
+      schema,
+      parsePayload,
       onError: async (error, context) => {
         await onError?.(error, context);
         await this.options.onError?.(error, context);
@@ -143,6 +157,16 @@ export class Worker {
   use(middleware: Middleware): this {
     this.middleware.push(middleware);
     return this;
+  }
+
+  /**
+   * Runs at most this many jobs at once from now on, for example while a service that your handlers need is down. Running
+   * jobs continue. Use 0 to start none, and `Infinity` to return to the option `concurrency`, which is never exceeded.
+   */
+  limitConcurrency(jobs: number): void {
+    if (!(jobs >= 0)) throw new RangeError(`Invalid concurrency limit ${jobs}: use 0 or more.`);
+    this.loop.deliveries.concurrency = Math.min(Math.floor(jobs), this.options.concurrency);
+    this.loop.wake();
   }
 
   /**
@@ -222,7 +246,7 @@ export class Worker {
    * cannot make a heartbeat fail.
    */
   private facts(): WorkerFacts | undefined {
-    const { workerId, hostname, version, concurrency } = this.options;
+    const { workerId, hostname, version, concurrency, sdkName } = this.options;
     if (workerId === "") return undefined;
     const queues = [...this.handlings.listed];
     // The server prefixes each queue name with its namespace.
