@@ -66,17 +66,49 @@ test("a program that does not hear SIGTERM is ended by SIGKILL", async () => {
   expect((await jobIs(id)).state).toBe("pending");
 });
 
-test("a job that is cancelled ends its program with the next heartbeat, and the server is told nothing", async () => {
-  const id = await added("lost");
-  const trap = script("trap.sh", `trap 'touch ${folder}/ended; exit 3' TERM\nwhile :; do sleep 0.05; done`);
-  const running = corvo(`run -q lost --lease 3s --limit 1 -- ${trap}`);
-  await untilActive(id);
-  await tools.server.rest.post(`jobs/${id}/cancel`, {});
-  const { code, out } = await running;
-  expect(code).toBe(0);
-  expect(out).toMatch(/ {2}lost {7}job_\S+ {2}lost {2}\S+ {2}not_active\n$/);
-  expect(await jobIs(id)).toMatchObject({ state: "cancelled" });
+/** A program that logs its start and its end. It outlasts SIGTERM by half a second, and ends at once in later runs. */
+function lingering(name: string, exitCode: number): { program: string; log: () => string } {
+  const file = join(folder, `${name}.log`);
+  const program = script(
+    `${name}.sh`,
+    `trap 'sleep 0.5; echo end >> ${file}; echo 7; exit ${exitCode}' TERM
+    if [ -e ${file} ]; then echo again >> ${file}; exit; fi
+    echo start >> ${file}
+    while :; do sleep 0.05; done`,
+  );
+  return { program, log: () => (existsSync(file) ? readFileSync(file, "utf8") : "") };
+}
+
+test("a program that succeeds after its time limit completes the job", async () => {
+  const id = await added("late", { time_limit_ms: 1000 });
+  const { program, log } = lingering("late", 0);
+  const running = corvo(`run -q late --lease 3s --limit 1 -- ${program}`);
+  await until(() => log() !== "");
+  await tools.server.advance(1001);
+  await running;
+  expect(await jobIs(id)).toMatchObject({ state: "completed", attempt: 1, result: 7 });
 });
+
+test.each(["time-limit", "cancel", "retry"])(
+  "after a %s, the next program starts when the first has ended",
+  async (cause) => {
+    const limit = cause === "time-limit" ? { time_limit_ms: 1000, retry_backoff: "none" } : {};
+    const id = await added(cause, limit);
+    await corvo(`queue set-concurrency ${cause} 1`);
+    if (cause === "cancel") await added(cause);
+    const { program, log } = lingering(cause, 3);
+    const running = corvo(`run -q ${cause} -c 2 --limit 2 -- ${program}`);
+    await until(() => log() !== "");
+    if (cause === "time-limit") await tools.server.advance(1001);
+    else await corvo(`${cause} ${id} --yes`);
+    await until(async () => log().includes("end") && (await jobIs(id)).state !== "active");
+    await tools.server.advance(1000); // The server looks for due retries once a second.
+    const { code, out } = await running;
+    expect([code, log()]).toEqual([0, "start\nend\nagain\n"]);
+    expect(out).toMatch(cause === "time-limit" ? / retrying .* time limit of 1000 ms/ : / lost .* The job was /);
+    expect((await jobIs(id)).state).toBe(cause === "cancel" ? "cancelled" : "completed");
+  },
+);
 
 test("it is listed before its first job, obeys quiet, resume and stop, and is forgotten when it leaves", async () => {
   let said = "";

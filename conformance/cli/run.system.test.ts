@@ -20,14 +20,14 @@ test("the payload goes in as it was typed, and JSON that comes out is the result
   expect(await jobIs(id)).toMatchObject({ state: "completed", result: { n: 1, deep: { ü: [1.5] } } });
 });
 
-test("numbers beyond 2^53 come through; what is not JSON is no result", async () => {
-  const big = await added("exact");
-  await corvo(`run -q exact --limit 1 -- echo 12345678901234567890`);
+test("numbers beyond 2^53 come through; what is not JSON gives the empty result", async () => {
+  const big = (await corvo("enqueue exact 12345678901234567890 -o name")).out.trim();
+  await corvo("run -q exact --limit 1 -- cat");
   expect((await tools.server.rest.get(`jobs/${big}`)).text).toContain('"result":12345678901234567890');
   const words = await added("exact");
   expect((await corvo("run -q exact --limit 1 -- echo done, all fine")).code).toBe(0);
   const job = await jobIs(words);
-  expect([job.state, job.result]).toEqual(["completed", undefined]);
+  expect([job.state, job.result]).toEqual(["completed", {}]);
 });
 
 test("another exit code fails the attempt: the last line of standard error is the error, what was before it the backtrace", async () => {
@@ -62,20 +62,23 @@ test("of a long standard error the last 16 KiB are kept, whole characters only",
   expect(backtrace).not.toContain("\ufffd");
 });
 
-test("a result that the server refuses ends the job at once and says why; output without end is no result", async () => {
+test("a result that is too large does not fail the job, and the job that depends on it runs", async () => {
   const long = await added("much");
-  const { out } = await corvo(
-    `run -q much --limit 1 -- ${script("long.sh", `printf '"'; head -c 300000 /dev/zero | tr '\\0' x; printf '"'`)}`,
-  );
-  expect(out).toContain("its result was rejected: ");
-  expect(await jobIs(long)).toMatchObject({
-    state: "dead",
-    errors: [{ error: expect.stringMatching(/^its result was rejected: .*262144/) }],
-  });
-  const endless = await added("much");
-  const { err } = await corvo(`run -q much --limit 1 -- ${script("endless.sh", "head -c 17000000 /dev/zero")}`);
-  expect(err).toBe(`job ${endless}: standard output exceeds 16 MiB, so it is not stored as the result\n`);
-  expect(await jobIs(endless)).toMatchObject({ state: "completed" });
+  const next = await added("much", { depends_on: [long] });
+  const print = script("long.sh", `printf '"'; head -c 300000 /dev/zero | tr '\\0' x; printf '"'`);
+  const { out } = await corvo(`run -q much --limit 1 -- ${print}`);
+  expect(out).toMatch(/completed .* The result has 300002 bytes/);
+  expect(await jobIs(long)).toMatchObject({ state: "completed", result_error: expect.stringContaining("262144") });
+  await corvo(`run -q much --limit 1 -- ${script("endless.sh", "head -c 17000000 /dev/zero")}`);
+  expect(await jobIs(next)).toMatchObject({ state: "completed", result_error: expect.stringContaining("16 MiB") });
+});
+
+test("queues are served in the order of their flags, the queues of a pattern in turn, and never beyond --limit", async () => {
+  const queuesOf = async (flags: string) =>
+    (await corvo(`run ${flags} -o json -- true`)).out.match(/(?<="queue":"turn\.)./g)?.join("");
+  for (let i = 0; i < 5; i++) for (const queue of ["turn.a", "turn.b"]) await added(queue);
+  expect(await queuesOf("-q turn.b -q turn.a -c 8 --limit 2")).toBe("bb");
+  expect(await queuesOf("--pattern turn.* --limit 4")).toMatch(/abab|baba/);
 });
 
 test("the program knows its job, and runs in the folder of corvo run", async () => {
@@ -174,6 +177,8 @@ test("@last is the job that was added here", async () => {
 test("what is wrong is said at once: no queue, no server, no program", async () => {
   expect(await corvo("run -- cat")).toMatchObject({ code: 2, err: expect.stringContaining("--queue is required") });
   expect(await corvo("run -q q")).toMatchObject({ code: 2, err: expect.stringContaining("missing required argument") });
+  expect(await corvo("run --pattern q -- cat")).toMatchObject({ code: 2, err: expect.stringContaining("pattern") });
+  expect(await corvo("run -q q -n absent -- cat")).toMatchObject({ code: 3, err: expect.stringContaining("absent") });
   expect(await corvo("run -q q --lease 1s -- cat")).toMatchObject({ code: 2, err: expect.stringContaining("--lease") });
   expect(await corvo("run -q q -- cat", { env: { CORVO_SERVER: "http://127.0.0.1:1" } })).toMatchObject({
     code: 6,

@@ -1,12 +1,12 @@
-// `corvo run` turns any program into a worker. This file parses the flags, and ../run contains the worker.
+// `corvo run` turns any program into a worker. This file parses the flags. The worker in ../run is loaded on demand,
+// because it contains the SDK.
 
 import { type CommandSpec, durationFlagMs, type Flags, flagValue, flagValues } from "../core/command.js";
 import { usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { rejectWildcard } from "../input/queues.js";
 import { integerFlag } from "../input/values.js";
-import { JobRunner } from "../run/job-runner.js";
-import type { RunPlan } from "../run/plan.js";
+import type { RunPlan } from "../run/work.js";
 
 export const run: CommandSpec = {
   name: "run",
@@ -47,11 +47,11 @@ export const run: CommandSpec = {
     { flags: "--worker <id>", description: "worker ID to report to the server (default: run@HOSTNAME:PID)" },
   ],
   notes: [
-    "Your program runs in the current directory and receives the job's payload on standard input. Its environment contains CORVO_JOB_ID, CORVO_QUEUE, CORVO_ATTEMPT, CORVO_MAX_RETRIES, CORVO_FENCE, CORVO_TAGS and CORVO_CHECKPOINT.",
-    "If the program exits with code 0, the job is completed. If its standard output is JSON, that becomes the job's result. A result larger than 256 KiB makes the job dead, without a retry.",
+    "Your program runs in the current directory and receives the job's payload on standard input. Its environment contains CORVO_JOB_ID, CORVO_QUEUE, CORVO_ATTEMPT, CORVO_MAX_ATTEMPTS (also as CORVO_MAX_RETRIES), CORVO_FENCE, CORVO_TAGS and CORVO_CHECKPOINT.",
+    "If the program exits with code 0, the job is completed. If its standard output is JSON, that becomes the job's result. If it is larger than 256 KiB, the job is completed without a result.",
 
     "Any other exit code fails the attempt. The last line of standard error becomes the error message, and the last 16 KiB become the backtrace.",
-    "If the job is cancelled or leased to another worker, the program receives SIGTERM, followed by SIGKILL 5 seconds later. After the program exits, any child processes get 2 seconds to finish writing output.",
+    "If the job reaches its time limit, is cancelled or is leased to another worker, the program receives SIGTERM, followed by SIGKILL 5 seconds later. After the program exits, any child processes get 2 seconds to finish writing output.",
 
     "On SIGTERM, Ctrl-C or corvo worker stop, the worker stops fetching and waits for running jobs. After --shutdown-timeout, it terminates the remaining programs and releases their jobs without using up an attempt. A job with a single attempt and no checkpoint becomes dead instead. The exit code is 0 if all jobs finished, and 1 otherwise.",
     "If corvo run itself is killed, its programs are terminated too, and their attempts fail when the leases expire.",
@@ -59,7 +59,9 @@ export const run: CommandSpec = {
   async run(session, program, flags) {
     const plan = planOf(session.io.hostname(), program, flags);
     await requireProgram(session, program[0]);
-    return await new JobRunner(session, plan).run();
+    const { programHandler } = await import("../run/program-handler.js");
+    const { work } = await import("../run/work.js");
+    return await work(session, plan, programHandler(session, program));
   },
 };
 
@@ -79,14 +81,14 @@ function planOf(host: string, program: readonly string[], flags: Flags): RunPlan
   const pattern = flagValue(flags, "pattern");
   if (queues.length === 0 && pattern === undefined)
     throw usageFailure("--queue is required", `corvo run -q emails.send -- ${program.join(" ")}`);
+  if (queues.length > 0 && pattern !== undefined) throw usageFailure("--queue cannot be combined with --pattern");
   queues.forEach(rejectWildcard);
   const limit = flagValue(flags, "limit");
   const lease = flagValue(flags, "lease") ?? "60s";
   const leaseMs = durationFlagMs("--lease", lease);
   if (leaseMs < 3000 || leaseMs > 86_400_000) throw usageFailure(`--lease "${lease}" must be between 3s and 24h`);
   return {
-    program,
-    queues,
+    queues: [...new Set(queues)],
     pattern,
     concurrency: integerFlag("--concurrency", flagValue(flags, "concurrency") ?? "1", 1, 512),
     leaseSeconds: Math.ceil(leaseMs / 1000),

@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import http, { type ClientRequest, type IncomingMessage } from "node:http";
 import { methods } from "@corvo/gen/corvo/cli.js";
 import type { Responses } from "@corvo/gen/corvo/rest-types.js";
+import type { ConnectOptions } from "@corvo/sdk";
 import { shortDuration } from "../text/format.js";
 import { encodeObject, parseResponse } from "../text/json.js";
 import { exitCodes, Failure, ServerError, usageFailure } from "./failure.js";
@@ -204,6 +205,22 @@ export class Client {
       `${this.server} (version ${info.server_version || "unknown"}) would ignore the job option ${missing()}, so nothing was sent`,
       { hint: "upgrade the server, or leave out the option" },
     );
+  }
+
+  /** Returns the options with which the SDK connects to the same servers as the same user. */
+  async connectOptions(): Promise<ConnectOptions> {
+    const { apiKey, namespace, timeoutMs, tls, token } = this.options;
+    const { server } = this;
+    const isSignedIn = apiKey === "" && (await token?.(server)) !== undefined;
+    const bearerToken = isSignedIn ? async () => (await token?.(server)) ?? "" : undefined;
+    return {
+      url: this.servers,
+      apiKey,
+      bearerToken,
+      namespace: namespace || undefined,
+      tls: readCertificates(tls),
+      requestTimeoutMs: timeoutMs,
+    };
   }
 
   /** Sends the following requests to the next server. It is for callers that can safely retry after a timeout. */

@@ -43,7 +43,7 @@ export interface Io {
   readParts(path: string): AsyncIterable<Uint8Array>;
   /** Runs a shell command and returns its output. */
   runShell(line: string): Promise<string>;
-  /** Starts a program as a child process. */
+  /** Starts a program as a child process. Rejects with the system's error if it cannot be started. */
   startProgram(call: ProgramCall): Promise<RunningProgram>;
   /** Returns true if a name or path refers to a program that this user can execute. */
   isProgram(file: string): Promise<boolean>;
@@ -144,7 +144,6 @@ export interface ProgramEnd {
 }
 
 export interface RunningProgram {
-  /** Rejects with the system's error if the program cannot be started. */
   readonly ended: Promise<ProgramEnd>;
   /** Sends a signal to the program and its children. */
   kill(signal: "SIGTERM" | "SIGKILL"): void;

@@ -24,19 +24,15 @@ export async function startProgram(call: ProgramCall): Promise<RunningProgram> {
   const { spawn } = await import("node:child_process");
   guard ??= new ProgramGuard(spawn);
   const [file, ...args] = call.command;
-  let child: ChildProcessByStdio<Writable, Readable, Readable>;
-  try {
-    child = spawn(file, args, {
-      env: { ...process.env, ...call.env },
-      stdio: ["pipe", "pipe", "pipe"],
-      detached: true,
-    });
-  } catch (error) {
-    return { ended: Promise.reject(error), kill: () => {} };
-  }
+  const child = spawn(file, args, {
+    env: { ...process.env, ...call.env },
+    stdio: ["pipe", "pipe", "pipe"],
+    detached: true,
+  });
   const { pid } = child;
-  if (pid !== undefined) guard.add(pid); // before its input, so that a program that has its job is guarded
-  const ended = endOf(child, call.onStderr).finally(() => pid !== undefined && guard?.delete(pid));
+  if (pid === undefined) throw await new Promise((resolve) => child.once("error", resolve));
+  guard.add(pid); // before its input, so that a program that has its job is guarded
+  const ended = endOf(child, call.onStderr).finally(() => guard?.delete(pid));
   // A program that does not read its input closes it.
   child.stdin.on("error", () => {});
   child.stdin.end(call.stdin);
@@ -65,7 +61,7 @@ async function endOf(
     child.once("error", reject);
     child.once("exit", () => {
       leftovers = setTimeout(() => {
-        killGroup(child.pid, "SIGKILL");
+        killGroup(child.pid!, "SIGKILL");
         // Processes that left the group on purpose are ignored.
         child.stdout.destroy();
         child.stderr.destroy();
@@ -91,8 +87,7 @@ function wholeCharacters(utf8: Buffer): Buffer {
   return utf8.subarray(from);
 }
 
-function killGroup(pid: number | undefined, signal: "SIGTERM" | "SIGKILL"): void {
-  if (pid === undefined) return;
+function killGroup(pid: number, signal: "SIGTERM" | "SIGKILL"): void {
   try {
     process.kill(-pid, signal);
   } catch {

@@ -14,6 +14,15 @@ export class RawJson {
   constructor(readonly text: string) {}
 }
 
+export function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 /** Returns the reason why the server would not accept a text as JSON, if there is one. */
 export function jsonMistake(text: string): JsonMistake | undefined {
   const mistake = syntaxMistake(text);
