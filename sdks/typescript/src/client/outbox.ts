@@ -4,8 +4,7 @@ import { type JsonValue, toJson } from "@bufbuild/protobuf";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { AnyJob, JobDefinition } from "../jobs/job.js";
 import type { EnqueueOptions } from "../jobs/job-options.js";
-import { enqueueRequest } from "../jobs/requests.js";
-import { acceptedValue } from "../jobs/schema.js";
+import { applySchema, enqueueRequest } from "../jobs/requests.js";
 import { activeTraceparent } from "../jobs/trace.js";
 
 /** The values of the columns `key` and `job`. */
@@ -62,9 +61,9 @@ function add(tx: AsyncTransaction | SyncTransaction, ...job: JobArguments<unknow
  * job's schema must not be asynchronous.
  */
 function row<Payload>(...job: JobArguments<Payload>): OutboxRow {
-  const { values, validation } = build(...job);
-  if (validation === undefined) return values;
-  validation.catch(() => {});
+  const values = build(...job);
+  if (!(values instanceof Promise)) return values;
+  values.catch(() => {});
   throw new TypeError("The job's schema is asynchronous, but outbox.row and SQLite transactions cannot wait for it.");
 }
 
@@ -72,8 +71,9 @@ function row<Payload>(...job: JobArguments<Payload>): OutboxRow {
 export const outbox = { add, row };
 
 async function addAsync(job: JobArguments<unknown>, execute: (row: OutboxRow) => PromiseLike<unknown>) {
-  const { values, validation } = build(...job);
-  if (validation !== undefined) await validation;
+  const built = build(...job);
+  // Without an asynchronous schema, the row is inserted before the caller can go on to commit.
+  const values = built instanceof Promise ? await built : built;
   await execute(values);
   return values.key;
 }
@@ -85,21 +85,18 @@ function addSync(job: JobArguments<unknown>, execute: (row: OutboxRow) => unknow
   return values.key;
 }
 
-/** Builds a row from the request that `enqueue` would send. `validation` is set if the schema has not decided yet. */
-function build(job: AnyJob, payload: unknown, options: EnqueueOptions = {}) {
+/** Builds a row from the request that `enqueue` would send. It is a promise only if the schema is asynchronous. */
+function build(job: AnyJob, payload: unknown, options: EnqueueOptions = {}): OutboxRow | Promise<OutboxRow> {
   const request = enqueueRequest(job, payload, options);
   if (request.requestId !== "")
     throw new RangeError("The requestId option cannot be used in an outbox. Use idempotencyKey instead.");
   request.traceparent ||= activeTraceparent();
-  const values: OutboxRow = {
+  const values = (): OutboxRow => ({
     key: request.idempotencyKey || crypto.randomUUID(),
     job: restJson(toJson(EnqueueRequestSchema, request, { useProtoFieldName: true })),
-  };
-  const schema = typeof job === "string" ? undefined : job.schema;
-  const result = schema?.["~standard"].validate(JSON.parse(request.payloadJson || "{}"));
-  if (result !== undefined && "then" in result) return { values, validation: result.then(acceptedValue) };
-  if (result !== undefined) acceptedValue(result);
-  return { values };
+  });
+  const validation = applySchema(job, request);
+  return validation ? Promise.resolve(validation).then(values) : values();
 }
 
 /**

@@ -10,6 +10,7 @@ import type { AnyJob, JobDefinition } from "../jobs/job.js";
 import { enqueueOptionNames } from "../jobs/job-options.js";
 import { checkedRequest } from "../jobs/requests.js";
 import { type ScheduleOptions, scheduleOptionNames } from "../jobs/schedule-options.js";
+import { requireSame } from "../jobs/schema.js";
 
 /** Manages schedules, which enqueue jobs at recurring times. Use it as `client.schedules`. */
 export class Schedules extends SchedulesBase {
@@ -58,6 +59,9 @@ export async function scheduleRequest(
   const { timezone = "", jitter = "", paused, description = "" } = options;
   checkOptions("a schedule's job", options.job, scheduledJobNames);
   const request = await checkedRequest(job, payload, options.job ?? {});
+  const again = await checkedRequest(job, payload, options.job ?? {});
+  const problem = "the schema gives it a new value each time, but all jobs of a schedule have the same payload.";
+  requireSame(request.payloadJson, again.payloadJson, "payload", `${problem} Make the value in the handler.`);
   return {
     name,
     cron,

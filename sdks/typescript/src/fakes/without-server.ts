@@ -24,7 +24,7 @@ import { decodeOptions, type EnqueueOptions } from "../jobs/job-options.js";
 import { decodeOutputEntry, type OutputEntry } from "../jobs/job-records.js";
 import type { LimitReport } from "../jobs/limit-reports.js";
 import type { Verdict } from "../jobs/outcome.js";
-import { collectsItems, enqueueRequest } from "../jobs/requests.js";
+import { checked, collectsItems, enqueueRequest } from "../jobs/requests.js";
 import { StepBackend } from "../steps/step-backend.js";
 import { attempt } from "../worker/attempt.js";
 import { Delivery } from "../worker/delivery.js";
@@ -201,6 +201,7 @@ export function work<Payload, Result>(
 export async function work(worker: Worker, job: AnyJob, payload: unknown, options: WorkOptions = {}): Promise<Worked> {
   const { attempt: number = 1, retry = false, batch, undoing, ...others } = options;
   const request = collectsItems(job) ? collectedRequest(job, payload, others) : enqueueRequest(job, payload, others);
+  await checked(job, request);
   request.callbackOf = batch && create(JobBatchSchema, batch);
   const leased = leasedJob(request, "job_0", number);
   leased.undoing = undoing && create(UndoingSchema, { ...undoing, resultJson: jsonText(undoing.result, "result") });

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { z } from "zod";
 import { serveInRealTime, type TestServer } from "../../../../server/test/harness.js";
-import { connect, defineJob } from "../index.js";
+import { connect, defineJob, followUp, outbox } from "../index.js";
 import type { StandardSchema } from "./schema.js";
 
 let server: TestServer;
@@ -34,6 +35,44 @@ test("a payload that its schema does not take is not sent", async () => {
   expect((await client.queues()).map(({ name }) => name)).not.toContain("job.schema");
   await client.enqueue(invoice, { due: new Date(0) });
   expect((await client.fetch(["job.schema"]))[0].payloadJson).toBe('{"due":"1970-01-01T00:00:00.000Z"}');
+});
+
+const payment = z.object({ usd: z.number(), key: z.string().default(() => crypto.randomUUID()) });
+const withSecret = { usd: 5, passwordHash: "x" };
+const stored = { usd: 5, key: expect.any(String) };
+
+test("the schema's output is stored, however the job is enqueued", async () => {
+  const job = defineJob("job.output", { schema: payment });
+  const one = { job, payload: withSecret };
+  await client.enqueue(job, withSecret);
+  await client.enqueueMany([one]);
+  await client.enqueueBatch([{ job: "job.parent", payload: 1 }], followUp(job, withSecret));
+  const [{ id, fence }] = await client.fetch(["job.parent"]);
+  await client.commit(id, { fence, jobs: [one] });
+  const fetched = await client.fetch(["job.output"], { count: 9 });
+  expect(fetched.map(({ payload }) => payload)).toEqual([stored, stored, stored, stored]);
+  expect(JSON.parse(outbox.row(job, withSecret).job).payload).toEqual(stored);
+
+  const slow = defineJob("job.items", { schema: payment.refine(async () => true), collect: { key: "k", size: 2 } });
+  expect((await client.job((await client.enqueue(slow, withSecret)).id)).payload).toEqual([stored]);
+});
+
+test.each([
+  [z.number().transform((usd) => usd * 100), /^payload\.usd: .*changes/],
+  [z.number().transform(String), /^payload\.usd: .*own output/],
+  [z.number().transform(BigInt), /"usd" is a bigint/],
+])("a payload is rejected unless its schema accepts its own output unchanged (%#)", async (usd, message) => {
+  await expect(client.enqueue(defineJob("job.twice", { schema: z.object({ usd }) }), { usd: 5 })).rejects.toThrow(
+    message,
+  );
+});
+
+test("a schedule stores the schema's output, unless all its jobs would share a random default", async () => {
+  const job = defineJob("job.scheduled", { schema: payment });
+  await expect(client.schedules.put("pay", "@yearly", job, withSecret)).rejects.toThrow(/^payload\.key: .*schedule/);
+  await client.schedules.put("pay", "@yearly", job, { ...withSecret, key: "k" });
+  const { jobId } = await client.schedules.run("pay");
+  expect((await client.job(jobId)).payload).toEqual({ usd: 5, key: "k" });
 });
 
 test("a job of a list with its own request id is added once, whatever list it is in", async () => {

@@ -87,8 +87,9 @@ export function followUp<Payload>(
 
 /**
  * Defines a kind of job whose payload is validated by a schema from Zod, Valibot or another Standard Schema library.
- * The payload is validated when you enqueue it, and again before the handler gets the parsed value, so the schema can
- * restore types such as `Date`. The other `options` are the defaults for every job of this kind.
+ * Enqueuing stores the schema's output as JSON, with its defaults filled in. The worker validates that JSON again, which
+ * restores types such as `Date`, so a payload is rejected if the schema would change its own output. The other `options`
+ * are the defaults for every job of this kind.
  *
  * Throws a `RangeError` for an invalid queue name, and a `TypeError` for an unknown option.
  */
@@ -113,7 +114,7 @@ export function defineJob<Item, Result = void>(
 /**
  * Defines a kind of job: its queue, the types of its payload and result, and the default `options` for every such job.
  *
- * The payload must be plain JSON, so a type with a `Date`, `Map`, `Set` or `bigint` compiles only with a `schema`.
+ * The payload must be plain JSON, so a type with a `Date`, `Map`, `Set` or `bigint` does not compile.
  * Throws a `RangeError` for an invalid queue name, and a `TypeError` for an unknown option.
  *
  * @example const resize = defineJob<{ image: string }, string>("resize", { maxAttempts: 5 });
@@ -171,7 +172,7 @@ function collecting(collect: CollectOptions<never>, flowOf: FlowOf): FlowOf {
  */
 export type JobName<Payload, Result = void> =
   true extends Loses<Payload>
-    ? "JSON cannot represent the Date, Map, Set or bigint in this payload. Pass a schema that restores it."
+    ? "JSON cannot represent the Date, Map, Set or bigint in this payload. Use a string or an array, or a schema for a Date."
     : true extends Loses<Result>
       ? "JSON cannot represent the Date, Map, Set or bigint in this result. Use a string or an array."
       : string;

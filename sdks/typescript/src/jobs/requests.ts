@@ -22,7 +22,7 @@ import {
   fieldsByOption,
   serverBackoffMaxMs,
 } from "./job-options.js";
-import { validated } from "./schema.js";
+import { outputJson } from "./schema.js";
 
 /** One job in a list for `enqueueMany`, `enqueueBatch` or `commit`. */
 export interface JobToAdd<Payload> {
@@ -54,7 +54,7 @@ export function enqueueRequest(
     throw new RangeError("A job cannot have both delayMs and scheduledAt. Remove one of them.");
   const request = emptyEnqueueRequest();
   request.queue = typeof job === "string" ? checkedQueue(job) : job.queue;
-  request.payloadJson = jsonText(collectsItems(job) ? [payload === undefined ? {} : payload] : payload, "payload");
+  request.payloadJson = payloadText(job, payload);
   request.retryBackoff = defaultBackoff;
   request.requestId = options.requestId ?? "";
   for (const name in options) {
@@ -67,6 +67,11 @@ export function enqueueRequest(
   if ((options.backoffBaseMs ?? 0) > serverBackoffMaxMs) request.retryMaxDelay ||= "0s";
   if (request.flow) checkMerge(request, options);
   return request;
+}
+
+/** Returns the JSON of a payload as the caller has passed it, before the job's schema has seen it. */
+export function payloadText(job: AnyJob, payload: unknown): string {
+  return jsonText(collectsItems(job) ? [payload === undefined ? {} : payload] : payload, "payload");
 }
 
 /** Whether the job's definition has the option `collect`. */
@@ -102,7 +107,7 @@ function withDefaults<Options extends EnqueueOptions>(job: AnyJob, payload: unkn
 }
 
 /** Converts the callback of a batch. */
-function encodeFollowUp(followUp: FollowUp): { queue: string; payloadJson: string; options: JobOptions } {
+function encodeFollowUp(followUp: FollowUp): { queue: string; options: JobOptions } {
   checkOptions("a batch callback", followUp, jobFieldNames);
   const { job, payload, options: own = {} } = followUp;
   const request = enqueueRequest(job, payload, own);
@@ -122,10 +127,10 @@ function encodeFollowUp(followUp: FollowUp): { queue: string; payloadJson: strin
     request[localName as keyof EnqueueRequest],
   ]);
   const options = create(JobOptionsSchema, Object.fromEntries(fields));
-  return { queue: request.queue, payloadJson: request.payloadJson, options };
+  return { queue: request.queue, options };
 }
 
-/** Builds the request for a job, after the job's schema has accepted the payload as the worker will get it. */
+/** Builds the request for a job, with the output of the job's schema as its payload. */
 export async function checkedRequest(
   job: AnyJob,
   payload: unknown,
@@ -146,16 +151,24 @@ export async function checkedRequests(
   return requests;
 }
 
-/** Validates the payload as the worker will get it. Returns undefined if the job has no schema. */
-export function checked(job: AnyJob, { payloadJson }: EnqueueRequest): Promise<unknown> | undefined {
-  return typeof job !== "string" && job.schema ? validated(job.schema, JSON.parse(payloadJson || "{}")) : undefined;
+/** Replaces a request's payload with the output of the job's schema. Returns undefined if the job has no schema. */
+export function checked(job: AnyJob, request: EnqueueRequest): Promise<void> | undefined {
+  return typeof job !== "string" && job.schema ? (async () => applySchema(job, request))() : undefined;
+}
+
+/** Like `checked`, but a synchronous schema takes effect or throws at once. */
+export function applySchema(job: AnyJob, request: EnqueueRequest): Promise<void> | undefined {
+  if (typeof job === "string" || !job.schema) return undefined;
+  const store = (text: string) => void (request.payloadJson = text);
+  const output = outputJson(job.schema, JSON.parse(request.payloadJson || "{}"), "payload");
+  return typeof output === "string" ? store(output) : output.then(store);
 }
 
 /** Returns the fields for the callback of a batch, after the job's schema has accepted the payload. */
 export async function callbackOf(callback: FollowUp | undefined) {
   if (callback === undefined) return {};
-  const { queue, payloadJson, options } = encodeFollowUp(callback);
-  await checked(callback.job, enqueueRequest(callback.job, callback.payload, {}));
+  const { queue, options } = encodeFollowUp(callback);
+  const { payloadJson } = await checkedRequest(callback.job, callback.payload, {});
   return { callbackQueue: queue, callbackPayloadJson: payloadJson, callbackOptions: options };
 }
 

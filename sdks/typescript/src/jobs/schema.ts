@@ -1,5 +1,6 @@
 // Validates payloads with any library that implements Standard Schema.
 import { CorvoError } from "../core/errors.js";
+import { jsonText } from "../core/json.js";
 
 /** The part of Standard Schema (https://standardschema.dev) that Corvo needs. Zod, Valibot, ArkType and others have it. */
 export interface StandardSchema<Input = unknown, Output = Input> {
@@ -36,6 +37,46 @@ export async function validated<Output>(
   return acceptedValue(await schema["~standard"].validate(value), what);
 }
 
+/**
+ * Returns the JSON of the schema's output for a value. Readers validate that JSON again, so this throws as `validated`
+ * does unless they would get the same output. The result is a promise only if the schema is asynchronous.
+ */
+export function outputJson(schema: StandardSchema, value: unknown, what: string): string | Promise<string> {
+  return andThen(schema["~standard"].validate(value), (first) => {
+    const text = jsonText(acceptedValue(first, what), what);
+    const stored = () => (text === "" && what === "result" ? undefined : JSON.parse(text || "{}"));
+    return andThen(schema["~standard"].validate(stored()), (second) => {
+      const remedy = "Corvo stores that output and validates it again, so move the conversion into the handler.";
+      if (second.issues) {
+        const message = `the schema rejects its own output. ${remedy}`;
+        throw invalidValue(what, { path: second.issues.at(0)?.path, message });
+      }
+      requireSame(text, jsonText(second.value, what), what, `the schema changes its own output. ${remedy}`);
+      return text;
+    });
+  });
+}
+
+function andThen<T, U>(value: T | Promise<T>, next: (value: T) => U | Promise<U>): U | Promise<U> {
+  return "then" in Object(value) ? (value as Promise<T>).then(next) : next(value as T);
+}
+
+/** Throws an error with the first field in which two JSON texts differ, if there is one. */
+export function requireSame(one: string, other: string, what: string, message: string): void {
+  const path = one === other ? undefined : difference(JSON.parse(one || "{}"), JSON.parse(other || "{}"));
+  if (path) throw invalidValue(what, { path, message });
+}
+
+function difference(one: unknown, other: unknown): string[] | undefined {
+  if (one === other) return undefined;
+  if (Object(one) !== one || Object(other) !== other) return [];
+  for (const key in { ...Object(one), ...Object(other) }) {
+    const path = difference(Object(one)[key], Object(other)[key]);
+    if (path) return [key, ...path];
+  }
+  return undefined;
+}
+
 /** Returns a schema for a list of items. It is asynchronous only if the item's schema is. */
 export function listSchema(item: StandardSchema): StandardSchema<unknown, unknown[]> {
   const combine = (results: SchemaResult<unknown>[]): SchemaResult<unknown[]> => {
@@ -55,11 +96,14 @@ export function listSchema(item: StandardSchema): StandardSchema<unknown, unknow
 }
 
 /** Returns the value of a schema's result, or throws the error that `validated` describes. */
-export function acceptedValue<Output>(result: SchemaResult<Output>, what = "payload"): Output {
+function acceptedValue<Output>(result: SchemaResult<Output>, what = "payload"): Output {
   if (result.issues === undefined) return result.value;
-  const issue = result.issues.at(0);
+  throw invalidValue(what, result.issues.at(0));
+}
+
+function invalidValue(what: string, issue: SchemaIssue | undefined): CorvoError {
   const keys = (issue?.path ?? []).map((part) => String(typeof part === "object" ? part.key : part));
   const field = [what, ...keys].join(".");
   const message = `${field}: ${issue?.message ?? "the value does not match the job's schema"}`;
-  throw new CorvoError(message, { code: "invalid_argument", reason: "INVALID_VALUE", field });
+  return new CorvoError(message, { code: "invalid_argument", reason: "INVALID_VALUE", field });
 }

@@ -1,5 +1,6 @@
 // Implements the calls that run a function or wait. Each checks its arguments, claims its name, blocks until its record
 // has an outcome, and returns what the record says.
+import { isDeepStrictEqual } from "node:util";
 import { timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { StepKind, type StepRecord, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -12,7 +13,7 @@ import { checkedRequests } from "../jobs/requests.js";
 import { type StandardSchema, validated } from "../jobs/schema.js";
 import type { Approval, FirstOptions, StepOptions, StepRun, WaitForOptions, WaitOptions, Winner } from "./step-api.js";
 import { type Call, fingerprintOf, parsedResult, resultOf } from "./step-call.js";
-import { StepFailed } from "./step-errors.js";
+import { Mistake, StepFailed } from "./step-errors.js";
 import { StepFunction } from "./step-function.js";
 import { hasOutcome, type Start } from "./step-journal.js";
 
@@ -132,15 +133,25 @@ export async function wait(
   const { deadline } = record;
   for (let count = 2; record.signal !== ""; count++) {
     try {
-      const value = parsedResult(record.resultJson);
-      return { record, value: options.schema ? await validated(options.schema, value, "signal") : value };
+      return { record, value: await signalValue(record, options.schema) };
     } catch (thrown) {
+      if (thrown instanceof Mistake) throw thrown;
       const warning = `The step "${call.name}" skipped a signal "${record.signal}": ${describe(thrown).error}`;
       call.execution.host.openOutput().log("", "warn", warning);
     }
     record = await call.finished(startOf(`${call.name}#${count}`, { deadline }));
   }
   return { record };
+}
+
+/** The server stores a signal as it was sent, so the schema must read it in the same way in every replay. */
+async function signalValue({ name, resultJson }: StepRecord, schema: StandardSchema | undefined): Promise<unknown> {
+  if (!schema) return parsedResult(resultJson);
+  const read = () => validated(schema, parsedResult(resultJson), "signal");
+  const value = await read();
+  if (isDeepStrictEqual(value, await read())) return value;
+  const problem = `The schema of "${name}" gives its signal a new value each time, such as a random default.`;
+  throw new Mistake("INVALID_STEP", `${problem} Make that value in a step.`);
 }
 
 /** A child can pass on the reason `timed_out` too. */

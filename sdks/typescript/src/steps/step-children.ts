@@ -5,7 +5,7 @@ import { checkOptions } from "../core/option-names.js";
 import { checkedList, checkedType } from "../gen/conversions.js";
 import type { AnyJob } from "../jobs/job.js";
 import { enqueueOptionNames } from "../jobs/job-options.js";
-import { checked, enqueueRequest } from "../jobs/requests.js";
+import { checked, enqueueRequest, payloadText } from "../jobs/requests.js";
 import type { Child, ChildOptions } from "./step-api.js";
 import { Call, fingerprintOf, makeCall, resultOf } from "./step-call.js";
 import { wait } from "./step-calls.js";
@@ -33,7 +33,7 @@ export async function callAll(call: Call, job: AnyJob, payloads: readonly unknow
       startOf(call, StepKind.CALL, `${call.name}/${i}`, job, payload, options),
     ),
   );
-  const input = [typeof job === "string" ? job : job.queue, starts.map(({ child }) => payloadOf(child!))];
+  const input = [typeof job === "string" ? job : job.queue, Array.from(payloads, (one) => inputOf(job, one))];
   call.claim(call.startOf(StepKind.GROUP, { fingerprint: fingerprintOf(input) }));
   for (const one of starts) call.claim(one);
   const records = await call.outcomes(starts.map(({ name }) => name));
@@ -57,7 +57,13 @@ async function startOf(
   const [child] = traced([enqueueRequest(job, payload, options)]);
   // A child that exists must not be rejected by a schema that has changed since.
   if (!call.execution.journal.records.byName.has(name)) await checked(job, child);
-  return call.startOf(kind, { name, child, detached, fingerprint: fingerprintOf([child.queue, payloadOf(child)]) });
+  return call.startOf(kind, {
+    name,
+    child,
+    detached,
+    fingerprint: fingerprintOf([child.queue, inputOf(job, payload)]),
+  });
 }
 
-const payloadOf = ({ payloadJson }: { payloadJson?: string }): unknown => JSON.parse(payloadJson || "{}");
+/** A replay compares what the handler has passed, because a schema's defaults may be different each time. */
+const inputOf = (job: AnyJob, payload: unknown): unknown => JSON.parse(payloadText(job, payload) || "{}");

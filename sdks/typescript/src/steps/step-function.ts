@@ -11,7 +11,7 @@ import { type Usage, usageNames, usageReport } from "../jobs/agent.js";
 import { describe } from "../jobs/failure.js";
 import { Outcome } from "../jobs/outcome.js";
 import { OutputWriter } from "../jobs/output-calls.js";
-import { type StandardSchema, validated } from "../jobs/schema.js";
+import { outputJson, type StandardSchema } from "../jobs/schema.js";
 import type { StepRun } from "./step-api.js";
 import { Mistake, meaningOf } from "./step-errors.js";
 import type { StepHost } from "./step-host.js";
@@ -119,9 +119,8 @@ export class StepFunction {
   private async onResult(result: unknown): Promise<Ending | Mistake> {
     const { schema } = this.options;
     try {
-      const resultJson = jsonText(result, "result");
-      // This checks the value that a replay would read, so a result that does not fit is never stored.
-      if (schema) await validated(schema, parseJson(resultJson), "result");
+      const returned = jsonText(result, "result");
+      const resultJson = schema ? await outputJson(schema, parseJson(returned), "result") : returned;
       this.resultJson = resultJson;
       return { resultJson };
     } catch (thrown) {

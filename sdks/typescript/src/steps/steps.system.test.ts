@@ -76,6 +76,32 @@ test("an undo has the options of its definition, and its schema checks the paylo
   expect(await client.job(undos[0].jobId)).toMatchObject({ state: "completed", maxAttempts: 17, payload: { usd: 5 } });
 });
 
+const withKey = z.object({ key: z.string().default(() => crypto.randomUUID()) });
+
+test("a random default in a step's result or a child's payload is chosen once", async () => {
+  const child = defineJob(
+    work((job) => job.payload),
+    { schema: withKey },
+  );
+  const seen = new Set<string>();
+  const job = await start(async (job) => {
+    seen.add((await job.step("result", () => ({}), { schema: withKey })).key);
+    const results = [await job.call("one", child, {}), ...(await job.callAll("all", child, [{}]))];
+    await job.sleep("pause", 50);
+    return results;
+  });
+  expect(await job.end()).toMatchObject({ state: "completed" });
+  expect(seen.size).toBe(1);
+  const [, { childJobId }] = await job.steps();
+  expect((await client.job(childJobId!)).payload).toEqual({ key: expect.any(String) });
+});
+
+test("a schema that reads a signal differently in each replay parks the job", async () => {
+  const job = await start((job) => job.waitFor("paid", { schema: withKey }));
+  await client.signal(job.id, "paid", {});
+  expect(await job.end()).toMatchObject({ state: "parked", error: expect.stringMatching(/^INVALID_STEP.*random/) });
+});
+
 test("middleware that discards before a replay does not end the job", async () => {
   let runs = 0;
   const job = await start(
