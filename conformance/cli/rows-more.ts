@@ -174,8 +174,13 @@ export const more: readonly CliRow[] = [
       { line: "schedule delete {queue}", given: aSchedule, out: "Schedule {queue} deleted\n" },
     ],
   },
-  { command: "error parked", cases: [{ line: "error parked", given: parked, out: /^GROUP +QUEUE +PARKED +CAUSE/ }] },
-  { command: "error list", cases: [{ line: "error list", given: failed, out: /^GROUP +QUEUE +FAILURES/ }] },
+  {
+    command: "error list",
+    cases: [
+      { line: "error list", given: failed, out: /^GROUP +QUEUE +FAILURES/ },
+      { line: "error list --parked", given: parked, out: /^GROUP +QUEUE +PARKED +CAUSE/ },
+    ],
+  },
   {
     command: "error resolve, mute, open, note",
     cases: [

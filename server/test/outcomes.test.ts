@@ -30,6 +30,15 @@ test("a handler cannot pass its error off as one of the server's", async () => {
   expect(groups).toMatchObject(kinds.toReversed().map((kind) => ({ kind, failures: 1 })));
 });
 
+test("an error group shows its latest message", async () => {
+  for (const error of ["KeyError: 'customer_id'", "KeyError: 'email'"]) {
+    const id = await rest.add("latest");
+    await rest.post(`fail/${id}`, { error, final: true, fence: (await rest.take("latest")).fence });
+  }
+  const { groups } = (await rest.get("errors?queue=latest")).json;
+  expect(groups).toMatchObject([{ failures: 2, sample: "KeyError: 'email'" }]);
+});
+
 test("a cancelled job says who has cancelled it, until it is retried", async () => {
   const flow = { sequence: { key: "k", mode: "cancel" } };
   const [replaced, byHandler] = [await rest.add("causes", { flow }), await rest.add("causes", { flow })];

@@ -3888,7 +3888,7 @@ type ErrorGroup struct {
 	// IDs, addresses, paths, quoted strings and long numbers.
 	Words string
 
-	// Sample is the original message of the group's first error, truncated to 500 characters.
+	// Sample is the original message of the group's latest error, truncated to 500 characters.
 	Sample string
 
 	// Failures is the number of attempts that failed with this error.

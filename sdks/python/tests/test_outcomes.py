@@ -15,6 +15,8 @@ import handlers
 import pytest
 
 import corvo
+from corvo._jobs.failures import described, outcome_in
+from corvo._jobs.outcome import Failed
 from corvo.testing import Worked, work
 
 _tasks: list[asyncio.Task[Any]] = []
@@ -135,3 +137,19 @@ async def test_a_result_type_that_pydantic_cannot_describe_counts_as_undeclared(
         return {"cents": 5}
 
     assert (await run(handler)).result == {"cents": 5}
+
+
+def test_an_error_is_reported_with_its_causes() -> None:
+    def caused(error: Any, cause: BaseException) -> Any:
+        error.__cause__ = cause
+        return error
+
+    def text(error: BaseException) -> str:
+        return described(outcome_in(error) or Failed(error))[0]
+
+    refused = ConnectionError("refused")
+    assert text(caused(RuntimeError("no quote"), caused(OSError("no route"), refused))) == "no quote: no route: refused"
+    assert text(caused(RuntimeError(f"no quote ({refused})"), refused)) == "no quote (refused)"
+    assert text(caused(corvo.Discard("no customer"), KeyError("id"))) == "no customer: KeyError: 'id'"
+    assert text(ExceptionGroup("tasks failed", [refused])) == "tasks failed (1 sub-exception): refused"
+    assert text(caused(refused, refused)) == "refused"

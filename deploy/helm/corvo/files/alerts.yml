@@ -203,7 +203,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Queue {{ $labels.queue }} has parked workflows."
-          description: "{{ $value }} of them are waiting for a person to retry or cancel them. Run corvo error parked to see why."
+          description: "{{ $value }} of them are waiting for a person to retry or cancel them. Run corvo error list --parked to see why."
           runbook_url: docs/operations/troubleshooting.md#workflows-are-parked
 
       # A job that crashes its worker does so on each of its three attempts.

@@ -693,7 +693,7 @@ type ErrorGroup struct {
 	// The text that the errors have in common. It is the first line of the message, with placeholders for IDs, addresses,
 	// paths, quoted strings and long numbers.
 	Words string `protobuf:"bytes,3,opt,name=words,proto3" json:"words,omitempty"`
-	// The original message of the group's first error, truncated to 500 characters.
+	// The original message of the group's latest error, truncated to 500 characters.
 	Sample string `protobuf:"bytes,4,opt,name=sample,proto3" json:"sample,omitempty"`
 	// The number of attempts that failed with this error.
 	Failures int64 `protobuf:"varint,5,opt,name=failures,proto3" json:"failures,omitempty"`

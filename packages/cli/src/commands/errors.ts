@@ -1,7 +1,9 @@
 // `corvo error list` lists groups of similar job errors, and `corvo error` resolves, mutes or annotates a group.
 
 import { responseOf } from "../core/client.js";
-import type { CommandGroup, CommandSpec } from "../core/command.js";
+import type { CommandGroup, CommandSpec, Flags } from "../core/command.js";
+import type { Session } from "../core/session.js";
+import { integerFlag } from "../input/values.js";
 import { printList } from "../output/listing.js";
 import { rpcCommand } from "./rpc-command.js";
 
@@ -10,12 +12,15 @@ const listErrors = rpcCommand("listErrorGroups", {
   summary: "list job errors, grouped by similarity",
   examples: [
     "corvo error list",
+    "corvo error list --parked",
     "corvo error list --queue emails.send -o json",
     "corvo search --error-group v1:0123456789abcdef -o name | corvo bulk retry",
   ],
   notes: [
-    "Errors in the same queue are grouped together if they differ only in IDs, addresses, paths, quoted text or long numbers.",
+    "Errors in the same queue are grouped together if they differ only in IDs, addresses, paths, quoted text or long numbers. CAUSE is the latest message.",
+    "When you have fixed what has parked workflows, continue them with corvo bulk retry --state parked --error-group GROUP.",
   ],
+  extraFlags: [{ flags: "--parked", description: "count the parked workflows by the error that has parked them" }],
   overrides: {
     limit: {
       min: 1,
@@ -34,7 +39,7 @@ const listErrors = rpcCommand("listErrorGroups", {
       { title: "DEAD", value: (group) => group.dead },
       { title: "LAST", value: (group) => session.time(group.last_at) },
       { title: "FIRST", value: (group) => session.time(group.first_at), wide: true },
-      { title: "CAUSE", value: (group) => group.words || "(no text)" },
+      { title: "CAUSE", value: titleOf },
     ],
   }),
   after({ groups, total }, { session }) {
@@ -45,35 +50,31 @@ const listErrors = rpcCommand("listErrorGroups", {
   },
 });
 
-const listParked: CommandSpec = {
-  name: "parked",
-  summary: "count the parked workflows by the error that has parked them",
-  list: true,
-  watch: true,
-  examples: ["corvo error parked"],
-  notes: [
-    "When you have fixed a cause, continue its workflows with corvo bulk retry --state parked --error-group GROUP.",
-  ],
-  async run(session) {
-    const [counted, listed] = await Promise.all([
-      session.client.call("countJobs", { filter: { state: ["parked"] }, by: ["error_group"], limit: 100 }),
-      session.client.call("listErrorGroups", { limit: 1000 }),
-    ]);
-    const groups = counted.body.counts.map(({ value: id, count: parked }) => {
-      const group = listed.body.groups.find((one) => one.id === id);
-      return { id, queue: group?.queue, parked, words: group?.words };
-    });
-    printList<(typeof groups)[number]>(session, responseOf(JSON.stringify(groups)), {
-      empty: "No parked workflows",
-      columns: [
-        { title: "GROUP", value: (group) => group.id },
-        { title: "QUEUE", value: (group) => group.queue },
-        { title: "PARKED", value: (group) => group.parked },
-        { title: "CAUSE", value: (group) => group.words },
-      ],
-    });
-  },
-};
+async function listParked(session: Session, flags: Flags): Promise<void> {
+  const queue = flags.queue as string | undefined;
+  const limit = integerFlag("--limit", String(flags.limit ?? 100), 1);
+  const [counted, listed] = await Promise.all([
+    session.client.call("countJobs", { filter: { queue, state: ["parked"] }, by: ["error_group"], limit }),
+    session.client.call("listErrorGroups", { queue, limit: 1000 }),
+  ]);
+  const groups = counted.body.counts.map(({ value: id, count: parked }) => {
+    const group = listed.body.groups.find((one) => one.id === id);
+    return { id, queue: group?.queue, parked, sample: group?.sample };
+  });
+  printList<(typeof groups)[number]>(session, responseOf(JSON.stringify(groups)), {
+    empty: "No parked workflows",
+    columns: [
+      { title: "GROUP", value: (group) => group.id },
+      { title: "QUEUE", value: (group) => group.queue },
+      { title: "PARKED", value: (group) => group.parked },
+      { title: "CAUSE", value: titleOf },
+    ],
+  });
+}
+
+function titleOf({ sample = "" }: { sample?: string | undefined }): string {
+  return sample.trim().split(/[\r\n]/, 1)[0] || "(no text)";
+}
 
 const example = "v1:0123456789abcdef";
 
@@ -91,8 +92,10 @@ export const errorGroup: CommandGroup = {
   name: "error",
   summary: "list job errors in groups, and resolve, mute or annotate a group",
   subcommands: [
-    listErrors,
-    listParked,
+    {
+      ...listErrors,
+      run: (session, args, flags) => (flags.parked ? listParked(session, flags) : listErrors.run(session, args, flags)),
+    },
     setState("resolve", "mark an error group as fixed; it reopens if the error occurs again", "resolved"),
     setState("mute", "mute an error group, so that it is no longer flagged for attention", "muted"),
     setState("open", "reopen a resolved or muted error group", "open"),

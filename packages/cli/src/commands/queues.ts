@@ -40,7 +40,7 @@ export const queues = rpcCommand("listQueues", {
   summary: "list queues and their job counts",
   examples: ["corvo queue list", "corvo queue list --pattern 'emails.*'"],
   notes: [
-    "SCHEDULED counts the jobs that are waiting for their time, WAITING the workflows that are waiting at a step (see corvo job waiting-steps), and PARKED those that need a person (see corvo error parked).",
+    "SCHEDULED counts the jobs that are waiting for their time, WAITING the workflows that are waiting at a step (see corvo job waiting-steps), and PARKED those that need a person (see corvo error list --parked).",
     "The PAUSED column shows the pattern that has paused a queue, or yes if the queue was paused by its name. With --pattern, the command also prints the total job counts of the matching queues, and any paused patterns, below the table.",
     "The LIMITS column shows each queue's concurrency limit, rate limit, maximum size, maximum size per group and priority ageing. The OLDEST column shows how long the next pending job has been waiting.",
     "The DISK column shows the space that the queue's finished jobs and large payloads use on each node. With -o wide, you also see the queue's own retention settings.",

@@ -90,7 +90,7 @@ function attentionFindings({ kind, message = "", jobs }: Attention): Finding[] {
         warn(
           "queues",
           message,
-          "corvo error parked lists the causes",
+          "corvo error list --parked lists the causes",
           "docs/operations/troubleshooting.md#workflows-are-parked",
         ),
       ];

@@ -2062,7 +2062,7 @@ export interface ErrorGroup {
    * addresses, paths, quoted strings and long numbers.
    */
   words: string;
-  /** The original message of the group's first error, truncated to 500 characters. */
+  /** The original message of the group's latest error, truncated to 500 characters. */
   sample: string;
   /** The number of attempts that failed with this error. */
   failures: number;

@@ -1,20 +1,37 @@
 // Turns whatever a handler threw into the message and stack trace that the server stores.
 import { inspect, types } from "node:util";
+import { CorvoError } from "../core/errors.js";
 
 /** The server truncates longer text. */
 const textLengthMax = 64 * 1024;
+const causesMax = 8;
 
-/** Returns the error message and the stack trace for anything that a handler threw. */
+/** Returns the error message, with those of its causes, and the stack trace for anything that a handler threw. */
 export function describe(thrown: unknown): { error: string; backtrace: string } {
-  const isError = thrown instanceof Error || types.isNativeError(thrown);
+  const isError = isAnyError(thrown);
   const shown = shownAs(thrown);
   const message =
     isError && typeof thrown.message === "string" && thrown.message !== ""
-      ? thrown.message
+      ? withCauses(thrown)
       : typeof thrown === "string"
         ? thrown
         : shown;
   return { error: fit(message), backtrace: isError ? fit(shown) : "" };
+}
+
+const isAnyError = (value: unknown): value is Error => value instanceof Error || types.isNativeError(value);
+
+/** Appends the messages of an error's causes, as in "fetch failed: connect ECONNREFUSED", unless it repeats them already. */
+function withCauses(error: Error): string {
+  let text = error.message;
+  let at: unknown = error;
+  // The message of a `CorvoError` explains its cause.
+  for (let depth = 0; depth < causesMax && isAnyError(at) && !(at instanceof CorvoError); depth++) {
+    at = at.cause ?? (at as AggregateError).errors?.[0];
+    const message = isAnyError(at) ? at.message : at;
+    if (typeof message === "string" && !text.includes(message)) text += `: ${message}`;
+  }
+  return text;
 }
 
 function shownAs(thrown: unknown): string {

@@ -129,8 +129,6 @@ function recentlyFailing(deps: LiveDeps, call: Call, queues: readonly QueueRow[]
     const died = points.reduce((sum, { dead }) => sum + dead, 0);
     const jobs = Math.min(died, left);
     const rest = left < died ? ` (${left} still dead)` : "";
-    // An error group stores only the first of its similar error messages, so the alert labels that message as an
-    // example.
     const [example] = one.sample.trim().split(/[\r\n]/, 1);
     const message = `${died} ${died === 1 ? "job" : "jobs"} died in queue ${name} in the last hour${rest}. Example error: ${example}`;
     const since = timestamp(points[0].atMs);

@@ -32,7 +32,7 @@ type ErrorGroupText struct {
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// Common text of the errors.
 	Words string `protobuf:"bytes,2,opt,name=words,proto3" json:"words,omitempty"`
-	// The first of these jobs.
+	// The message of the latest error.
 	Sample string `protobuf:"bytes,3,opt,name=sample,proto3" json:"sample,omitempty"`
 	// What people noted about it.
 	Note string `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`

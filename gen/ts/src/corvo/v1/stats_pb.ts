@@ -444,7 +444,7 @@ export type ErrorGroup = Message<"corvo.v1.ErrorGroup"> & {
   words: string;
 
   /**
-   * The original message of the group's first error, truncated to 500 characters.
+   * The original message of the group's latest error, truncated to 500 characters.
    *
    * @generated from field: string sample = 4;
    */

@@ -1,11 +1,4 @@
-/** The common text of some errors. Placeholders like `<email>` look different from words. */
-export function CauseText({ words }: { words: string }) {
-  return (
-    <span>
-      {words.split(/(<[a-z]+>)/).map((part, i) =>
-        // biome-ignore lint/suspicious/noArrayIndexKey: parts of a fixed text
-        i % 2 === 1 ? <var key={i}>{part.slice(1, -1)}</var> : part,
-      )}
-    </span>
-  );
+/** The title of an error group, which is the first line of its latest message. */
+export function CauseText({ sample }: { sample: string }) {
+  return <span>{sample.trim().split(/[\r\n]/, 1)[0] || "(no text)"}</span>;
 }

@@ -123,9 +123,9 @@ const columns: Column<ErrorGroup>[] = [
     title: "Error",
     phone: 1,
     className: "name",
-    cell: ({ id, words }) => (
+    cell: ({ id, sample }) => (
       <Link to={withQuery("failures", { group: id })}>
-        <CauseText words={words} />
+        <CauseText sample={sample} />
       </Link>
     ),
   },

@@ -102,10 +102,10 @@ export function RecentErrors() {
         {
           title: "Recent errors",
           phone: 1,
-          cell: ({ id, words }) => (
+          cell: ({ id, sample }) => (
             <Link className="state s-dead" to={withQuery("failures", { group: id })}>
               <Icon name="dead" />
-              <CauseText words={words} />
+              <CauseText sample={sample} />
             </Link>
           ),
         },

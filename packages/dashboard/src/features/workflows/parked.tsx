@@ -97,7 +97,7 @@ const columns: Column<Row>[] = [
     className: "name",
     cell: ({ group, query }) => (
       <Link to={jobsWhere(query)} title={group?.sample}>
-        <CauseText words={group?.words ?? "Unlisted error"} />
+        <CauseText sample={group?.sample ?? "Unlisted error"} />
       </Link>
     ),
   },

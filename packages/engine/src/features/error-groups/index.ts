@@ -92,15 +92,16 @@ export const errorGroups = defineFeature({
     attemptFailed(s, job, { name, namespace }, error, isDead, kind) {
       const text = textOf(error.subarray(0, 4 * sampleCharsMax));
       const words = errorWords(text);
+      const sample = text.slice(0, sampleCharsMax);
       const id = errorCause(name, kind, words);
       let group = groups.find(s, namespace, id);
       if (group !== undefined && queueOf(group) !== name) return; // A worker can craft an error with another group's ID.
       if (group === undefined) {
         if (!hasRoomFor(s, groups, namespace, s.options.errorGroupsMax ?? 10_000))
           findOldest(s, groups, (old) => old.namespace === namespace)?.remove();
-        group = groups.add(s, namespace, id, { queue: name, kind, words, sample: text.slice(0, sampleCharsMax) });
+        group = groups.add(s, namespace, id, { queue: name, kind, words, sample });
         group.firstMs = s.logTimeMs;
-      }
+      } else if (sampleOf(group) !== sample) group.save({ ...group.load(), sample });
       group.failures++;
       if (isDead) group.dead++;
       group.lastMs = s.logTimeMs;
@@ -114,6 +115,11 @@ export const errorGroups = defineFeature({
 function queueOf(group: AnyRow): string {
   const { buf, queueStart, queueEnd } = group.read(reader);
   return textOf(buf, queueStart, queueEnd);
+}
+
+function sampleOf(group: AnyRow): string {
+  const { buf, sampleStart, sampleEnd } = group.read(reader);
+  return textOf(buf, sampleStart, sampleEnd);
 }
 
 function readGroup(s: State, group: Group): ErrorGroupRecord {

@@ -13,6 +13,7 @@ from .outcome import Cancel, Continue, Discard, Done, Failed, Hold, Outcome, Ret
 
 TEXT_MAX = 64 * 1024
 """The server truncates longer text."""
+_CAUSES_MAX = 8
 
 
 class ProcessTraceback(str):
@@ -114,11 +115,22 @@ def described(outcome: Outcome) -> tuple[str, str]:
         return reason, outcome.backtrace
     if not isinstance(cause, BaseException):
         return _sent(cause or reason or str(outcome)), getattr(outcome, "backtrace", "")
-    text = text_of(cause)
-    if not text or isinstance(cause, (KeyError, SystemExit)):  # "'name'" and "1" say little
-        text = "".join(traceback.format_exception_only(cause)).strip()
     lines = traceback.format_exception(type(cause), cause, frames_to_show(cause))
-    return _sent(reason or text), _sent("".join(lines)[-TEXT_MAX:])
+    return _sent(_with_causes(reason, cause)), _sent("".join(lines)[-TEXT_MAX:])
+
+
+def _with_causes(text: str, error: BaseException | None) -> str:
+    """Appends the messages of an error and its explicit causes, unless the text repeats them already."""
+    for _ in range(_CAUSES_MAX):
+        if error is None:
+            break
+        message = text_of(error)
+        if not text or message not in text:
+            if not message or isinstance(error, (KeyError, SystemExit)):  # "'name'" and "1" say little
+                message = traceback.format_exception_only(error)[0].strip()
+            text = f"{text}: {message}" if text else message
+        error = error.__cause__ or (error.exceptions[0] if isinstance(error, BaseExceptionGroup) else None)
+    return text
 
 
 def frames_to_show(error: BaseException) -> TracebackType | None:

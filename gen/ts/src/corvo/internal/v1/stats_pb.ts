@@ -37,7 +37,7 @@ export type ErrorGroupText = Message<"corvo.internal.v1.ErrorGroupText"> & {
   words: string;
 
   /**
-   * The first of these jobs.
+   * The message of the latest error.
    *
    * @generated from field: string sample = 3;
    */
