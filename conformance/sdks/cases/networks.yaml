@@ -134,3 +134,16 @@
       as: job
     - event: { event: started, worker: =w, job: { id: $job.json.job_id, attempt: 1 } }
       withinMs: 15000
+
+- name: "a client says where it has looked for Corvo, and what to check, if {what}"
+  tags: [sdk]
+  each:
+    - { what: nothing listens, scheme: http, host: 127.0.0.3, path: "", says: "/reach Corvo at http://127.0.0.3:\\d+: no server is listening.*CORVO_SERVER/" }
+    - { what: it is given the dashboard, scheme: http, host: 127.0.0.2, path: /ui, says: "/reach Corvo at http:\\S+/ui: .*not come from Corvo's API.*CORVO_SERVER/" }
+    - { what: the server has no TLS, scheme: https, host: 127.0.0.2, path: "", says: "/reach Corvo at https:\\S+: the TLS handshake failed.* http://.*CORVO_SERVER/" }
+  steps:
+    - serveAt: 127.0.0.2
+      as: server
+    - connect: { client: lost, url: "${scheme}://${host}:${server.port}${path}", tries: 1 }
+    - enqueueEach: { client: lost, jobs: [{ queue: =q, payload: 1 }] }
+      gives: { outcomes: [{ error: { reason: UNAVAILABLE, message: $says } }] }

@@ -105,13 +105,27 @@ test("an order that has shipped is rolled back or deleted only on request", asyn
 
 test("an operator finds parked workflows by their error, and continues them", async () => {
   const leases = [await preparedOrder("outage"), await preparedOrder("outage")];
-  for (const lease of leases) await exhaustStep(server.rest, lease, "pack", "the warehouse is down");
+  for (const lease of leases) await exhaustStep(server.rest, lease, "pack", "'north' is down\nsince noon");
   expect((await corvo("status")).out).toContain("2 workflows are parked in queue outage");
-  expect((await corvo(`wait ${leases[0].job_id} --for parked`)).err).toContain("is parked: the warehouse is down");
-  const { out } = await corvo("error parked");
-  expect(out).toMatch(/outage +2 +the warehouse is down\n/);
+  expect((await corvo(`wait ${leases[0].job_id} --for parked`)).err).toContain("is parked: 'north' is down");
+  expect((await corvo("error list --queue outage")).out).toMatch(/ 'north' is down\n$/);
+  expect((await corvo("error list --parked --queue other")).out).toBe("No parked workflows\n");
+  const { out } = await corvo("error list --parked");
+  expect(out).toMatch(/outage +2 +'north' is down\n/);
   const [group] = /v1:\w+(?= +outage)/.exec(out)!;
   expect((await corvo(`bulk retry --state parked --error-group ${group}`)).out).toContain("Affected: 2 jobs");
+});
+
+test.each([
+  ["queue list", "http", "/ui", /\/ui \(.*not come from Corvo's API\)\nhint: .*CORVO_SERVER/],
+  ["enqueue q {}", "http", "/ui", /not come from Corvo's API.*\nhint: .*CORVO_SERVER/],
+  ["queue list", "https", "", /the TLS handshake failed.*\nhint: .*http:\/\//],
+])("%s with the address %s://HOST%s says what is wrong with it", async (line, scheme, path, message) => {
+  const CORVO_SERVER = server.url.replace("http", scheme) + path;
+  expect(await runCli(line.split(" "), { env: { CORVO_SERVER } })).toMatchObject({
+    code: exitCodes.unreachable,
+    err: expect.stringMatching(message),
+  });
 });
 
 test("a retry as a new job first lists the steps that run again", async () => {

@@ -149,7 +149,7 @@ async def test_it_waits_for_an_unreachable_server(worker) -> None:
         unused.bind(("127.0.0.1", 0))
         url = f"http://127.0.0.1:{unused.getsockname()[1]}"
         async with worker("--server", url) as program:
-            await program.prints(f"WARNING .* will be retried: no response from {url}")
+            await program.prints(f"WARNING .* will be retried: cannot reach Corvo at {url}")
             assert await program.terminate() == 0
     assert "Connected" not in program.output
 

@@ -318,11 +318,20 @@ async def test_a_refused_connection_says_how_to_get_a_server_only_at_the_default
     is_default: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     if is_default:
-        monkeypatch.setattr("corvo._transport.endpoint.DEFAULT_URL", "http://127.0.0.1:1")
+        monkeypatch.setattr("corvo._core.foreign_errors.DEFAULT_URL", "http://127.0.0.1:1")
     async with corvo.connect("http://127.0.0.1:1", tries=1) as client:
         with pytest.raises(corvo.UnavailableError, match=r"http://127\.0\.0\.1:1") as refused:
             await client.enqueue("q", 1)
     assert ("corvo dev`, or set CORVO_SERVER" in str(refused.value)) == is_default
+
+
+async def test_a_client_that_has_never_connected_warns_once(caplog: pytest.LogCaptureFixture) -> None:
+    async with corvo.connect("http://127.0.0.1:1", tries=3) as client:
+        with pytest.raises(corvo.UnavailableError):
+            await client.enqueue("q", 1)
+    [warning] = caplog.messages
+    assert "127.0.0.1:1: no server is listening" in warning
+    assert "keeps trying" in warning
 
 
 async def test_a_worker_that_shuts_down_retries_its_results_soon(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -3,6 +3,7 @@ import { createConnectTransport } from "@connectrpc/connect-web";
 import { CorvoClient } from "./client/client.js";
 import type { RetryOptions } from "./client/client-options.js";
 import { retryOptionNames } from "./client/connection.js";
+import { explainFailures } from "./core/foreign-errors.js";
 import { checkOptions, type OptionNames } from "./core/option-names.js";
 import { baseUrlOf, type Credentials, credentialNames, Identity, identify } from "./transport/transport-options.js";
 
@@ -37,7 +38,7 @@ export function connectWeb(options: ConnectWebOptions): CorvoClient {
     baseUrl: baseUrlOf(options.url),
     fetch: withoutRedirects(options.fetch),
     useBinaryFormat: true, // in JSON a message may be twice as large, and has a smaller limit
-    interceptors: [identify(identity)],
+    interceptors: [identify(identity), explainFailures({ url: options.url })],
   });
   const { requestTimeoutMs, tries, backoff } = options;
   return new CorvoClient({ requestTimeoutMs, tries, backoff, transport, onClose: identity.cancel });

@@ -9,7 +9,13 @@ import type { ConnectOptions } from "@corvo/sdk";
 import { shortDuration } from "../text/format.js";
 import { encodeObject, parseResponse } from "../text/json.js";
 import { exitCodes, Failure, ServerError, usageFailure } from "./failure.js";
-import { ConnectionFailure, connectionFailure, parseServerError, unknownOutcomeHint } from "./request-errors.js";
+import {
+  ConnectionFailure,
+  connectionFailure,
+  notTheApi,
+  parseServerError,
+  unknownOutcomeHint,
+} from "./request-errors.js";
 
 /** The name of a method of the API, for example `pauseQueue`. */
 export type MethodName = keyof typeof methods;
@@ -322,6 +328,12 @@ export class Client {
         },
         (response) => {
           clearTimeout(timer);
+          const status = response.statusCode ?? 0;
+          const isPage = status < 300 && response.headers["content-type"]?.startsWith("text/html");
+          if (isPage || (status >= 300 && status < 400)) {
+            response.resume();
+            return reject(notTheApi(this.server, status));
+          }
           if (response.headers["corvo-stale"] === "true") this.options.onStale?.(this.server);
           const warning = response.headers["corvo-warning"];
           if (warning !== undefined) this.options.onWarning?.(String(warning));

@@ -1,12 +1,21 @@
 // Turns an HTTP error response or a network error into a Failure with an exit code and a hint.
 
+import { isWithoutTls } from "../text/foreign-errors.js";
 import type { ApiResponse } from "./client.js";
 import { exitCodes, Failure, ServerError } from "./failure.js";
 
 /** The client could not connect. The request was not executed, so it is safe to try the next server. */
 export class ConnectionFailure extends Failure {}
 
-export function parseServerError(response: ApiResponse, server: string, path: string): ServerError {
+/** The failure for a response from another program, or from a path of Corvo's such as the dashboard's. */
+export function notTheApi(server: string, status: number): Failure {
+  const found = `the response, with HTTP status ${status}, does not come from Corvo's API`;
+  return new Failure(exitCodes.unreachable, `cannot reach ${server} (${found})`, {
+    hint: "check --server and CORVO_SERVER: the address needs the right scheme and port, and no path such as /ui",
+  });
+}
+
+export function parseServerError(response: ApiResponse, server: string, path: string): Failure {
   let body: Readonly<Record<string, unknown>> = {};
   try {
     const parsed: unknown = JSON.parse(response.text);
@@ -16,6 +25,7 @@ export function parseServerError(response: ApiResponse, server: string, path: st
   }
   const text = (name: string): string => (typeof body[name] === "string" ? body[name] : "");
   const [code, field] = [text("code"), text("field")];
+  if (response.status === 405 && code === "") return notTheApi(server, response.status);
   let message = text("error");
   if (message !== "" && text("detail") !== "") message = `${message}: ${text("detail")}`;
   const isAboutField = code === "VALIDATION_ERROR" || code === "PARSE_ERROR";
@@ -53,7 +63,7 @@ export function connectionFailure(
           : "check --server and CORVO_SERVER",
     });
   }
-  const fault = certificateFault(error);
+  const fault = tlsFault(error);
   if (fault)
     return new ConnectionFailure(exitCodes.unreachable, `cannot reach ${server} (${fault.why})`, { hint: fault.hint });
   const what = error.code?.startsWith("HPE_")
@@ -70,8 +80,14 @@ export function unknownOutcomeHint(method: string): string {
     : "the request may have succeeded; check before you retry, or retry with the same --request-id";
 }
 
-/** Explains an error in the server's or the client's certificate. Returns undefined for other errors. */
-function certificateFault({ code = "", message }: NodeJS.ErrnoException): { why: string; hint: string } | undefined {
+/** Explains a failed TLS handshake. Returns undefined for other errors. */
+function tlsFault(error: NodeJS.ErrnoException): { why: string; hint: string } | undefined {
+  const { code = "", message } = error;
+  if (isWithoutTls(error))
+    return {
+      why: "the TLS handshake failed, because the server does not use TLS",
+      hint: "write http:// in --server or CORVO_SERVER",
+    };
   if (/^(UNABLE_TO|SELF_SIGNED|DEPTH_ZERO)/.test(code))
     return {
       why: "its certificate is not signed by a trusted authority",

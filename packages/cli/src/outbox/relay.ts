@@ -13,6 +13,7 @@ import { createHash } from "node:crypto";
 import { exitCodes, Failure, ServerError } from "../core/failure.js";
 import { featuresOfJob } from "../core/job-features.js";
 import type { Session } from "../core/session.js";
+import { isOutboxMissing } from "../text/foreign-errors.js";
 import { objectFields, RawJson } from "../text/json.js";
 import { SequenceOrder } from "./sequence-order.js";
 import { type Changes, type OutboxTable, type Row, rowBytesMax } from "./table.js";
@@ -224,7 +225,7 @@ export class Relay {
 export function databaseFailure(cause: unknown): Failure {
   // A connection to a name with several addresses fails with an error that has only a code.
   const { message, code } = cause as NodeJS.ErrnoException;
-  return /corvo_outbox" does not exist|no such table/.test(message)
+  return isOutboxMissing(message)
     ? new Failure(exitCodes.notFound, "the database has no table corvo_outbox", {
         hint: "create it with the SQL that corvo outbox schema prints",
       })

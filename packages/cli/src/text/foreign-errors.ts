@@ -1,4 +1,11 @@
-// Translates the errors of `JSON.parse`, which describe a mistake and its position only in their text.
+// Translates the errors of `JSON.parse`, OpenSSL and the database drivers, which describe some problems only in their text.
+
+/** Whether a TLS handshake has got a response in plain text. */
+export const isWithoutTls = ({ message }: Error): boolean =>
+  /wrong version number|packet length too long/.test(message);
+
+/** Whether a query of PostgreSQL or SQLite has not found the outbox table. */
+export const isOutboxMissing = (message: string): boolean => /corvo_outbox" does not exist|no such table/.test(message);
 
 /** Where and why a text is not JSON. */
 export interface JsonMistake {

@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect"
@@ -52,6 +53,8 @@ type Client struct {
 	connector *connector
 	servers   *servers
 	end       context.CancelCauseFunc
+	// isQuiet is true once a server has responded, or the client has warned that none does.
+	isQuiet atomic.Bool
 }
 
 // MessageBytesMax is the longest message that a server reads.

@@ -5,9 +5,7 @@ package transport
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
-	"net/url"
 	"strings"
 	"time"
 
@@ -60,7 +58,7 @@ func ownReason(err *connect.Error) core.Reason {
 	case connect.CodeDeadlineExceeded:
 		return core.Timeout
 	case connect.CodeResourceExhausted:
-		if strings.Contains(err.Message(), "ENHANCE_YOUR_CALM") { // a reset of the stream, at any moment of the call
+		if isResetForLoad(err) {
 			return core.Unavailable
 		}
 		return core.TooLarge // of the transport: a message above its limit
@@ -69,9 +67,6 @@ func ownReason(err *connect.Error) core.Reason {
 	case connect.CodePermissionDenied:
 		return core.PermissionDenied
 	case connect.CodeUnimplemented:
-		if strings.Contains(err.Message(), "404") { // a proxy, for example while its routes change
-			return core.Unavailable
-		}
 		return core.Unsupported
 	}
 	if connect.IsWireError(err) && err.Code() != connect.CodeUnavailable {
@@ -84,21 +79,6 @@ func ownReason(err *connect.Error) core.Reason {
 func isDial(err error) bool {
 	var dial *net.OpError
 	return errors.As(err, &dial) && dial.Op == "dial"
-}
-
-// withServer adds the server's address to the error of a request that got no connection. If the program has not
-// configured an address, the error also says how to get started.
-func withServer(server *url.URL, isDefault bool, err error) error {
-	if !isDial(err) {
-		return err
-	}
-	var dial *net.OpError
-	errors.As(err, &dial)
-	hint := ""
-	if isDefault {
-		hint = `; start one with "corvo dev", or set CORVO_SERVER to your server's URL`
-	}
-	return fmt.Errorf("cannot connect to the server at %s: %w%s", server.Redacted(), dial, hint)
 }
 
 // rootMessage leaves out the code that Connect puts before the message of a network error.

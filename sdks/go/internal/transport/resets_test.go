@@ -5,8 +5,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"log"
 	"net"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -118,11 +120,21 @@ func TestAMissingServerIsNamed(t *testing.T) {
 	}))
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
 	Start(t, worker)
-	const wanted = "corvo: cannot connect to the server at http://127.0.0.1:1/queue: dial tcp 127.0.0.1:1: connect: connection refused"
+	const wanted = "corvo: cannot reach Corvo at http://127.0.0.1:1/queue: no server is listening"
 	for _, err := range []error{ofCall, Receive(t, ofWorker)} {
-		if !errors.Is(err, corvo.Unavailable) || err.Error() != wanted {
+		if !errors.Is(err, corvo.Unavailable) || !strings.HasPrefix(err.Error(), wanted) {
 			t.Error(err)
 		}
+	}
+}
+
+func TestAClientThatHasNeverConnectedWarnsOnce(t *testing.T) {
+	var logged strings.Builder
+	log.SetOutput(&logged) // The default logger of slog writes there.
+	defer log.SetOutput(os.Stderr)
+	_, err := ConnectTo(t, "http://127.0.0.1:1/never", corvo.WithTries(3)).Enqueue(Within(t), corvo.To("q", 1))
+	if err == nil || strings.Count(logged.String(), "/never: no server is listening") != 1 {
+		t.Error(err, logged.String())
 	}
 }
 

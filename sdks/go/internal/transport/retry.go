@@ -4,6 +4,7 @@ package transport
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"corvo.dev/corvo/internal/core"
@@ -34,12 +35,17 @@ func (c *Client) repeatTries(ctx context.Context, tries int, call func(context.C
 		target := c.servers.pick()
 		err := tryAt(ctx, target, call)
 		if err == nil {
+			c.isQuiet.Store(true)
 			return nil
 		}
 		e := ToError(ctx, err)
 		c.servers.failed(target, e)
 		if !(e.Retryable() || e.OutcomeUnknown() || e.Reason == core.Behind) || !c.AwaitRetry(ctx, e, try, tries) {
 			return core.OfCall(e, wasUnknown)
+		}
+		// The address may be wrong, so the program should not be silent while it retries.
+		if !c.isQuiet.Swap(true) && e.Reason == core.Unavailable {
+			slog.Warn(e.Error() + "; the client keeps trying")
 		}
 		wasUnknown = wasUnknown || e.OutcomeUnknown()
 	}

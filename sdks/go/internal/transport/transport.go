@@ -158,12 +158,16 @@ func (c *connector) Do(request *http.Request) (*http.Response, error) {
 		return nil, core.ContextError(c.life)
 	}
 	if err != nil {
-		return nil, withServer(r.base, c.o.HasDefaultURL, err)
+		return nil, c.unreachable(r.base, err)
 	}
 	// Corvo's own errors are JSON. Connect would report a proxy's 413 as an unknown error, which is retried.
 	if response.StatusCode == http.StatusRequestEntityTooLarge && !strings.Contains(response.Header.Get("Content-Type"), "json") {
 		response.Body.Close()
 		return nil, tooLargeForProxy(request.ContentLength)
+	}
+	if foreign := foreignResponse(r.base, response); foreign != nil {
+		response.Body.Close()
+		return nil, foreign
 	}
 	return response, nil
 }
@@ -198,12 +202,6 @@ func (c *connector) roundTrip(request *http.Request, t target, r *route) (*http.
 		r.usesH2C.Store(false)
 	}
 	return response, err
-}
-
-// speaksOnlyHTTP2 reports whether the peer has answered an HTTP/1.1 request with a frame of HTTP/2, as nginx does with
-// "listen 80 http2". It has not read the request then.
-func speaksOnlyHTTP2(err error) bool {
-	return err != nil && strings.Contains(err.Error(), `malformed HTTP response "\x00\x00`)
 }
 
 func tooLargeForProxy(bytes int64) *core.Error {

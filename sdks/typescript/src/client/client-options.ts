@@ -29,6 +29,7 @@ export interface ClientOptions extends RetryOptions {
     /** With this, a worker's heartbeat thread opens a connection of its own. */
     connecting?: Connecting;
     routes: FrameRoutes;
+    warn: (message: string) => void;
     openEnqueuer: (policy: RetryPolicy) => Enqueuer | undefined;
   };
   /** @internal True for the client of `validateOnly`, whose responses are empty. */

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { serveInRealTime, type TestServer } from "../../../../server/test/harness.js";
 import { CorvoClient, CorvoError, connect } from "../index.js";
 import { CuttingProxy } from "../testing/cutting-proxy.js";
@@ -83,13 +83,15 @@ test("a fetch whose answer was lost brings the same jobs when it is repeated", a
   }
 });
 
-test("nobody listens: tries as often as told, then says where", async () => {
+test("a client that has never connected warns once, and keeps trying", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
   const lonely = connect({ url: "http://127.0.0.1:1", tries: 3, backoff: { baseMs: 1, capMs: 1 } });
   expect(await refused(lonely.serverInfo())).toMatchObject({
     reason: "UNAVAILABLE",
     code: "unavailable",
-    message: "connect ECONNREFUSED http://127.0.0.1:1: no server is listening at this address",
   });
+  expect(warn.mock.calls).toEqual([[expect.stringMatching(/127.0.0.1:1: no server.*keeps trying/), "CorvoWarning"]]);
 });
 
 test("only a client without a configured URL is told how to start a server", async () => {
@@ -141,7 +143,7 @@ test("closing ends what waits and what comes", async () => {
   expect(await refused(closing.serverInfo())).toMatchObject({ reason: "CANCELLED" });
 });
 
-test("many calls that wait for their next try, and many connections one after another, cause no warning", async () => {
+test("many calls that wait for their next try, and many connections one after another, cause only one warning", async () => {
   const warnings: Error[] = [];
   const warned = (warning: Error): void => void warnings.push(warning);
   process.on("warning", warned);
@@ -151,5 +153,5 @@ test("many calls that wait for their next try, and many connections one after an
   lonely.close();
   await new Promise(setImmediate);
   process.off("warning", warned);
-  expect(warnings).toEqual([]);
+  expect(warnings).toMatchObject([{ name: "CorvoWarning" }]);
 });

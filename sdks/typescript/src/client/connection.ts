@@ -11,7 +11,7 @@ import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Caller, type CallOptions, newRequestId } from "../core/calls.js";
-import { cancelled, emptyResponse } from "../core/errors.js";
+import { type CorvoError, cancelled, emptyResponse } from "../core/errors.js";
 import { checkOptions, type OptionNames } from "../core/option-names.js";
 import { type Backoff, checkedMs, defaultBackoff, repeat } from "../core/retry.js";
 import type { FrameRoutes } from "../transport/frames.js";
@@ -75,6 +75,7 @@ export class Connection {
   /** @internal */
   protected readonly enqueuer: Enqueuer | undefined;
   protected readonly tries: number;
+  private mayWarn = true;
 
   constructor(protected readonly options: ClientOptions) {
     checkOptions("CorvoClient", options, clientOptionNames);
@@ -131,12 +132,19 @@ export class Connection {
     call: (options: WireOptions) => Promise<T>,
   ): Promise<T> {
     if (this.life.signal.aborted) return Promise.reject(cancelled(this.life.signal.reason));
-    return repeat(call, {
+    const policy = {
       timeoutMs: this.limitMs(requestTimeoutMs),
       tries: this.tries,
       backoff: this.backoff,
       signal,
       closed: this.life.signal,
-    });
+    };
+    if (!this.mayWarn) return repeat(call, policy);
+    // Until a call has ended, the address may be wrong, and the program should not be silent while it retries.
+    const onRetry = ({ reason, message }: CorvoError): void => {
+      if (this.mayWarn && reason === "UNAVAILABLE") this.options.node?.warn(`${message} The client keeps trying.`);
+      this.mayWarn = false;
+    };
+    return repeat(call, { ...policy, onRetry }).finally(() => (this.mayWarn = false));
   }
 }

@@ -75,7 +75,8 @@ export function connect(options: ConnectOptions = {}): CorvoClient {
     // A function may return another user's token for each call, and such calls must not share a request.
     return typeof options.bearerToken === "function" ? undefined : new Enqueuer(routes, policy);
   };
-  const node = { connecting, routes, openEnqueuer };
+  const warn = (message: string) => process.emitWarning(message, "CorvoWarning");
+  const node = { connecting, routes, openEnqueuer, warn };
   const { requestTimeoutMs, tries, backoff } = options;
   return new CorvoClient({ requestTimeoutMs, tries, backoff, transport: routes.transport, node, onClose: close });
 }

@@ -2,6 +2,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { ErrorDetailSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { recognizeInAllCopies } from "./copies.js";
+import { exceedsMessageSize, foreignStatus } from "./foreign-errors.js";
 
 /** The details of a failed call, in addition to its message. */
 export interface ErrorFacts {
@@ -70,7 +71,7 @@ export function toCorvoError(thrown: unknown, signal?: AbortSignal): CorvoError 
   if (signal?.aborted) return cancelled(signal.reason);
   const error = ConnectError.from(thrown);
   const detail = error.findDetails(ErrorDetailSchema)[0];
-  if (error.rawMessage === "HTTP 413") {
+  if (foreignStatus(error) === 413) {
     const message =
       "A proxy rejected the request as too large (HTTP 413). Send less at once, or raise the proxy's limit (client_max_body_size in nginx).";
     return new CorvoError(message, { code: "resource_exhausted", reason: "TOO_LARGE", cause: thrown });
@@ -140,9 +141,9 @@ export function cancelled(cause: unknown): CorvoError {
  */
 function ownReason(error: ConnectError, code: string): string {
   if (error.code === Code.DeadlineExceeded) return "TIMEOUT";
-  if (error.code === Code.ResourceExhausted && error.rawMessage.startsWith("message size")) return "TOO_LARGE"; // the transport, here or there
-  // Something between us and the server, for example a proxy whose routes are being changed.
-  if (error.rawMessage === "HTTP 404") return "UNAVAILABLE";
+  if (exceedsMessageSize(error)) return "TOO_LARGE";
+  // Another program has responded, for example a proxy whose routes are being changed.
+  if ([200, 404, 405].includes(foreignStatus(error) ?? 0)) return "UNAVAILABLE";
   const answered = !error.metadata.keys().next().done;
   return answered && error.code !== Code.Unavailable ? code.toUpperCase() : "UNAVAILABLE";
 }

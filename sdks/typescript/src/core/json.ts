@@ -1,6 +1,7 @@
 // JSON for payloads, results and checkpoints. JavaScript's own functions change some values without saying so, and
 // these reject such values instead.
 import { CorvoError } from "./errors.js";
+import { isAboutBigInt } from "./foreign-errors.js";
 
 /**
  * Serializes a value, or returns an empty string for undefined. Throws a `TypeError` if the value cannot be serialized, or
@@ -13,7 +14,7 @@ export function jsonText(value: unknown, what: string): string {
     text = JSON.stringify(value);
   } catch (cause) {
     if (!(cause instanceof TypeError)) throw cause;
-    if (cause.message.includes("BigInt")) rejectLoss(value, what);
+    if (isAboutBigInt(cause)) rejectLoss(value, what);
     throw new TypeError(`Invalid ${what}: ${cause.message}`, { cause });
   }
   if (text === undefined) throw new TypeError(`Invalid ${what}: a ${typeof value} cannot be serialized as JSON.`);

@@ -1,5 +1,5 @@
 // Retries failed requests, with random delays that grow after each failure.
-import { afterUnknown, cancelled, toCorvoError } from "./errors.js";
+import { afterUnknown, type CorvoError, cancelled, toCorvoError } from "./errors.js";
 
 /**
  * The delay between two tries of a request. It is random, between zero and a limit that doubles after every failure.
@@ -54,6 +54,8 @@ export interface RepeatPolicy extends RetryPolicy {
   timeoutMs: number;
   /** The caller's abort signal. */
   signal: AbortSignal | undefined;
+  /** Called with the error of each try that is followed by another. */
+  onRetry?: (error: CorvoError) => void;
 }
 
 /** Retries a call. The call must be safe to retry: it only reads, or it has a request ID or a fencing token. */
@@ -75,6 +77,7 @@ export async function repeat<T>(
       if (!again || attempt + 1 >= policy.tries || performance.now() + waitMs >= untilMs)
         throw wasUnknown ? afterUnknown(error) : error;
       wasUnknown ||= error.outcomeUnknown;
+      policy.onRetry?.(error);
       await pause(waitMs, signal, closed);
     }
   }

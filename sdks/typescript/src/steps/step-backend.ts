@@ -13,6 +13,7 @@ import {
 } from "@corvo/gen/corvo/v1/step_pb.js";
 import type { CorvoClient } from "../client/client.js";
 import { CorvoError, isAboutContent, isLeaseLost, toCorvoError } from "../core/errors.js";
+import { isUnencodable } from "../core/foreign-errors.js";
 import { outsideOfJobs } from "../core/job-scope.js";
 import { jitteredMs, pause } from "../core/retry.js";
 import { Batcher } from "../transport/batcher.js";
@@ -124,8 +125,7 @@ export class StepBackend {
         return await call();
       } catch (thrown) {
         const error = toCorvoError(thrown, this.stopped);
-        // Connect reports a value that it cannot encode like a broken connection, which would be retried forever.
-        if (error.message.startsWith("serialize binary"))
+        if (isUnencodable(error))
           throw new CorvoError(error.message, { code: "invalid_argument", reason: "INVALID_VALUE" });
         if (this.stopped?.aborted || this.client.closed || !mayRetry(error)) throw error;
         const retryInMs = Math.max(error.retryAfterMs ?? 0, jitteredMs(failures, this.client.backoff));

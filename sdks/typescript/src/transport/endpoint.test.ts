@@ -59,7 +59,7 @@ test.each<[string, string, Answer, CallOptions?]>([
   ["an error of a proxy", "UNAVAILABLE", responds(502, "text/html", "<html>")],
   ["a proxy without a route", "UNAVAILABLE", responds(404, "text/html", "<html>")],
   ["a request that is too large for a proxy", "TOO_LARGE", responds(413, "text/html", "<html>")],
-  ["a web page", "UNKNOWN", responds(200, "text/html", "<html>")],
+  ["a web page", "UNAVAILABLE", responds(200, "text/html", "<html>")],
   ["a damaged message", "UNAVAILABLE", responds(200, "application/proto", "\n\u007f")],
   ["a refused stream", "UNAVAILABLE", (stream) => stream.close(constants.NGHTTP2_REFUSED_STREAM)],
   ["a connection lost before the response", "UNAVAILABLE", (_, __, socket) => socket.destroy()],
@@ -69,11 +69,11 @@ test.each<[string, string, Answer, CallOptions?]>([
     "a reset without an error before the response",
     "UNAVAILABLE",
     (stream) => stream.destroy(),
-    { requestTimeoutMs: 5000 },
+    { timeoutMs: 5000 },
   ],
   ["a reset without an error after the headers", "UNAVAILABLE", breaks((stream) => stream.destroy(), [])],
   ["a connection lost within the response", "UNAVAILABLE", breaks((_, __, socket) => socket.destroy())],
-  ["silence", "TIMEOUT", () => {}, { requestTimeoutMs: 50 }],
+  ["silence", "TIMEOUT", () => {}, { timeoutMs: 50 }],
 ])("%s has the reason %s", async (_, reason, answer, options) => {
   const client = await clientOf(answer);
   expect(await reasonOf(client.ack({}, options))).toBe(reason);

@@ -20,7 +20,7 @@ const keepAliveMs = 4_000;
 
 export class Endpoint {
   private readonly url: URL;
-  private readonly proxy: URL | undefined;
+  readonly proxy: URL | undefined;
   private readonly sockets: Sockets;
   private readonly agent = new Agent({ keepAlive: true, timeout: keepAliveMs });
   private readonly mayUseHttp2: boolean;

@@ -2,6 +2,7 @@
 import { Code, ConnectError, type Interceptor, type Transport } from "@connectrpc/connect";
 import { createTransport } from "@connectrpc/connect/protocol-connect";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { explainFailures } from "../core/foreign-errors.js";
 import { Endpoint, type EndpointOptions } from "./endpoint.js";
 import { FrameStreams } from "./frame-streams.js";
 import type { FrameRoutes } from "./frames.js";
@@ -14,6 +15,7 @@ import { type Credentials, Identity, identify } from "./transport-options.js";
 /** The servers to connect to, and the credentials. Everything in it except a function as `bearerToken` can be sent to another thread. */
 export interface Connecting extends Credentials, EndpointOptions {
   readonly urls: readonly string[];
+  readonly isDefaultUrl?: boolean;
 }
 
 export interface OpenTransport {
@@ -44,8 +46,9 @@ export function openTransport(connecting: Connecting, { impatient, probeLeader }
   const open: OpenServer = (url, { onSilence, onHeaders }) => {
     const endpoint = openEndpoint(url, onSilence);
     const streams = new FrameStreams(endpoint, url, identity, onHeaders);
+    const explain = explainFailures({ url, isDefaultUrl: connecting.isDefaultUrl, proxy: endpoint.proxy });
     return {
-      transport: transportOf(url, endpoint, [identify(identity)]),
+      transport: transportOf(url, endpoint, [identify(identity), explain]),
       sendOnStream: (frame) => streams.send(frame),
       disconnect: () =>
         endpoint.disconnect(

@@ -17,14 +17,10 @@ export interface TlsOptions {
 
 export interface SocketOptions {
   readonly tls: TlsOptions;
-  /** True if no URL was configured. Only then does a refused connection suggest that no server was started yet. */
-  readonly isDefaultUrl?: boolean;
 }
 
 /** How long a connection may take to open. A host that is gone does not refuse it, and the system would wait for minutes. */
 const connectMs = 5_000;
-
-const startHint = "Start one with `corvo dev`, or set CORVO_SERVER to your server's URL";
 
 /** Returns the error of a call that got no response. Its outcome counts as unknown. */
 export function unavailable(cause: unknown): ConnectError {
@@ -71,17 +67,7 @@ export class Sockets {
       return socket;
     } catch (cause) {
       socket.destroy();
-      if ((cause as NodeJS.ErrnoException).code !== "ECONNREFUSED") throw unavailable(cause);
-      const hint = proxy
-        ? "no proxy is listening at this address. Check HTTP_PROXY and HTTPS_PROXY"
-        : `no server is listening at this address${this.options.isDefaultUrl ? `. ${startHint}` : ""}`;
-      throw new ConnectError(
-        `connect ECONNREFUSED ${first.origin}: ${hint}`,
-        Code.Unavailable,
-        undefined,
-        undefined,
-        cause,
-      );
+      throw unavailable(cause);
     } finally {
       clearTimeout(timer);
     }

@@ -6,6 +6,7 @@ import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import type { AckBatchItemInit } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type CorvoError, cancelled, toCorvoError } from "../core/errors.js";
+import { foreignStatus } from "../core/foreign-errors.js";
 import { InFlight } from "../core/in-flight.js";
 import { jitteredMs, pause } from "../core/retry.js";
 import type { AckFields } from "../jobs/agent.js";
@@ -34,8 +35,10 @@ const stoppingBackoffMsMax = 250;
 const finalCodes = new Set(["invalid_argument", "unauthenticated", "permission_denied", "unimplemented"]);
 
 /** Whether the server or a proxy would reject the same frame again. Any other error must not cost a result. */
-function isPermanent({ code, reason, message, retryable, outcomeUnknown }: CorvoError): boolean {
-  return !retryable && !outcomeUnknown && (finalCodes.has(code) || reason === "TOO_LARGE" || message === "HTTP 400");
+function isPermanent({ code, reason, cause, retryable, outcomeUnknown }: CorvoError): boolean {
+  return (
+    !retryable && !outcomeUnknown && (finalCodes.has(code) || reason === "TOO_LARGE" || foreignStatus(cause) === 400)
+  );
 }
 
 interface Ack {

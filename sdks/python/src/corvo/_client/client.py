@@ -11,12 +11,12 @@ from typing import Any, Literal, Self, Unpack, get_args, overload
 from typing_extensions import TypeVar
 
 from .._core.conversions import Duration, one_of, seconds, whole
+from .._core.foreign_errors import DEFAULT_URL
 from .._core.job_ref import JobRef
 from .._gen.types_gen import JobInfo
 from .._jobs.job import JobDefinition
 from .._jobs.job_options import EnqueueOptions
 from .._transport.connection import Connection
-from .._transport.endpoint import DEFAULT_URL
 from .._transport.servers import Servers, Tls, addresses
 from .._transport.wire import Awaiting, Blocking
 from .admin_calls import Access, Batches, Budgets

@@ -118,6 +118,8 @@ class Connection:
                         raise _unknown_outcome(error) from error
                     raise
                 was_unknown = was_unknown or error.outcome_unknown
+                if self.servers:
+                    self.servers.warn_if_never_reached(error)
             await self.wire.sleep(wait)
 
     async def reject_old_server(self) -> None:

@@ -22,6 +22,7 @@ from urllib.parse import quote, urlsplit
 from corvo.v1.worker_pb2 import ErrorDetail, GetServerInfoRequest
 
 from .._core.errors import CorvoError, closed_error, error_of, rejection, unavailable
+from .._core.foreign_errors import CHECK_ADDRESS, unreachable
 from .http1 import Body, Http1, Metadata, OnlyHttp2Error
 from .proxies import proxy_for
 from .sockets import DeadlineError, Socket, WaitPolicy
@@ -41,7 +42,6 @@ def method_path(message: Any) -> str:
     )
 
 
-DEFAULT_URL = "http://localhost:8080"
 SERVER_INFO = method_path(GetServerInfoRequest.DESCRIPTOR)
 _UNARY, _STREAM = "application/proto", "application/connect+proto"
 _END_OF_STREAM = 2
@@ -184,7 +184,7 @@ class Endpoint:
         except DeadlineError as error:
             raise self._connection_error(error, None) from None
         except OSError as error:
-            raise unavailable(f"no response from {self.url}: cannot resolve {host}: {error}") from None
+            raise unreachable(self.url, OSError(f"cannot resolve {host}: {error}")) from None
         for remaining, (family, *_, address) in zip(reversed(range(len(addresses))), addresses, strict=True):
             sock = None
             try:
@@ -201,7 +201,7 @@ class Endpoint:
                     raise
                 if not remaining or isinstance(error, (DeadlineError, ssl.SSLError)) or (sock and sock.aborted):
                     raise self._connection_error(error, sock) from None
-        raise unavailable(f"no response from {self.url}: {host} has no address")
+        raise unreachable(self.url, OSError(f"{host} has no address"))
 
     async def _start(self, sock: Socket, tls: ssl.SSLContext | None, policy: WaitPolicy) -> Http1 | Http2:
         if tls and self._proxy:
@@ -227,12 +227,7 @@ class Endpoint:
             message = f"no response from {self.url} within the timeout"
             return error_of(message, reason="TIMEOUT", code="deadline_exceeded")
         self._uses_http2 = False  # the peer may have been replaced
-        if self._proxy:
-            return unavailable(f"no response from {self.url} through the proxy {self._proxy.host}: {error}")
-        if isinstance(error, ConnectionRefusedError) and self.url == DEFAULT_URL:  # elsewhere it is an outage
-            advice = "Start one with `corvo dev`, or set CORVO_SERVER to your server's URL."
-            return unavailable(f"no server is listening at {self.url}. {advice}")
-        return unavailable(f"no response from {self.url}: {error}")
+        return unreachable(self.url, error, self._proxy.host if self._proxy else None)
 
     def _http_error(self, status: int, body: bytes) -> CorvoError:
         fields = _json(body)
@@ -242,7 +237,8 @@ class Endpoint:
             remedy = "Send less at once, or raise the proxy's limit (`client_max_body_size` in nginx)."
             message = f"the request is too large for a proxy at {self.url} (HTTP status 413). {remedy}"
             return error_of(message, reason="TOO_LARGE", code="invalid_argument")
-        message = f"{self.url} responded with HTTP status {status}, and the response does not come from Corvo's API"
+        found = f"the response (HTTP status {status}) does not come from Corvo's API"
+        message = f"cannot reach Corvo at {self.url}: {found}. {CHECK_ADDRESS}"
         if code := {401: "unauthenticated", 403: "permission_denied"}.get(status):
             return error_of(message, reason=code.upper(), code=code)
         return unavailable(message)  # even a 404, which a proxy may send while its routes change

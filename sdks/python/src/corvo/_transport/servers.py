@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import os
 import ssl
 import tempfile
@@ -129,6 +130,7 @@ class Servers:
         self._watches: dict[str, SilenceWatch] = {}
         self.answered_at = 0.0
         """When a server last answered a call, by `time.monotonic`."""
+        self._has_warned = False
         _all_servers.add(self)
         weakref.finalize(self, _close_idle, self._endpoints).atexit = False
 
@@ -176,6 +178,12 @@ class Servers:
         self._avoided = (url, time.monotonic() + _AVOID_S)
         at = self._urls.index(url) if url in self._urls else -1
         self.url = self._urls[(at + 1) % len(self._urls)]
+
+    def warn_if_never_reached(self, error: CorvoError) -> None:
+        """Call this before a retry. The address may be wrong, so the program should not be silent while it retries."""
+        if error.reason == "UNAVAILABLE" and not self.answered_at and not self._has_warned:
+            self._has_warned = True
+            logging.getLogger("corvo").warning("%s The client keeps trying.", error)
 
     def follow(self, endpoint: Endpoint, leader: str, credential: Metadata) -> None:
         """Moves to the leader to which `endpoint` has forwarded a call, after a probe in the background.
