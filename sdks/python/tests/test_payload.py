@@ -4,6 +4,8 @@ import math
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime
 from decimal import Decimal
+from functools import wraps
+from types import ModuleType
 from typing import Any, Literal, NotRequired
 from zoneinfo import ZoneInfo
 
@@ -13,6 +15,8 @@ from typing_extensions import TypedDict
 
 import corvo
 from corvo._core.payload import Codec
+from corvo.command import CommandError, find_jobs
+from corvo.steps.results import codec_for
 from corvo.testing import recorder
 
 
@@ -227,10 +231,49 @@ def test_bytes_have_the_encoding_of_go(kind: Any) -> None:
     assert codec.decode('{"data":null}') == kind(data=b"")
     with pytest.raises(ValueError, match=r"payload\.data"):
         codec.decode('{"data":"not base64!"}')
+
+
+class Envelope(BaseModel):
+    inner: TextModel
+
+    @field_serializer("inner")
+    def _written(self, inner: TextModel) -> Any:
+        return inner
+
+
+@pytest.mark.parametrize("kind", [list[TextModel], Envelope])
+def test_plain_bytes_in_a_model_are_rejected_wherever_another_language_may_write_them(kind: Any) -> None:
+    for declare in (
+        lambda: corvo.define_job("q", kind),
+        lambda: corvo.define_job("q", int, kind),
+        lambda: codec_for(kind),
+    ):
+        with pytest.raises(TypeError, match=r"field data .* corvo\.Bytes"):
+            declare()
+
+
+def test_the_result_of_a_step_may_have_plain_bytes_that_are_text() -> None:
+    codec = codec_for(TextModel, keeps_times=True)
+    assert codec.decode(codec.checked(TextModel(data=b"text"))) == TextModel(data=b"text")
     with pytest.raises(ValueError, match=r"result\.data is binary data.* corvo\.Bytes"):
-        Codec(TextModel, "result").checked(TextModel(data=b"\xff"))
-    with pytest.raises(TypeError, match=r"field data .* corvo\.Bytes"):
-        corvo.define_job("q", list[TextModel])
+        codec.checked(TextModel(data=b"\xff"))
+
+
+def test_the_decorator_needs_parentheses() -> None:
+    def resize(size: int) -> None: ...
+
+    with pytest.raises(TypeError, match=r'@corvo\.job\("resize"\)'):
+        corvo.job(resize)  # type: ignore[call-overload]
+
+
+def test_a_decorator_above_corvo_job_does_not_hide_the_handler() -> None:
+    @wraps(corvo.job("q")(lambda: None))
+    def timed() -> None: ...
+
+    tasks = ModuleType("tasks")
+    vars(tasks)["timed"] = timed
+    with pytest.raises(CommandError, match=r"tasks\.timed .* above"):
+        find_jobs([tasks])
 
 
 @pytest.mark.parametrize(

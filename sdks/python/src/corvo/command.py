@@ -20,7 +20,7 @@ from argparse import ArgumentParser, ArgumentTypeError, Namespace, RawDescriptio
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from types import ModuleType
+from types import FunctionType, ModuleType
 from typing import Any, NoReturn
 
 from ._client.client import connect
@@ -229,9 +229,15 @@ def import_hook(path: str | None) -> Any:
 
 def find_jobs(modules: Iterable[ModuleType]) -> list[JobDefinition[Any, Any]]:
     """Returns the jobs with a handler that the modules define or import, each once."""
-    values = (value for module in modules for value in vars(module).values())
-    # `isinstance` would evaluate lazy proxies, such as Flask's `request`, and those can raise.
-    return list(dict.fromkeys(value for value in values if issubclass(type(value), JobDefinition) and value.handler))
+    jobs = []
+    for module in modules:
+        for name, value in vars(module).items():
+            # `isinstance` would evaluate lazy proxies, such as Flask's `request`, and those can raise.
+            if issubclass(type(value), JobDefinition) and value.handler:
+                jobs.append(value)
+            elif type(value) is FunctionType and isinstance(inspect.unwrap(value), JobDefinition):
+                raise CommandError(f"{module.__name__}.{name} has a decorator above @corvo.job. Move it below.")
+    return list(dict.fromkeys(jobs))
 
 
 def needs_supervisor(options: Namespace) -> bool:

@@ -30,6 +30,7 @@ test.each<[string, () => unknown]>([
   ['"concurency" of a worker. Did you mean "concurrency"?', () => new Worker(client, untyped({ concurency: 1 }))],
   ['Invalid order "fifo": use fair or strict.', () => new Worker(client, untyped({ order: "fifo" }))],
   ['Did you mean "handlerTimeoutMs"?', () => new Worker(client).handle("q", () => {}, untyped({ timeoutMs: 1 }))],
+  ['handler of queue "q" must be a function', () => new Worker(client).handle("q", undefined as never)],
   ['"wait" of fetch. Did you mean "waitMs"?', () => client.fetch(["q"], untyped({ wait: 0 }))],
   ['"fense" of ack. Did you mean "fence"?', () => client.ack("j", untyped({ fense: 1 }))],
   ['"retryAfter" of fail', () => client.fail("j", "e", untyped({ retryAfter: 1 }))],

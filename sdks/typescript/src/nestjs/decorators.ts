@@ -53,6 +53,7 @@ export function JobHandler(
 export function JobHandler(job: HandledJob, options: JobHandlerOptions = {}): DecoratorFor<unknown> {
   if (job === undefined)
     throw new TypeError("The job of @JobHandler is undefined. Pass a job, and check its file for a circular import.");
+  if (typeof options !== "object") throw new TypeError("@JobHandler needs parentheses. Write @JobHandler(job).");
   return decorator({ job, options });
 }
 

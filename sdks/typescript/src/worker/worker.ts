@@ -127,6 +127,7 @@ export class Worker {
     if (weight !== undefined && this.options.order === "strict")
       throw new RangeError(`A handler cannot have a weight if the worker's order is "strict". Remove one of them.`);
     const queue = typeof job === "string" ? checkedQueue(job) : "pattern" in job ? checkedPattern(job) : job.queue;
+    if (typeof handler !== "function") throw new TypeError(`The handler of queue "${queue}" must be a function.`);
     if (this.handlings.all.has(queue))
       throw new Error(`Queue "${queue}" already has a handler. A worker can have only one handler for each queue.`);
     if (this.handlings.all.size >= 10_000)

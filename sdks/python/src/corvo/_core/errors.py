@@ -271,3 +271,7 @@ def final(error: CorvoError) -> bool:
     """Whether a worker should stop retrying, because the server has rejected it permanently or the client is closed."""
     codes = ("invalid_argument", "unauthenticated", "permission_denied", "unimplemented")
     return error.code in codes or error.reason == "CANCELLED"
+
+
+class TextBytesError(TypeError):
+    """A declared type would take base64 text for binary data."""

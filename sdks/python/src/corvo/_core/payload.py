@@ -17,6 +17,7 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING, Annotated, Any, Generic, TypeVar, cast
 
 from .errors import error_of
+from .foreign_errors import is_about_binary_data
 
 if TYPE_CHECKING:
     from .typed_json import TypedJson
@@ -95,7 +96,7 @@ class Codec(Generic[T]):
     """Turns values of one type into JSON text and back."""
 
     def __init__(self, declared: Any, what: str, *, keeps_times: bool = False) -> None:
-        """With `keeps_times`, times are tagged, so that Python gets them back without a declared type."""
+        """`keeps_times` is for values that stay in Python. It tags times, so that they need no declared type."""
         self.what = what
         self.declared = declared
         self._keeps_times = keeps_times
@@ -109,7 +110,7 @@ class Codec(Generic[T]):
     def _typed(self) -> TypedJson:
         from .typed_json import TypedJson  # noqa: PLC0415
 
-        return TypedJson(self.declared, self.what)
+        return TypedJson(self.declared, self.what, stays_in_python=self._keeps_times)
 
     def checked(self, value: T) -> str:
         """Serializes a payload. Raises `ValueError`, with the field, unless `decode` would return the same value."""
@@ -118,7 +119,7 @@ class Codec(Generic[T]):
         try:
             text = self._typed.encode(value)
         except ValueError as error:
-            _reject_parts(value, self.what, _binary_problem if "utf-8" in str(error) else _value_problem)
+            _reject_parts(value, self.what, _binary_problem if is_about_binary_data(error) else _value_problem)
             raise ValueError(f"{self.what}: {error}") from None
         if _MASK in text:
             _reject_parts(value, self.what, _secret_problem)

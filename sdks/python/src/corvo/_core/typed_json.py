@@ -19,6 +19,8 @@ from pydantic_core import (
     core_schema,
 )
 
+from .errors import TextBytesError
+
 _SETTINGS: CoreConfig = {"strict": True, "ser_json_inf_nan": "constants"}
 """By default, pydantic would write NaN as null."""
 _LISTED_ERRORS_MAX = 5
@@ -28,7 +30,7 @@ _COLLECTIONS: dict[str, type] = {"list": list, "dict": dict, "set": set, "frozen
 class TypedJson:
     """Serializes and validates one type. `what` names the value in errors."""
 
-    def __init__(self, declared: Any, what: str) -> None:
+    def __init__(self, declared: Any, what: str, *, stays_in_python: bool) -> None:
         self._what = what
         try:
             adapter = TypeAdapter(declared)
@@ -39,7 +41,7 @@ class TypedJson:
         except PydanticUserError as error:
             raise TypeError(f"{what}: {declared} cannot be serialized as JSON. {error.message}") from None
         schema = _with_our_settings(adapter.core_schema)
-        if what == "payload":  # A result is often a library's model, which the application cannot change.
+        if not stays_in_python:
             _reject_text_bytes(schema)
         self._validator = SchemaValidator(schema, _SETTINGS)
         self._serializer = SchemaSerializer(schema, _SETTINGS)
@@ -98,19 +100,23 @@ def _empty_if_null(node: Any, kind: type) -> CoreSchema:
     )
 
 
-def _reject_text_bytes(node: Any, field: str = "") -> None:
+def _reject_text_bytes(node: Any, field: str = "", *, is_encoded: bool = False) -> None:
     """Rejects plain bytes in a model, because it would take the base64 text from Go for the data itself."""
     if type(node) in (list, tuple):
         for part in node:
-            _reject_text_bytes(part, field)
+            _reject_text_bytes(part, field, is_encoded=is_encoded)
     elif isinstance(node, dict) and not isinstance(node.get("type"), str):
         for name, part in node.items():
-            _reject_text_bytes(part, name)
-    elif isinstance(node, dict) and "serialization" not in node and "val_json_bytes" not in node.get("config", {}):
-        if node["type"] == "bytes":
+            _reject_text_bytes(part, name, is_encoded=is_encoded)
+    elif isinstance(node, dict):
+        # A model reads its fields in its own way, whatever the types around it do.
+        is_encoded = node["type"] != "model" and (is_encoded or "serialization" in node)
+        is_encoded = is_encoded or "val_json_bytes" in node.get("config", {})
+        if node["type"] == "bytes" and not is_encoded:
             remedy = "Declare it as corvo.Bytes, or set val_json_bytes in the model's configuration."
-            raise TypeError(f"payload: pydantic would treat the bytes in the field {field} as UTF-8 text. {remedy}")
-        _reject_text_bytes([part for key, part in node.items() if key not in ("default", "metadata")], field)
+            raise TextBytesError(f"pydantic would treat the bytes in the field {field} as UTF-8 text. {remedy}")
+        parts = [part for key, part in node.items() if key not in ("default", "metadata", "serialization")]
+        _reject_text_bytes(parts, field, is_encoded=is_encoded)
 
 
 def base64_schema(of_bytes: Any) -> CoreSchema:

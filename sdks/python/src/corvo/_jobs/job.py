@@ -16,6 +16,7 @@ from typing import Any, Generic, TypeVar, Union, Unpack, overload
 from corvo.v1 import worker_pb2 as pb
 
 from .._core.conversions import Duration, millis, queue_name, seconds
+from .._core.errors import TextBytesError
 from .._core.payload import MISSING, Codec
 from .._gen.flow_types import Flow
 from .cron import Cron
@@ -155,6 +156,8 @@ def result_codec(declared: Any) -> Codec[Any]:
     """A type that pydantic cannot describe counts as undeclared, because most results are never read."""
     try:
         return Codec(declared, "result")
+    except TextBytesError:
+        raise
     except TypeError:
         return Codec(Any, "result")
 

@@ -122,6 +122,9 @@ def job(
         TypeError: A type in the handler's signature has no JSON form, or its second parameter is not the job.
         ValueError: An option is out of range.
     """
+    if not isinstance(queue, str | Pattern | JobDefinition):
+        name = getattr(queue, "__name__", "emails")  # type: ignore[unreachable]
+        raise TypeError(f'corvo.job needs the name of a queue; write @corvo.job("{name}")')
 
     def handles(handler: Callable[..., Any]) -> JobDefinition[Any, Any]:
         payload, result, takes = signature_of(handler, sys._getframe(1).f_locals)
