@@ -23,6 +23,8 @@ export interface Head {
 const headBytesMax = 4096;
 /** Node reads longer bodies, chunk by chunk. */
 export const bodyBytesMax = 32 * 1024;
+/** The first byte of a TLS connection. */
+const tlsHandshake = 0x16;
 
 /**
  * Parses the head at the start of `bytes`. Returns `unfinished` if more bytes are needed, and `unusual` if Node's
@@ -31,7 +33,8 @@ export const bodyBytesMax = 32 * 1024;
  */
 export function readHead(bytes: Buffer): Head | "unfinished" | "unusual" {
   const end = bytes.indexOf("\r\n\r\n", 0, "latin1");
-  if (end < 0) return bytes.length > headBytesMax ? "unusual" : "unfinished";
+  // A client that tries TLS on a plain port waits for a response, and must learn of its mistake at once.
+  if (end < 0) return bytes.length > headBytesMax || bytes[0] === tlsHandshake ? "unusual" : "unfinished";
   if (end > headBytesMax) return "unusual";
   const text = bytes.toString("latin1", 0, end);
   const known = heads.get(text);
