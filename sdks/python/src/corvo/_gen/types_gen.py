@@ -3122,7 +3122,7 @@ class ErrorGroup:
         queue: The queue in which the errors occurred.
         words: The text that the errors have in common. It is the first line of the message, with
             placeholders for IDs, addresses, paths, quoted strings and long numbers.
-        sample: The original message of the group's first error, truncated to 500 characters.
+        sample: The original message of the group's latest error, truncated to 500 characters.
         failures: The number of attempts that failed with this error.
         dead: The number of jobs that moved to the `dead` state with this error.
         first_at: When the error first occurred.
