@@ -62,7 +62,7 @@ describe("a namespace in shard 2", () => {
     expect((await acme.post(`jobs/${id}/move`, { queue: "moved" })).status).toBe(200);
     for (const job of [
       { queue: "unique", unique_key: "u" },
-      { queue: "elsewhere", idempotency_key: "i" },
+      { queue: "unique", idempotency_key: "i" },
     ])
       expect((await acme.post("enqueue", job)).json.job_id).toBe(id);
     expect(await complete(acme, "moved")).toBe(id);

@@ -90,7 +90,8 @@ describe.each(allLayouts)("$name", (layout) => {
       (await who.post("enqueue", { queue, idempotency_key })).json.job_id;
     expect(await add(scoped, "s1", "a")).not.toBe(await add(acme, "s2", "a"));
     const first = await acme.add("s1", { idempotency_key: "b" });
-    expect(await add(scoped, "s2", "b")).toBe(first);
+    expect(await add(scoped, "s1", "b")).toBe(first);
+    expect((await scoped.post("enqueue", { queue: "s2", idempotency_key: "b" })).json.reason).toBe("ALREADY_EXISTS");
     expect(await beta.add("s1", { idempotency_key: "b" })).not.toBe(first);
   });
 

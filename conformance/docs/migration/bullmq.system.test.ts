@@ -440,7 +440,7 @@ compare("an idempotency key outlasts its job by a limited time", ["`jobId` that 
   await advance(day - minute);
   await add(2);
   both(await bullTake(), await corvoTake(), []);
-  expect((await corvo.enqueue("other", 2, { idempotencyKey: "k" })).duplicate).toBe(true);
+  await expect(corvo.enqueue("other", 2, { idempotencyKey: "k" })).rejects.toMatchObject({ reason: "ALREADY_EXISTS" });
   await advance(2 * hour);
   await add(3);
   await advance(3 * day);

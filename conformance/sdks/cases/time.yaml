@@ -89,7 +89,7 @@
 
 - name: a schedule skips a time while its last job has not ended
   steps:
-    - schedules.put: { name: =s, cron: "@every 1m", queue: =q, payload: 1 }
+    - schedules.put: { name: =s, cron: "@every 1m", queue: =q, payload: 1, overlap: skip }
     - advance: 180000
     - fetch: { queues: [=q], count: 9, waitMs: 0 }
       gives: { jobs: [{ payload: 1 }] }

@@ -76,14 +76,14 @@ it("adds, runs, pauses, resumes and deletes a schedule", async () => {
     Payload: '{"a":1}',
   };
   for (const [name, text] of Object.entries(typed)) await dialog.getByRole("textbox", { name }).fill(text);
-  await dialog.getByRole("combobox").selectOption("allow");
+  await dialog.getByRole("combobox").selectOption("skip");
   await dialog.getByText(/^Next runs in UTC: (29 Feb( \d{4})?, )?03:00 · 29 Feb \d{4}, 03:00/).waitFor();
   await expectAccessible(page);
   await dialog.getByRole("button", { name: "Add schedule" }).click();
   await dialog.waitFor({ state: "detached" });
   const job = { queue: "reports", payload: { a: 1 } };
   expect(await schedules()).toMatchObject([
-    { cron: typed["Cron expression"], timezone: "Asia/Tokyo", overlap: "allow", job },
+    { cron: typed["Cron expression"], timezone: "Asia/Tokyo", overlap: "skip", job },
   ]);
   await choose(page, "leap", "Run now");
   await page.getByRole("status").getByText("Enqueued a job for leap").waitFor();

@@ -138,7 +138,7 @@ const table = {
    * retry.
    */
   REQUEST_ID_REUSED: { code: "invalid_argument", status: 409, restCode: "REQUEST_ID_REUSED" },
-  /** The name or unique key is already in use. Choose a different name or key, or use the existing object. */
+  /** The name or key is already in use. Choose a different name or key, or use the existing object. */
   ALREADY_EXISTS: { code: "already_exists", status: 409, restCode: "CONFLICT" },
   // With resource_exhausted, clients of Corvo 0.3 would assume overload and send the payload again.
   /**

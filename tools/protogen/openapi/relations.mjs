@@ -54,7 +54,8 @@ const neverMerged = { flow: { not: flowWithMode(...mergingModes) } };
 const mergeable = {
   ...dependent,
   ...every("agent chain scheduled_at", { type: "null" }),
-  ...every("batch_id unique_key callback_url creator", { enum: ["", null] }),
+  ...every("batch_id unique_key callback_url creator expire_after", { enum: ["", null] }),
+  expire_after_ms: zero,
 };
 const sequenceModes = [
   whenMode(mergingModes, { properties: mergeable }),
