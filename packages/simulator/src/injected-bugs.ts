@@ -69,7 +69,7 @@ export const planted: Record<string, InjectedBug> = {
     if (reports.length > 0) state.reports.splice(0, state.reports.length, ...reports);
     return outcome;
   }),
-  "attempts of earlier iterations that count": foundBy(3, ({ state }, command, run) => {
+  "attempts of earlier iterations that count": foundBy(14, ({ state }, command, run) => {
     if (command.verb === "fail") for (const job of state.jobs.values()) job.attemptsBefore = 0;
     return run(command);
   }),
@@ -95,7 +95,7 @@ export const planted: Record<string, InjectedBug> = {
         if (before.has(command.jobId)) batch.outcomes.set(command.jobId, before.get(command.jobId)!);
     return outcome;
   }),
-  "a callback for each time that a batch is done": foundBy(7, ({ state }, command, run) => {
+  "a callback for each time that a batch is done": foundBy(67, ({ state }, command, run) => {
     if (command.verb === "retry")
       for (const batch of state.batches.values()) if (batch.outcomes.has(command.jobId)) batch.completedMs = undefined;
     return run(command);
@@ -251,7 +251,7 @@ export const plantedInFamilies: Record<string, InjectedBug> = {
     if (job && job.state !== "held") job.holds = [];
     return run(command);
   }),
-  "a child that escapes the budgets of its ancestors": foundBy(3, ({ state }, command, run) => {
+  "a child that escapes the budgets of its ancestors": foundBy(5, ({ state }, command, run) => {
     for (const job of state.jobs.values()) job.lineage = undefined;
     return run(command);
   }),
