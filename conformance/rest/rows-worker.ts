@@ -16,6 +16,18 @@ export const workerRows: readonly Row[] = [
         answers: { job_id: "{id}", queue: "{queue}", payload: {}, attempt: 1, max_retries: 3, lease_duration: int },
       },
       {
+        what: "a job with the options of the worker's definition",
+        given: aJob,
+        body: { queues: ["{queue}"], job_defaults: [{ max_attempts: 1, time_limit_ms: 9000 }] },
+        status: 200,
+        answers: { job_id: "{id}", max_retries: 1, time_limit_ms: 9000 },
+      },
+      invalid(
+        "defaults that do not match the queues",
+        { queues: ["q"], job_defaults: [{}, {}] },
+        '"job_defaults" must have a single entry, or one for each of "queues".',
+      ),
+      {
         what: "nothing within the wait",
         given: aQueue,
         body: { queues: ["{queue}"], timeout: 1 },

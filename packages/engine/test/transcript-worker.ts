@@ -57,6 +57,7 @@ export function workerLine(
   const fetcher = {
     stopGraceMs: args.has("grace") ? Number(args.get("grace")) : undefined,
     queues: list(args.get("queue")),
+    jobDefaults: list(args.get("defaults")).map((word) => requestOf(fields(`:${word}`), names)),
     workerId: args.get("worker"),
     hostname: args.get("host"),
     leaseDuration: Number(args.get("lease") ?? 0),

@@ -2,8 +2,9 @@
 // request for one job, a request for a batch of jobs, or part of a `LifecycleStreamRequest`, which is called a frame.
 
 import type { QueueSelection } from "@corvo/engine";
-import { putInt32, putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { putBytes, putInt32, putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import {
+  encodeReleaseRequest,
   FetchBatchJobReader,
   FetchBatchRequestReader,
   FetchBatchRequestTag,
@@ -15,12 +16,14 @@ import {
   LifecycleStreamRequestTag,
   LifecycleStreamResponseReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { rangeIs, textOf, Verb } from "@corvo/protocol";
+import { commandFlags, rangeIs, textOf, Verb } from "@corvo/protocol";
 import type { Command, Reply } from "./commands.js";
+import { internalCommand } from "./internal-commands.js";
 
 const single = new FetchRequestReader();
 const batch = new FetchBatchRequestReader();
 const frame = new LifecycleStreamRequestReader();
+const noDefaults = new Uint8Array(0);
 
 /** Returns a key that is the same for a fetch and all its retries, or undefined if the fetch has no request ID. */
 export function requestKeyOf({ verb, namespace, requestHash, body }: Command): string | undefined {
@@ -53,8 +56,12 @@ export function withCount(command: Command, count: number): Command {
   return { ...command, body: w.view() };
 }
 
-/** Returns a copy of a fetch with these queues added. The copy keeps the original request's hash. */
-export function withQueues(command: Command, queues: readonly string[]): Command {
+/** Returns a copy of a fetch with these queues and their defaults added. It keeps the original request's hash. */
+export function withQueues(
+  command: Command,
+  queues: readonly string[],
+  jobDefaults: readonly (Uint8Array | undefined)[] = [],
+): Command {
   const { verb, body } = command;
   const tags =
     verb === Verb.LIFECYCLE ? LifecycleStreamRequestTag : verb === Verb.FETCH ? FetchRequestTag : FetchBatchRequestTag;
@@ -62,6 +69,7 @@ export function withQueues(command: Command, queues: readonly string[]): Command
   putRaw(w, body, 0, body.length);
   // The engine rejects a fetch without queues, so an empty list becomes the empty name, which matches no queue.
   for (const queue of queues.length > 0 ? queues : [""]) putText(w, tags.queues, queue);
+  if (jobDefaults.some(Boolean)) for (const one of jobDefaults) putBytes(w, tags.jobDefaults, one ?? noDefaults);
   return { ...command, body: w.view() };
 }
 
@@ -87,9 +95,13 @@ export function chooseQueues(
 ): ChosenFetch {
   const { verb, body } = command;
   const r = verb === Verb.FETCH ? { count: 1 } : (verb === Verb.LIFECYCLE ? frame : batch).read(body, 0, body.length);
-  const { queues, finish } = selection.choose(Math.max(1, "fetchCount" in r ? r.fetchCount : r.count), nowMs, arriving);
+  const { queues, jobDefaults, finish } = selection.choose(
+    Math.max(1, "fetchCount" in r ? r.fetchCount : r.count),
+    nowMs,
+    arriving,
+  );
   return {
-    command: withQueues(command, queues),
+    command: withQueues(command, queues, jobDefaults),
     queues,
     reporting: (reply) => ({
       respond(bytes, ...more) {
@@ -109,18 +121,41 @@ const batchResponse = new FetchBatchResponseReader();
 const frameResponse = new LifecycleStreamResponseReader();
 const job = new FetchBatchJobReader();
 
+/** Calls `visit` for each job in the response to a fetch. */
+function forEachJob(
+  verb: Verb,
+  response: Uint8Array,
+  visit: (job: FetchResponseReader | FetchBatchJobReader) => void,
+): void {
+  if (verb === Verb.FETCH) return visit(singleResponse.read(response, 0, response.length));
+  const r = (verb === Verb.LIFECYCLE ? frameResponse : batchResponse).read(response, 0, response.length);
+  for (let i = 0; i < r.jobsCount; i++) visit(job.read(response, r.jobsStart[i], r.jobsEnd[i]));
+}
+
+/** Returns the commands that put the jobs of a response back in their queues, in their old order and with their attempts. */
+export function releasesOf(verb: Verb, response: Uint8Array): Command[] {
+  const commands: Command[] = [];
+  forEachJob(verb, response, ({ jobIdStart, jobIdEnd, fence }) => {
+    const w = new Writer(128);
+    const jobId = textOf(response, jobIdStart, jobIdEnd);
+    encodeReleaseRequest(w, {
+      jobId,
+      fence,
+      reason: "the worker disconnected before it received the job",
+      unstarted: true,
+    });
+    commands.push({ ...internalCommand(Verb.RELEASE, w.view()), flags: commandFlags.allNamespaces });
+  });
+  return commands.reverse();
+}
+
 /** Counts the jobs in the response to a fetch, by queue. */
 function countByQueue(verb: Verb, response: Uint8Array): Map<string, number> {
   const counts = new Map<string, number>();
   let name = "";
-  const add = ({ queueStart, queueEnd }: FetchResponseReader | FetchBatchJobReader): void => {
+  forEachJob(verb, response, ({ queueStart, queueEnd }) => {
     if (!rangeIs(response, queueStart, queueEnd, name)) name = textOf(response, queueStart, queueEnd);
     counts.set(name, (counts.get(name) ?? 0) + 1);
-  };
-  if (verb === Verb.FETCH) add(singleResponse.read(response, 0, response.length));
-  else {
-    const r = (verb === Verb.LIFECYCLE ? frameResponse : batchResponse).read(response, 0, response.length);
-    for (let i = 0; i < r.jobsCount; i++) add(job.read(response, r.jobsStart[i], r.jobsEnd[i]));
-  }
+  });
   return counts;
 }

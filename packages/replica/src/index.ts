@@ -23,10 +23,10 @@ export { accessLost, type Command, notLeader, outcomeUnknown, type Reply } from 
 export { copiedContent } from "./copied-snapshots.js";
 export type { Calendar } from "./cron-scheduler.js";
 export { chooseQueues, withQueues } from "./fetch-request.js";
-export type { WaitingFetch } from "./fetch-waiters.js";
 export { internalCommand, type Purge, purgeCommand } from "./internal-commands.js";
 export { buildLevels, type Levels } from "./level.js";
 export { LogClock } from "./log-clock.js";
+export type { LongPoll } from "./long-polls.js";
 export { type OpenedReplica, openReplica } from "./open.js";
 export { type FinishedJob, JobDamaged } from "./repairing-reader.js";
 export { Replica } from "./replica.js";

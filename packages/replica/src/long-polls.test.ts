@@ -10,7 +10,7 @@ import {
 import { commandRule, EntryReader, requestHash, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { node } from "../test/fake-node.js";
-import type { FetchReply } from "./long-polls.js";
+import type { FetchReply, LongPoll } from "./long-polls.js";
 import type { ReplicaOptions } from "./replica-options.js";
 
 function leader(options?: Partial<ReplicaOptions>) {
@@ -24,15 +24,19 @@ function leader(options?: Partial<ReplicaOptions>) {
   const send: (...args: Parameters<typeof command>) => void = (...args) => void replica.call(command(...args));
   /** The number of jobs or the error that each fetch has got. */
   const got: Record<string, number | string> = {};
+  /** The fetches whose callers have disconnected. */
+  const gone = new Set<string>();
+  const polls: Record<string, LongPoll> = {};
   function fetch(name: string, { requestId = name, waitMs = 1000, namespace = "" } = {}): void {
     const asked = command(Verb.FETCH_BATCH, FetchBatchRequestSchema, { queues: ["q"], count: 5, requestId }, namespace);
     const reply: FetchReply = {
       respond: (_bytes, granted) => (got[name] = granted),
       reject: ({ reason }) => (got[name] = reason),
       none: () => (got[name] = 0),
+      isGone: () => gone.has(name),
     };
     const hashed = { ...asked, requestHash: requestHash(FetchBatchRequestSchema, asked.body) };
-    replica.fetch(hashed, [namespace ? `${namespace}::q` : "q"], waitMs, reply, () => {});
+    replica.fetch(hashed, [namespace ? `${namespace}::q` : "q"], waitMs, reply, (poll) => (polls[name] = poll));
   }
   const enqueue = (more = {}, namespace = "") =>
     send(Verb.ENQUEUE, EnqueueRequestSchema, { queue: "q", ...more }, namespace);
@@ -42,7 +46,7 @@ function leader(options?: Partial<ReplicaOptions>) {
     clock.endTurn();
     return core.log.map(({ data }) => new EntryReader().read(data).count);
   }
-  return { clock, replica, got, send, fetch, enqueue, commit };
+  return { clock, replica, got, gone, polls, send, fetch, enqueue, commit };
 }
 
 const jobs = Array(4).fill({ queue: "q" });
@@ -126,6 +130,55 @@ test.each([
   fetch("behind", { requestId: "same", waitMs: 0 });
   commit();
   expect(got).toEqual({ rival: 1, ahead: jobCount, behind: jobCount });
+});
+
+test("a fetch gets no job after its retry has ended without one", () => {
+  const { got, fetch, enqueue, commit } = leader();
+  fetch("first");
+  fetch("retry", { requestId: "first", waitMs: 0 });
+  fetch("next");
+  enqueue();
+  commit();
+  expect(got).toEqual({ first: 0, retry: 0, next: 1 });
+});
+
+test("a retry that is told to end gets the job that its first copy is about to lease", () => {
+  const { clock, got, polls, fetch, enqueue, commit } = leader();
+  fetch("first");
+  fetch("retry", { requestId: "first" });
+  enqueue();
+  clock.soon(() => polls.retry.end());
+  commit();
+  expect(got).toEqual({ first: 1, retry: 1 });
+});
+
+test("the job of a fetch whose caller has disconnected goes back with its only attempt", () => {
+  const { replica, got, gone, fetch, enqueue, commit } = leader();
+  enqueue({ maxRetries: 1 });
+  commit();
+  fetch("crashed");
+  gone.add("crashed");
+  commit();
+  expect(replica.engine.queues()[0]).toMatchObject({ pending: 1, active: 0 });
+  fetch("next");
+  commit();
+  expect(got.next).toBe(1);
+});
+
+test.each([
+  ["has received it", "retry", true],
+  ["is behind it in the log", "first", false],
+  ["is ahead of it in the log", "retry", false],
+])("a disconnected fetch leaves its job leased if another copy %s", (_name, disconnected, isApart) => {
+  const { replica, gone, fetch, enqueue, commit } = leader();
+  enqueue();
+  commit();
+  gone.add(disconnected);
+  fetch("first");
+  if (isApart) commit();
+  fetch("retry", { requestId: "first" });
+  commit();
+  expect(replica.engine.queues()[0]).toMatchObject({ pending: 0, active: 1 });
 });
 
 test("a fetch that waits for another copy tells its worker to retry if the node has lost its leadership", () => {

@@ -4,7 +4,7 @@ import type { Engine } from "@corvo/engine";
 import { isRefusal, type Refusal } from "@corvo/protocol";
 import type { Command, Reply } from "./commands.js";
 import type { FetchPermits } from "./fetch-permits.js";
-import { type ChosenFetch, chooseQueues, freeSlotsOf, requestKeyOf, withCount } from "./fetch-request.js";
+import { type ChosenFetch, chooseQueues, freeSlotsOf, releasesOf, requestKeyOf, withCount } from "./fetch-request.js";
 import type { FetchQueues, FetchWaiters, WaitingFetch, Wake } from "./fetch-waiters.js";
 import { FetchWaker } from "./fetch-waker.js";
 import type { LogClock } from "./log-clock.js";
@@ -12,6 +12,8 @@ import type { LogClock } from "./log-clock.js";
 /** What long polls need from the replica. */
 interface Host {
   submit(command: Command, reply: Reply): void;
+  /** Logs one of the leader's own commands, ahead of all commands that are submitted later. */
+  propose(command: Command): void;
   /** Returns the error for commands if the replica is not serving. */
   notServing(): Refusal | undefined;
   /** Counts a fetch that was rejected because its queue has too many. */
@@ -24,6 +26,14 @@ export interface FetchReply extends Reply {
   none(): void;
   /** Called before the fetch continues after waiting. It may cancel the fetch. */
   beforeWake?: () => void;
+  /** Reports whether the caller has disconnected, so that no response can reach it. */
+  isGone?: () => boolean;
+}
+
+/** A handle to a fetch that is waiting. */
+export interface LongPoll extends WaitingFetch {
+  /** Ends the wait as its deadline would, unless the fetch is already on its way to the log. */
+  end(): void;
 }
 
 /**
@@ -32,6 +42,8 @@ export interface FetchReply extends Reply {
  */
 interface SubmittedCopies {
   count: number;
+  /** Whether there has been more than one copy, so that any of them may have delivered the jobs. */
+  isRepeated: boolean;
   /** Each function is called once, as soon as one of these copies has leased jobs or all of them have finished. */
   listeners: ((hasLeased: boolean) => void)[];
 }
@@ -41,11 +53,11 @@ export class LongPolls {
   private readonly waker: FetchWaker;
   /**
    * The waiting fetches that have a request ID, by `requestKeyOf`. A fetch and its retries are copies with the same
-   * key. Each function wakes one copy, so that it can get the response that another copy has received.
+   * key. Each function wakes one copy, so that it ends as another copy has: with its jobs, or without any.
    */
-  private readonly copies = new Map<string, Set<() => void>>();
+  private readonly copies = new Map<string | undefined, Set<(hasLeased: boolean) => void>>();
   /** The submitted copies of each fetch that has a request ID, by `requestKeyOf`. */
-  private readonly submitted = new Map<string, SubmittedCopies>();
+  private readonly submitted = new Map<string | undefined, SubmittedCopies>();
   private ended = false;
 
   constructor(
@@ -68,7 +80,7 @@ export class LongPolls {
     wanted: FetchQueues,
     waitMs: number,
     reply: FetchReply,
-    onSleep: (waiting: WaitingFetch) => void,
+    onSleep: (waiting: LongPoll) => void,
   ): void {
     const untilMs = this.clock.monotonicMs() + waitMs;
     const own = { ...command, body: command.body.slice() };
@@ -87,7 +99,7 @@ export class LongPolls {
           return;
         }
         reply.respond(bytes, granted);
-        this.wakeCopies(key);
+        this.wakeCopies(key, true);
         // A fetch that was not woken for a job has not taken another fetch's wake-up, so it has none to pass on.
         if (mayBeRepeated) return;
         if (isSelection || queues.length > 1) this.passOn(watched());
@@ -109,7 +121,7 @@ export class LongPolls {
       } = this.choose(share === undefined ? own : withCount(own, share), wanted);
       const hasJobs = isEarly || (isSelection ? queues.length : this.available(queues)) > 0;
       if (hasJobs || this.mayBeRemembered(own, key))
-        return this.submit(chosen, key, queues, reporting({ respond, reject: rejected }));
+        return this.submit(chosen, key, queues, reporting({ respond, reject: rejected }), reply.isGone);
       const budget = !isSelection && this.engine.refusesFetch(queues, this.clock.nowMs());
       if (budget) rejected(budget);
       else sleep(last);
@@ -122,14 +134,18 @@ export class LongPolls {
       if (refusal !== undefined) return reply.reject(refusal);
       this.waker.watchThrottles(watched());
       const wait = (wake: Wake) => this.waiters.sleep(wanted, leftMs, wake, reply.beforeWake, freeSlotsOf(own), place);
-      const copyGranted = (): void => attempt(false, undefined, undefined, true);
-      onSleep(key === undefined ? wait(attempt) : this.waitAsCopy(key, wait, attempt, copyGranted));
+      const copyEnded = (hasLeased: boolean) => (hasLeased ? attempt(false, undefined, undefined, true) : reply.none());
+      const { cancel } = key === undefined ? wait(attempt) : this.waitAsCopy(key, wait, attempt, copyEnded);
+      onSleep({ cancel, end: () => void (cancel() && endWithoutJobs()) });
     };
     // Another copy of this fetch may still be in the log. If it leases jobs, this copy must return them too, because the
-    // worker listens to only one copy.
+    // worker listens to only one copy. For the same reason, no copy may go on waiting after this one has ended.
     const endWithoutJobs = (): void => {
-      const others = key === undefined ? undefined : this.submitted.get(key);
-      if (others === undefined) return reply.none();
+      const others = this.submitted.get(key);
+      if (others === undefined) {
+        this.wakeCopies(key, false);
+        return reply.none();
+      }
       others.listeners.push((hasLeased) => {
         // If the other copy has leased jobs, another attempt returns the same jobs. If this node has stopped serving, the
         // attempt is rejected, which makes the worker retry in case a new leader commits the other copy.
@@ -138,6 +154,11 @@ export class LongPolls {
       });
     };
     attempt(waitMs <= 0, undefined, undefined, true);
+  }
+
+  /** Executes a command that fetches besides other work, and therefore does not wait for jobs. */
+  fetchAtOnce(command: Command, reply: Reply, isGone: () => boolean): void {
+    this.host.submit(command, this.counted(command, requestKeyOf(command), reply, isGone));
   }
 
   private choose(command: Command, queues: FetchQueues): ChosenFetch {
@@ -183,23 +204,36 @@ export class LongPolls {
    * Reports whether an earlier copy of this fetch has leased jobs, or may be about to. A retried fetch must get the
    * same response, so it goes into the log even if no job is available.
    */
-  private mayBeRemembered({ verb, namespace, body }: Command, key: string | undefined): boolean {
+  mayBeRemembered(command: Command, key = requestKeyOf(command)): boolean {
+    const { verb, namespace, body } = command;
     return key !== undefined && (this.submitted.has(key) || this.engine.remembers(verb, namespace, body));
   }
 
-  private submit(command: Command, key: string | undefined, queues: readonly string[], reply: Reply): void {
+  private submit(
+    command: Command,
+    key: string | undefined,
+    queues: readonly string[],
+    reply: Reply,
+    isGone?: () => boolean,
+  ): void {
     const permitted = this.permits === undefined ? reply : this.permits.take(queues[0] ?? "", reply);
-    if (!isRefusal(permitted))
-      return this.host.submit(command, key === undefined ? permitted : this.counted(key, permitted));
+    if (!isRefusal(permitted)) return this.host.submit(command, this.counted(command, key, permitted, isGone));
     this.host.overloaded();
     reply.reject(permitted);
   }
 
-  /** Counts a fetch as submitted until the returned reply is called, and then informs the copies that wait for it. */
-  private counted(key: string, reply: Reply): Reply {
-    const copies = this.submitted.get(key) ?? { count: 0, listeners: [] };
-    this.submitted.set(key, copies);
+  /**
+   * Counts a fetch as submitted until the returned reply is called, and then informs the copies that wait for it.
+   *
+   * If its caller has disconnected by then, and it has no other copy, no worker can have its jobs. They are released, so
+   * that they lose no attempt. A later copy follows the releases in the log, and gets none of these jobs.
+   */
+  private counted(command: Command, key: string | undefined, reply: Reply, isGone?: () => boolean): Reply {
+    const copies = this.submitted.get(key) ?? { count: 0, isRepeated: false, listeners: [] };
+    copies.isRepeated = this.mayBeRemembered(command, key);
+    if (key !== undefined) this.submitted.set(key, copies);
     copies.count++;
+    const { verb } = command;
     const finish = (hasLeased: boolean, sendReply: () => void): void => {
       if (--copies.count === 0) this.submitted.delete(key);
       const listeners = hasLeased || copies.count === 0 ? copies.listeners.splice(0) : [];
@@ -207,25 +241,29 @@ export class LongPolls {
       for (const listener of listeners) listener(hasLeased);
     };
     return {
-      respond: (bytes, granted) => finish(granted > 0, () => reply.respond(bytes, granted)),
+      respond: (bytes, granted) => {
+        if (granted > 0 && isGone?.() && !copies.isRepeated && !this.copies.has(key))
+          for (const release of releasesOf(verb, bytes)) this.host.propose(release);
+        finish(granted > 0, () => reply.respond(bytes, granted));
+      },
       reject: (refusal) => finish(false, () => reply.reject(refusal)),
     };
   }
 
   /**
    * Lets a fetch with a request ID wait. If a client retries a fetch whose connection broke without this node noticing,
-   * both copies wait, and the jobs go to the older one. `copyGranted` is then called instead of `wake` for the newer
-   * copy, so that it gets the same response.
+   * both copies wait, and the jobs go to the older one. `copyEnded` is called instead of `wake` when another copy
+   * has its response, so that this one gets the same.
    */
   private waitAsCopy(
     key: string,
     wait: (wake: Wake) => WaitingFetch,
     wake: Wake,
-    copyGranted: () => void,
+    copyEnded: (hasLeased: boolean) => void,
   ): WaitingFetch {
     const copies = this.copies.get(key) ?? new Set();
     const leave = (): void => {
-      if (copies.delete(granted) && copies.size === 0) this.copies.delete(key);
+      if (copies.delete(ended) && copies.size === 0) this.copies.delete(key);
     };
     const waiting = wait((...why) => {
       leave();
@@ -235,14 +273,14 @@ export class LongPolls {
       leave();
       return waiting.cancel();
     };
-    const granted = (): void => {
-      if (cancel()) copyGranted();
+    const ended = (hasLeased: boolean): void => {
+      if (cancel()) copyEnded(hasLeased);
     };
-    this.copies.set(key, copies.add(granted));
+    this.copies.set(key, copies.add(ended));
     return { cancel };
   }
 
-  private wakeCopies(key: string | undefined): void {
-    if (key !== undefined) for (const granted of [...(this.copies.get(key) ?? [])]) granted();
+  private wakeCopies(key: string | undefined, hasLeased: boolean): void {
+    for (const ended of [...(this.copies.get(key) ?? [])]) ended(hasLeased);
   }
 }

@@ -49,7 +49,7 @@ export class Replica {
   readonly level: Level;
   readonly pauses: Pauses;
   readonly waiters: FetchWaiters;
-  private readonly longPolls: LongPolls;
+  readonly longPolls: LongPolls;
   private readonly capacity: Capacity;
   private readonly lookups: LookupSubmitter;
   private readonly partialCommands: PartialCommands;
@@ -107,6 +107,7 @@ export class Replica {
     const permits = options.fetchesInFlightMax ? new FetchPermits(options.fetchesInFlightMax) : undefined;
     this.longPolls = new LongPolls(engine, this.waiters, clock, permits, {
       submit: (command, reply) => this.submit(command, reply),
+      propose: (command) => this.proposeRelease(command),
       notServing: () => this.notServing(),
       overloaded: () => {
         this.counters.overloaded++;
@@ -496,13 +497,16 @@ export class Replica {
   /** Ends the leases of jobs whose values could not be read, and loads the values of the next jobs. */
   private afterFetches(): void {
     for (const job of this.engine.takeUndelivered()) {
-      // This command bypasses `add`, so that a transfer of leadership cannot hold it. The job would otherwise lose an
-      // attempt.
-      if (this.leadership.isConfirmed) this.gather(commandForUndelivered(job, this.archive), undefined);
+      this.proposeRelease(commandForUndelivered(job, this.archive));
       this.options.onUndelivered?.(job.problem);
     }
     const ahead = this.engine.takeValuesAhead();
     if (ahead.length > 0) void this.archive.warm(ahead);
+  }
+
+  /** This bypasses `add`, so that a transfer of leadership cannot hold it. The job would otherwise lose an attempt. */
+  private proposeRelease(command: Command): void {
+    if (this.leadership.isConfirmed) this.gather(command, undefined);
   }
 
   private tick(): void {

@@ -221,7 +221,8 @@ export class Invariants {
       key,
       keyMs,
       tags: tags ?? "",
-      max: Math.max(1, maxRetries ?? 3),
+      // Without a number from the producer, the first lease tells it.
+      max: maxRetries === undefined ? 0 : Math.max(1, maxRetries),
       dueMs: scheduledAtMs ?? (delayMs && !merges ? this.#nowMs + delayMs : 0),
       delayed: scheduledAtMs === undefined,
     });

@@ -121,6 +121,8 @@ export function randomFrom(rng: Rng): FetchFrom {
     hostname: rng.pick(["host1", ""]),
     leaseDuration: rng.pick([0, -1, 1, 1, 2, 60, 100, 86_400]),
   };
+  if (from.workerId === "w1" && from.leaseDuration === 100)
+    return { ...from, jobDefaults: [{ maxRetries: 2, retryBaseDelay: "1s", timeLimitMs: from.hostname ? 2_000 : 0 }] };
   return from.workerId === "w2" ? { ...from, stopGraceMs: 1_500 } : from;
 }
 

@@ -4,6 +4,7 @@ import type { ArchivePlace, JobRecord, QueueRecord, Reads } from "@corvo/engine"
 import { copiedOptionsToJson, jobStateNames, ValueUnreadable } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
+import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { decodeUtf8, formatJobId, jobIdSequences } from "@corvo/protocol";
 import { formats } from "@corvo/protocol/formats";
 import { ArchiveDamaged, type DamagedRange } from "@corvo/storage";
@@ -179,6 +180,8 @@ async function* archivedJobs(
   } while (wanted !== undefined);
 }
 
+const request = new EnqueueRequestReader();
+
 function jobText(job: JobRecord, reads: Reads): string {
   const json = (bytes: Uint8Array | undefined): string =>
     bytes === undefined || bytes.length === 0 ? "null" : decodeUtf8(bytes).trim();
@@ -189,7 +192,8 @@ function jobText(job: JobRecord, reads: Reads): string {
     state: jobStateNames[job.state],
     priority: job.priority,
     attempt: job.attempt,
-    max_retries: job.maxRetries,
+    // An import must leave the attempts to the worker's definition if the producer has.
+    max_retries: request.read(job.request).hasMaxRetries ? job.maxRetries : undefined,
     retry_backoff: job.retryBackoff,
     retry_base_delay_ms: job.retryBaseDelayMs,
     retry_max_delay_ms: job.retryMaxDelayMs,

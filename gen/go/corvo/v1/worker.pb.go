@@ -609,13 +609,14 @@ type JobOptions struct {
 	// The job's priority within its queue. From highest to lowest, the priorities are `critical`, `high`, `normal`, and
 	// the digits `3` to `9`. `low` means `5`. The default is `normal`, which also applies to unknown values.
 	Priority string `protobuf:"bytes,100,opt,name=priority,proto3" json:"priority,omitempty"`
-	// The maximum number of attempts, including the first attempt. The default is 3, and both 0 and 1 mean that the job
-	// is never retried. REST also accepts this field under the name `max_attempts`.
+	// The maximum number of attempts, including the first attempt. Both 0 and 1 mean that the job is never retried. The
+	// default is that of the worker's definition, or else 3. REST also accepts this field under the name
+	// `max_attempts`.
 	MaxRetries *int32 `protobuf:"varint,103,opt,name=max_retries,json=maxRetries,proto3,oneof" json:"max_retries,omitempty"`
 	// How the delay between attempts grows: `exponential`, `linear`, `fixed` or `none`. To keep jobs that failed together
 	// from retrying together, use `full_jitter` (a random delay up to the exponential delay) or `equal_jitter` (a random
 	// delay between half and all of the exponential delay). The default is `exponential`, which also applies to unknown
-	// values.
+	// values. With `auto`, the worker's definition decides, and otherwise `equal_jitter` applies.
 	RetryBackoff string `protobuf:"bytes,104,opt,name=retry_backoff,json=retryBackoff,proto3" json:"retry_backoff,omitempty"`
 	// The delay before the first retry, from which later delays are calculated, for example `5s` or `1m30s`. The default
 	// is `5s`.
@@ -793,13 +794,14 @@ type EnqueueRequest struct {
 	// How many seconds a completed job keeps its unique key, so that duplicates are still prevented. By default the key
 	// is released as soon as the job is completed.
 	UniquePeriod int64 `protobuf:"varint,102,opt,name=unique_period,json=uniquePeriod,proto3" json:"unique_period,omitempty"`
-	// The maximum number of attempts, including the first attempt. The default is 3, and both 0 and 1 mean that the job
-	// is never retried. REST also accepts this field under the name `max_attempts`.
+	// The maximum number of attempts, including the first attempt. Both 0 and 1 mean that the job is never retried. The
+	// default is that of the worker's definition, or else 3. REST also accepts this field under the name
+	// `max_attempts`.
 	MaxRetries *int32 `protobuf:"varint,103,opt,name=max_retries,json=maxRetries,proto3,oneof" json:"max_retries,omitempty"`
 	// How the delay between attempts grows: `exponential`, `linear`, `fixed` or `none`. To keep jobs that failed together
 	// from retrying together, use `full_jitter` (a random delay up to the exponential delay) or `equal_jitter` (a random
 	// delay between half and all of the exponential delay). The default is `exponential`, which also applies to unknown
-	// values.
+	// values. With `auto`, the worker's definition decides, and otherwise `equal_jitter` applies.
 	RetryBackoff string `protobuf:"bytes,104,opt,name=retry_backoff,json=retryBackoff,proto3" json:"retry_backoff,omitempty"`
 	// The delay before the first retry, from which later delays are calculated, for example `5s` or `1m30s`. The default
 	// is `5s`.
@@ -1613,8 +1615,9 @@ type EnqueueWebhookRequest struct {
 	// Prevents duplicate jobs. While a job with this key is unfinished, another request with the same key for the same
 	// queue returns the existing job.
 	UniqueKey string `protobuf:"bytes,4,opt,name=unique_key,json=uniqueKey,proto3" json:"unique_key,omitempty"`
-	// The maximum number of attempts, including the first attempt. The default is 3, and both 0 and 1 mean that the job
-	// is never retried. REST also accepts this field under the name `max_attempts`.
+	// The maximum number of attempts, including the first attempt. Both 0 and 1 mean that the job is never retried. The
+	// default is that of the worker's definition, or else 3. REST also accepts this field under the name
+	// `max_attempts`.
 	MaxRetries *int32 `protobuf:"varint,5,opt,name=max_retries,json=maxRetries,proto3,oneof" json:"max_retries,omitempty"`
 	// The earliest time at which the job may run. By default the job can run immediately.
 	ScheduledAt *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=scheduled_at,json=scheduledAt,proto3" json:"scheduled_at,omitempty"`
@@ -1822,7 +1825,10 @@ type FetchRequest struct {
 	Pattern string `protobuf:"bytes,113,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	// How many milliseconds a handler gets to end after the server has asked it to stop, for example at its time limit.
 	// The server then ends the lease, even if the worker renews it. It requires `worker_id`. The default is 30,000.
-	StopGraceMs   *uint32 `protobuf:"varint,115,opt,name=stop_grace_ms,json=stopGraceMs,proto3,oneof" json:"stop_grace_ms,omitempty"`
+	StopGraceMs *uint32 `protobuf:"varint,115,opt,name=stop_grace_ms,json=stopGraceMs,proto3,oneof" json:"stop_grace_ms,omitempty"`
+	// The options that a fetched job gets if its producer has left them unset. Send one entry for all queues, or one for
+	// each of `queues`, in the same order.
+	JobDefaults   []*JobDefaults `protobuf:"bytes,116,rep,name=job_defaults,json=jobDefaults,proto3" json:"job_defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1911,6 +1917,13 @@ func (x *FetchRequest) GetStopGraceMs() uint32 {
 		return *x.StopGraceMs
 	}
 	return 0
+}
+
+func (x *FetchRequest) GetJobDefaults() []*JobDefaults {
+	if x != nil {
+		return x.JobDefaults
+	}
+	return nil
 }
 
 // The result of `Fetch`.
@@ -2196,7 +2209,10 @@ type FetchBatchRequest struct {
 	Pattern string `protobuf:"bytes,113,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	// How many milliseconds a handler gets to end after the server has asked it to stop, for example at its time limit.
 	// The server then ends the lease, even if the worker renews it. It requires `worker_id`. The default is 30,000.
-	StopGraceMs   *uint32 `protobuf:"varint,115,opt,name=stop_grace_ms,json=stopGraceMs,proto3,oneof" json:"stop_grace_ms,omitempty"`
+	StopGraceMs *uint32 `protobuf:"varint,115,opt,name=stop_grace_ms,json=stopGraceMs,proto3,oneof" json:"stop_grace_ms,omitempty"`
+	// The options that a fetched job gets if its producer has left them unset. Send one entry for all queues, or one for
+	// each of `queues`, in the same order.
+	JobDefaults   []*JobDefaults `protobuf:"bytes,116,rep,name=job_defaults,json=jobDefaults,proto3" json:"job_defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2299,6 +2315,13 @@ func (x *FetchBatchRequest) GetStopGraceMs() uint32 {
 		return *x.StopGraceMs
 	}
 	return 0
+}
+
+func (x *FetchBatchRequest) GetJobDefaults() []*JobDefaults {
+	if x != nil {
+		return x.JobDefaults
+	}
+	return nil
 }
 
 // A job that has been leased to a worker.
@@ -3370,7 +3393,10 @@ type LifecycleStreamRequest struct {
 	QueueSetId string `protobuf:"bytes,114,opt,name=queue_set_id,json=queueSetId,proto3" json:"queue_set_id,omitempty"`
 	// How many milliseconds a handler gets to end after the server has asked it to stop, for example at its time limit.
 	// The server then ends the lease, even if the worker renews it. It requires `worker_id`. The default is 30,000.
-	StopGraceMs   *uint32 `protobuf:"varint,115,opt,name=stop_grace_ms,json=stopGraceMs,proto3,oneof" json:"stop_grace_ms,omitempty"`
+	StopGraceMs *uint32 `protobuf:"varint,115,opt,name=stop_grace_ms,json=stopGraceMs,proto3,oneof" json:"stop_grace_ms,omitempty"`
+	// The options that a fetched job gets if its producer has left them unset. Send one entry for all queues, or one for
+	// each of `queues`, in the same order.
+	JobDefaults   []*JobDefaults `protobuf:"bytes,116,rep,name=job_defaults,json=jobDefaults,proto3" json:"job_defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3517,6 +3543,13 @@ func (x *LifecycleStreamRequest) GetStopGraceMs() uint32 {
 	return 0
 }
 
+func (x *LifecycleStreamRequest) GetJobDefaults() []*JobDefaults {
+	if x != nil {
+		return x.JobDefaults
+	}
+	return nil
+}
+
 // A list of queue names and patterns to fetch jobs from. Use it if a worker has many queues or needs patterns. The
 // server decides which of the queues each job comes from.
 type QueueSet struct {
@@ -3586,7 +3619,9 @@ type QueueSelector struct {
 	// share of a queue with weight 1.
 	Weight uint32 `protobuf:"varint,3,opt,name=weight,proto3" json:"weight,omitempty"`
 	// Leaves out the queues to which this selector applies, even if a shorter pattern matches them.
-	Exclude       bool `protobuf:"varint,4,opt,name=exclude,proto3" json:"exclude,omitempty"`
+	Exclude bool `protobuf:"varint,4,opt,name=exclude,proto3" json:"exclude,omitempty"`
+	// The options that the jobs of the selected queues get if their producers have left them unset.
+	JobDefaults   *JobDefaults `protobuf:"bytes,5,opt,name=job_defaults,json=jobDefaults,proto3" json:"job_defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3649,6 +3684,97 @@ func (x *QueueSelector) GetExclude() bool {
 	return false
 }
 
+func (x *QueueSelector) GetJobDefaults() *JobDefaults {
+	if x != nil {
+		return x.JobDefaults
+	}
+	return nil
+}
+
+// The options with which a worker has defined the jobs of a queue. When a fetch reaches a job, each of them fills in
+// what the job's producer has left unset, and stays with the job. The fields work as they do in `EnqueueRequest`.
+type JobDefaults struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The maximum number of attempts, including the first attempt. REST also accepts this field under the name
+	// `max_attempts`.
+	MaxRetries *int32 `protobuf:"varint,1,opt,name=max_retries,json=maxRetries,proto3,oneof" json:"max_retries,omitempty"`
+	// How the delay between attempts grows: `exponential`, `linear`, `fixed`, `none`, `full_jitter` or `equal_jitter`.
+	RetryBackoff string `protobuf:"bytes,2,opt,name=retry_backoff,json=retryBackoff,proto3" json:"retry_backoff,omitempty"`
+	// The delay before the first retry, from which later delays are calculated, for example `5s` or `1m30s`.
+	RetryBaseDelay string `protobuf:"bytes,3,opt,name=retry_base_delay,json=retryBaseDelay,proto3" json:"retry_base_delay,omitempty"`
+	// The longest delay between two attempts, for example `1h`. `0s` means no limit.
+	RetryMaxDelay string `protobuf:"bytes,4,opt,name=retry_max_delay,json=retryMaxDelay,proto3" json:"retry_max_delay,omitempty"`
+	// The longest time in milliseconds that one attempt may run, up to a day.
+	TimeLimitMs   int64 `protobuf:"varint,5,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobDefaults) Reset() {
+	*x = JobDefaults{}
+	mi := &file_corvo_v1_worker_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobDefaults) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobDefaults) ProtoMessage() {}
+
+func (x *JobDefaults) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_worker_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobDefaults.ProtoReflect.Descriptor instead.
+func (*JobDefaults) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *JobDefaults) GetMaxRetries() int32 {
+	if x != nil && x.MaxRetries != nil {
+		return *x.MaxRetries
+	}
+	return 0
+}
+
+func (x *JobDefaults) GetRetryBackoff() string {
+	if x != nil {
+		return x.RetryBackoff
+	}
+	return ""
+}
+
+func (x *JobDefaults) GetRetryBaseDelay() string {
+	if x != nil {
+		return x.RetryBaseDelay
+	}
+	return ""
+}
+
+func (x *JobDefaults) GetRetryMaxDelay() string {
+	if x != nil {
+		return x.RetryMaxDelay
+	}
+	return ""
+}
+
+func (x *JobDefaults) GetTimeLimitMs() int64 {
+	if x != nil {
+		return x.TimeLimitMs
+	}
+	return 0
+}
+
 // A job to enqueue through `StreamLifecycle`. It has the same fields as `EnqueueRequest`.
 type LifecycleEnqueueItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3668,13 +3794,14 @@ type LifecycleEnqueueItem struct {
 	// How many seconds a completed job keeps its unique key, so that duplicates are still prevented. By default the key
 	// is released as soon as the job is completed.
 	UniquePeriod int64 `protobuf:"varint,102,opt,name=unique_period,json=uniquePeriod,proto3" json:"unique_period,omitempty"`
-	// The maximum number of attempts, including the first attempt. The default is 3, and both 0 and 1 mean that the job
-	// is never retried. REST also accepts this field under the name `max_attempts`.
+	// The maximum number of attempts, including the first attempt. Both 0 and 1 mean that the job is never retried. The
+	// default is that of the worker's definition, or else 3. REST also accepts this field under the name
+	// `max_attempts`.
 	MaxRetries *int32 `protobuf:"varint,103,opt,name=max_retries,json=maxRetries,proto3,oneof" json:"max_retries,omitempty"`
 	// How the delay between attempts grows: `exponential`, `linear`, `fixed` or `none`. To keep jobs that failed together
 	// from retrying together, use `full_jitter` (a random delay up to the exponential delay) or `equal_jitter` (a random
 	// delay between half and all of the exponential delay). The default is `exponential`, which also applies to unknown
-	// values.
+	// values. With `auto`, the worker's definition decides, and otherwise `equal_jitter` applies.
 	RetryBackoff string `protobuf:"bytes,104,opt,name=retry_backoff,json=retryBackoff,proto3" json:"retry_backoff,omitempty"`
 	// The delay before the first retry, from which later delays are calculated, for example `5s` or `1m30s`. The default
 	// is `5s`.
@@ -3778,7 +3905,7 @@ type LifecycleEnqueueItem struct {
 
 func (x *LifecycleEnqueueItem) Reset() {
 	*x = LifecycleEnqueueItem{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[28]
+	mi := &file_corvo_v1_worker_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3790,7 +3917,7 @@ func (x *LifecycleEnqueueItem) String() string {
 func (*LifecycleEnqueueItem) ProtoMessage() {}
 
 func (x *LifecycleEnqueueItem) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[28]
+	mi := &file_corvo_v1_worker_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3803,7 +3930,7 @@ func (x *LifecycleEnqueueItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LifecycleEnqueueItem.ProtoReflect.Descriptor instead.
 func (*LifecycleEnqueueItem) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{28}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *LifecycleEnqueueItem) GetQueue() string {
@@ -4124,7 +4251,7 @@ type LifecycleStreamResponse struct {
 
 func (x *LifecycleStreamResponse) Reset() {
 	*x = LifecycleStreamResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[29]
+	mi := &file_corvo_v1_worker_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4136,7 +4263,7 @@ func (x *LifecycleStreamResponse) String() string {
 func (*LifecycleStreamResponse) ProtoMessage() {}
 
 func (x *LifecycleStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[29]
+	mi := &file_corvo_v1_worker_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4149,7 +4276,7 @@ func (x *LifecycleStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LifecycleStreamResponse.ProtoReflect.Descriptor instead.
 func (*LifecycleStreamResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{29}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *LifecycleStreamResponse) GetRequestId() uint64 {
@@ -4278,7 +4405,7 @@ type FrameError struct {
 
 func (x *FrameError) Reset() {
 	*x = FrameError{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[30]
+	mi := &file_corvo_v1_worker_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4290,7 +4417,7 @@ func (x *FrameError) String() string {
 func (*FrameError) ProtoMessage() {}
 
 func (x *FrameError) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[30]
+	mi := &file_corvo_v1_worker_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4303,7 +4430,7 @@ func (x *FrameError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrameError.ProtoReflect.Descriptor instead.
 func (*FrameError) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{30}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *FrameError) GetCode() string {
@@ -4360,7 +4487,7 @@ type Undoing struct {
 
 func (x *Undoing) Reset() {
 	*x = Undoing{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[31]
+	mi := &file_corvo_v1_worker_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4372,7 +4499,7 @@ func (x *Undoing) String() string {
 func (*Undoing) ProtoMessage() {}
 
 func (x *Undoing) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[31]
+	mi := &file_corvo_v1_worker_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4385,7 +4512,7 @@ func (x *Undoing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Undoing.ProtoReflect.Descriptor instead.
 func (*Undoing) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{31}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Undoing) GetJobId() string {
@@ -4470,7 +4597,7 @@ type FailRequest struct {
 
 func (x *FailRequest) Reset() {
 	*x = FailRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[32]
+	mi := &file_corvo_v1_worker_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4482,7 +4609,7 @@ func (x *FailRequest) String() string {
 func (*FailRequest) ProtoMessage() {}
 
 func (x *FailRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[32]
+	mi := &file_corvo_v1_worker_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4495,7 +4622,7 @@ func (x *FailRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailRequest.ProtoReflect.Descriptor instead.
 func (*FailRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{32}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *FailRequest) GetJobId() string {
@@ -4612,7 +4739,7 @@ type FailResponse struct {
 
 func (x *FailResponse) Reset() {
 	*x = FailResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[33]
+	mi := &file_corvo_v1_worker_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4624,7 +4751,7 @@ func (x *FailResponse) String() string {
 func (*FailResponse) ProtoMessage() {}
 
 func (x *FailResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[33]
+	mi := &file_corvo_v1_worker_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4637,7 +4764,7 @@ func (x *FailResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailResponse.ProtoReflect.Descriptor instead.
 func (*FailResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{33}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *FailResponse) GetStatus() string {
@@ -4717,7 +4844,7 @@ type CommitRequest struct {
 
 func (x *CommitRequest) Reset() {
 	*x = CommitRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[34]
+	mi := &file_corvo_v1_worker_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4729,7 +4856,7 @@ func (x *CommitRequest) String() string {
 func (*CommitRequest) ProtoMessage() {}
 
 func (x *CommitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[34]
+	mi := &file_corvo_v1_worker_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4742,7 +4869,7 @@ func (x *CommitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitRequest.ProtoReflect.Descriptor instead.
 func (*CommitRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{34}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CommitRequest) GetJobId() string {
@@ -4882,7 +5009,7 @@ type CommitResponse struct {
 
 func (x *CommitResponse) Reset() {
 	*x = CommitResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[35]
+	mi := &file_corvo_v1_worker_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4894,7 +5021,7 @@ func (x *CommitResponse) String() string {
 func (*CommitResponse) ProtoMessage() {}
 
 func (x *CommitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[35]
+	mi := &file_corvo_v1_worker_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4907,7 +5034,7 @@ func (x *CommitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitResponse.ProtoReflect.Descriptor instead.
 func (*CommitResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{35}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CommitResponse) GetState() string {
@@ -4998,7 +5125,7 @@ type ReleaseRequest struct {
 
 func (x *ReleaseRequest) Reset() {
 	*x = ReleaseRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[36]
+	mi := &file_corvo_v1_worker_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5010,7 +5137,7 @@ func (x *ReleaseRequest) String() string {
 func (*ReleaseRequest) ProtoMessage() {}
 
 func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[36]
+	mi := &file_corvo_v1_worker_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5023,7 +5150,7 @@ func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{36}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ReleaseRequest) GetJobId() string {
@@ -5128,7 +5255,7 @@ type ReleaseResponse struct {
 
 func (x *ReleaseResponse) Reset() {
 	*x = ReleaseResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[37]
+	mi := &file_corvo_v1_worker_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5140,7 +5267,7 @@ func (x *ReleaseResponse) String() string {
 func (*ReleaseResponse) ProtoMessage() {}
 
 func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[37]
+	mi := &file_corvo_v1_worker_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5153,7 +5280,7 @@ func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{37}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ReleaseResponse) GetStatus() string {
@@ -5195,7 +5322,7 @@ type HeartbeatJobUpdate struct {
 
 func (x *HeartbeatJobUpdate) Reset() {
 	*x = HeartbeatJobUpdate{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[38]
+	mi := &file_corvo_v1_worker_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5207,7 +5334,7 @@ func (x *HeartbeatJobUpdate) String() string {
 func (*HeartbeatJobUpdate) ProtoMessage() {}
 
 func (x *HeartbeatJobUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[38]
+	mi := &file_corvo_v1_worker_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5220,7 +5347,7 @@ func (x *HeartbeatJobUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatJobUpdate.ProtoReflect.Descriptor instead.
 func (*HeartbeatJobUpdate) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{38}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *HeartbeatJobUpdate) GetProgressJson() string {
@@ -5313,7 +5440,7 @@ type WorkerFacts struct {
 
 func (x *WorkerFacts) Reset() {
 	*x = WorkerFacts{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[39]
+	mi := &file_corvo_v1_worker_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5325,7 +5452,7 @@ func (x *WorkerFacts) String() string {
 func (*WorkerFacts) ProtoMessage() {}
 
 func (x *WorkerFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[39]
+	mi := &file_corvo_v1_worker_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5338,7 +5465,7 @@ func (x *WorkerFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerFacts.ProtoReflect.Descriptor instead.
 func (*WorkerFacts) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{39}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *WorkerFacts) GetWorkerId() string {
@@ -5422,7 +5549,7 @@ type HeartbeatRequest struct {
 
 func (x *HeartbeatRequest) Reset() {
 	*x = HeartbeatRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[40]
+	mi := &file_corvo_v1_worker_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5434,7 +5561,7 @@ func (x *HeartbeatRequest) String() string {
 func (*HeartbeatRequest) ProtoMessage() {}
 
 func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[40]
+	mi := &file_corvo_v1_worker_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5447,7 +5574,7 @@ func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatRequest.ProtoReflect.Descriptor instead.
 func (*HeartbeatRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{40}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *HeartbeatRequest) GetJobs() map[string]*HeartbeatJobUpdate {
@@ -5499,7 +5626,7 @@ type HeartbeatJobResponse struct {
 
 func (x *HeartbeatJobResponse) Reset() {
 	*x = HeartbeatJobResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[41]
+	mi := &file_corvo_v1_worker_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5511,7 +5638,7 @@ func (x *HeartbeatJobResponse) String() string {
 func (*HeartbeatJobResponse) ProtoMessage() {}
 
 func (x *HeartbeatJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[41]
+	mi := &file_corvo_v1_worker_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5524,7 +5651,7 @@ func (x *HeartbeatJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatJobResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{41}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *HeartbeatJobResponse) GetStatus() string {
@@ -5586,7 +5713,7 @@ type HeartbeatResponse struct {
 
 func (x *HeartbeatResponse) Reset() {
 	*x = HeartbeatResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[42]
+	mi := &file_corvo_v1_worker_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5598,7 +5725,7 @@ func (x *HeartbeatResponse) String() string {
 func (*HeartbeatResponse) ProtoMessage() {}
 
 func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[42]
+	mi := &file_corvo_v1_worker_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5611,7 +5738,7 @@ func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{42}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *HeartbeatResponse) GetJobs() map[string]*HeartbeatJobResponse {
@@ -5655,7 +5782,7 @@ type SubscribeRequest struct {
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[43]
+	mi := &file_corvo_v1_worker_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5667,7 +5794,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[43]
+	mi := &file_corvo_v1_worker_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5680,7 +5807,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{43}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SubscribeRequest) GetQueues() []string {
@@ -5755,7 +5882,7 @@ type SubscribeEvent struct {
 
 func (x *SubscribeEvent) Reset() {
 	*x = SubscribeEvent{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[44]
+	mi := &file_corvo_v1_worker_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5767,7 +5894,7 @@ func (x *SubscribeEvent) String() string {
 func (*SubscribeEvent) ProtoMessage() {}
 
 func (x *SubscribeEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[44]
+	mi := &file_corvo_v1_worker_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5780,7 +5907,7 @@ func (x *SubscribeEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeEvent.ProtoReflect.Descriptor instead.
 func (*SubscribeEvent) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{44}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SubscribeEvent) GetSeq() uint64 {
@@ -5869,7 +5996,7 @@ type GetServerInfoRequest struct {
 
 func (x *GetServerInfoRequest) Reset() {
 	*x = GetServerInfoRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[45]
+	mi := &file_corvo_v1_worker_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5881,7 +6008,7 @@ func (x *GetServerInfoRequest) String() string {
 func (*GetServerInfoRequest) ProtoMessage() {}
 
 func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[45]
+	mi := &file_corvo_v1_worker_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5894,7 +6021,7 @@ func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoRequest.ProtoReflect.Descriptor instead.
 func (*GetServerInfoRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{45}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{46}
 }
 
 // A server's version and limits.
@@ -5919,7 +6046,7 @@ type GetServerInfoResponse struct {
 
 func (x *GetServerInfoResponse) Reset() {
 	*x = GetServerInfoResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[46]
+	mi := &file_corvo_v1_worker_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5931,7 +6058,7 @@ func (x *GetServerInfoResponse) String() string {
 func (*GetServerInfoResponse) ProtoMessage() {}
 
 func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[46]
+	mi := &file_corvo_v1_worker_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5944,7 +6071,7 @@ func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoResponse.ProtoReflect.Descriptor instead.
 func (*GetServerInfoResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{46}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *GetServerInfoResponse) GetServerVersion() string {
@@ -5999,7 +6126,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[47]
+	mi := &file_corvo_v1_worker_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6011,7 +6138,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[47]
+	mi := &file_corvo_v1_worker_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6024,7 +6151,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{47}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ErrorDetail) GetReason() string {
@@ -6061,7 +6188,7 @@ type JobBatch struct {
 
 func (x *JobBatch) Reset() {
 	*x = JobBatch{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[48]
+	mi := &file_corvo_v1_worker_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6073,7 +6200,7 @@ func (x *JobBatch) String() string {
 func (*JobBatch) ProtoMessage() {}
 
 func (x *JobBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[48]
+	mi := &file_corvo_v1_worker_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6086,7 +6213,7 @@ func (x *JobBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobBatch.ProtoReflect.Descriptor instead.
 func (*JobBatch) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{48}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *JobBatch) GetId() string {
@@ -6122,7 +6249,7 @@ type BatchCounts struct {
 
 func (x *BatchCounts) Reset() {
 	*x = BatchCounts{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[49]
+	mi := &file_corvo_v1_worker_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6134,7 +6261,7 @@ func (x *BatchCounts) String() string {
 func (*BatchCounts) ProtoMessage() {}
 
 func (x *BatchCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[49]
+	mi := &file_corvo_v1_worker_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6147,7 +6274,7 @@ func (x *BatchCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchCounts.ProtoReflect.Descriptor instead.
 func (*BatchCounts) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{49}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *BatchCounts) GetTotal() uint32 {
@@ -6215,14 +6342,14 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x05queue\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x05queue\x121\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\x0e\x8a\xb5\x18\n" +
 	"\b\x018\x01\xc8\x01\x01\xe8\x02\x01R\vpayloadJson\x12.\n" +
-	"\aoptions\x18d \x01(\v2\x14.corvo.v1.JobOptionsR\aoptions:\x06\x9a\xb5\x18\x02\b\x01\"\xe9\x06\n" +
+	"\aoptions\x18d \x01(\v2\x14.corvo.v1.JobOptionsR\aoptions:\x06\x9a\xb5\x18\x02\b\x01\"\xee\x06\n" +
 	"\n" +
 	"JobOptions\x12+\n" +
 	"\x05agent\x18\x03 \x01(\v2\x15.corvo.v1.AgentConfigR\x05agent\x12K\n" +
 	"\bpriority\x18d \x01(\tB/\x8a\xb5\x18+`@\xb2\x02&critical high normal low 3 4 5 6 7 8 9R\bpriority\x12B\n" +
 	"\vmax_retries\x18g \x01(\x05B\x1c\x8a\xb5\x18\x18y\x00\x00\x00\x00\x80\x84.A\xaa\x02\fmax_attemptsH\x00R\n" +
-	"maxRetries\x88\x01\x01\x12d\n" +
-	"\rretry_backoff\x18h \x01(\tB?\x8a\xb5\x18;`@\xb2\x026exponential linear fixed none full_jitter equal_jitterR\fretryBackoff\x121\n" +
+	"maxRetries\x88\x01\x01\x12i\n" +
+	"\rretry_backoff\x18h \x01(\tBD\x8a\xb5\x18@`@\xb2\x02;exponential linear fixed none full_jitter equal_jitter autoR\fretryBackoff\x121\n" +
 	"\x10retry_base_delay\x18i \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\x0eretryBaseDelay\x12/\n" +
 	"\x0fretry_max_delay\x18j \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\rretryMaxDelay\x12*\n" +
 	"\fexpire_after\x18l \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\vexpireAfter\x12(\n" +
@@ -6234,7 +6361,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x06\x8a\xb5\x18\x02P\x01R\x04flow\x12L\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B'\x8a\xb5\x18#2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
 	"time_limitR\vtimeLimitMsB\x0e\n" +
-	"\f_max_retries\"\x9d\x10\n" +
+	"\f_max_retries\"\xa2\x10\n" +
 	"\x0eEnqueueRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12.\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\vpayloadJson\x12+\n" +
@@ -6244,8 +6371,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"unique_key\x18e \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\tuniqueKey\x122\n" +
 	"\runique_period\x18f \x01(\x03B\r\x8a\xb5\x18\ty\x00\x00\x00\x00P(~AR\funiquePeriod\x12B\n" +
 	"\vmax_retries\x18g \x01(\x05B\x1c\x8a\xb5\x18\x18y\x00\x00\x00\x00\x80\x84.A\xaa\x02\fmax_attemptsH\x00R\n" +
-	"maxRetries\x88\x01\x01\x12d\n" +
-	"\rretry_backoff\x18h \x01(\tB?\x8a\xb5\x18;`@\xb2\x026exponential linear fixed none full_jitter equal_jitterR\fretryBackoff\x121\n" +
+	"maxRetries\x88\x01\x01\x12i\n" +
+	"\rretry_backoff\x18h \x01(\tBD\x8a\xb5\x18@`@\xb2\x02;exponential linear fixed none full_jitter equal_jitter autoR\fretryBackoff\x121\n" +
 	"\x10retry_base_delay\x18i \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\x0eretryBaseDelay\x12/\n" +
 	"\x0fretry_max_delay\x18j \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\rretryMaxDelay\x12=\n" +
 	"\fscheduled_at\x18k \x01(\v2\x1a.google.protobuf.TimestampR\vscheduledAt\x12*\n" +
@@ -6334,7 +6461,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1e\n" +
 	"\x06status\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12/\n" +
 	"\x0funique_existing\x18\x03 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x0euniqueExisting\x12#\n" +
-	"\tlog_index\x18d \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x81\x04\n" +
+	"\tlog_index\x18d \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xbb\x04\n" +
 	"\fFetchRequest\x12&\n" +
 	"\x06queues\x18\x01 \x03(\tB\x0e\x8a\xb5\x18\n" +
 	"hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
@@ -6345,7 +6472,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x95\x01\n" +
 	"\apattern\x18q \x01(\tB{\x8a\xb5\x18w`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12:\n" +
-	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x00R\vstopGraceMs\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\x10\n" +
+	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x00R\vstopGraceMs\x88\x01\x01\x128\n" +
+	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01B\x10\n" +
 	"\x0e_stop_grace_ms\"\x95\a\n" +
 	"\rFetchResponse\x12\x1c\n" +
 	"\x05found\x18\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x05found\x12\x1d\n" +
@@ -6373,7 +6501,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"unique_key\x18\x97\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\tuniqueKey\x121\n" +
 	"\x05batch\x18\x98\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\x05batch\x12\x1e\n" +
 	"\x06due_ms\x18\x99\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\x05dueMs\x12,\n" +
-	"\aundoing\x18\x8f\x01 \x01(\v2\x11.corvo.v1.UndoingR\aundoing:\x06\x9a\xb5\x18\x02\b\x01\"\xcf\x04\n" +
+	"\aundoing\x18\x8f\x01 \x01(\v2\x11.corvo.v1.UndoingR\aundoing:\x06\x9a\xb5\x18\x02\b\x01\"\x89\x05\n" +
 	"\x11FetchBatchRequest\x12&\n" +
 	"\x06queues\x18\x01 \x03(\tB\x0e\x8a\xb5\x18\n" +
 	"hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
@@ -6387,7 +6515,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x95\x01\n" +
 	"\apattern\x18q \x01(\tB{\x8a\xb5\x18w`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12:\n" +
-	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x01R\vstopGraceMs\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
+	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x01R\vstopGraceMs\x88\x01\x01\x128\n" +
+	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
 	"\v_free_slotsB\x10\n" +
 	"\x0e_stop_grace_ms\"\x95\a\n" +
 	"\rFetchBatchJob\x12\x1d\n" +
@@ -6485,7 +6614,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"r\n" +
 	"\x10AckBatchResponse\x12\x1c\n" +
 	"\x05acked\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05acked\x128\n" +
-	"\boutcomes\x18e \x03(\x0e2\x14.corvo.v1.AckOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\xd9\x05\n" +
+	"\boutcomes\x18e \x03(\x0e2\x14.corvo.v1.AckOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\x93\x06\n" +
 	"\x16LifecycleStreamRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\x04R\trequestId\x12\x16\n" +
@@ -6506,18 +6635,29 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\tqueue_set\x18q \x01(\v2\x12.corvo.v1.QueueSetR\bqueueSet\x12(\n" +
 	"\fqueue_set_id\x18r \x01(\tB\x06\x8a\xb5\x18\x02`@R\n" +
 	"queueSetId\x12:\n" +
-	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x02R\vstopGraceMs\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
+	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x02R\vstopGraceMs\x88\x01\x01\x128\n" +
+	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
 	"\v_free_slotsB\x0f\n" +
 	"\r_watch_leasesB\x10\n" +
 	"\x0e_stop_grace_ms\"a\n" +
 	"\bQueueSet\x125\n" +
 	"\tselectors\x18\x01 \x03(\v2\x17.corvo.v1.QueueSelectorR\tselectors\x12\x16\n" +
-	"\x06strict\x18\x02 \x01(\bR\x06strict:\x06\x9a\xb5\x18\x02\b\x01\"y\n" +
+	"\x06strict\x18\x02 \x01(\bR\x06strict:\x06\x9a\xb5\x18\x02\b\x01\"\xb3\x01\n" +
 	"\rQueueSelector\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x18\n" +
 	"\apattern\x18\x02 \x01(\tR\apattern\x12\x16\n" +
 	"\x06weight\x18\x03 \x01(\rR\x06weight\x12\x18\n" +
-	"\aexclude\x18\x04 \x01(\bR\aexclude:\x06\x9a\xb5\x18\x02\b\x01\"\xb8\r\n" +
+	"\aexclude\x18\x04 \x01(\bR\aexclude\x128\n" +
+	"\fjob_defaults\x18\x05 \x01(\v2\x15.corvo.v1.JobDefaultsR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01\"\xe0\x03\n" +
+	"\vJobDefaults\x12K\n" +
+	"\vmax_retries\x18\x01 \x01(\x05B%\x8a\xb5\x18!q\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x80\x84.A\xaa\x02\fmax_attemptsH\x00R\n" +
+	"maxRetries\x88\x01\x01\x12\xba\x01\n" +
+	"\rretry_backoff\x18\x02 \x01(\tB\x94\x01\x8a\xb5\x18\x8f\x01\x92\x016exponential|linear|fixed|none|full_jitter|equal_jitter\xaa\x01Sretry_backoff must be exponential, linear, fixed, none, full_jitter or equal_jitterR\fretryBackoff\x121\n" +
+	"\x10retry_base_delay\x18\x03 \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\x0eretryBaseDelay\x12/\n" +
+	"\x0fretry_max_delay\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\rretryMaxDelay\x12K\n" +
+	"\rtime_limit_ms\x18\x05 \x01(\x03B'\x8a\xb5\x18#2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
+	"time_limitR\vtimeLimitMs:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
+	"\f_max_retries\"\xb8\r\n" +
 	"\x14LifecycleEnqueueItem\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson\x12+\n" +
@@ -6833,7 +6973,7 @@ func file_corvo_v1_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
+var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
 var file_corvo_v1_worker_proto_goTypes = []any{
 	(EnqueueOutcome)(0),             // 0: corvo.v1.EnqueueOutcome
 	(AckOutcome)(0),                 // 1: corvo.v1.AckOutcome
@@ -6867,33 +7007,34 @@ var file_corvo_v1_worker_proto_goTypes = []any{
 	(*LifecycleStreamRequest)(nil),  // 29: corvo.v1.LifecycleStreamRequest
 	(*QueueSet)(nil),                // 30: corvo.v1.QueueSet
 	(*QueueSelector)(nil),           // 31: corvo.v1.QueueSelector
-	(*LifecycleEnqueueItem)(nil),    // 32: corvo.v1.LifecycleEnqueueItem
-	(*LifecycleStreamResponse)(nil), // 33: corvo.v1.LifecycleStreamResponse
-	(*FrameError)(nil),              // 34: corvo.v1.FrameError
-	(*Undoing)(nil),                 // 35: corvo.v1.Undoing
-	(*FailRequest)(nil),             // 36: corvo.v1.FailRequest
-	(*FailResponse)(nil),            // 37: corvo.v1.FailResponse
-	(*CommitRequest)(nil),           // 38: corvo.v1.CommitRequest
-	(*CommitResponse)(nil),          // 39: corvo.v1.CommitResponse
-	(*ReleaseRequest)(nil),          // 40: corvo.v1.ReleaseRequest
-	(*ReleaseResponse)(nil),         // 41: corvo.v1.ReleaseResponse
-	(*HeartbeatJobUpdate)(nil),      // 42: corvo.v1.HeartbeatJobUpdate
-	(*WorkerFacts)(nil),             // 43: corvo.v1.WorkerFacts
-	(*HeartbeatRequest)(nil),        // 44: corvo.v1.HeartbeatRequest
-	(*HeartbeatJobResponse)(nil),    // 45: corvo.v1.HeartbeatJobResponse
-	(*HeartbeatResponse)(nil),       // 46: corvo.v1.HeartbeatResponse
-	(*SubscribeRequest)(nil),        // 47: corvo.v1.SubscribeRequest
-	(*SubscribeEvent)(nil),          // 48: corvo.v1.SubscribeEvent
-	(*GetServerInfoRequest)(nil),    // 49: corvo.v1.GetServerInfoRequest
-	(*GetServerInfoResponse)(nil),   // 50: corvo.v1.GetServerInfoResponse
-	(*ErrorDetail)(nil),             // 51: corvo.v1.ErrorDetail
-	(*JobBatch)(nil),                // 52: corvo.v1.JobBatch
-	(*BatchCounts)(nil),             // 53: corvo.v1.BatchCounts
-	nil,                             // 54: corvo.v1.HeartbeatRequest.JobsEntry
-	nil,                             // 55: corvo.v1.HeartbeatResponse.JobsEntry
-	(*Flow)(nil),                    // 56: corvo.v1.Flow
-	(*timestamppb.Timestamp)(nil),   // 57: google.protobuf.Timestamp
-	(*LimitReport)(nil),             // 58: corvo.v1.LimitReport
+	(*JobDefaults)(nil),             // 32: corvo.v1.JobDefaults
+	(*LifecycleEnqueueItem)(nil),    // 33: corvo.v1.LifecycleEnqueueItem
+	(*LifecycleStreamResponse)(nil), // 34: corvo.v1.LifecycleStreamResponse
+	(*FrameError)(nil),              // 35: corvo.v1.FrameError
+	(*Undoing)(nil),                 // 36: corvo.v1.Undoing
+	(*FailRequest)(nil),             // 37: corvo.v1.FailRequest
+	(*FailResponse)(nil),            // 38: corvo.v1.FailResponse
+	(*CommitRequest)(nil),           // 39: corvo.v1.CommitRequest
+	(*CommitResponse)(nil),          // 40: corvo.v1.CommitResponse
+	(*ReleaseRequest)(nil),          // 41: corvo.v1.ReleaseRequest
+	(*ReleaseResponse)(nil),         // 42: corvo.v1.ReleaseResponse
+	(*HeartbeatJobUpdate)(nil),      // 43: corvo.v1.HeartbeatJobUpdate
+	(*WorkerFacts)(nil),             // 44: corvo.v1.WorkerFacts
+	(*HeartbeatRequest)(nil),        // 45: corvo.v1.HeartbeatRequest
+	(*HeartbeatJobResponse)(nil),    // 46: corvo.v1.HeartbeatJobResponse
+	(*HeartbeatResponse)(nil),       // 47: corvo.v1.HeartbeatResponse
+	(*SubscribeRequest)(nil),        // 48: corvo.v1.SubscribeRequest
+	(*SubscribeEvent)(nil),          // 49: corvo.v1.SubscribeEvent
+	(*GetServerInfoRequest)(nil),    // 50: corvo.v1.GetServerInfoRequest
+	(*GetServerInfoResponse)(nil),   // 51: corvo.v1.GetServerInfoResponse
+	(*ErrorDetail)(nil),             // 52: corvo.v1.ErrorDetail
+	(*JobBatch)(nil),                // 53: corvo.v1.JobBatch
+	(*BatchCounts)(nil),             // 54: corvo.v1.BatchCounts
+	nil,                             // 55: corvo.v1.HeartbeatRequest.JobsEntry
+	nil,                             // 56: corvo.v1.HeartbeatResponse.JobsEntry
+	(*Flow)(nil),                    // 57: corvo.v1.Flow
+	(*timestamppb.Timestamp)(nil),   // 58: google.protobuf.Timestamp
+	(*LimitReport)(nil),             // 59: corvo.v1.LimitReport
 }
 var file_corvo_v1_worker_proto_depIdxs = []int32{
 	7,  // 0: corvo.v1.Chain.steps:type_name -> corvo.v1.ChainStep
@@ -6901,103 +7042,107 @@ var file_corvo_v1_worker_proto_depIdxs = []int32{
 	7,  // 2: corvo.v1.Chain.on_exit:type_name -> corvo.v1.ChainStep
 	8,  // 3: corvo.v1.ChainStep.options:type_name -> corvo.v1.JobOptions
 	4,  // 4: corvo.v1.JobOptions.agent:type_name -> corvo.v1.AgentConfig
-	56, // 5: corvo.v1.JobOptions.flow:type_name -> corvo.v1.Flow
+	57, // 5: corvo.v1.JobOptions.flow:type_name -> corvo.v1.Flow
 	4,  // 6: corvo.v1.EnqueueRequest.agent:type_name -> corvo.v1.AgentConfig
-	57, // 7: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	52, // 8: corvo.v1.EnqueueRequest.callback_of:type_name -> corvo.v1.JobBatch
+	58, // 7: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	53, // 8: corvo.v1.EnqueueRequest.callback_of:type_name -> corvo.v1.JobBatch
 	6,  // 9: corvo.v1.EnqueueRequest.chain:type_name -> corvo.v1.Chain
-	56, // 10: corvo.v1.EnqueueRequest.flow:type_name -> corvo.v1.Flow
+	57, // 10: corvo.v1.EnqueueRequest.flow:type_name -> corvo.v1.Flow
 	14, // 11: corvo.v1.EnqueueResponse.job:type_name -> corvo.v1.EnqueuedJob
 	9,  // 12: corvo.v1.EnqueueBatchRequest.jobs:type_name -> corvo.v1.EnqueueRequest
 	12, // 13: corvo.v1.EnqueueBatchRequest.batch:type_name -> corvo.v1.BatchCallback
 	8,  // 14: corvo.v1.BatchCallback.callback_options:type_name -> corvo.v1.JobOptions
 	14, // 15: corvo.v1.EnqueueBatchResponse.jobs:type_name -> corvo.v1.EnqueuedJob
 	0,  // 16: corvo.v1.EnqueueBatchResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	57, // 17: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	5,  // 18: corvo.v1.FetchResponse.agent:type_name -> corvo.v1.AgentState
-	56, // 19: corvo.v1.FetchResponse.flow:type_name -> corvo.v1.Flow
-	52, // 20: corvo.v1.FetchResponse.batch:type_name -> corvo.v1.JobBatch
-	35, // 21: corvo.v1.FetchResponse.undoing:type_name -> corvo.v1.Undoing
-	5,  // 22: corvo.v1.FetchBatchJob.agent:type_name -> corvo.v1.AgentState
-	56, // 23: corvo.v1.FetchBatchJob.flow:type_name -> corvo.v1.Flow
-	52, // 24: corvo.v1.FetchBatchJob.batch:type_name -> corvo.v1.JobBatch
-	35, // 25: corvo.v1.FetchBatchJob.undoing:type_name -> corvo.v1.Undoing
-	20, // 26: corvo.v1.FetchBatchResponse.jobs:type_name -> corvo.v1.FetchBatchJob
-	22, // 27: corvo.v1.AckRequest.usage:type_name -> corvo.v1.UsageReport
-	24, // 28: corvo.v1.AckRequest.artifacts:type_name -> corvo.v1.JobArtifact
-	58, // 29: corvo.v1.AckRequest.limits:type_name -> corvo.v1.LimitReport
-	22, // 30: corvo.v1.AckBatchItem.usage:type_name -> corvo.v1.UsageReport
-	24, // 31: corvo.v1.AckBatchItem.artifacts:type_name -> corvo.v1.JobArtifact
-	58, // 32: corvo.v1.AckBatchItem.limits:type_name -> corvo.v1.LimitReport
-	26, // 33: corvo.v1.AckBatchRequest.items:type_name -> corvo.v1.AckBatchItem
-	1,  // 34: corvo.v1.AckBatchResponse.outcomes:type_name -> corvo.v1.AckOutcome
-	26, // 35: corvo.v1.LifecycleStreamRequest.acks:type_name -> corvo.v1.AckBatchItem
-	32, // 36: corvo.v1.LifecycleStreamRequest.enqueues:type_name -> corvo.v1.LifecycleEnqueueItem
-	30, // 37: corvo.v1.LifecycleStreamRequest.queue_set:type_name -> corvo.v1.QueueSet
-	31, // 38: corvo.v1.QueueSet.selectors:type_name -> corvo.v1.QueueSelector
-	4,  // 39: corvo.v1.LifecycleEnqueueItem.agent:type_name -> corvo.v1.AgentConfig
-	57, // 40: corvo.v1.LifecycleEnqueueItem.scheduled_at:type_name -> google.protobuf.Timestamp
-	52, // 41: corvo.v1.LifecycleEnqueueItem.callback_of:type_name -> corvo.v1.JobBatch
-	6,  // 42: corvo.v1.LifecycleEnqueueItem.chain:type_name -> corvo.v1.Chain
-	56, // 43: corvo.v1.LifecycleEnqueueItem.flow:type_name -> corvo.v1.Flow
-	20, // 44: corvo.v1.LifecycleStreamResponse.jobs:type_name -> corvo.v1.FetchBatchJob
-	1,  // 45: corvo.v1.LifecycleStreamResponse.outcomes:type_name -> corvo.v1.AckOutcome
-	0,  // 46: corvo.v1.LifecycleStreamResponse.enqueue_outcomes:type_name -> corvo.v1.EnqueueOutcome
-	34, // 47: corvo.v1.LifecycleStreamResponse.enqueue_errors:type_name -> corvo.v1.FrameError
-	34, // 48: corvo.v1.LifecycleStreamResponse.ack_errors:type_name -> corvo.v1.FrameError
-	34, // 49: corvo.v1.LifecycleStreamResponse.fetch_error:type_name -> corvo.v1.FrameError
-	34, // 50: corvo.v1.LifecycleStreamResponse.frame_error:type_name -> corvo.v1.FrameError
-	58, // 51: corvo.v1.FailRequest.limits:type_name -> corvo.v1.LimitReport
-	2,  // 52: corvo.v1.FailRequest.reason:type_name -> corvo.v1.FailureReason
-	57, // 53: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
-	22, // 54: corvo.v1.CommitRequest.usage:type_name -> corvo.v1.UsageReport
-	9,  // 55: corvo.v1.CommitRequest.jobs:type_name -> corvo.v1.EnqueueRequest
-	58, // 56: corvo.v1.CommitRequest.limits:type_name -> corvo.v1.LimitReport
-	0,  // 57: corvo.v1.CommitResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	58, // 58: corvo.v1.ReleaseRequest.limits:type_name -> corvo.v1.LimitReport
-	22, // 59: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
-	54, // 60: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
-	43, // 61: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
-	57, // 62: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	3,  // 63: corvo.v1.HeartbeatJobResponse.stop:type_name -> corvo.v1.StopCause
-	55, // 64: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
-	57, // 65: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	53, // 66: corvo.v1.JobBatch.counts:type_name -> corvo.v1.BatchCounts
-	42, // 67: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
-	45, // 68: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
-	9,  // 69: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
-	11, // 70: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
-	15, // 71: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
-	17, // 72: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
-	19, // 73: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
-	23, // 74: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
-	27, // 75: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
-	36, // 76: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
-	38, // 77: corvo.v1.WorkerService.Commit:input_type -> corvo.v1.CommitRequest
-	40, // 78: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
-	44, // 79: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
-	29, // 80: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
-	47, // 81: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
-	49, // 82: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
-	10, // 83: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
-	13, // 84: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
-	16, // 85: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
-	18, // 86: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
-	21, // 87: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
-	25, // 88: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
-	28, // 89: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
-	37, // 90: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
-	39, // 91: corvo.v1.WorkerService.Commit:output_type -> corvo.v1.CommitResponse
-	41, // 92: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
-	46, // 93: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
-	33, // 94: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
-	48, // 95: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
-	50, // 96: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
-	83, // [83:97] is the sub-list for method output_type
-	69, // [69:83] is the sub-list for method input_type
-	69, // [69:69] is the sub-list for extension type_name
-	69, // [69:69] is the sub-list for extension extendee
-	0,  // [0:69] is the sub-list for field type_name
+	58, // 17: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	32, // 18: corvo.v1.FetchRequest.job_defaults:type_name -> corvo.v1.JobDefaults
+	5,  // 19: corvo.v1.FetchResponse.agent:type_name -> corvo.v1.AgentState
+	57, // 20: corvo.v1.FetchResponse.flow:type_name -> corvo.v1.Flow
+	53, // 21: corvo.v1.FetchResponse.batch:type_name -> corvo.v1.JobBatch
+	36, // 22: corvo.v1.FetchResponse.undoing:type_name -> corvo.v1.Undoing
+	32, // 23: corvo.v1.FetchBatchRequest.job_defaults:type_name -> corvo.v1.JobDefaults
+	5,  // 24: corvo.v1.FetchBatchJob.agent:type_name -> corvo.v1.AgentState
+	57, // 25: corvo.v1.FetchBatchJob.flow:type_name -> corvo.v1.Flow
+	53, // 26: corvo.v1.FetchBatchJob.batch:type_name -> corvo.v1.JobBatch
+	36, // 27: corvo.v1.FetchBatchJob.undoing:type_name -> corvo.v1.Undoing
+	20, // 28: corvo.v1.FetchBatchResponse.jobs:type_name -> corvo.v1.FetchBatchJob
+	22, // 29: corvo.v1.AckRequest.usage:type_name -> corvo.v1.UsageReport
+	24, // 30: corvo.v1.AckRequest.artifacts:type_name -> corvo.v1.JobArtifact
+	59, // 31: corvo.v1.AckRequest.limits:type_name -> corvo.v1.LimitReport
+	22, // 32: corvo.v1.AckBatchItem.usage:type_name -> corvo.v1.UsageReport
+	24, // 33: corvo.v1.AckBatchItem.artifacts:type_name -> corvo.v1.JobArtifact
+	59, // 34: corvo.v1.AckBatchItem.limits:type_name -> corvo.v1.LimitReport
+	26, // 35: corvo.v1.AckBatchRequest.items:type_name -> corvo.v1.AckBatchItem
+	1,  // 36: corvo.v1.AckBatchResponse.outcomes:type_name -> corvo.v1.AckOutcome
+	26, // 37: corvo.v1.LifecycleStreamRequest.acks:type_name -> corvo.v1.AckBatchItem
+	33, // 38: corvo.v1.LifecycleStreamRequest.enqueues:type_name -> corvo.v1.LifecycleEnqueueItem
+	30, // 39: corvo.v1.LifecycleStreamRequest.queue_set:type_name -> corvo.v1.QueueSet
+	32, // 40: corvo.v1.LifecycleStreamRequest.job_defaults:type_name -> corvo.v1.JobDefaults
+	31, // 41: corvo.v1.QueueSet.selectors:type_name -> corvo.v1.QueueSelector
+	32, // 42: corvo.v1.QueueSelector.job_defaults:type_name -> corvo.v1.JobDefaults
+	4,  // 43: corvo.v1.LifecycleEnqueueItem.agent:type_name -> corvo.v1.AgentConfig
+	58, // 44: corvo.v1.LifecycleEnqueueItem.scheduled_at:type_name -> google.protobuf.Timestamp
+	53, // 45: corvo.v1.LifecycleEnqueueItem.callback_of:type_name -> corvo.v1.JobBatch
+	6,  // 46: corvo.v1.LifecycleEnqueueItem.chain:type_name -> corvo.v1.Chain
+	57, // 47: corvo.v1.LifecycleEnqueueItem.flow:type_name -> corvo.v1.Flow
+	20, // 48: corvo.v1.LifecycleStreamResponse.jobs:type_name -> corvo.v1.FetchBatchJob
+	1,  // 49: corvo.v1.LifecycleStreamResponse.outcomes:type_name -> corvo.v1.AckOutcome
+	0,  // 50: corvo.v1.LifecycleStreamResponse.enqueue_outcomes:type_name -> corvo.v1.EnqueueOutcome
+	35, // 51: corvo.v1.LifecycleStreamResponse.enqueue_errors:type_name -> corvo.v1.FrameError
+	35, // 52: corvo.v1.LifecycleStreamResponse.ack_errors:type_name -> corvo.v1.FrameError
+	35, // 53: corvo.v1.LifecycleStreamResponse.fetch_error:type_name -> corvo.v1.FrameError
+	35, // 54: corvo.v1.LifecycleStreamResponse.frame_error:type_name -> corvo.v1.FrameError
+	59, // 55: corvo.v1.FailRequest.limits:type_name -> corvo.v1.LimitReport
+	2,  // 56: corvo.v1.FailRequest.reason:type_name -> corvo.v1.FailureReason
+	58, // 57: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
+	22, // 58: corvo.v1.CommitRequest.usage:type_name -> corvo.v1.UsageReport
+	9,  // 59: corvo.v1.CommitRequest.jobs:type_name -> corvo.v1.EnqueueRequest
+	59, // 60: corvo.v1.CommitRequest.limits:type_name -> corvo.v1.LimitReport
+	0,  // 61: corvo.v1.CommitResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
+	59, // 62: corvo.v1.ReleaseRequest.limits:type_name -> corvo.v1.LimitReport
+	22, // 63: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
+	55, // 64: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
+	44, // 65: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
+	58, // 66: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	3,  // 67: corvo.v1.HeartbeatJobResponse.stop:type_name -> corvo.v1.StopCause
+	56, // 68: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
+	58, // 69: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	54, // 70: corvo.v1.JobBatch.counts:type_name -> corvo.v1.BatchCounts
+	43, // 71: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
+	46, // 72: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
+	9,  // 73: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
+	11, // 74: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
+	15, // 75: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
+	17, // 76: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
+	19, // 77: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
+	23, // 78: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
+	27, // 79: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
+	37, // 80: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
+	39, // 81: corvo.v1.WorkerService.Commit:input_type -> corvo.v1.CommitRequest
+	41, // 82: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
+	45, // 83: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
+	29, // 84: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
+	48, // 85: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
+	50, // 86: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
+	10, // 87: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
+	13, // 88: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
+	16, // 89: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
+	18, // 90: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
+	21, // 91: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
+	25, // 92: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
+	28, // 93: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
+	38, // 94: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
+	40, // 95: corvo.v1.WorkerService.Commit:output_type -> corvo.v1.CommitResponse
+	42, // 96: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
+	47, // 97: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
+	34, // 98: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
+	49, // 99: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
+	51, // 100: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
+	87, // [87:101] is the sub-list for method output_type
+	73, // [73:87] is the sub-list for method input_type
+	73, // [73:73] is the sub-list for extension type_name
+	73, // [73:73] is the sub-list for extension extendee
+	0,  // [0:73] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_worker_proto_init() }
@@ -7014,14 +7159,15 @@ func file_corvo_v1_worker_proto_init() {
 	file_corvo_v1_worker_proto_msgTypes[25].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[28].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[29].OneofWrappers = []any{}
-	file_corvo_v1_worker_proto_msgTypes[32].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[30].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[33].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_worker_proto_rawDesc), len(file_corvo_v1_worker_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   52,
+			NumMessages:   53,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -347,6 +347,7 @@ class FetchRequest(_message.Message):
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     PATTERN_FIELD_NUMBER: _ClassVar[int]
     STOP_GRACE_MS_FIELD_NUMBER: _ClassVar[int]
+    JOB_DEFAULTS_FIELD_NUMBER: _ClassVar[int]
     queues: _containers.RepeatedScalarFieldContainer[str]
     worker_id: str
     hostname: str
@@ -355,7 +356,8 @@ class FetchRequest(_message.Message):
     validate_only: bool
     pattern: str
     stop_grace_ms: int
-    def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pattern: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ...) -> None: ...
+    job_defaults: _containers.RepeatedCompositeFieldContainer[JobDefaults]
+    def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pattern: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ..., job_defaults: _Optional[_Iterable[_Union[JobDefaults, _Mapping]]] = ...) -> None: ...
 
 class FetchResponse(_message.Message):
     __slots__ = ()
@@ -419,6 +421,7 @@ class FetchBatchRequest(_message.Message):
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     PATTERN_FIELD_NUMBER: _ClassVar[int]
     STOP_GRACE_MS_FIELD_NUMBER: _ClassVar[int]
+    JOB_DEFAULTS_FIELD_NUMBER: _ClassVar[int]
     queues: _containers.RepeatedScalarFieldContainer[str]
     worker_id: str
     hostname: str
@@ -429,7 +432,8 @@ class FetchBatchRequest(_message.Message):
     validate_only: bool
     pattern: str
     stop_grace_ms: int
-    def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., count: _Optional[int] = ..., free_slots: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pattern: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ...) -> None: ...
+    job_defaults: _containers.RepeatedCompositeFieldContainer[JobDefaults]
+    def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., count: _Optional[int] = ..., free_slots: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pattern: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ..., job_defaults: _Optional[_Iterable[_Union[JobDefaults, _Mapping]]] = ...) -> None: ...
 
 class FetchBatchJob(_message.Message):
     __slots__ = ()
@@ -629,6 +633,7 @@ class LifecycleStreamRequest(_message.Message):
     QUEUE_SET_FIELD_NUMBER: _ClassVar[int]
     QUEUE_SET_ID_FIELD_NUMBER: _ClassVar[int]
     STOP_GRACE_MS_FIELD_NUMBER: _ClassVar[int]
+    JOB_DEFAULTS_FIELD_NUMBER: _ClassVar[int]
     request_id: int
     queues: _containers.RepeatedScalarFieldContainer[str]
     worker_id: str
@@ -645,7 +650,8 @@ class LifecycleStreamRequest(_message.Message):
     queue_set: QueueSet
     queue_set_id: str
     stop_grace_ms: int
-    def __init__(self, request_id: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., fetch_count: _Optional[int] = ..., acks: _Optional[_Iterable[_Union[AckBatchItem, _Mapping]]] = ..., enqueues: _Optional[_Iterable[_Union[LifecycleEnqueueItem, _Mapping]]] = ..., wait_ms: _Optional[int] = ..., free_slots: _Optional[int] = ..., retry_id: _Optional[str] = ..., cancel_fetch: _Optional[str] = ..., watch_leases: _Optional[int] = ..., queue_set: _Optional[_Union[QueueSet, _Mapping]] = ..., queue_set_id: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ...) -> None: ...
+    job_defaults: _containers.RepeatedCompositeFieldContainer[JobDefaults]
+    def __init__(self, request_id: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., fetch_count: _Optional[int] = ..., acks: _Optional[_Iterable[_Union[AckBatchItem, _Mapping]]] = ..., enqueues: _Optional[_Iterable[_Union[LifecycleEnqueueItem, _Mapping]]] = ..., wait_ms: _Optional[int] = ..., free_slots: _Optional[int] = ..., retry_id: _Optional[str] = ..., cancel_fetch: _Optional[str] = ..., watch_leases: _Optional[int] = ..., queue_set: _Optional[_Union[QueueSet, _Mapping]] = ..., queue_set_id: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ..., job_defaults: _Optional[_Iterable[_Union[JobDefaults, _Mapping]]] = ...) -> None: ...
 
 class QueueSet(_message.Message):
     __slots__ = ()
@@ -661,11 +667,27 @@ class QueueSelector(_message.Message):
     PATTERN_FIELD_NUMBER: _ClassVar[int]
     WEIGHT_FIELD_NUMBER: _ClassVar[int]
     EXCLUDE_FIELD_NUMBER: _ClassVar[int]
+    JOB_DEFAULTS_FIELD_NUMBER: _ClassVar[int]
     queue: str
     pattern: str
     weight: int
     exclude: bool
-    def __init__(self, queue: _Optional[str] = ..., pattern: _Optional[str] = ..., weight: _Optional[int] = ..., exclude: _Optional[bool] = ...) -> None: ...
+    job_defaults: JobDefaults
+    def __init__(self, queue: _Optional[str] = ..., pattern: _Optional[str] = ..., weight: _Optional[int] = ..., exclude: _Optional[bool] = ..., job_defaults: _Optional[_Union[JobDefaults, _Mapping]] = ...) -> None: ...
+
+class JobDefaults(_message.Message):
+    __slots__ = ()
+    MAX_RETRIES_FIELD_NUMBER: _ClassVar[int]
+    RETRY_BACKOFF_FIELD_NUMBER: _ClassVar[int]
+    RETRY_BASE_DELAY_FIELD_NUMBER: _ClassVar[int]
+    RETRY_MAX_DELAY_FIELD_NUMBER: _ClassVar[int]
+    TIME_LIMIT_MS_FIELD_NUMBER: _ClassVar[int]
+    max_retries: int
+    retry_backoff: str
+    retry_base_delay: str
+    retry_max_delay: str
+    time_limit_ms: int
+    def __init__(self, max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay: _Optional[str] = ..., retry_max_delay: _Optional[str] = ..., time_limit_ms: _Optional[int] = ...) -> None: ...
 
 class LifecycleEnqueueItem(_message.Message):
     __slots__ = ()

@@ -1,6 +1,6 @@
 import type { Rules } from "./field-rules.js";
-import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, CommitRequestRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobOptionsRules, LifecycleEnqueueItemRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, StepFinishRules, StepStartRules, StepUpdateRules, StepWaitRules, SuspensionRules, UsageReportRules, WorkerFactsRules, WriteStepsRequestRules } from "./field-rules.js";
-import { AckBatchItemReader, AckBatchRequestReader, AckRequestReader, AgentConfigReader, BatchCallbackReader, BatchCountsReader, ChainReader, ChainStepReader, CommitRequestReader, EnqueueBatchRequestReader, EnqueueRequestReader, FailRequestReader, FetchBatchRequestReader, FetchRequestReader, HeartbeatJobUpdateReader, HeartbeatRequestReader, JobArtifactReader, JobBatchReader, JobOptionsReader, LifecycleEnqueueItemReader, LifecycleStreamRequestReader, QueueSelectorReader, QueueSetReader, ReleaseRequestReader, UsageReportReader, WorkerFactsReader } from "./v1/worker_fast.js";
+import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, CommitRequestRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobDefaultsRules, JobOptionsRules, LifecycleEnqueueItemRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, StepFinishRules, StepStartRules, StepUpdateRules, StepWaitRules, SuspensionRules, UsageReportRules, WorkerFactsRules, WriteStepsRequestRules } from "./field-rules.js";
+import { AckBatchItemReader, AckBatchRequestReader, AckRequestReader, AgentConfigReader, BatchCallbackReader, BatchCountsReader, ChainReader, ChainStepReader, CommitRequestReader, EnqueueBatchRequestReader, EnqueueRequestReader, FailRequestReader, FetchBatchRequestReader, FetchRequestReader, HeartbeatJobUpdateReader, HeartbeatRequestReader, JobArtifactReader, JobBatchReader, JobDefaultsReader, JobOptionsReader, LifecycleEnqueueItemReader, LifecycleStreamRequestReader, QueueSelectorReader, QueueSetReader, ReleaseRequestReader, UsageReportReader, WorkerFactsReader } from "./v1/worker_fast.js";
 import { StepFinishReader, StepStartReader, StepUpdateReader, StepWaitReader, SuspensionReader, WriteStepsRequestReader } from "./v1/step_fast.js";
 import { FlowReader, LimitReportReader, LimitUseReader, SequenceReader } from "./v1/flow_fast.js";
 
@@ -86,6 +86,7 @@ export function checkFetchRequest<O, V>(r: FetchRequestReader, c: FieldChecker<O
   if (r.requestIdEnd > r.requestIdStart && (v = c.text(buf, r.requestIdStart, r.requestIdEnd, "request_id", FetchRequestRules.requestId, o)) !== undefined) return v;
   if (r.patternEnd > r.patternStart && (v = c.text(buf, r.patternStart, r.patternEnd, "pattern", FetchRequestRules.pattern, o)) !== undefined) return v;
   if (r.hasStopGraceMs && (v = c.number(r.stopGraceMs, "stop_grace_ms", FetchRequestRules.stopGraceMs)) !== undefined) return v;
+  if (r.jobDefaultsCount > 0 && (v = c.list(r.jobDefaultsCount, 0, "job_defaults", noRules)) !== undefined) return v;
   return undefined;
 }
 
@@ -102,6 +103,7 @@ export function checkFetchBatchRequest<O, V>(r: FetchBatchRequestReader, c: Fiel
   if (r.requestIdEnd > r.requestIdStart && (v = c.text(buf, r.requestIdStart, r.requestIdEnd, "request_id", FetchBatchRequestRules.requestId, o)) !== undefined) return v;
   if (r.patternEnd > r.patternStart && (v = c.text(buf, r.patternStart, r.patternEnd, "pattern", FetchBatchRequestRules.pattern, o)) !== undefined) return v;
   if (r.hasStopGraceMs && (v = c.number(r.stopGraceMs, "stop_grace_ms", FetchBatchRequestRules.stopGraceMs)) !== undefined) return v;
+  if (r.jobDefaultsCount > 0 && (v = c.list(r.jobDefaultsCount, 0, "job_defaults", noRules)) !== undefined) return v;
   return undefined;
 }
 
@@ -215,6 +217,7 @@ export function checkLifecycleStreamRequest<O, V>(r: LifecycleStreamRequestReade
   if (r.hasQueueSet && (v = checkQueueSet(sharedQueueSet.read(buf, r.queueSetStart, r.queueSetEnd), c, o)) !== undefined) return c.within("queue_set", v);
   if (r.queueSetIdEnd > r.queueSetIdStart && (v = c.text(buf, r.queueSetIdStart, r.queueSetIdEnd, "queue_set_id", LifecycleStreamRequestRules.queueSetId, o)) !== undefined) return v;
   if (r.hasStopGraceMs && (v = c.number(r.stopGraceMs, "stop_grace_ms", LifecycleStreamRequestRules.stopGraceMs)) !== undefined) return v;
+  if (r.jobDefaultsCount > 0 && (v = c.list(r.jobDefaultsCount, 0, "job_defaults", noRules)) !== undefined) return v;
   return undefined;
 }
 
@@ -259,6 +262,20 @@ export function checkBatchCallback<O, V>(r: BatchCallbackReader, c: FieldChecker
   if (r.callbackQueueEnd > r.callbackQueueStart && (v = c.text(buf, r.callbackQueueStart, r.callbackQueueEnd, "callback_queue", BatchCallbackRules.callbackQueue, o)) !== undefined) return v;
   if (r.callbackPayloadJsonEnd > r.callbackPayloadJsonStart && (v = c.text(buf, r.callbackPayloadJsonStart, r.callbackPayloadJsonEnd, "callback_payload_json", BatchCallbackRules.callbackPayloadJson, o)) !== undefined) return v;
   if (r.hasCallbackOptions && (v = checkJobOptions(sharedJobOptions.read(buf, r.callbackOptionsStart, r.callbackOptionsEnd), c, o)) !== undefined) return c.within("callback_options", v);
+  return undefined;
+}
+
+const sharedJobDefaults = new JobDefaultsReader();
+
+export function checkJobDefaults<O, V>(r: JobDefaultsReader, c: FieldChecker<O, V>, o: O): V | undefined {
+  if (r.hasUnknown) return c.notCanonical;
+  const { buf } = r;
+  let v: V | undefined;
+  if (r.hasMaxRetries && (v = c.number(r.maxRetries, "max_retries", JobDefaultsRules.maxRetries)) !== undefined) return v;
+  if (r.retryBackoffEnd > r.retryBackoffStart && (v = c.text(buf, r.retryBackoffStart, r.retryBackoffEnd, "retry_backoff", JobDefaultsRules.retryBackoff, o)) !== undefined) return v;
+  if (r.retryBaseDelayEnd > r.retryBaseDelayStart && (v = c.text(buf, r.retryBaseDelayStart, r.retryBaseDelayEnd, "retry_base_delay", JobDefaultsRules.retryBaseDelay, o)) !== undefined) return v;
+  if (r.retryMaxDelayEnd > r.retryMaxDelayStart && (v = c.text(buf, r.retryMaxDelayStart, r.retryMaxDelayEnd, "retry_max_delay", JobDefaultsRules.retryMaxDelay, o)) !== undefined) return v;
+  if (r.timeLimitMs !== 0 && (v = c.number(r.timeLimitMs, "time_limit_ms", JobDefaultsRules.timeLimitMs)) !== undefined) return v;
   return undefined;
 }
 
@@ -400,6 +417,7 @@ export function checkQueueSelector<O, V>(r: QueueSelectorReader, c: FieldChecker
   let v: V | undefined;
   if (r.queueEnd > r.queueStart && (v = c.text(buf, r.queueStart, r.queueEnd, "queue", noRules, o)) !== undefined) return v;
   if (r.patternEnd > r.patternStart && (v = c.text(buf, r.patternStart, r.patternEnd, "pattern", noRules, o)) !== undefined) return v;
+  if (r.hasJobDefaults && (v = checkJobDefaults(sharedJobDefaults.read(buf, r.jobDefaultsStart, r.jobDefaultsEnd), c, o)) !== undefined) return c.within("job_defaults", v);
   return undefined;
 }
 

@@ -847,6 +847,14 @@ export const BatchCallbackRules = /*@__PURE__*/ (() => ({
   callbackPayloadJson: { ...noRules, payload: true, jsonText: true },
 }))();
 
+export const JobDefaultsRules = /*@__PURE__*/ (() => ({
+  maxRetries: { ...noRules, min: 0, max: 1000000 },
+  retryBackoff: { ...noRules, pattern: "exponential|linear|fixed|none|full_jitter|equal_jitter", refusal: "retry_backoff must be exponential, linear, fixed, none, full_jitter or equal_jitter" },
+  retryBaseDelay: { ...noRules, format: 1 },
+  retryMaxDelay: { ...noRules, format: 1 },
+  timeLimitMs: { ...noRules, min: 0, max: 86400000 },
+}))();
+
 export const UsageReportRules = /*@__PURE__*/ (() => ({
   model: { ...noRules, truncateBytes: 1024 },
   provider: { ...noRules, truncateBytes: 1024 },

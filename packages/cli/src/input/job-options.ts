@@ -32,7 +32,7 @@ const optionFlags = new RequestFlags(methods.enqueue.fields, {
     // In Corvo 0.3, the default of this flag was -1, which means that it is not set.
     max_retries: {
       flag: "max-attempts",
-      description: "total number of attempts, so 1 means no retries (default: 3)",
+      description: "total number of attempts, so 1 means no retries (default: the worker's, or else 3)",
       parse: (given, _, label) => (/^-\d+$/.test(given) ? undefined : integerFlag(label, given, 0, 1_000_000)),
     },
     unique_period: {

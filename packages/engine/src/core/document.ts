@@ -127,6 +127,8 @@ export class DocumentEdit {
   /** What `storeValue` has returned for the new checkpoint and result, if a feature has stored them already. */
   storedCheckpoint: Uint8Array | undefined;
   storedResult: Uint8Array | undefined;
+  /** Whether to remove the handler's checkpoint, after which that of the job's request applies again. */
+  dropsCheckpoint = false;
   /** Whether to set the result to `{}`. */
   resultObject = false;
   /** Set the artifacts only for a job that is finishing. If the job runs again, its next edit drops them. */
@@ -158,7 +160,7 @@ export class DocumentEdit {
   clear(source: Uint8Array): this {
     this.source = source;
     this.checkpointEnd = this.progressEnd = this.resultEnd = 0;
-    this.resultObject = this.failure = false;
+    this.dropsCheckpoint = this.resultObject = this.failure = false;
     this.errorStart = this.errorEnd = this.backtraceStart = this.backtraceEnd = 0;
     this.error = this.errorType = this.worker = undefined;
     this.startedMs = this.reason = 0;
@@ -172,7 +174,7 @@ export class DocumentEdit {
   /** Whether this edit changes anything. */
   get any(): boolean {
     const texts = this.checkpointEnd !== 0 || this.progressEnd !== 0 || this.resultEnd !== 0 || this.resultObject;
-    return texts || this.failure || this.facts !== undefined || this.artifacts !== undefined;
+    return texts || this.dropsCheckpoint || this.failure || this.facts !== undefined || this.artifacts !== undefined;
   }
 }
 
@@ -230,7 +232,7 @@ export function writeEdited(
   const old = d.buf;
   const { source } = change;
   if (change.checkpointEnd !== 0) writeCheckpoint(w, s, row, change, to);
-  else if (d.checkpointJsonEnd !== 0)
+  else if (d.checkpointJsonEnd !== 0 && !change.dropsCheckpoint)
     putOldText(w, JobDocumentTag.checkpointJson, s, row, old, d.checkpointJsonStart, d.checkpointJsonEnd, to);
   if (change.progressEnd !== 0)
     putRange(w, JobDocumentTag.progressJson, source, change.progressStart, change.progressEnd);

@@ -111,6 +111,9 @@ export interface FetchFields {
   leaseDuration: number;
   hasStopGraceMs: boolean;
   stopGraceMs: number;
+  jobDefaultsCount: number;
+  jobDefaultsStart: Int32Array;
+  jobDefaultsEnd: Int32Array;
   hasFreeSlots?: boolean;
   freeSlots?: number;
 }

@@ -203,7 +203,7 @@ function delayMs(r: EnqueueRequestReader, attempt: number, seq: number): number 
   if (cap > 0) delay = Math.min(delay, cap);
   delay = Math.max(0, Math.min(delay, limits.delayMsMax));
   if (rangeIs(buf, start, end, "full_jitter")) return jitterMs(seq, attempt, delay);
-  if (!rangeIs(buf, start, end, "equal_jitter")) return delay;
+  if (!rangeIs(buf, start, end, "equal_jitter") && !rangeIs(buf, start, end, "auto")) return delay;
   const half = Math.floor(delay / 2);
   return half + jitterMs(seq, attempt, delay - half);
 }
@@ -211,6 +211,11 @@ function delayMs(r: EnqueueRequestReader, attempt: number, seq: number): number 
 /** Returns a pseudo-random delay from 0 to `maxMs`, which depends only on the job and the attempt. */
 function jitterMs(seq: number, attempt: number, maxMs: number): number {
   return hashNumber(seq, attempt) % (Math.floor(maxMs) + 1);
+}
+
+/** Returns the name of the back-off that applies to a job whose request has this one. */
+export function backoffName(given: string): string {
+  return given === "auto" ? "equal_jitter" : given || "exponential";
 }
 
 /** Returns the base delay of a job's back-off. The field in milliseconds takes precedence over the text field. */

@@ -43,6 +43,7 @@ import { bytesOfValues, referencesOfTexts } from "../core/values.js";
 import { isPartOfUndo } from "./ancestors.js";
 import { mayShareWorker, postpone } from "./crash-isolation.js";
 import { dueOf } from "./enqueue.js";
+import { applyDefaults, defaultsOf } from "./job-defaults.js";
 import { noteValuesFetched } from "./read-ahead.js";
 import { countStarted } from "./statistics.js";
 import { startTimeLimit } from "./stopping.js";
@@ -305,6 +306,7 @@ export function leaseJobs(s: State, r: FetchFields, countMax: number, write: (ro
     const queue = findQueue(s, r.buf, r.queuesStart[i], r.queuesEnd[i]);
     if (queue === undefined) continue;
     const check = leaseCheckFor(s, queue);
+    const defaults = defaultsOf(r, i);
     queue.askedMs = s.logTimeMs;
     let mayBeBlocked = true;
     while (s.granted < countMax && work.leasedBytes < fetchBytesMax && queue.grantable(s.logTimeMs) > 0) {
@@ -312,6 +314,7 @@ export function leaseJobs(s: State, r: FetchFields, countMax: number, write: (ro
       // A fetch that stops early wakes the waiting fetches, which continue from here.
       if (check !== undefined && (isTagWorkSpent(s) || isSchedulerWorkSpent(s))) return s.wake(queue);
       const row = nextJobIn(queue, s.logTimeMs);
+      if (defaults !== undefined) applyDefaults(s, row, defaults);
       // A queue may have been open only for an undo job.
       mayBeBlocked = check !== undefined && isPartOfUndo(s, row);
       if (s.granted >= freeSlots && !mayWaitInWorker(s, row, queue)) break;

@@ -6,7 +6,7 @@ import { ArchivedJobReader, ArchivedJobTag, JobDocumentReader } from "@corvo/gen
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { limits, type Refusal } from "@corvo/protocol";
 import type { Command } from "../core/command.js";
-import { edit, factsIn, type JobFacts, writeEdited } from "../core/document.js";
+import { changeDocument, edit, factsIn, type JobFacts, writeEdited } from "../core/document.js";
 import { always } from "../core/hooks.js";
 import { enter } from "../core/lists.js";
 import { countJobMemory, memoryRefusal } from "../core/memory.js";
@@ -69,8 +69,9 @@ export function voidRecord(s: State, c: Command): { queue: Queue; values: readon
 }
 
 /**
- * Makes `archivedJob` pending again, with no attempts used and a new expiry time. It keeps its checkpoint, result and
- * failures, and is held again if one of its holds is not settled. Emits `event`, and returns the job's row.
+ * Makes `archivedJob` pending again, with no attempts used and a new expiry time. It keeps its result and failures,
+ * and is held again if one of its holds is not settled. A completed job loses its handler's checkpoint, which would skip
+ * all of the work. Emits `event`, and returns the job's row.
  */
 export function revive(s: State, c: Command, event: number): number {
   const r = archivedJob;
@@ -87,6 +88,8 @@ export function revive(s: State, c: Command, event: number): number {
   s.tenant = tenant;
   enter(s, row, queue, JobState.pending);
   countJobMemory(s, row, 1);
+  if (r.state === JobState.completed)
+    changeDocument(s, row, Object.assign(edit.clear(noBytes), { dropsCheckpoint: true }));
   s.emitJobEvent(event, row);
   restoreHolds(s, row, holds);
   return row;

@@ -25,7 +25,7 @@ import { JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { chainNameFor, nameFor, serverTenant, type Tenant, writtenNameFor } from "../core/tenant.js";
 import { priorityOf } from "./enqueue.js";
-import { baseDelayMs, maxDelayMs } from "./fail.js";
+import { backoffName, baseDelayMs, maxDelayMs } from "./fail.js";
 import { holdsIn, rulesOf } from "./holds.js";
 
 /** One failed attempt of a job. */
@@ -274,7 +274,7 @@ function recordOf(shown: Shown, seq: number, createdMs: number, state: number, s
     priority: priorityOf(source, r.priorityStart, r.priorityEnd),
     attempt: 0,
     maxRetries: r.hasMaxRetries ? r.maxRetries : limits.attemptsDefault,
-    retryBackoff: textOf(source, r.retryBackoffStart, r.retryBackoffEnd) || "exponential",
+    retryBackoff: backoffName(textOf(source, r.retryBackoffStart, r.retryBackoffEnd)),
     retryBaseDelayMs: baseDelayMs(r),
     retryMaxDelayMs: maxDelayMs(r),
     uniqueKey: textOf(source, r.uniqueKeyStart, r.uniqueKeyEnd),

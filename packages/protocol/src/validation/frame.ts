@@ -25,7 +25,7 @@ import { normalizeRelations } from "./relations.js";
 import { unknownFieldRefusal, unknownFieldViolation } from "./unknown-fields.js";
 import { defaultOptions, malformed, rewrite, type ValidationOptions } from "./validate-request.js";
 import { aboutField, notCanonical, refusalOf, tooLarge, type Violation, violation, within } from "./violation.js";
-import { ackItemViolation } from "./worker-requests.js";
+import { ackItemViolation, defaultsViolation, fetchDefaultsViolation } from "./worker-requests.js";
 
 const nothing = new Uint8Array(0);
 /** An idle stream keeps its reader's arrays only up to this length. */
@@ -116,10 +116,14 @@ export class FrameCheck {
     if (wrong !== undefined) this.fail("frame", wrong);
     for (let i = 0; i < r.queuesCount; i++) mustBeUtf8(r.buf, r.queuesStart[i], r.queuesEnd[i], "queues");
     if (r.acksCount > 0 && !this.inspectAcks(r, options)) return false;
-    if (r.fetchCount > 0) this.inspectFetch(r, options);
-    else
+    if (r.fetchCount > 0 && !this.inspectFetch(r, options)) return false;
+    if (r.fetchCount <= 0)
       this.rejectedFetch =
-        r.fetchCount < 0 || hasQueueSet(r) || r.queuesCount > limits.fetchQueuesMax || fetchBytes(r) > fetchBytesMax;
+        r.fetchCount < 0 ||
+        hasQueueSet(r) ||
+        r.jobDefaultsCount > 0 ||
+        r.queuesCount > limits.fetchQueuesMax ||
+        fetchBytes(r) > fetchBytesMax;
     return r.enqueuesCount === 0 || this.inspectEnqueues(r, options);
   }
 
@@ -140,11 +144,12 @@ export class FrameCheck {
     return true;
   }
 
-  private inspectFetch(r: LifecycleStreamRequestReader, options: ValidationOptions): void {
+  private inspectFetch(r: LifecycleStreamRequestReader, options: ValidationOptions): boolean {
     const fault = fetchViolation(r, options);
-    if (fault === undefined) return;
+    if (fault === undefined || fault === notCanonical) return fault === undefined;
     this.rejectedFetch = true;
     this.fail("fetch", fault);
+    return true;
   }
 
   private inspectEnqueues(r: LifecycleStreamRequestReader, options: ValidationOptions): boolean {
@@ -195,6 +200,8 @@ export class FrameCheck {
       if (r.fetchCount !== 0) putInt32(w, LifecycleStreamRequestTag.fetchCount, r.fetchCount);
       if (r.hasFreeSlots) putUint32(w, LifecycleStreamRequestTag.freeSlots, r.freeSlots);
       if (r.hasStopGraceMs) putUint32(w, LifecycleStreamRequestTag.stopGraceMs, r.stopGraceMs);
+      for (let i = 0; i < r.jobDefaultsCount; i++)
+        putRange(w, LifecycleStreamRequestTag.jobDefaults, buf, r.jobDefaultsStart[i], r.jobDefaultsEnd[i]);
     }
     copyAllBut(this.rejectedAcks, r.acksCount, (i) =>
       putRange(w, LifecycleStreamRequestTag.acks, buf, r.acksStart[i], r.acksEnd[i]),
@@ -253,7 +260,8 @@ function fetchViolation(r: LifecycleStreamRequestReader, options: ValidationOpti
     textViolation(buf, r.hostnameStart, r.hostnameEnd, "hostname", hostname, options) ??
     numberViolation(r.leaseDuration, "lease_duration", leaseDuration) ??
     numberViolation(r.stopGraceMs, "stop_grace_ms", stopGraceMs) ??
-    numberViolation(r.fetchCount, "fetch_count", fetchCountRules)
+    numberViolation(r.fetchCount, "fetch_count", fetchCountRules) ??
+    fetchDefaultsViolation(r, options)
   );
 }
 
@@ -267,6 +275,8 @@ function queueSetViolation(r: LifecycleStreamRequestReader, options: ValidationO
   const { buf, queueSetStart: start, queueSetEnd: end, queueSetIdStart: idStart, queueSetIdEnd: idEnd } = r;
   if (r.queuesCount > 0 || (r.hasQueueSet && idEnd > idStart))
     return violation("INVALID_VALUE", "queue_set", 'Send only one of "queues", "queue_set" and "queue_set_id".');
+  if (r.jobDefaultsCount > 0)
+    return aboutField("INVALID_VALUE", "job_defaults", "cannot be combined with a queue set. Put it in the selectors.");
   if (!r.hasQueueSet)
     return textViolation(buf, idStart, idEnd, "queue_set_id", LifecycleStreamRequestRules.queueSetId, options);
   if (end - start > limits.queueSetBytesMax)
@@ -296,6 +306,8 @@ function selectorViolation(r: QueueSelectorReader, options: ValidationOptions): 
   const isPattern = r.patternEnd > r.patternStart;
   if (isPattern && r.queueEnd > r.queueStart)
     return aboutField("INVALID_VALUE", "pattern", 'cannot be combined with "queue". Use a selector for each.');
+  const wrong = r.hasJobDefaults ? defaultsViolation(r.buf, r.jobDefaultsStart, r.jobDefaultsEnd, options) : undefined;
+  if (wrong !== undefined) return within("job_defaults", wrong);
   return (
     numberViolation(r.weight, "weight", weightRules) ??
     (isPattern

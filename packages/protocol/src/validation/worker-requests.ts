@@ -24,6 +24,7 @@ import {
 
 const item = new readers.AckBatchItemReader();
 const artifact = new readers.JobArtifactReader();
+const defaults = new readers.JobDefaultsReader();
 const child = new readers.EnqueueRequestReader();
 
 function sourceViolation(r: readers.FetchRequestReader | readers.FetchBatchRequestReader): Violation | undefined {
@@ -33,10 +34,34 @@ function sourceViolation(r: readers.FetchRequestReader | readers.FetchBatchReque
   return r.queuesCount === 0 ? missing("queues") : undefined;
 }
 
+export function defaultsViolation(
+  buf: Uint8Array,
+  start: number,
+  end: number,
+  options: ValidationOptions,
+): Violation | undefined {
+  return checks.checkJobDefaults(defaults.read(buf, start, end), checker, options);
+}
+
+/** Checks the `job_defaults` of a fetch. */
+export function fetchDefaultsViolation(
+  r: readers.FetchRequestReader | readers.FetchBatchRequestReader | readers.LifecycleStreamRequestReader,
+  options: ValidationOptions,
+): Violation | undefined {
+  if (r.jobDefaultsCount > 1 && r.jobDefaultsCount !== r.queuesCount)
+    return aboutField("INVALID_VALUE", "job_defaults", 'must have a single entry, or one for each of "queues".');
+  for (let i = 0; i < r.jobDefaultsCount; i++) {
+    const found = defaultsViolation(r.buf, r.jobDefaultsStart[i], r.jobDefaultsEnd[i], options);
+    if (found !== undefined) return within(`job_defaults[${i}]`, found);
+  }
+  return undefined;
+}
+
 export const validateFetch = hotValidator(
   new readers.FetchRequestReader(),
   schemas.FetchRequestSchema,
-  (r, options) => sourceViolation(r) ?? checks.checkFetchRequest(r, checker, options),
+  (r, options) =>
+    sourceViolation(r) ?? checks.checkFetchRequest(r, checker, options) ?? fetchDefaultsViolation(r, options),
 );
 
 /** Over REST, a `count` above the limit is lowered to the limit. */
@@ -46,7 +71,9 @@ export const validateFetchBatch = hotValidator(
   (r, options) =>
     options.rest && r.count > limits.restItemsMax
       ? notCanonical
-      : (sourceViolation(r) ?? checks.checkFetchBatchRequest(r, checker, options)),
+      : (sourceViolation(r) ??
+        checks.checkFetchBatchRequest(r, checker, options) ??
+        fetchDefaultsViolation(r, options)),
   (message, { rest }) => {
     if (rest) message.count = Math.min(message.count, limits.restItemsMax);
   },

@@ -65,6 +65,11 @@ export function addJob(state: State, given: NewJob, of?: JobOrigin): { jobId: st
     payload: given.payload || "{}",
     priority: priorityOf(given.priority),
     attempt: 0,
+    firstCheckpoint: given.checkpoint ?? "",
+    hasChosen: {
+      maxRetries: given.maxRetries !== undefined,
+      retryBaseDelay: delayMs(given.retryBaseDelayMs, given.retryBaseDelay, undefined) !== undefined,
+    },
     maxRetries: given.maxRetries ?? 3,
     retryBackoff: given.retryBackoff || "exponential",
     retryBaseDelayMs: delayMs(given.retryBaseDelayMs, given.retryBaseDelay, 5_000)!,

@@ -37,6 +37,15 @@ function postpone(state: State, job: Job): void {
   job.dueMs = state.nowMs + leastMs + state.jitterMs(job.seq, job.attempt, leastMs);
 }
 
+function applyDefaults(job: Job, { jobDefaults }: FetchFrom): void {
+  if (jobDefaults === undefined) return;
+  const [{ maxRetries, retryBaseDelay, timeLimitMs }] = jobDefaults;
+  if (!job.hasChosen.maxRetries) job.maxRetries = maxRetries;
+  if (!job.hasChosen.retryBaseDelay) job.retryBaseDelayMs = durationMs(retryBaseDelay)!;
+  job.timeLimitMs ??= timeLimitMs || undefined;
+  job.hasChosen = { maxRetries: true, retryBaseDelay: true };
+}
+
 /** Leases jobs from the queues in the order of the request. */
 export function grant(state: State, from: FetchFrom, countMax: number): Grant[] {
   stopSaving(state);
@@ -49,6 +58,7 @@ export function grant(state: State, from: FetchFrom, countMax: number): Grant[] 
     while (queue && grants.length < countMax) {
       const job = nextJob(state, queue);
       if (!job) break;
+      applyDefaults(job, from);
       const isLastAttempt = job.attempt + 1 >= job.maxRetries;
       const isAhead = grants.length >= (from.freeSlots ?? Infinity);
       if (isAhead && (isLastAttempt || job.suspicion || mustStartNow(state, job))) break;

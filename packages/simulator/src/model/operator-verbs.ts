@@ -97,6 +97,7 @@ const steps: Record<PlainVerb, (state: State, job: Job) => string> = {
   retry(state, job) {
     if (ended(job)) {
       job.attempt = job.attemptsBefore = 0;
+      if (job.state === "completed") job.checkpoint = job.firstCheckpoint;
       runAgain(state, job);
     } else {
       revokeLease(state, job, "retried");

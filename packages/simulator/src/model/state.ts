@@ -50,6 +50,10 @@ export interface Job {
   /** The highest priority is 0, and the lowest is 9. */
   priority: number;
   attempt: number;
+  /** The checkpoint with which the job was enqueued. */
+  firstCheckpoint: string;
+  /** Whether the producer or a worker's definition has chosen the attempts and the first delay. */
+  hasChosen: { maxRetries: boolean; retryBaseDelay: boolean };
   maxRetries: number;
   retryBackoff: string;
   retryBaseDelayMs: number;

@@ -48,9 +48,10 @@ export type StepState = "open" | "completed" | "failed" | "cancelled";
  * How the delay between attempts grows: `exponential`, `linear`, `fixed` or `none`. To keep jobs that failed
  * together from retrying together, use `full_jitter` (a random delay up to the exponential delay) or
  * `equal_jitter` (a random delay between half and all of the exponential delay). The default is `exponential`,
- * which also applies to unknown values.
+ * which also applies to unknown values. With `auto`, the worker's definition decides, and otherwise
+ * `equal_jitter` applies.
  */
-export type JobBackoff = "exponential" | "linear" | "fixed" | "none" | "full_jitter" | "equal_jitter";
+export type JobBackoff = "exponential" | "linear" | "fixed" | "none" | "full_jitter" | "equal_jitter" | "auto";
 
 /**
  * The types of events. Events, filters and webhooks name a type in lower case and without the prefix, for

@@ -2,7 +2,7 @@
 
 import type { QueueSelection } from "@corvo/engine";
 import { type Clock, type CommandRule, limits, type Refusal } from "@corvo/protocol";
-import type { Command, WaitingFetch } from "@corvo/replica";
+import type { Command, LongPoll } from "@corvo/replica";
 import { withQueues } from "@corvo/replica";
 import { type Call, checkRoomForResponse, type RpcError, type UnaryHandler } from "@corvo/transport";
 import { fullName } from "../../auth/names.js";
@@ -81,7 +81,7 @@ export function fetchJobs(
   const { command, queues } = deps.workerCommands.allowed(asked, names, workerId);
   return new Promise((resolve, reject) => {
     let stop: (() => void) | undefined;
-    let waiting: WaitingFetch | undefined;
+    let waiting: LongPoll | undefined;
     let over = false;
     let awake = (): void => {};
     let leave: (() => void) | undefined;
@@ -109,7 +109,7 @@ export function fetchJobs(
       const lost = lostAccess();
       if (lost !== undefined) end(lost);
     };
-    const onWaiting = (started: WaitingFetch): void => {
+    const onWaiting = (started: LongPoll): void => {
       const first = stop === undefined;
       stop = () => {
         started.cancel();
@@ -134,9 +134,8 @@ export function fetchJobs(
         if (who && isUnary) unwatch = deps.guard.watch(who, deps.guard.ruleOf(call), end);
         awake = deps.workerCommands.sleeps(asked.namespace ?? "", { workerId, hostname, queues: wanted }, () => {
           over = true;
-          // An operator has given the worker a command, so stop waiting for jobs. `cancel` returns false if a fetch is
-          // already being written to the Raft log. In that case, the result of that fetch becomes the response.
-          if (waiting?.cancel()) onResponse(undefined);
+          // An operator has given the worker a command, so stop waiting for jobs.
+          waiting?.end();
         });
       }
       waiting = started;
@@ -150,6 +149,7 @@ export function fetchJobs(
       reject: onRejected,
       none: () => onResponse(undefined),
       beforeWake,
+      isGone: () => call.aborted,
     };
     // Check the caller's access before fetching. One codeQ-compatible request can call `fetchJobs` several times, and
     // the caller may have lost access since the previous call.

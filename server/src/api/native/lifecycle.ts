@@ -4,9 +4,13 @@
 
 import { create, toBinary } from "@bufbuild/protobuf";
 import { type Reads, requestIdReused } from "@corvo/engine";
-import { LifecycleStreamRequestSchema, LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import {
+  JobDefaultsSchema,
+  LifecycleStreamRequestSchema,
+  LifecycleStreamResponseSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
 import { FrameCheck, type Refusal, refuse, requestHash, sleep, Verb } from "@corvo/protocol";
-import { type Command, chooseQueues, type Reply, type WaitingFetch } from "@corvo/replica";
+import { type Command, chooseQueues, type LongPoll, type Reply } from "@corvo/replica";
 import {
   type BidiHandler,
   type BidiStream,
@@ -128,6 +132,7 @@ class LifecycleStream implements BidiStream {
   private strikes = 0;
   private lastFrameMs = Number.NEGATIVE_INFINITY;
   private isClosed = false;
+  private readonly isGone = (): boolean => this.isClosed;
   private holdsSlot = false;
   /**
    * This is set while the current request is waiting, for example for a job to arrive. Calling it ends the wait early
@@ -335,11 +340,12 @@ class LifecycleStream implements BidiStream {
     if (queueSet === "") return undefined;
     const { call, context } = this;
     if (typeof queueSet === "string") return context.queueSets.find(callerOf(call), queueSet);
-    const selectors = queueSet.selectors.map(({ queue, pattern, weight, exclude }) => ({
+    const selectors = queueSet.selectors.map(({ queue, pattern, weight, exclude, jobDefaults }) => ({
       queue: fullName(principalOf(call), queue),
       pattern,
       weight,
       exclude,
+      jobDefaults: jobDefaults && toBinary(JobDefaultsSchema, jobDefaults),
     }));
     return context.queueSets.add(callerOf(call), { selectors, strict: queueSet.strict });
   }
@@ -350,9 +356,10 @@ class LifecycleStream implements BidiStream {
    */
   private submit({ command, set, mayFetch }: LifecycleQuery, reply: Reply): void {
     const { replica, nowMs } = this.context;
-    if (!set || !mayFetch) return replica.submit(command, reply);
+    if (!mayFetch) return replica.submit(command, reply);
+    if (!set) return replica.longPolls.fetchAtOnce(command, reply, this.isGone);
     const chosen = chooseQueues(command, set.selection, nowMs());
-    replica.submit(chosen.command, chosen.reporting(reply));
+    replica.longPolls.fetchAtOnce(chosen.command, chosen.reporting(reply), this.isGone);
   }
 
   /**
@@ -366,7 +373,7 @@ class LifecycleStream implements BidiStream {
     reply: FetchReply,
   ): void {
     let awake: (() => void) | undefined;
-    let waiting: WaitingFetch | undefined;
+    let waiting: LongPoll | undefined;
     let over = false;
     const none = (): void => {
       awake?.();
@@ -384,11 +391,9 @@ class LifecycleStream implements BidiStream {
     };
     const stopWaiting = (): void => {
       over = true;
-      // Send an empty response, unless it is too late to cancel the fetch because it is already being written to the
-      // Raft log. In that case, the fetch's result becomes the response.
-      if (waiting?.cancel()) none();
+      waiting?.end();
     };
-    const onWaiting = (started: WaitingFetch): void => {
+    const onWaiting = (started: LongPoll): void => {
       waiting = started;
       this.releaseSlot();
       // The function is assigned to a local variable first. If it were assigned directly to the property, V8 would
@@ -413,13 +418,13 @@ class LifecycleStream implements BidiStream {
     // within a second.
     const beforeWake = (): void => {
       const who = principalOf(this.call);
-      if (who && guard.denial(who, guard.ruleOf(this.call))) stopWaiting();
+      if (who && guard.denial(who, guard.ruleOf(this.call)) && waiting?.cancel()) none();
     };
     replica.fetch(
       command,
       set && mayFetch ? set.selection : queues,
       waitMs,
-      { respond, reject: rejected, none, beforeWake },
+      { respond, reject: rejected, none, beforeWake, isGone: this.isGone },
       onWaiting,
     );
   }

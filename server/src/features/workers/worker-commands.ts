@@ -42,15 +42,11 @@ export class WorkerCommands {
   /**
    * Keeps a worker from fetching jobs if an operator has told it to pause or stop. Returns the fetch command to write
    * to the Raft log, and the queues that the fetch may wait on. For such a worker, the queues are the placeholder list
-   * `noQueues`. A retry of a fetch that already ran is left unchanged, so that it still gets its original response.
+   * `noQueues`. A retry of a fetch that may have run is left unchanged, so that it still gets its original response.
    */
   allowed(command: Command, queues: readonly string[], id: string): { command: Command; queues: readonly string[] } {
     if (this.of(command.namespace ?? "", queues, id) === "") return { command, queues };
-    if (
-      command.requestHash !== undefined &&
-      this.replica.engine.remembers(command.verb, command.namespace ?? "", command.body)
-    )
-      return { command, queues };
+    if (this.replica.longPolls.mayBeRemembered(command)) return { command, queues };
     return { command: { ...command, requestHash: undefined }, queues: noQueues };
   }
 

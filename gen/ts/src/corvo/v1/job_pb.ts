@@ -1778,7 +1778,7 @@ export const JobService: GenService<{
    * Makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its attempts back,
    * and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails
    * with `WRONG_STATE` if the job is pending, active or held, and with `ALREADY_EXISTS` if another job now holds the
-   * unique key. A job that was rejected is held again.
+   * unique key. A job that was rejected is held again, and a completed job begins without its handler's checkpoint.
    *
    * A workflow continues with the same keys and children, and only the steps whose failures ended it run again. If it
    * has completed or has run an undo, you can only retry it with `as_new`. A finished child or undo job continues when

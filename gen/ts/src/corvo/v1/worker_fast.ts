@@ -2942,6 +2942,9 @@ export class FetchRequestReader extends Reader {
   patternEnd = 0;
   stopGraceMs = -0;
   hasStopGraceMs = false;
+  jobDefaultsCount = 0;
+  jobDefaultsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  jobDefaultsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -2961,6 +2964,7 @@ export class FetchRequestReader extends Reader {
     this.patternEnd = 0;
     this.stopGraceMs = 0;
     this.hasStopGraceMs = false;
+    this.jobDefaultsCount = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -3108,6 +3112,28 @@ export class FetchRequestReader extends Reader {
           this.hasStopGraceMs = true;
           break;
         }
+        case 116: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.jobDefaultsCount++;
+          if (i === this.jobDefaultsStart.length) {
+            this.jobDefaultsStart = grown(this.jobDefaultsStart);
+            this.jobDefaultsEnd = grown(this.jobDefaultsEnd);
+          }
+          this.jobDefaultsStart[i] = pos;
+          this.jobDefaultsEnd[i] = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
@@ -3143,6 +3169,7 @@ export const FetchRequestTag = {
   validateOnly: 1520,
   pattern: 906,
   stopGraceMs: 920,
+  jobDefaults: 930,
 } as const;
 
 /** What `encodeFetchRequest` writes. What is absent or zero is not written. */
@@ -3155,8 +3182,10 @@ export interface FetchRequestInit {
   validateOnly?: boolean;
   pattern?: string | Uint8Array;
   stopGraceMs?: number;
+  jobDefaults?: readonly JobDefaultsInit[];
 }
 
+let jobDefaultsOfFetchRequest = 0;
 /** Writes the fields of corvo.v1.FetchRequest, without a length before them. */
 export function encodeFetchRequest(w: Writer, init: FetchRequestInit): void {
   if (init.queues !== undefined) for (const one of init.queues) putStringOrBytes(w, 10, one);
@@ -3166,6 +3195,13 @@ export function encodeFetchRequest(w: Writer, init: FetchRequestInit): void {
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.pattern !== undefined && init.pattern.length > 0) putStringOrBytes(w, 906, init.pattern);
   if (init.stopGraceMs !== undefined) putUint32(w, 920, init.stopGraceMs);
+  if (init.jobDefaults !== undefined) {
+    for (const one of init.jobDefaults) {
+      const at = beginMessage(w, 930, jobDefaultsOfFetchRequest);
+      encodeJobDefaults(w, one);
+      jobDefaultsOfFetchRequest = endMessage(w, at);
+    }
+  }
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -3827,6 +3863,9 @@ export class FetchBatchRequestReader extends Reader {
   patternEnd = 0;
   stopGraceMs = -0;
   hasStopGraceMs = false;
+  jobDefaultsCount = 0;
+  jobDefaultsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  jobDefaultsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -3849,6 +3888,7 @@ export class FetchBatchRequestReader extends Reader {
     this.patternEnd = 0;
     this.stopGraceMs = 0;
     this.hasStopGraceMs = false;
+    this.jobDefaultsCount = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -4027,6 +4067,28 @@ export class FetchBatchRequestReader extends Reader {
           this.hasStopGraceMs = true;
           break;
         }
+        case 116: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.jobDefaultsCount++;
+          if (i === this.jobDefaultsStart.length) {
+            this.jobDefaultsStart = grown(this.jobDefaultsStart);
+            this.jobDefaultsEnd = grown(this.jobDefaultsEnd);
+          }
+          this.jobDefaultsStart[i] = pos;
+          this.jobDefaultsEnd[i] = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
@@ -4064,6 +4126,7 @@ export const FetchBatchRequestTag = {
   validateOnly: 1520,
   pattern: 906,
   stopGraceMs: 920,
+  jobDefaults: 930,
 } as const;
 
 /** What `encodeFetchBatchRequest` writes. What is absent or zero is not written. */
@@ -4078,8 +4141,10 @@ export interface FetchBatchRequestInit {
   validateOnly?: boolean;
   pattern?: string | Uint8Array;
   stopGraceMs?: number;
+  jobDefaults?: readonly JobDefaultsInit[];
 }
 
+let jobDefaultsOfFetchBatchRequest = 0;
 /** Writes the fields of corvo.v1.FetchBatchRequest, without a length before them. */
 export function encodeFetchBatchRequest(w: Writer, init: FetchBatchRequestInit): void {
   if (init.queues !== undefined) for (const one of init.queues) putStringOrBytes(w, 10, one);
@@ -4091,6 +4156,13 @@ export function encodeFetchBatchRequest(w: Writer, init: FetchBatchRequestInit):
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.pattern !== undefined && init.pattern.length > 0) putStringOrBytes(w, 906, init.pattern);
   if (init.stopGraceMs !== undefined) putUint32(w, 920, init.stopGraceMs);
+  if (init.jobDefaults !== undefined) {
+    for (const one of init.jobDefaults) {
+      const at = beginMessage(w, 930, jobDefaultsOfFetchBatchRequest);
+      encodeJobDefaults(w, one);
+      jobDefaultsOfFetchBatchRequest = endMessage(w, at);
+    }
+  }
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -6461,6 +6533,9 @@ export class LifecycleStreamRequestReader extends Reader {
   queueSetIdEnd = 0;
   stopGraceMs = -0;
   hasStopGraceMs = false;
+  jobDefaultsCount = 0;
+  jobDefaultsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  jobDefaultsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -6497,6 +6572,7 @@ export class LifecycleStreamRequestReader extends Reader {
     this.queueSetIdEnd = 0;
     this.stopGraceMs = 0;
     this.hasStopGraceMs = false;
+    this.jobDefaultsCount = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -6810,6 +6886,28 @@ export class LifecycleStreamRequestReader extends Reader {
           this.hasStopGraceMs = true;
           break;
         }
+        case 116: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.jobDefaultsCount++;
+          if (i === this.jobDefaultsStart.length) {
+            this.jobDefaultsStart = grown(this.jobDefaultsStart);
+            this.jobDefaultsEnd = grown(this.jobDefaultsEnd);
+          }
+          this.jobDefaultsStart[i] = pos;
+          this.jobDefaultsEnd[i] = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -6837,6 +6935,7 @@ export const LifecycleStreamRequestTag = {
   queueSet: 906,
   queueSetId: 914,
   stopGraceMs: 920,
+  jobDefaults: 930,
 } as const;
 
 /** What `encodeLifecycleStreamRequest` writes. What is absent or zero is not written. */
@@ -6857,11 +6956,13 @@ export interface LifecycleStreamRequestInit {
   queueSet?: QueueSetInit;
   queueSetId?: string | Uint8Array;
   stopGraceMs?: number;
+  jobDefaults?: readonly JobDefaultsInit[];
 }
 
 let acksOfLifecycleStreamRequest = 0;
 let enqueuesOfLifecycleStreamRequest = 0;
 let queueSetOfLifecycleStreamRequest = 0;
+let jobDefaultsOfLifecycleStreamRequest = 0;
 /** Writes the fields of corvo.v1.LifecycleStreamRequest, without a length before them. */
 export function encodeLifecycleStreamRequest(w: Writer, init: LifecycleStreamRequestInit): void {
   if (init.requestId !== undefined && init.requestId != 0) putInt64OrBigInt(w, 8, init.requestId);
@@ -6896,6 +6997,13 @@ export function encodeLifecycleStreamRequest(w: Writer, init: LifecycleStreamReq
   }
   if (init.queueSetId !== undefined && init.queueSetId.length > 0) putStringOrBytes(w, 914, init.queueSetId);
   if (init.stopGraceMs !== undefined) putUint32(w, 920, init.stopGraceMs);
+  if (init.jobDefaults !== undefined) {
+    for (const one of init.jobDefaults) {
+      const at = beginMessage(w, 930, jobDefaultsOfLifecycleStreamRequest);
+      encodeJobDefaults(w, one);
+      jobDefaultsOfLifecycleStreamRequest = endMessage(w, at);
+    }
+  }
 }
 
 /** Reads corvo.v1.QueueSet. */
@@ -7007,6 +7115,9 @@ export class QueueSelectorReader extends Reader {
   patternEnd = 0;
   weight = -0;
   exclude = false;
+  jobDefaultsStart = 0;
+  jobDefaultsEnd = 0;
+  hasJobDefaults = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -7019,6 +7130,9 @@ export class QueueSelectorReader extends Reader {
     this.patternEnd = 0;
     this.weight = 0;
     this.exclude = false;
+    this.jobDefaultsStart = 0;
+    this.jobDefaultsEnd = 0;
+    this.hasJobDefaults = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -7102,6 +7216,25 @@ export class QueueSelectorReader extends Reader {
           }
           break;
         }
+        case 5: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.jobDefaultsEnd !== 0) this.hasUnknown = true;
+          this.jobDefaultsStart = pos;
+          this.jobDefaultsEnd = pos += n;
+          this.hasJobDefaults = true;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -7116,6 +7249,7 @@ export const QueueSelectorTag = {
   pattern: 18,
   weight: 24,
   exclude: 32,
+  jobDefaults: 42,
 } as const;
 
 /** What `encodeQueueSelector` writes. What is absent or zero is not written. */
@@ -7124,14 +7258,191 @@ export interface QueueSelectorInit {
   pattern?: string | Uint8Array;
   weight?: number;
   exclude?: boolean;
+  jobDefaults?: JobDefaultsInit;
 }
 
+let jobDefaultsOfQueueSelector = 0;
 /** Writes the fields of corvo.v1.QueueSelector, without a length before them. */
 export function encodeQueueSelector(w: Writer, init: QueueSelectorInit): void {
   if (init.queue !== undefined && init.queue.length > 0) putStringOrBytes(w, 10, init.queue);
   if (init.pattern !== undefined && init.pattern.length > 0) putStringOrBytes(w, 18, init.pattern);
   if (init.weight !== undefined && init.weight !== 0) putUint32(w, 24, init.weight);
   if (init.exclude !== undefined && init.exclude) putBool(w, 32, init.exclude);
+  if (init.jobDefaults !== undefined) {
+    const at = beginMessage(w, 42, jobDefaultsOfQueueSelector);
+    encodeJobDefaults(w, init.jobDefaults);
+    jobDefaultsOfQueueSelector = endMessage(w, at);
+  }
+}
+
+/** Reads corvo.v1.JobDefaults. */
+export class JobDefaultsReader extends Reader {
+  maxRetries = 0;
+  hasMaxRetries = false;
+  retryBackoffStart = 0;
+  retryBackoffEnd = 0;
+  retryBaseDelayStart = 0;
+  retryBaseDelayEnd = 0;
+  retryMaxDelayStart = 0;
+  retryMaxDelayEnd = 0;
+  timeLimitMs = -0;
+  timeLimitMsLo = -0;
+  timeLimitMsHi = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.maxRetries = 0;
+    this.hasMaxRetries = false;
+    this.retryBackoffStart = 0;
+    this.retryBackoffEnd = 0;
+    this.retryBaseDelayStart = 0;
+    this.retryBaseDelayEnd = 0;
+    this.retryMaxDelayStart = 0;
+    this.retryMaxDelayEnd = 0;
+    this.timeLimitMs = 0;
+    this.timeLimitMsLo = 0;
+    this.timeLimitMsHi = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.maxRetries = b;
+          } else {
+            this.pos = pos;
+            this.maxRetries = this.varint32() | 0;
+            pos = this.pos;
+          }
+          this.hasMaxRetries = true;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.retryBackoffEnd !== 0) this.hasUnknown = true;
+          this.retryBackoffStart = pos;
+          this.retryBackoffEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.retryBaseDelayEnd !== 0) this.hasUnknown = true;
+          this.retryBaseDelayStart = pos;
+          this.retryBaseDelayEnd = pos += n;
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.retryMaxDelayEnd !== 0) this.hasUnknown = true;
+          this.retryMaxDelayStart = pos;
+          this.retryMaxDelayEnd = pos += n;
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.timeLimitMs = this.timeLimitMsLo = short >> 2;
+            this.timeLimitMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.timeLimitMs = (this.hi | 0) * 4294967296 + this.lo;
+            this.timeLimitMsLo = this.lo;
+            this.timeLimitMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.JobDefaults for the put functions. */
+export const JobDefaultsTag = {
+  maxRetries: 8,
+  retryBackoff: 18,
+  retryBaseDelay: 26,
+  retryMaxDelay: 34,
+  timeLimitMs: 40,
+} as const;
+
+/** What `encodeJobDefaults` writes. What is absent or zero is not written. */
+export interface JobDefaultsInit {
+  maxRetries?: number;
+  retryBackoff?: string | Uint8Array;
+  retryBaseDelay?: string | Uint8Array;
+  retryMaxDelay?: string | Uint8Array;
+  timeLimitMs?: number | bigint;
+}
+
+/** Writes the fields of corvo.v1.JobDefaults, without a length before them. */
+export function encodeJobDefaults(w: Writer, init: JobDefaultsInit): void {
+  if (init.maxRetries !== undefined) putInt32(w, 8, init.maxRetries);
+  if (init.retryBackoff !== undefined && init.retryBackoff.length > 0) putStringOrBytes(w, 18, init.retryBackoff);
+  if (init.retryBaseDelay !== undefined && init.retryBaseDelay.length > 0) putStringOrBytes(w, 26, init.retryBaseDelay);
+  if (init.retryMaxDelay !== undefined && init.retryMaxDelay.length > 0) putStringOrBytes(w, 34, init.retryMaxDelay);
+  if (init.timeLimitMs !== undefined && init.timeLimitMs != 0) putInt64OrBigInt(w, 40, init.timeLimitMs);
 }
 
 /** Reads corvo.v1.LifecycleEnqueueItem. */

@@ -36,11 +36,11 @@ export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps
     label: name,
   }));
   const [priority, setPriority] = useState(firstPriority);
-  const [retries, setRetries] = useState(String(like?.maxRetries ?? 3));
+  const [retries, setRetries] = useState(String(like?.maxRetries ?? ""));
   const [uniqueKey, setUniqueKey] = useState("");
   const [runAt, setRunAt] = useState("");
   const fault = jsonError(payload);
-  const isNumber = /^\d{1,6}$/.test(retries);
+  const isNumber = /^\d{0,6}$/.test(retries);
   const blocked =
     queue === ""
       ? "Enter a queue name first"
@@ -50,7 +50,7 @@ export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps
     queue,
     payload,
     priority,
-    maxRetries: isNumber ? Number(retries) : 3,
+    maxRetries: isNumber && retries !== "" ? Number(retries) : undefined,
     uniqueKey: uniqueKey.trim(),
     tags: like?.tagsJson,
     startMs,
@@ -93,7 +93,13 @@ export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps
       <JsonField label="Payload (JSON)" rows={8} value={payload} fault={fault} onText={setPayload} />
       <div className="pairs">
         <Select label="Priority" value={priority} choices={priorities} onChoose={setPriority} />
-        <TextField label="Max attempts" inputMode="numeric" value={retries} onText={setRetries} />
+        <TextField
+          label="Max attempts"
+          inputMode="numeric"
+          value={retries}
+          onText={setRetries}
+          placeholder="the worker's, or 3"
+        />
         <TextField label="Unique key" value={uniqueKey} onText={setUniqueKey} placeholder="none" />
         <TextField label={`Run at (${zone})`} type="datetime-local" value={runAt} onText={setRunAt} />
       </div>
@@ -142,7 +148,7 @@ interface EnqueueFields {
   queue: string;
   payload: string;
   priority: string;
-  maxRetries: number;
+  maxRetries?: number;
   uniqueKey: string;
   /** A JSON object. */
   tags?: string;

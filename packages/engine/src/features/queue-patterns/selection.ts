@@ -13,13 +13,24 @@ import { isOther, type Tenant, tenantName } from "../../core/tenant.js";
 
 /** A valid `QueueSet`. Its queues have their full names, and the caller may access them. */
 export interface QueueSetSpec {
-  readonly selectors: readonly Readonly<{ queue: string; pattern: string; weight: number; exclude?: boolean }>[];
+  readonly selectors: readonly Selector[];
   readonly strict: boolean;
+}
+
+interface Selector {
+  readonly queue: string;
+  readonly pattern: string;
+  readonly weight: number;
+  readonly exclude?: boolean;
+  /** An encoded `JobDefaults`. */
+  readonly jobDefaults?: Uint8Array;
 }
 
 /** The queues for one fetch, in order. */
 export interface QueueChoice {
   readonly queues: readonly string[];
+  /** The encoded `JobDefaults` of each queue, if it has any. */
+  readonly jobDefaults: readonly (Uint8Array | undefined)[];
   /** Call it once, when the fetch has ended. `leased` has the number of jobs from each queue, by the name in the response. */
   finish(leased: ReadonlyMap<string, number>): void;
 }
@@ -29,6 +40,7 @@ interface Rule {
   readonly rank: number;
   readonly weight: number;
   readonly exclude?: boolean;
+  readonly jobDefaults?: Uint8Array;
 }
 
 interface Member extends Rule {
@@ -71,8 +83,8 @@ export class QueueSelection {
   ) {
     const namespace = tenantName(s, tenant);
     this.prefix = isOther(namespace) ? `${namespace}::` : "";
-    for (const [i, { queue, pattern, weight, exclude }] of selectors.entries()) {
-      const rule = { rank: strict ? i : 0, weight: weight || 1, exclude };
+    for (const [i, { queue, pattern, weight, exclude, jobDefaults }] of selectors.entries()) {
+      const rule = { rank: strict ? i : 0, weight: weight || 1, exclude, jobDefaults };
       this.virtualNow[rule.rank] = 0;
       if (pattern !== "") this.byPattern.push({ ...rule, pattern, matches: readQueuePattern(pattern) });
       else if (!this.byName.has(queue)) this.byName.set(queue, rule);
@@ -139,7 +151,11 @@ export class QueueSelection {
       left -= claim;
       if (claims.set(member, claim).size === limits.fetchQueuesMax) break;
     }
-    return { queues: Array.from(claims.keys(), ({ name }) => name), finish: (leased) => this.charge(claims, leased) };
+    return {
+      queues: Array.from(claims.keys(), ({ name }) => name),
+      jobDefaults: Array.from(claims.keys(), ({ jobDefaults }) => jobDefaults),
+      finish: (leased) => this.charge(claims, leased),
+    };
   }
 
   private charge(claims: ReadonlyMap<Member, number>, leased: ReadonlyMap<string, number>): void {
@@ -172,8 +188,8 @@ export class QueueSelection {
 
   /** A new queue starts one job late. Otherwise an endless series of new queues would stop the virtual time. */
   private newMember(name: string): Member {
-    const { rank, weight } = this.ruleFor(name)!;
-    return { name, rank, weight, virtualTime: this.virtualNow[rank] + 1 / weight, claimed: 0 };
+    const { rank, weight, jobDefaults } = this.ruleFor(name)!;
+    return { name, rank, weight, jobDefaults, virtualTime: this.virtualNow[rank] + 1 / weight, claimed: 0 };
   }
 
   private withJobs(): Queue[] {

@@ -3,10 +3,10 @@
 
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { defineFeature, jobFlag } from "../../core/feature.js";
+import { defineFeature } from "../../core/feature.js";
 import type { State } from "../../core/state.js";
+import { hasTimeLimit } from "../../lifecycle/job-defaults.js";
 
-const hasTimeLimit = jobFlag(12);
 const request = new EnqueueRequestReader();
 
 export const timeLimits = defineFeature({

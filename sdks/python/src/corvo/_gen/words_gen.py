@@ -50,11 +50,11 @@ StepKind = Literal["run", "wait", "call", "question", "sleep", "start", "group",
 """What a step does."""
 StepState = Literal["open", "completed", "failed", "cancelled"]
 """The state of a step."""
-Backoff = Literal["exponential", "linear", "fixed", "none", "full_jitter", "equal_jitter"]
+Backoff = Literal["exponential", "linear", "fixed", "none", "full_jitter", "equal_jitter", "auto"]
 """How the delay between attempts grows: `exponential`, `linear`, `fixed` or `none`. To keep jobs that failed
 together from retrying together, use `full_jitter` (a random delay up to the exponential delay) or `equal_jitter`
 (a random delay between half and all of the exponential delay). The default is `exponential`, which also applies
-to unknown values.
+to unknown values. With `auto`, the worker's definition decides, and otherwise `equal_jitter` applies.
 """
 EventType = Literal["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked"]
 """The types of events. Events, filters and webhooks name a type in lower case and without the prefix, for example
