@@ -42,7 +42,7 @@ func Example() {
 		log.Fatal(err)
 	}
 	fmt.Println(file)
-	worker.Stop()
+	worker.Stop(ctx)
 	fmt.Println(<-done)
 	// Output:
 	// 64-cat.png

@@ -4,14 +4,18 @@ package corvo
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/jobs"
 	"corvo.dev/corvo/internal/worker"
 )
 
@@ -26,6 +30,8 @@ type handler struct {
 	weight    int // 0 if it is not set
 	onError   func(error) error
 	schedules []*corvov1.PutScheduleRequest
+	defaults  *corvov1.JobDefaults
+	hasWarned atomic.Bool // of a job without its flow
 }
 
 // HandlerOption is an option of [Handle].
@@ -88,7 +94,14 @@ func Handle[P Payload](w *Worker, do func(ctx context.Context, job *Job[P]) erro
 // HandleCollected is like [Handle], for a payload type that is collected into lists. The handler gets the items in the order
 // in which they were enqueued, and they succeed or fail together.
 func HandleCollected[P Collector](w *Worker, do func(ctx context.Context, job *Job[[]P]) error, options ...HandlerOption) {
-	HandleQueue(w, queueOf[P](), do, options...)
+	h := newHandler(func(ctx context.Context, job *Job[[]P]) error {
+		if len(job.Payload) > 0 {
+			job.checkFlow(job.Payload[0])
+		}
+		return do(ctx, job)
+	}, options)
+	h.defaults = jobs.Defaults(definitionOf(zeroOf[P]()))
+	w.handleQueue(queueOf[P](), h)
 }
 
 // HandleQueue is like [Handle], for a queue whose name is known only at run time. P can be any type that the payload
@@ -96,10 +109,14 @@ func HandleCollected[P Collector](w *Worker, do func(ctx context.Context, job *J
 func HandleQueue[P any](
 	w *Worker, queue string, do func(ctx context.Context, job *Job[P]) error, options ...HandlerOption,
 ) {
+	w.handleQueue(queue, newHandler(do, options))
+}
+
+func (w *Worker) handleQueue(queue string, h *handler) {
 	if err := core.CheckQueue(queue); err != nil {
 		panic(err.Error())
 	}
-	w.handle(queue, newHandler(do, options))
+	w.handle(queue, h)
 }
 
 // HandlePattern is like [HandleQueue], for all queues that match a pattern such as "thumbnails.*", including those that
@@ -115,6 +132,7 @@ func HandlePattern[P any](
 }
 
 func newHandler[P any](do func(ctx context.Context, job *Job[P]) error, options []HandlerOption) *handler {
+	_, hasDefaults := any(zeroOf[P]()).(defaulter)
 	h := &handler{do: func(ctx context.Context, delivery *Delivery) error {
 		job := &Job[P]{Delivery: delivery}
 		if raw, ok := any(&job.Payload).(*json.RawMessage); ok { // the server has checked it
@@ -124,19 +142,54 @@ func newHandler[P any](do func(ctx context.Context, job *Job[P]) error, options 
 				return fmt.Errorf("cannot decode the payload: %w", err)
 			}
 		}
+		if hasDefaults {
+			delivery.checkFlow(job.Payload)
+		}
 		return do(ctx, job)
 	}}
+	h.defaults = jobs.Defaults(definitionOf(zeroOf[P]()))
 	for _, option := range options {
 		option.applyToHandler(h)
 	}
 	return h
 }
 
-// queueOf calls Queue on a zero value of P, or on a pointer to a zero value if P is a pointer type.
-func queueOf[P Payload]() string {
+// definitionOf returns the options that a payload's type gives it. It ignores their errors, because a zero value has no keys.
+func definitionOf(payload any) *corvov1.EnqueueRequest {
+	job := new(corvov1.EnqueueRequest)
+	if item, ok := payload.(Collector); ok {
+		_ = item.Collect().collect(job)
+	}
+	if kind, ok := payload.(defaulter); ok {
+		for _, option := range kind.Defaults() {
+			_ = option.applyToJob(job)
+		}
+	}
+	return job
+}
+
+// checkFlow warns of the first job that lacks a limit or the sequence that its payload's type gives it.
+func (d *Delivery) checkFlow(payload any) {
+	if d.handler.hasWarned.Load() {
+		return
+	}
+	flow, given := definitionOf(payload).Flow, cmp.Or(d.Flow, new(Flow))
+	lacksFlow := flow.GetSequence() != nil && given.Sequence == nil
+	for _, wanted := range flow.GetLimits() {
+		lacksFlow = lacksFlow || !slices.ContainsFunc(given.Limits, func(use LimitUse) bool { return use.Name == wanted.Name })
+	}
+	if lacksFlow && !d.handler.hasWarned.Swap(true) {
+		d.worker.emit(WorkerEvent{Type: EventFlowMissing, Job: d})
+	}
+}
+
+func queueOf[P Payload]() string { return zeroOf[P]().Queue() }
+
+// zeroOf returns a zero value of P, or a pointer to a zero value if P is a pointer type.
+func zeroOf[P any]() P {
 	var payload P
 	if t := reflect.TypeFor[P](); t.Kind() == reflect.Pointer {
-		payload = reflect.New(t.Elem()).Interface().(P)
+		payload = reflect.New(t.Elem()).Convert(t).Interface().(P)
 	}
-	return payload.Queue()
+	return payload
 }

@@ -27,13 +27,11 @@ func (set jobOption) applyToJob(job *corvov1.EnqueueRequest) error { return set(
 
 // WithOptions combines several options into one. If an option appears twice, the later value is used.
 func WithOptions(options ...EnqueueOption) EnqueueOption {
-	return jobOption(func(job *corvov1.EnqueueRequest) error {
+	return jobOption(func(job *corvov1.EnqueueRequest) (err error) {
 		for _, option := range options {
-			if err := option.applyToJob(job); err != nil {
-				return err
-			}
+			err = cmp.Or(err, option.applyToJob(job)) // definitionOf needs the options after an invalid one too
 		}
-		return nil
+		return err
 	})
 }
 

@@ -23,6 +23,9 @@ import (
 //		return []corvo.EnqueueOption{corvo.WithGroup(d.Org), corvo.WithLimit("tokens", "", d.Tokens)}
 //	}
 //
+// [Handle] also calls it on the type's zero value. The attempts, backoff and time limit that it then returns apply to
+// every job whose producer has not chosen its own.
+//
 // If the queue's name is known only at run time, use [To].
 type Payload interface{ Queue() string }
 
@@ -65,7 +68,7 @@ func (j NewJob) request() (*corvov1.EnqueueRequest, error) {
 	if err != nil {
 		return nil, err
 	}
-	request := &corvov1.EnqueueRequest{Queue: queue, RetryBackoff: string(EqualJitter)}
+	request := &corvov1.EnqueueRequest{Queue: queue, RetryBackoff: jobs.DefaultBackoff}
 	if request.PayloadJson, err = jsonText("payload", j.payload); err != nil {
 		return nil, err
 	}

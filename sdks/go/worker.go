@@ -59,7 +59,7 @@ func (w *Worker) Use(middleware ...func(next HandlerFunc) HandlerFunc) {
 
 // handle adds the handler for a queue or a pattern.
 func (w *Worker) handle(queue string, h *handler) {
-	w.inner.AddQueue(queue, h.weight, w.acceptFor(h), func(hasRun bool) { w.addSchedules(queue, h, hasRun) })
+	w.inner.AddQueue(queue, h.weight, h.defaults, w.acceptFor(h), func(hasRun bool) { w.addSchedules(queue, h, hasRun) })
 }
 
 // Run processes jobs until the context is cancelled or you call Stop. The worker then shuts down gracefully: it releases
@@ -87,8 +87,15 @@ func (w *Worker) RunUntilSignal(ctx context.Context) error {
 	return w.Run(ctx)
 }
 
-// Stop begins a graceful shutdown, after which Run returns. It does not wait.
-func (w *Worker) Stop() { w.inner.Stop() }
+// Stop begins a graceful shutdown, and waits until the worker has stopped. If the context ends first, Stop returns its
+// error and the shutdown goes on. A handler cannot wait for its own end, so with the handler's context it returns at once.
+func (w *Worker) Stop(ctx context.Context) error {
+	w.inner.Stop()
+	if s, ok := ctx.Value(scopeKey{}).(*scope); ok && s.job.worker == w {
+		return nil
+	}
+	return w.inner.Wait(ctx)
+}
 
 func (w *Worker) emit(event WorkerEvent) {
 	w.inner.CountEvent(string(event.Type))

@@ -183,6 +183,7 @@ const (
 	EventAskedToStop    WorkerEventType = "asked_to_stop"   // The job has reached a time limit, or was cancelled, held, retried or deleted.
 	EventAckRefused     WorkerEventType = "ack_refused"     // The server has rejected the job's result.
 	EventGivenUp        WorkerEventType = "given_up"        // The job was still running after the shutdown timeout.
+	EventFlowMissing    WorkerEventType = "flow_missing"    // The job lacks a limit or the sequence of its type. It is reported once for each handler.
 	EventStuck          WorkerEventType = "stuck"           // The handler has ignored its cancellation and lost its slot.
 	EventOrdered        WorkerEventType = "ordered"         // An operator has sent the worker a command.
 	EventConnectionLost WorkerEventType = "connection_lost" // A request has failed and will be retried.
@@ -209,6 +210,7 @@ func warnings() func(WorkerEvent) {
 }
 
 var eventMessages = map[WorkerEventType]string{
+	EventFlowMissing:    "a job runs without a limit or the sequence of its type; set its flow wherever you enqueue it",
 	EventFailed:         "a job's attempt failed",
 	EventFailRefused:    "could not report a failed attempt to the server",
 	EventReleaseRefused: "could not release a job; it runs again when its lease expires",

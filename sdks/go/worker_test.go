@@ -294,6 +294,22 @@ func TestNoGoroutineStaysAfterRun(t *testing.T) {
 	t.Fatalf("%d goroutines, %d before:\n%s", runtime.NumGoroutine(), before, stacks[:runtime.Stack(stacks, true)])
 }
 
+func TestStopWaitsForTheRunningJobExceptInItsHandler(t *testing.T) {
+	client, queue := Connect(t)
+	worker := corvo.NewWorker(client)
+	hasAsked := make(chan error)
+	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[any]) error {
+		hasAsked <- worker.Stop(ctx)
+		return errors.Join(job.Checkpoint(ctx, 1), job.Checkpoint(ctx, 2), job.Checkpoint(ctx, 3))
+	})
+	defer Start(t, worker)()
+	added, err := client.Enqueue(Within(t), corvo.To(queue, nil))
+	Must(t, errors.Join(err, <-hasAsked, worker.Stop(Within(t))))
+	if job, err := client.Job(Within(t), added.ID); err != nil || job.State != "completed" {
+		t.Error(job, err)
+	}
+}
+
 func TestRunRefuses(t *testing.T) {
 	client, queue := Connect(t)
 	if err := corvo.NewWorker(client).Run(Within(t)); err == nil || !strings.Contains(err.Error(), "has no handlers") {
@@ -301,7 +317,7 @@ func TestRunRefuses(t *testing.T) {
 	}
 	worker := corvo.NewWorker(client)
 	corvo.HandleQueue(worker, queue, func(context.Context, *corvo.Job[any]) error { return nil })
-	worker.Stop()
+	worker.Stop(t.Context())
 	Must(t, worker.Run(Within(t)))
 	if err := worker.Run(Within(t)); err == nil || !strings.Contains(err.Error(), "can run only once") {
 		t.Error(err)

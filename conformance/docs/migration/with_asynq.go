@@ -163,7 +163,7 @@ func (c *Case) serve(config asynq.Config, handler asynq.HandlerFunc) {
 func (c *Case) start(worker *corvo.Worker) {
 	stopped := make(chan error)
 	go func() { stopped <- worker.Run(ctx) }()
-	c.stops = append(c.stops, func() { worker.Stop(); ok(<-stopped) })
+	c.stops = append(c.stops, func() { ok(worker.Stop(context.Background())); ok(<-stopped) })
 }
 
 func (c *Case) work(handler func(context.Context, *corvo.Job[Text]) error) {

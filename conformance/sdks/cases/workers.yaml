@@ -539,3 +539,60 @@
     - event: { event: stopped, worker: =w }
     - rest: { path: "queues/${known.queue}" }
       gives: { text: '/^(?!.*"workers":1).*"name"/' }
+
+- name: "a worker's definition fills in what the producer has left unset, {how}"
+  each:
+    - { how: in a list of queues, other: { queue: =other } }
+    - { how: in a queue set, other: { pattern: "nobody.*" } }
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - $other
+          - queue: =q
+            defined: { maxAttempts: 1, backoff: fixed, backoffBaseMs: 7000, backoffMaxMs: 8000, timeLimitMs: 60000 }
+    - enqueue: { queue: =q, payload: {} }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+      gives: { job: { maxAttempts: 1, timeLimitMs: 60000 } }
+    - finish: { run: $run.run, outcome: { throw: declined } }
+    - finished: { id: $job.id }
+      gives: { state: dead, attempt: 1, maxAttempts: 1, backoff: fixed, backoffBaseMs: 7000, backoffMaxMs: 8000 }
+    - enqueue: { queue: =q, payload: {}, options: { maxAttempts: 3, backoff: equal_jitter } }
+      as: chosen
+    - event: { event: started, worker: =w }
+      as: second
+    - finish: { run: $second.run, outcome: { return: 1 } }
+    - finished: { id: $chosen.id }
+      gives: { maxAttempts: 3, backoff: equal_jitter, backoffBaseMs: 7000 }
+
+- name: "a worker warns once for each queue of jobs that lack their definition's {what}"
+  each:
+    - { what: limit, flow: { limits: { tenant: { key: acme } } } }
+    - { what: sequence, flow: { sequence: { key: acme } } }
+  steps:
+    - work:
+        worker: =w
+        handlers: [{ queue: =a, defined: { flow: $flow } }, { queue: =b, defined: { flow: $flow } }]
+    - enqueue: { queue: =a, payload: {}, options: { flow: { group: acme } } }
+      as: first
+    - event: { event: told, worker: =w, type: flow_missing }
+      gives: { jobId: $first.id }
+    - enqueue: { queue: =a, payload: {} }
+    - event: { event: started, worker: =w }
+    - event: { event: started, worker: =w }
+    - enqueue: { queue: =b, payload: {} }
+      as: other
+    - event: { event: told, worker: =w, type: flow_missing }
+      gives: { jobId: $other.id }
+
+- name: a worker does not warn of a job that has its definition's flow
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, defined: { flow: { sequence: { key: acme } } } }] }
+    - enqueue: { queue: =q, payload: {}, options: { flow: { sequence: { key: another } } } }
+    - event: { event: started, worker: =w }
+    - enqueue: { queue: =q, payload: {} }
+      as: plain
+    - event: { event: told, worker: =w, type: flow_missing }
+      gives: { jobId: $plain.id }

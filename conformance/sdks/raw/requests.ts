@@ -47,7 +47,7 @@ function newJob({ queue, payload, options = {} }: Args): Args {
     payload_json: text(payload),
     unique_period: uniquePeriodSeconds,
     max_retries: maxAttempts,
-    retry_backoff: backoff ?? "equal_jitter", // the default of the SDKs
+    retry_backoff: backoff ?? "auto", // the default of the SDKs
     retry_base_delay: ms(backoffBaseMs),
     retry_max_delay: ms(backoffMaxMs ?? (Number(backoffBaseMs) > 600_000 ? 0 : undefined)), // as in the SDKs
     expire_after: ms(expireAfterMs),

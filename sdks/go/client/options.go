@@ -10,6 +10,7 @@ import (
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
 	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/jobs"
 )
 
 // EnqueueOption is an option of a job.
@@ -99,7 +100,7 @@ func setChain(job *corvov1.EnqueueRequest, steps []ChainStep, onFailure, onExit 
 		if text != "" && text != "null" && !core.IsObject(text) {
 			check.Report(core.Invalid("chain.steps.payload", "must be a JSON object, because the server adds fields to it; use a struct or a map"))
 		}
-		options := &corvov1.JobOptions{RetryBackoff: string(corvo.EqualJitter)}
+		options := &corvov1.JobOptions{RetryBackoff: jobs.DefaultBackoff}
 		return &corvov1.ChainStep{Queue: check.Queue(queue), PayloadJson: text, Options: options}
 	}
 	job.Chain = &corvov1.Chain{Steps: []*corvov1.ChainStep{{Queue: job.Queue}}} // the first is the job itself

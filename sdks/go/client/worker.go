@@ -87,7 +87,7 @@ func (w *Worker) Stop() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.worker != nil {
-		w.worker.Stop()
+		go w.worker.Stop(context.Background()) // as in Corvo 0.3, it does not wait
 	}
 }
 

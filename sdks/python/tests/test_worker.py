@@ -333,6 +333,23 @@ async def test_everything_that_the_client_returns_can_be_serialized(client: corv
     assert (copies[0], copies[1].job, str(copies[1])) == (job, failed.value.job, str(failed.value))
 
 
+async def test_awaiting_stop_waits_for_the_running_job_except_in_its_handler(client: corvo.Client, queue: str) -> None:
+    has_asked = asyncio.Event()
+
+    @corvo.job(queue)
+    async def stops(task: None, job: corvo.Job[None]) -> None:
+        await worker.stop()
+        has_asked.set()
+        for page in range(3):
+            await job.checkpoint(page)
+
+    async with corvo.Worker(client, [stops]) as worker:
+        added = await client.enqueue(stops, None)
+        await has_asked.wait()
+        await worker.stop()
+        assert (await client.job(added.id)).state == "completed"
+
+
 async def test_a_stopping_worker_gives_back_what_still_runs(client: corvo.Client, queue: str) -> None:
     @corvo.job(queue)
     async def slow(task: None, job: corvo.Job[None]) -> None:

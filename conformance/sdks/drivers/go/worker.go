@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"sync/atomic"
 
 	"corvo.dev/corvo"
 )
@@ -34,6 +35,7 @@ type workerArgs struct {
 			Name, Cron string
 			Payload    json.RawMessage
 		}
+		Defined jobOptions
 		Pattern string
 		Echo    bool
 		Ask     bool
@@ -175,7 +177,7 @@ func init() {
 	workerVerbs = map[string]func(d *driver, raw json.RawMessage) (any, error){
 		"connect": (*driver).connect,
 		"work":    withArgs((*driver).work),
-		"stop":    withWorker(func(_ *driver, worker *corvo.Worker, _ workerArgs) { worker.Stop() }),
+		"stop":    withWorker(func(_ *driver, worker *corvo.Worker, _ workerArgs) { go worker.Stop(context.Background()) }),
 		"handle":  withWorker(func(d *driver, worker *corvo.Worker, a workerArgs) { d.addHandler(worker, a.Worker, a.Queue) }),
 		"finish":  withRun(func(r *run, a workerArgs) (any, error) { r.outcome <- a.Outcome; return object{}, nil }),
 		"checkpoint": withRun(func(r *run, a workerArgs) (any, error) {
@@ -330,6 +332,8 @@ func (d *driver) work(a workerArgs) (any, error) {
 			}, options...)
 		} else if handler.Program != nil {
 			d.addProgramHandler(worker, a.Worker, handler.Queue, handler.Program, options...)
+		} else if handler.Defined != nil {
+			d.addDefinedHandler(worker, a.Worker, handler.Queue, handler.Defined)
 		} else if handler.Ask {
 			d.addAskingHandler(worker, a.Worker, handler.Queue, options...)
 		} else if handler.Echo {
@@ -362,6 +366,22 @@ func (d *driver) addHandler(worker *corvo.Worker, name, queue string, options ..
 	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[any]) error {
 		return d.await(name, d.begin(ctx, name, job.Delivery))
 	}, options...)
+}
+
+// latestDefinition has the options of definedPayload, because a type cannot be created at run time.
+var latestDefinition atomic.Value
+
+type definedPayload struct{}
+
+func (definedPayload) Defaults() []corvo.EnqueueOption {
+	return latestDefinition.Load().(jobOptions).list()
+}
+
+func (d *driver) addDefinedHandler(worker *corvo.Worker, name, queue string, definition jobOptions) {
+	latestDefinition.Store(definition)
+	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[definedPayload]) error {
+		return d.await(name, d.begin(ctx, name, job.Delivery))
+	})
 }
 
 func (d *driver) addEchoHandler(worker *corvo.Worker, name, queue string, options ...corvo.HandlerOption) {

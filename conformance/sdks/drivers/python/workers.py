@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from step_programs import Interpreter
-from words import EDGE_VALUES, delivery, ending, error_words, keywords, step_words, usage, view
+from words import EDGE_VALUES, delivery, ending, error_words, keywords, options, step_words, usage, view
 
 import corvo
 
@@ -56,8 +56,9 @@ def verbs(
     numbers = count(1)
 
     def handler(worker: str, words: Args) -> corvo.JobDefinition[Any, Any]:
-        own = ("queue", "pattern", "echo", "program", "ask", "schedules")
+        own = ("queue", "pattern", "echo", "program", "ask", "schedules", "defined")
         given = keywords({name: value for name, value in words.items() if name not in own})
+        given |= options(words.get("defined"))
         given["schedule"] = [
             corvo.Cron(one["cron"], one.get("payload", {}), name=one.get("name", ""))
             for one in words.get("schedules", [])

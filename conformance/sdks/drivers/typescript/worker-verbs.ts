@@ -97,14 +97,14 @@ export function workerVerbs(say: (line: object) => void): Record<string, (args: 
       const onEvent = ({ type, ...more }: WorkerEvent): void =>
         say({ event: "told", worker: name, type, jobId: "job" in more ? more.job.id : undefined });
       const worker = new Worker(clientOf(args), { ...options, onEvent });
-      for (const { queue, pattern, handlerTimeoutMs, weight, schedules, echo, program, ask } of handlers) {
+      for (const { queue, pattern, handlerTimeoutMs, weight, schedules, defined, echo, program, ask } of handlers) {
         if (pattern) {
           worker.handle({ pattern }, () => pattern, { weight });
           continue;
         }
         if (program) captureConsole();
         worker.handle(
-          schedules ? defineJob<unknown, unknown>(queue, { schedule: schedules }) : queue,
+          schedules || defined ? defineJob<unknown, unknown>(queue, { ...defined, schedule: schedules }) : queue,
           ask ? asking(name) : handler(name, echo, program),
           { handlerTimeoutMs, weight },
         );
@@ -116,7 +116,7 @@ export function workerVerbs(say: (line: object) => void): Record<string, (args: 
       );
     },
     handle: ({ worker, queue, echo }) => void workers.get(worker)?.handle(queue, handler(worker, echo)),
-    stop: ({ worker }) => workers.get(worker)?.stop(),
+    stop: ({ worker }) => void workers.get(worker)?.stop(),
     finish: (args) => runOf(args).finish(args.outcome),
     checkpoint: (args) => runOf(args).context.checkpoint(givenValue(args)),
     progress: (args) => runOf(args).context.progress(givenValue(args)),

@@ -29,7 +29,7 @@ func connect(urls string) func(string, func() []byte) queue {
 				})
 				stopped := make(chan struct{})
 				go func() { check(worker.Run(ctx)); close(stopped) }()
-				return func() { worker.Stop(); <-stopped }
+				return func() { worker.Stop(context.Background()); <-stopped }
 			},
 			unfinished: func() int {
 				info := must(adminClient.Queue(ctx, name))

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/jobs"
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
@@ -52,7 +53,7 @@ func AppendPlain(b []byte, job interface{ Queue() string }, traceparent string) 
 	b = slices.Grow(b, len(queue)+len(payload)+len(traceparent)+32)
 	b = appendField(b, queueField, queue)
 	b = appendField(b, payloadField, payload)
-	b = appendField(b, backoffField, "equal_jitter")
+	b = appendField(b, backoffField, jobs.DefaultBackoff)
 	return appendField(b, traceparentField, traceparent)
 }
 

@@ -11,7 +11,24 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
+	"google.golang.org/protobuf/proto"
 )
+
+// DefaultBackoff means equal_jitter unless the worker's definition has another. The server's own default has no jitter.
+const DefaultBackoff = "auto"
+
+// Defaults returns the options of a definition that a worker states in its fetches, or nil if it has none of them.
+func Defaults(job *corvov1.EnqueueRequest) *corvov1.JobDefaults {
+	allowLongBackoff(job)
+	defaults := &corvov1.JobDefaults{
+		MaxRetries: job.MaxRetries, RetryBackoff: job.RetryBackoff, RetryBaseDelay: job.RetryBaseDelay,
+		RetryMaxDelay: job.RetryMaxDelay, TimeLimitMs: job.TimeLimitMs,
+	}
+	if proto.Size(defaults) == 0 {
+		return nil
+	}
+	return defaults
+}
 
 // Finish completes a request to which all options have been applied, and rejects those that cannot be combined.
 func Finish(job *corvov1.EnqueueRequest) error {

@@ -98,6 +98,6 @@ func TestAnAcknowledgementMovesFromANodeThatIsCutOff(t *testing.T) {
 	case <-time.After(25 * time.Second): // a frame without a response is sent again after 30 s in any case
 		t.Error("the acknowledgement stays with the node that is cut off")
 	}
-	worker.Stop()
+	worker.Stop(t.Context())
 	Must(t, <-over)
 }

@@ -142,7 +142,7 @@ func TestAFixedNumberOfJobsWaitsForASlotAndIsReleasedOnShutdown(t *testing.T) {
 	w.finish <- struct{}{}
 	expectFetch(t, fetches, 1, 1, 0)
 	awaitState(t, w.Worker, "2 jobs run and 3 wait again", full)
-	w.Stop()
+	go w.Stop(t.Context())
 	w.events.Reach(t, corvo.EventReleased, 3) // while both handlers still run
 	w.finish <- struct{}{}
 	w.events.Reach(t, corvo.EventAcked, 2)

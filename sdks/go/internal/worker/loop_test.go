@@ -110,8 +110,8 @@ func TestA404OfAProxyIsAnOutage(t *testing.T) {
 	worker := corvo.NewWorker(client, corvo.WithOnEvent(nil))
 	done := make(chan struct{})
 	finish := sync.OnceFunc(func() { close(done) })
-	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error {
-		worker.Stop()
+	corvo.HandleQueue(worker, "q", func(ctx context.Context, _ *corvo.Job[any]) error {
+		worker.Stop(ctx)
 		finish()
 		return nil
 	})

@@ -27,6 +27,8 @@ type queueOrder struct {
 	weights map[string]int
 	// served has, for each queue, the jobs that it has supplied, divided by its weight.
 	served map[string]float64
+	// defaults has the options of the definitions that have any.
+	defaults map[string]*corvov1.JobDefaults
 
 	selectors []*corvov1.QueueSelector // all queues and patterns
 	patterns  []string                 // the longest first
@@ -34,19 +36,25 @@ type queueOrder struct {
 }
 
 func newQueueOrder(isStrict bool) queueOrder {
-	return queueOrder{isStrict: isStrict, weights: make(map[string]int), served: make(map[string]float64)}
+	return queueOrder{
+		isStrict: isStrict, weights: make(map[string]int), served: make(map[string]float64),
+		defaults: make(map[string]*corvov1.JobDefaults),
+	}
 }
 
 // add adds a queue or a pattern. A weight of 0 means that its handler has set none.
-func (q *queueOrder) add(name string, weight int) {
+func (q *queueOrder) add(name string, weight int, defaults *corvov1.JobDefaults) {
 	q.setID = ""
+	if defaults != nil {
+		q.defaults[name] = defaults
+	}
 	if IsPattern(name) {
-		q.selectors = append(q.selectors, &corvov1.QueueSelector{Pattern: name, Weight: uint32(weight)})
+		q.selectors = append(q.selectors, &corvov1.QueueSelector{Pattern: name, Weight: uint32(weight), JobDefaults: defaults})
 		q.patterns = append(q.patterns, name)
 		slices.SortStableFunc(q.patterns, func(a, b string) int { return utf8.RuneCountInString(b) - utf8.RuneCountInString(a) })
 		return
 	}
-	q.selectors = append(q.selectors, &corvov1.QueueSelector{Queue: name, Weight: uint32(weight)})
+	q.selectors = append(q.selectors, &corvov1.QueueSelector{Queue: name, Weight: uint32(weight), JobDefaults: defaults})
 	if len(q.names) == listedQueuesMax {
 		return
 	}
@@ -68,6 +76,9 @@ func (q *queueOrder) fill(f *transport.Frame) {
 	switch {
 	case !q.usesSet():
 		f.Queues = q.next()
+		if len(q.defaults) > 0 { // protobuf encodes a nil entry as an empty one
+			f.JobDefaults = convert.MapList(f.Queues, func(name string) *corvov1.JobDefaults { return q.defaults[name] })
+		}
 	case q.setID != "":
 		f.QueueSetId = q.setID
 	default:

@@ -9,8 +9,8 @@ import (
 
 func TestQueuesShareAWorkerByWeightAndSaveUpNoCredit(t *testing.T) {
 	order := newQueueOrder(false)
-	order.add("a", 3)
-	order.add("b", 0)
+	order.add("a", 3, nil)
+	order.add("b", 0, nil)
 	serve := func(fetches int, busy ...string) map[string]int {
 		served := make(map[string]int)
 		for range fetches {

@@ -104,7 +104,7 @@ func programWithWorker(shape string) {
 		err = worker.RunUntilSignal(context.Background())
 	case "after RunUntilSignal":
 		ready = func() {}
-		worker.Stop()
+		worker.Stop(context.Background())
 		err = worker.RunUntilSignal(context.Background())
 		fmt.Println("ready")
 		time.Sleep(time.Hour)

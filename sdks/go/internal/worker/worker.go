@@ -58,6 +58,7 @@ type Worker struct {
 	outputChunks core.Batcher[*corvov1.OutputChunk, *corvov1.OutputChunkResult]
 
 	stop   context.CancelFunc
+	ended  chan struct{}   // is closed when Run returns
 	values context.Context // has the values of Run's context, for handlers
 	tasks  sync.WaitGroup  // all goroutines of Run except those of handlers
 	// wake notifies the loop, and drained notifies the shutdown. See changed.
@@ -91,7 +92,7 @@ func New(client *transport.Client, o Options, unhandled Accept, emit func(Event)
 	w := &Worker{
 		client: client, o: o, emit: emit, unhandled: unhandled, handlers: make(map[string]Accept), held: make(map[string]*Job),
 		wake: core.NewNotifier(), drained: core.NewNotifier(), fetched: core.NewNotifier(), leasesChanged: core.NewNotifier(), health: newHealth(),
-		prefetch: newPrefetcher(o), queues: newQueueOrder(o.Strict),
+		ended: make(chan struct{}), prefetch: newPrefetcher(o), queues: newQueueOrder(o.Strict),
 	}
 	w.Stopping, w.stop = context.WithCancel(context.Background())
 	w.Over = context.Background() // corvotest runs handlers without Run
@@ -123,7 +124,7 @@ func (w *Worker) Adopt(job *corvov1.FetchBatchJob) *Job {
 
 // AddQueue adds a queue or a pattern. A weight of 0 means that its handler has set none. It calls prepare first, while
 // Run cannot begin.
-func (w *Worker) AddQueue(name string, weight int, accept Accept, prepare func(hasRun bool)) {
+func (w *Worker) AddQueue(name string, weight int, defaults *corvov1.JobDefaults, accept Accept, prepare func(hasRun bool)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.handlers[name] != nil {
@@ -137,7 +138,7 @@ func (w *Worker) AddQueue(name string, weight int, accept Accept, prepare func(h
 	}
 	prepare(w.hasRun)
 	w.handlers[name] = accept
-	w.queues.add(name, weight)
+	w.queues.add(name, weight, defaults)
 	// A long poll in flight does not know the new queue, so the next one must not wait for it. Cancelling it could lose a
 	// job that the server is just sending.
 	w.fetching = nil
@@ -157,6 +158,7 @@ func (w *Worker) Run(ctx context.Context, beside func()) error {
 	if hasRun {
 		return errors.New("corvo: a worker can run only once; create a new one with corvo.NewWorker")
 	}
+	defer close(w.ended)
 	w.values = context.WithoutCancel(ctx)
 	over, end := context.WithCancel(w.values)
 	defer end()
@@ -192,6 +194,22 @@ func (w *Worker) Run(ctx context.Context, beside func()) error {
 
 // Stop begins a graceful shutdown, after which Run returns. It does not wait.
 func (w *Worker) Stop() { w.stop() }
+
+// Wait returns when Run has returned or the context ends, and at once if Run has not begun.
+func (w *Worker) Wait(ctx context.Context) error {
+	w.mu.Lock()
+	hasRun := w.hasRun
+	w.mu.Unlock()
+	if !hasRun {
+		return nil
+	}
+	select {
+	case <-w.ended:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
 
 // Abort begins the shutdown because of an error that Run will return, unless the shutdown has already begun.
 func (w *Worker) Abort(err error) {

@@ -167,6 +167,13 @@ def test_a_payload_that_is_not_a_task_runs_nothing(tasks, log: Path, tmp_path: P
     assert "unloaded was imported" not in log.read_text()
 
 
+def test_a_task_from_another_program_gets_the_options_of_the_backend(tasks, log: Path) -> None:
+    client = tasks.add.get_backend().client
+    job_id = client.enqueue("default", {"task": "library.tasks.add", "args": [1, "one"]}).id
+    job = client.finished(job_id, timeout=60)
+    assert (job.state, job.attempt, job.max_attempts) == ("dead", 1, 1)
+
+
 @pytest.mark.parametrize("result_id", ["job_01ARZ3NDEKTSV4RRFFQ69G5FAV", "nothing", "", "x" * 1000])
 def test_an_unknown_id(tasks, result_id: str) -> None:
     with pytest.raises(exceptions.TaskResultDoesNotExist):

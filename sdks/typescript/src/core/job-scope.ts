@@ -1,5 +1,5 @@
 // Tells loggers and step calls which job and step their caller belongs to. Before Node 24, `AsyncLocalStorage` slows down
-// every promise of the process, so a handler gets a scope only inside a step, or if a logger needs it.
+// every promise of the process, so a handler then gets a scope only inside a step, or if a logger needs it.
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { HasOutput } from "./job-output.js";
 

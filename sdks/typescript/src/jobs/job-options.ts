@@ -120,9 +120,9 @@ export interface AgentLimits {
   iterationTimeoutMs?: number;
 }
 
-/** The server's own default has no jitter, because clients of Corvo 0.3 expect exact delays. */
-export const defaultBackoff = "equal_jitter";
-const backoffs: JobBackoff[] = ["exponential", "linear", "fixed", "none", "full_jitter", "equal_jitter"];
+/** It means `equal_jitter` unless the worker's definition has another. Without it, clients of Corvo 0.3 get exact delays. */
+export const defaultBackoff = "auto";
+const backoffs: JobBackoff[] = ["exponential", "linear", "fixed", "none", "full_jitter", "equal_jitter", "auto"];
 /** For the same clients, the server applies its default maximum even to a longer first delay. */
 export const serverBackoffMaxMs = 600_000;
 

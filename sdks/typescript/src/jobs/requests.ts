@@ -2,6 +2,7 @@
 // schema, and interprets the responses.
 
 import { create } from "@bufbuild/protobuf";
+import type { JobDefaultsInit } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
   EnqueueOutcome,
   type EnqueueRequest,
@@ -72,6 +73,16 @@ export function enqueueRequest(
 /** Returns the JSON of a payload as the caller has passed it, before the job's schema has seen it. */
 export function payloadText(job: AnyJob, payload: unknown): string {
   return jsonText(collectsItems(job) ? [payload === undefined ? {} : payload] : payload, "payload");
+}
+
+/** Returns the options of a definition that a worker states in its fetches, or undefined if it has none of them. */
+export function jobDefaultsOf({ queue, options }: JobDefinition<never, unknown, unknown>): JobDefaultsInit | undefined {
+  const { maxAttempts, backoff, backoffBaseMs, backoffMaxMs, timeLimitMs } = options;
+  if ((maxAttempts ?? backoff ?? backoffBaseMs ?? backoffMaxMs ?? timeLimitMs) === undefined) return undefined;
+  const request = enqueueRequest(queue, {}, { maxAttempts, backoff, backoffBaseMs, backoffMaxMs, timeLimitMs });
+  const { maxRetries, retryBaseDelay, retryMaxDelay } = request;
+  const retryBackoff = request.retryBackoff === defaultBackoff ? "" : request.retryBackoff;
+  return { maxRetries, retryBackoff, retryBaseDelay, retryMaxDelay, timeLimitMs: Number(request.timeLimitMs) };
 }
 
 /** Whether the job's definition has the option `collect`. */

@@ -68,6 +68,7 @@ const hasJob: { [Type in WorkerEvent["type"]]: WorkerEventOf<Type> extends { job
   ack_refused: true,
   stuck: true,
   given_up: true,
+  flow_missing: true,
   released: true,
   suspended: true,
   cancelled: true,

@@ -43,8 +43,7 @@ export class CorvoWorkers {
   private readonly logger = new Logger("Corvo");
   private readonly workers = new Map<string, Worker>();
   private readonly clients = new Map<Worker, CorvoClient>();
-  /** The workers that have started, each with a promise that resolves when it has stopped. */
-  private readonly runs = new Map<Worker, Promise<void>>();
+  private readonly started = new Set<Worker>();
   /** The workers that had no handlers when they should start. They only declare their empty schedule sets. */
   private readonly idle = new Set<Worker>();
   private readonly listeners: ((event: WorkerEvent) => void)[] = [];
@@ -105,10 +104,12 @@ export class CorvoWorkers {
     if (!this.isRegistered) throw new Error("The workers cannot start yet. Await app.init() or app.listen() first.");
     for (const each of name === undefined ? this.workers.keys() : [name]) {
       const worker = this.get(each);
-      if (this.isStopped || !this.hasServer || this.runs.has(worker)) continue;
+      if (this.isStopped || !this.hasServer || this.started.has(worker)) continue;
       const fail = (error: unknown) => void this.fail(error, each);
-      if (worker.handlings.all.size > 0) this.runs.set(worker, worker.run().catch(fail));
-      else if (!this.idle.has(worker)) {
+      if (worker.handlings.all.size > 0) {
+        this.started.add(worker);
+        worker.run().catch(fail);
+      } else if (!this.idle.has(worker)) {
         this.idle.add(worker);
         worker.declareSchedules().catch(fail);
       }
@@ -118,8 +119,7 @@ export class CorvoWorkers {
   /** Stops all workers for good, and resolves when their running jobs have finished. The module calls it at shutdown. */
   async stop(): Promise<void> {
     this.isStopped = true;
-    for (const worker of [...this.runs.keys(), ...this.idle]) worker.stop();
-    await Promise.all(this.runs.values());
+    await Promise.all([...this.started, ...this.idle].map((worker) => worker.stop()));
     await this.waitForListeners();
   }
 

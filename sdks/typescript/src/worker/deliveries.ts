@@ -8,6 +8,7 @@ import type { ReleaseOptions } from "../client/work-calls.js";
 import { newRequestId } from "../core/calls.js";
 import { CorvoError, isAboutContent, isLeaseLost, toCorvoError } from "../core/errors.js";
 import { InFlight } from "../core/in-flight.js";
+import { scopes } from "../core/job-scope.js";
 import { jitteredMs, pause } from "../core/retry.js";
 import type { AckFields } from "../jobs/agent.js";
 import { describe } from "../jobs/failure.js";
@@ -15,7 +16,7 @@ import type { FailOptions, Verdict } from "../jobs/outcome.js";
 import { StepBackend } from "../steps/step-backend.js";
 import { attempt } from "./attempt.js";
 import { Delivery, type DeliveryListener } from "./delivery.js";
-import type { Handlers } from "./handlers.js";
+import { type Handlers, lacksFlow } from "./handlers.js";
 import type { WorkerCounters } from "./health.js";
 import type { LeaseKeeper } from "./lease-keeper.js";
 import type { Middleware } from "./middleware.js";
@@ -32,6 +33,9 @@ const reportsMax = 2_000;
 const turnMsMax = 10;
 /** Parsing a few payloads of this length takes as long as a round trip to the server. */
 const largePayloadText = 32 * 1024;
+
+/** Where a scope costs next to nothing, every handler gets one, so that `Worker.stop` knows its caller. */
+const areScopesCheap = Number.parseInt(process.versions.node, 10) >= 24;
 
 const copyOfContext = (): AsyncResource => new AsyncResource("corvo.attempt");
 
@@ -101,6 +105,12 @@ export class Deliveries {
    */
   get isNextLarge(): boolean {
     return this.waiting.length > 0 && this.waiting[0].job.payloadJson.length >= largePayloadText;
+  }
+
+  /** Whether the caller is one of this worker's running handlers. It is false if the handler has no scope. */
+  get isCalledByHandler(): boolean {
+    const delivery = scopes.storage.getStore()?.delivery;
+    return delivery instanceof Delivery && delivery.hasSlot && delivery.backend === this.backend;
   }
 
   /** Returns how many jobs may be fetched now. */
@@ -196,6 +206,10 @@ export class Deliveries {
   private async work(delivery: Delivery): Promise<void> {
     this.worker.emit({ type: "started", job: delivery.job });
     const handling = this.worker.handlings.get(delivery.job.queue);
+    if (handling?.withFlow && lacksFlow(delivery.job, handling.withFlow)) {
+      handling.withFlow = undefined;
+      this.worker.emit({ type: "flow_missing", job: delivery.job });
+    }
     const timeoutMs = handling?.timeoutMs;
     const { timeLimitMs } = delivery.job;
     if (timeLimitMs > 0 && timeLimitMs <= (timeoutMs ?? timeLimitMs))
@@ -204,7 +218,10 @@ export class Deliveries {
       delivery.timer = setTimeout(() => delivery.askToStop("handler_timeout"), timeoutMs);
     const startMs = performance.now();
     delivery.hasSlot = true;
-    const verdict = await attempt(delivery, handling, this.worker.middleware);
+    const { middleware } = this.worker;
+    const verdict = await (areScopesCheap
+      ? scopes.storage.run({ delivery, step: "" }, attempt, delivery, handling, middleware)
+      : attempt(delivery, handling, middleware));
     const nowMs = performance.now();
     this.prefetch.recordHandler(nowMs - startMs);
     if (delivery.timer) clearTimeout(delivery.timer);

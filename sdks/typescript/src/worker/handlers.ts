@@ -3,6 +3,8 @@
 
 import { checkOptions } from "../core/option-names.js";
 import { matchesPattern } from "../core/queue-pattern.js";
+import type { FetchedJob } from "../jobs/fetched-job.js";
+import type { JobDefinition } from "../jobs/job.js";
 import type { Handling } from "./job-context.js";
 
 /** Selects all queues whose names match a pattern. */
@@ -22,6 +24,17 @@ export function checkedPattern(given: QueuePattern): string {
   throw new RangeError(`Invalid pattern "${given.pattern}": it must contain "*", as in "thumbnails.*".`);
 }
 
+/** Reports whether a job lacks a limit or the sequence that its definition gives to such a payload. */
+export function lacksFlow(job: FetchedJob, definition: JobDefinition<never, unknown, unknown>): boolean {
+  try {
+    const flow = definition.flowOf?.(("collects" in definition ? (job.payload as unknown[])[0] : job.payload) as never);
+    const isMissing = (name: string) => flow?.limits?.[name] && !job.flow?.limits.some((use) => use.name === name);
+    return Boolean(flow?.sequence && !job.flow?.sequence) || Object.keys(flow?.limits ?? {}).some(isMissing);
+  } catch {
+    return job.flow === undefined; // The function cannot read this payload, so it has not made this job.
+  }
+}
+
 export class Handlers {
   /** All handlers in the order in which they were added. */
   readonly all = new Map<string, Handling>();
@@ -29,8 +42,11 @@ export class Handlers {
   readonly patterns: string[] = [];
   /** The first few queues, which heartbeats report. The server knows the others from the queue set. */
   readonly listed: string[] = [];
+  /** Whether any handler has `jobDefaults`. */
+  hasDefaults = false;
 
   add(key: string, handling: Handling): void {
+    this.hasDefaults ||= handling.jobDefaults !== undefined;
     this.all.set(key, handling);
     if (isPattern(key)) {
       this.patterns.push(key);

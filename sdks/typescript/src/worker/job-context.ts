@@ -1,7 +1,9 @@
 // A handler, and the context that it receives with each job.
+import type { JobDefaultsInit } from "@corvo/gen/corvo/v1/worker_fast.js";
 import type { CommitOptions, Committed } from "../client/commit.js";
 import type { Usage } from "../jobs/agent.js";
 import type { FetchedJob } from "../jobs/fetched-job.js";
+import type { JobDefinition } from "../jobs/job.js";
 import type { OutputCalls } from "../jobs/output-calls.js";
 import type { StandardSchema } from "../jobs/schema.js";
 import type { StepCalls } from "../steps/step-api.js";
@@ -20,6 +22,9 @@ export type OnError = (error: unknown, job: JobContext) => unknown;
 
 /** The handler of one queue, with its options. */
 export interface Handling {
+  readonly jobDefaults?: JobDefaultsInit;
+  /** The job's definition if it has a flow, until the worker has warned of a job without that flow. */
+  withFlow?: JobDefinition<never, unknown, unknown>;
   readonly handler: Handler<unknown, unknown>;
   readonly schema: StandardSchema | undefined;
   readonly parsePayload: boolean;

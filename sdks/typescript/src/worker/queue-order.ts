@@ -21,12 +21,13 @@ export class QueueOrder {
   fill(request: FrameRequest): void {
     const { all, listed } = this.handlings;
     if (all.size === listed.length) {
-      request.queues = this.next();
+      const queues = (request.queues = this.next());
+      if (this.handlings.hasDefaults) request.jobDefaults = queues.map((queue) => all.get(queue)?.jobDefaults ?? {});
       return;
     }
     if (this.known?.set.selectors?.length !== all.size) {
-      const selectors = [...all].map(([key, { weight }]) =>
-        isPattern(key) ? { pattern: key, weight } : { queue: key, weight },
+      const selectors = [...all].map(([key, { weight, jobDefaults }]) =>
+        isPattern(key) ? { pattern: key, weight } : { queue: key, weight, jobDefaults },
       );
       this.known = { set: { selectors, strict: this.order === "strict" } };
     }

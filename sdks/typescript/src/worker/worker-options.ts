@@ -151,6 +151,11 @@ export type WorkerEvent =
    * `STALE_FENCE` (another worker has it) or `NOT_FOUND`.
    */
   | { type: "ack_refused"; job: FetchedJob; outcome: string }
+  /**
+   * The job lacks a limit or the sequence of its definition, because its producer has not set them. It runs anyway. This
+   * is reported once for each queue.
+   */
+  | { type: "flow_missing"; job: FetchedJob }
   /** The handler has ignored its signal for `stuckGraceMs`. Its slot is free again, but it may still be running. */
   | { type: "stuck"; job: FetchedJob }
   /** The worker shut down before the job finished, or before the server confirmed its result. */
@@ -258,6 +263,8 @@ function warningOf(event: WorkerEvent): string | undefined {
       return `The server rejected the result of job ${event.job.id}, because this worker no longer holds its lease (${event.outcome}).`;
     case "stuck":
       return `The handler of job ${event.job.id} in queue "${event.job.queue}" ignored its abort signal. It may still be running, but the worker has given its slot to another job.`;
+    case "flow_missing":
+      return `Job ${event.job.id} in queue "${event.job.queue}" runs without a limit or the sequence of its definition. Set "flow" wherever you enqueue such jobs without the definition.`;
     case "given_up":
       return `The worker shut down before job ${event.job.id} finished, or before the server confirmed its result.`;
     case "blocked":

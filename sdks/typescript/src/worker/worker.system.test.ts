@@ -274,6 +274,28 @@ test("a handler can complete its job with artifacts, and all that is returned ab
   });
 });
 
+test("stop resolves when the running job has finished, and at once for the handler itself", async () => {
+  const { worker } = make({});
+  const hasAsked = Promise.withResolvers<void>();
+  const mayEnd = Promise.withResolvers<void>();
+  worker.handle("stops", async (_, { progress }) => {
+    await progress({ percent: 1 });
+    await worker.stop();
+    hasAsked.resolve();
+    await mayEnd.promise;
+  });
+  const { id } = await client.enqueue("stops", 1);
+  const running = worker.run();
+  await hasAsked.promise;
+  void client
+    .job(id)
+    .then(() => client.job(id))
+    .then(() => mayEnd.resolve());
+  await worker.stop();
+  expect(await client.job(id)).toMatchObject({ state: "completed", attempt: 1 });
+  await running;
+});
+
 test("what does not finish in time is told by its signal and given back, unless it has a single attempt", async () => {
   const { worker, events } = make({ shutdownTimeoutMs: 50 });
   const reasons: unknown[] = [];

@@ -7,6 +7,7 @@ import { checkedLimit, checkedQueue } from "../gen/conversions.js";
 import { describe } from "../jobs/failure.js";
 import type { WorkerFacts, WorkerOrder } from "../jobs/fetched-job.js";
 import type { AnyJob, JobDefinition } from "../jobs/job.js";
+import { jobDefaultsOf } from "../jobs/requests.js";
 import { sdkVersion } from "../transport/transport-options.js";
 import { checkedPattern, Handlers, type QueuePattern } from "./handlers.js";
 import { WorkerCounters } from "./health.js";
@@ -73,6 +74,8 @@ export class Worker {
   /** @internal Returns an ID that no other worker has. */
   static readonly newId = defaultWorkerId;
   private ran = false;
+  /** Resolves when `run` has ended, or at once if it has not begun. */
+  private ended = Promise.resolve();
   /** The latest command from an operator. */
   private order: WorkerOrder = "";
   private readonly counters = new WorkerCounters();
@@ -109,6 +112,8 @@ export class Worker {
    * Sets the handler for a job definition or a queue's name. The handler's return value becomes the job's result, and a
    * thrown error fails the attempt. It can also call an outcome, such as `outcome.snooze`.
    *
+   * The definition's attempts, backoff and time limit apply to every job whose producer has not chosen its own.
+   *
    * With `{ pattern: "thumbnails.*" }`, the handler gets the jobs of every matching queue that has no handler of its own
    * in this worker. If several patterns match, the longest applies.
    *
@@ -132,13 +137,17 @@ export class Worker {
       throw new Error(`Queue "${queue}" already has a handler. A worker can have only one handler for each queue.`);
     if (this.handlings.all.size >= 10_000)
       throw new Error("A worker can have at most 10,000 handlers. Use a pattern for related queues.");
-    const schema = typeof job === "string" || "pattern" in job ? undefined : job.schema;
-    if (schema && !parsePayload)
+    const definition =
+      typeof job === "string" || "pattern" in job ? undefined : (job as JobDefinition<never, unknown, unknown>);
+    const jobDefaults = definition && jobDefaultsOf(definition);
+    if (definition?.schema && !parsePayload)
       throw new RangeError("A job with a schema needs its payload parsed. Remove the schema or parsePayload.");
     this.schedules.add(job as AnyJob);
     this.handlings.add(queue, {
       handler: handler as Handler<unknown, unknown>,
-      schema,
+      schema: definition?.schema,
+      jobDefaults,
+      withFlow: definition?.flowOf && definition,
       parsePayload,
       onError: async (error, context) => {
         await onError?.(error, context);
@@ -182,6 +191,8 @@ export class Worker {
     if (this.handlings.all.size === 0)
       throw new Error("The worker has no handlers. Call worker.handle(job, handler) before run().");
     this.ran = true;
+    let end = (): void => {};
+    this.ended = new Promise((resolve) => (end = resolve));
     this.loop.deliveries.keepContext();
     const endSignals = this.options.shutdownSignals ? stopOnSignal(this.stop) : undefined;
     const declaring = this.declareSchedules();
@@ -194,6 +205,7 @@ export class Worker {
     } finally {
       this.schedules.stop();
       endSignals?.();
+      end();
     }
   }
 
@@ -215,12 +227,17 @@ export class Worker {
   }
 
   /**
-   * Stops fetching, and releases the jobs that have not started. `run` resolves when the running jobs are finished. You can
-   * pass this function on as it is: `signal.addEventListener("abort", worker.stop)`.
+   * Stops fetching, and releases the jobs that have not started. The promise resolves when the running jobs are finished
+   * and the worker has stopped. It never rejects. You can pass this function on as it is:
+   * `signal.addEventListener("abort", worker.stop)`.
+   *
+   * A handler cannot wait for its own end, so there the promise resolves at once. That needs Node 24: with earlier
+   * versions, a handler must neither await nor return it.
    */
-  readonly stop = (): void => {
+  readonly stop = (): Promise<void> => {
     this.schedules.stop();
     this.loop.stop();
+    return this.loop.deliveries.isCalledByHandler ? Promise.resolve() : this.ended;
   };
 
   /** Follows an operator's command. After `quiet`, nothing is fetched until the operator resumes the worker. */
@@ -228,7 +245,7 @@ export class Worker {
     if (order === this.order || this.loop.isStopping) return;
     this.order = order;
     this.emit({ type: "ordered", order });
-    if (order === "stop") this.stop();
+    if (order === "stop") void this.stop();
     this.loop.isQuiet = order !== "";
     this.loop.wake();
   }

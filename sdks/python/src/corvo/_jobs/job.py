@@ -33,6 +33,8 @@ OnError = Callable[[Exception], Outcome | None]
 _LATER_FIELDS = pb.JobOptions.DESCRIPTOR.fields_by_name
 _NOT_MERGEABLE = ("unique_key", "depends_on", "batch_id", "agent", "scheduled_at", "callback_url", "creator")
 """The options that a job cannot have if its sequence may merge it into another job."""
+WORKER_OPTIONS = ("max_attempts", "backoff", "backoff_base", "backoff_max", "time_limit")
+"""The options with which a worker fills in what a job's producer has left unset."""
 _LATER_OPTIONS = {name for name, (field, _) in OPTION_FIELDS.items() if field in _LATER_FIELDS}
 """The options that the server can keep for a job that it enqueues later."""
 
@@ -65,6 +67,7 @@ class JobDefinition(Generic[In, Out]):
         self.queue = queue.text if isinstance(queue, Pattern) else queue_name(queue)
         self.options = options
         self.collect = collect
+        self.has_flow = bool(collect or options.get("flow"))
         self.payload: Codec[In] = Codec(payload, "payload")
         self.result: Codec[Out] = result_codec(result)
         self.handler: Callable[..., Any] | None = None
@@ -213,6 +216,14 @@ def flow_of(
             raise ValueError(f"job {job.queue!r} has collect, which sets its sequence; remove flow.sequence")
         own = replace(own, sequence=computed(job.collect.sequence_for))
     return merged([own, computed(given)])
+
+
+def job_defaults(job: JobDefinition[Any, Any]) -> pb.JobDefaults:
+    """Returns the options of a definition that a worker states in its fetches."""
+    options: Any = {name: value for name, value in job.options.items() if name in WORKER_OPTIONS}
+    fields = {field.name: value for field, value in enqueue_request("any", MISSING, options).ListFields()}
+    names = pb.JobDefaults.DESCRIPTOR.fields_by_name.keys() & fields.keys()
+    return pb.JobDefaults(**{name: fields[name] for name in names if fields[name] != DEFAULT_BACKOFF})
 
 
 def later_options(job: JobDefinition[Any, Any] | str, payload: Any) -> pb.JobOptions:

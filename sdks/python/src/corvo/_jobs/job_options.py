@@ -25,8 +25,8 @@ from .flow import DAY, encode_flow
 
 In = TypeVar("In", default=Any)
 
-DEFAULT_BACKOFF = "equal_jitter"
-"""With jitter, jobs that failed together are not retried together. The server's own default has none."""
+DEFAULT_BACKOFF = "auto"
+"""It means `equal_jitter` unless the worker's definition has another. The server's own default has no jitter."""
 
 
 class JobOptions(TypedDict, Generic[In], total=False):

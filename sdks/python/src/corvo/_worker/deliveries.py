@@ -19,7 +19,7 @@ from .._core.calls import fill
 from .._core.errors import CorvoError
 from .._core.threads import Threads, keep, post, run, until
 from .._jobs.flow import encode_reports
-from .._jobs.job import JobDefinition, OnError
+from .._jobs.job import JobDefinition, OnError, flow_of
 from .._jobs.lease import LeaseState
 from .._jobs.outcome import Continue, Done, Failed, Final, Hold, Outcome
 from .._jobs.results import unstored
@@ -124,6 +124,8 @@ class Deliveries:
         self._loop = asyncio.get_running_loop()
         self._context = contextvars.copy_context()
         self._held: dict[str, _Delivery] = {}
+        self._warned: set[str] = set()
+        """The queues for which `flow_missing` has been reported."""
         self._ready: deque[_Delivery] = deque()
         self._acknowledging: dict[tuple[str, int], _Delivery] = {}
         """By job ID and fence, because the frame that acknowledges an agent's iteration can fetch the next one."""
@@ -197,6 +199,9 @@ class Deliveries:
         if delivery.definition.process:
             delivery.member = self._pool.take()
         self._options.tell(WorkerEvent("started", job=delivery.job, detail=IN_POOL if delivery.member else None))
+        if delivery.definition.has_flow and delivery.job.queue not in self._warned and _lacks_flow(delivery):
+            self._warned.add(delivery.job.queue)
+            self._options.tell(WorkerEvent("flow_missing", job=delivery.job))
         keep(self._attempts, self._changed, self._attempt(delivery))
 
     def _free_slots(self) -> int | None:
@@ -521,3 +526,15 @@ class Deliveries:
         """Lets threads and processes of handlers end."""
         self.threads.close()
         await self._pool.close()
+
+
+def _lacks_flow(delivery: _Delivery) -> bool:
+    """Reports whether a job lacks a limit or the sequence that its definition gives to such a payload."""
+    definition, job = delivery.definition, delivery.job
+    given = job._message.flow
+    try:
+        flow = flow_of(definition, job.payload[0] if definition.collect else job.payload, None)
+    except Exception:  # noqa: BLE001 - the function cannot read this payload, so it has not made this job
+        return not given.ByteSize()
+    lacks_limit = not {use.name for use in given.limits}.issuperset(flow.limits)
+    return lacks_limit or bool(flow.sequence and not given.HasField("sequence"))

@@ -9,9 +9,9 @@ from collections import deque
 from collections.abc import Container, Iterable, Sequence
 from typing import Any
 
-from corvo.v1.worker_pb2 import FetchBatchJob, LifecycleStreamRequest, QueueSet
+from corvo.v1.worker_pb2 import FetchBatchJob, JobDefaults, LifecycleStreamRequest, QueueSet
 
-from .._jobs.job import JobDefinition
+from .._jobs.job import JobDefinition, job_defaults
 
 _LISTED_MAX = 16
 """The most queues that a worker names in every request."""
@@ -28,6 +28,8 @@ class QueueOrder:
         """The weights that handlers have set. Without any, the queues simply take turns."""
         self._served: dict[str, float] = {}
         """For each queue, the jobs that it has supplied, divided by its weight."""
+        self._defaults: dict[str, JobDefaults] = {}
+        """The options of the definitions that have any."""
         self.listed: list[str] = []
         """The first few queues, which heartbeats report. The server knows the others from the queue set."""
         self._patterns: list[JobDefinition[Any, Any]] = []
@@ -52,11 +54,13 @@ class QueueOrder:
                 )
             self._weights[job.queue] = job.weight
         self._set_id = ""
+        if (defaults := job_defaults(job)).ByteSize():
+            self._defaults[job.queue] = defaults
         if job.pattern:
-            self._set.selectors.add(pattern=job.queue, weight=job.weight)
+            self._set.selectors.add(pattern=job.queue, weight=job.weight, job_defaults=self._defaults.get(job.queue))
             self._patterns = sorted([*self._patterns, job], key=lambda one: -len(one.queue))
         else:
-            self._set.selectors.add(queue=job.queue, weight=job.weight)
+            self._set.selectors.add(queue=job.queue, weight=job.weight, job_defaults=self._defaults.get(job.queue))
         if job.pattern or len(self.listed) == _LISTED_MAX:
             self._uses_set = True
             return
@@ -72,6 +76,8 @@ class QueueOrder:
         """Adds the worker's queues to a fetch."""
         if not self._uses_set:
             frame.queues.extend(self.next())
+            if self._defaults:
+                frame.job_defaults.extend(self._defaults.get(queue, JobDefaults()) for queue in frame.queues)
         elif self._set_id:
             frame.MergeFrom(LifecycleStreamRequest(queue_set_id=self._set_id))
         else:

@@ -57,7 +57,7 @@ _drain: _Drain | None = None
 
 
 @contextmanager
-def stopping_signals(stop: Callable[[], None]) -> Iterator[None]:
+def stopping_signals(stop: Callable[[], object]) -> Iterator[None]:
     """Calls `stop` at the first signal, and passes the signal on when the last worker has left this context.
 
     Another signal, at least 1 s later, ends the process. Does nothing outside of the main thread, where Python has no

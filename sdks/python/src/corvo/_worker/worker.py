@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable, Iterable
-from contextlib import AbstractAsyncContextManager, nullcontext
+from collections.abc import Awaitable, Callable, Generator, Iterable
+from contextlib import AbstractAsyncContextManager, ExitStack, nullcontext
 from typing import Any, Literal, Self
 
 from .._client.client import Client
@@ -13,6 +13,7 @@ from .._core.conversions import Duration
 from .._core.threads import post
 from .._jobs.job import JobDefinition, OnError
 from ..pool.options import ProcessLifespan, pool_options
+from ..steps.context import current_job
 from .attempt import AroundJob, Middleware
 from .deliveries import Deliveries, Handling
 from .health import Health
@@ -22,6 +23,17 @@ from .queue_order import QueueOrder
 from .schedule_set import ScheduleSet
 from .signals import stopping_signals
 from .worker_options import WorkerEvent, log_event, reject_async, worker_options
+
+
+class _Stopped:
+    """The result of `Worker.stop`. Unlike a coroutine, it causes no warning if nobody awaits it."""
+
+    def __init__(self, ended: asyncio.Event | None) -> None:
+        self._ended = ended
+
+    def __await__(self) -> Generator[Any, None, None]:
+        if self._ended:
+            yield from self._ended.wait().__await__()
 
 
 class Worker:
@@ -140,6 +152,7 @@ class Worker:
         self._middleware: list[Middleware] = []
         self._loop: Any = None  # of `run`
         self._stopping = asyncio.Event()
+        self._ended = asyncio.Event()
         self._order = ""
         self._jobs: Deliveries | None = None
         self._task: asyncio.Task[None] | None = None
@@ -179,12 +192,18 @@ class Worker:
         if self._task:
             await self._task
 
-    def stop(self) -> None:
-        """Starts a graceful shutdown, after which `run` returns. Any thread may call it."""
+    def stop(self) -> Awaitable[None]:
+        """Starts a graceful shutdown, after which `run` returns. Any thread may call it.
+
+        To wait until the worker has stopped, await the result on the event loop of `run`. A handler cannot wait for
+        its own end, so there it returns at once.
+        """
         if self._loop is None:
             self._stopping.set()
         else:
             post(self._loop, self._stopping.set)
+        caller = current_job.get()
+        return _Stopped(None if self._loop is None or (caller and not caller.is_closed) else self._ended)
 
     def wind_down(self) -> None:
         """Like `stop`, but running jobs may take as long as they need, until `stop` or a signal starts the time limit.
@@ -209,7 +228,8 @@ class Worker:
         if self._loop is not None:
             raise RuntimeError("a worker can run only once; create a new Worker to run again")
         self._loop = asyncio.get_running_loop()
-        with stopping_signals(self.stop) if self._shutdown_signals else nullcontext():
+        with ExitStack() as stack, stopping_signals(self.stop) if self._shutdown_signals else nullcontext():
+            stack.callback(self._ended.set)
             async with (
                 self._lifespan() if self._lifespan else nullcontext() as state,
                 self._schedules.declared(self._client._connection, self._stopping, self._options.tell),

@@ -36,6 +36,7 @@ class WorkerEvent:
         ack_refused: The server rejected the result, because this worker no longer holds the lease.
         report_refused: A failure or a release could not be reported.
         given_up: The job was still running after the shutdown timeout.
+        flow_missing: A job lacks a limit or the sequence of its definition. It is reported once for each queue.
         stuck: A handler is still running `stuck_grace` after its cancellation, so another job gets its slot.
         ordered: An operator has sent a command, which the worker obeys automatically.
         connection_lost: A request to the server has failed and will be retried.
@@ -61,6 +62,7 @@ class WorkerEvent:
         "ack_refused",
         "report_refused",
         "given_up",
+        "flow_missing",
         "stuck",
         "ordered",
         "connection_lost",
@@ -85,6 +87,7 @@ _EVENT_TEXTS = {
     "ack_refused": "The server rejected the result of {job}, because this worker no longer holds its lease",
     "report_refused": "Could not report the outcome of {job} to the server",
     "given_up": "{job} did not finish within the shutdown timeout, so its handler is cancelled",
+    "flow_missing": "{job} runs without a limit or the sequence of its definition; set flow wherever you enqueue it",
     "stuck": "{job} is stuck, so another job gets its slot",
     "ordered": "An operator sent this worker the command '{order}'",
     "connection_lost": "The worker's {detail} request failed and will be retried",

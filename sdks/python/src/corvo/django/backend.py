@@ -29,7 +29,7 @@ from corvo import (
     outbox,
 )
 
-from .._jobs.job import soft_limit
+from .._jobs.job import WORKER_OPTIONS, soft_limit
 from . import framework
 from .task_options import options_of
 
@@ -39,7 +39,6 @@ InvalidTask: type[Exception] = getattr(exceptions, "InvalidTask", None) or excep
 Status = base.TaskResultStatus
 
 _CONNECTION_OPTIONS = tuple(inspect.signature(connect_sync).parameters)
-_JOB_OPTIONS = ("max_attempts", "backoff", "backoff_base", "backoff_max", "time_limit")
 _POOL_OPTIONS = ("process", "soft_time_limit")
 _STATUSES = {
     "active": Status.RUNNING,
@@ -80,6 +79,12 @@ class Backend(BaseTaskBackend):
         """The arguments of `corvo.connect` in `OPTIONS`."""
         return {name: value for name, value in self.options.items() if name in _CONNECTION_OPTIONS}
 
+    @property
+    def job_options(self) -> Any:
+        """The options that `OPTIONS` gives to every job."""
+        given = {name: value for name, value in self.options.items() if name in WORKER_OPTIONS and value is not None}
+        return {"max_attempts": 1} | given
+
     @cached_property
     def client(self) -> SyncClient:
         """The Corvo client, for what the framework cannot do, such as `client.cancel(result.id)`. Do not close it.
@@ -115,9 +120,7 @@ class Backend(BaseTaskBackend):
             "priority": task.priority,
             "enqueued_at": datetime.now(UTC).isoformat(),
         }
-        options = {"max_attempts": 1, "priority": corvo_priority(task.priority)}
-        options |= {name: value for name, value in self.options.items() if name in _JOB_OPTIONS and value is not None}
-        options |= options_of(task, args, kwargs)
+        options = self.job_options | {"priority": corvo_priority(task.priority)} | options_of(task, args, kwargs)
         if task.run_after:
             aware = task.run_after if timezone.is_aware(task.run_after) else timezone.make_aware(task.run_after)
             options["scheduled_at"], payload["run_after"] = aware, aware.isoformat()
@@ -198,7 +201,7 @@ class Backend(BaseTaskBackend):
             try:
                 if name in _CONNECTION_OPTIONS:
                     connect_sync(**{name: value}).close()
-                elif name in _JOB_OPTIONS:
+                elif name in WORKER_OPTIONS:
                     define_job("check", **{name: value})
                 elif name == "soft_time_limit":
                     soft_limit(value, self.options.get("time_limit"), process=bool(self.options.get("process")))
@@ -206,7 +209,7 @@ class Backend(BaseTaskBackend):
                     if not isinstance(value, bool):
                         yield f"OPTIONS['process'] must be True or False, not {value!r}."
                 else:
-                    known = ", ".join((*_CONNECTION_OPTIONS, *_JOB_OPTIONS, *_POOL_OPTIONS))
+                    known = ", ".join((*_CONNECTION_OPTIONS, *WORKER_OPTIONS, *_POOL_OPTIONS))
                     yield f"OPTIONS has the unknown option {name!r}. Use one of: {known}."
             except (ValueError, TypeError, AttributeError) as error:
                 yield f"OPTIONS[{name!r}] is invalid: {error}"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import sys
 import traceback
 from collections.abc import Sequence
@@ -33,7 +34,7 @@ from .._jobs.outcome import Failed, Final
 from . import framework
 from .backend import Backend, InvalidTask, Status, _find_task, add_history, base, signals, update
 from .cleanup import _close_all
-from .task_options import pool_options_of, running_job
+from .task_options import options_of, pool_options_of, running_job
 
 
 class TaskRunner:
@@ -63,6 +64,10 @@ class TaskRunner:
         needs_pool = any(self._pool_options(task, getattr(task, "backend", None))[0] for task in (None, *tasks))
         definition = self._definition(queue, needs_pool, None)
         definition._variant = choose
+        # A fetch cannot tell the tasks of a queue apart, so a job from another program gets the fewest attempts of any.
+        definition.options = options = self._backend.job_options
+        attempts = [getattr(task.func, "corvo_options", {}).get("max_attempts", math.inf) for task in tasks]
+        options["max_attempts"] = min([options["max_attempts"], *attempts])
         return definition
 
     def _pool_options(self, task: Any, alias: str | None) -> tuple[bool, Duration | None]:
@@ -70,7 +75,7 @@ class TaskRunner:
         return pool_options_of(task, backend.get("OPTIONS", {}))
 
     def _definition(self, queue: str, process: bool, soft_time_limit: Duration | None) -> JobDefinition[Any, Any]:
-        definition = job(queue, process=process, soft_time_limit=soft_time_limit)(self._run)
+        definition = job(queue, flow=_flow_of, process=process, soft_time_limit=soft_time_limit)(self._run)
         definition._loader = partial(_load, self._backend.alias, self._worker_id, self._on_error, self._modules, queue)
         return definition
 
@@ -131,6 +136,13 @@ def _load(
         import_module(name)
     _close_all()
     return job(queue)(TaskRunner(framework.module().task_backends[alias], worker_id, on_error, modules)._run)
+
+
+def _flow_of(payload: Any) -> Any:
+    """Returns the flow that `job_options` gives a task, so that the worker can warn of a job without it."""
+    with suppress(Exception, SystemExit):  # `_run` reports a payload that names no task.
+        return options_of(_find_task(payload["task"]), payload.get("args", []), payload.get("kwargs", {})).get("flow")
+    return None
 
 
 def _record(result: Any, outcome: Outcome, *, is_last_attempt: bool) -> None:
