@@ -221,9 +221,9 @@ func WithUndoAnyway() CallOption { return fieldOption{"WithUndoAnyway", "undo_an
 // undos. In both cases, no undo runs.
 func WithForce() CallOption { return fieldOption{"WithForce", "force", true} }
 
-// WithIfState makes [Client.Retry] fail with [WrongState] unless the job is in one of these states. For example,
-// [StateScheduled] keeps a second click on "Send now" from repeating a job that has just completed. A running job is retried
-// only if you list [StateActive], and starts again when its handler has stopped.
+// WithIfState makes [Client.Retry], [Client.Cancel], [Client.Hold] and [Client.Delete] fail with [WrongState] unless the job
+// is in one of these states. A running job is retried only if you list [StateActive], and starts again when its handler
+// has stopped.
 func WithIfState(states ...JobState) CallOption {
 	return fieldOption{"WithIfState", "if_state", states}
 }

@@ -72,6 +72,13 @@
     - retry: { id: $job.id, ifState: [dead, $is] }
     - { job: { id: $job.id }, gives: { state: pending } }
 
+- name: "{verb} goes ahead only if ifState lists the job's state"
+  each: [{ verb: cancel }, { verb: hold }, { verb: delete }]
+  steps:
+    - { make: { queue: =q, is: scheduled }, as: job }
+    - { do: { verb: $verb, id: $job.id, ifState: [pending] }, fails: WRONG_STATE }
+    - do: { verb: $verb, id: $job.id, ifState: [pending, scheduled] }
+
 - name: "{verb} of a job that never existed is refused"
   each:
     - { verb: cancel }

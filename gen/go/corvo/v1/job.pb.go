@@ -1503,7 +1503,10 @@ type CancelJobRequest struct {
 	// Stops a workflow and its children immediately, and leaves their work in place. No undo runs.
 	Force bool `protobuf:"varint,159,opt,name=force,proto3" json:"force,omitempty"`
 	// Rolls a workflow back although it has passed a point of no return. You need the permission `jobs:approve`.
-	UndoAnyway    bool `protobuf:"varint,160,opt,name=undo_anyway,json=undoAnyway,proto3" json:"undo_anyway,omitempty"`
+	UndoAnyway bool `protobuf:"varint,160,opt,name=undo_anyway,json=undoAnyway,proto3" json:"undo_anyway,omitempty"`
+	// Cancels the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. For example, list
+	// `pending` and `scheduled` to leave a running job alone.
+	IfState       []string `protobuf:"bytes,125,rep,name=if_state,json=ifState,proto3" json:"if_state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1580,6 +1583,13 @@ func (x *CancelJobRequest) GetUndoAnyway() bool {
 	return false
 }
 
+func (x *CancelJobRequest) GetIfState() []string {
+	if x != nil {
+		return x.IfState
+	}
+	return nil
+}
+
 // The result of `CancelJob`.
 type CancelJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1651,7 +1661,9 @@ type HoldJobRequest struct {
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// An explanation of why you are making the change. It is recorded in the audit log, and its first 256 bytes appear as
 	// the reason in the job's event.
-	Note          string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
+	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
+	// Holds the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise.
+	IfState       []string `protobuf:"bytes,125,rep,name=if_state,json=ifState,proto3" json:"if_state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1712,6 +1724,13 @@ func (x *HoldJobRequest) GetNote() string {
 		return x.Note
 	}
 	return ""
+}
+
+func (x *HoldJobRequest) GetIfState() []string {
+	if x != nil {
+		return x.IfState
+	}
+	return nil
 }
 
 // The result of `HoldJob`.
@@ -2249,7 +2268,9 @@ type DeleteJobRequest struct {
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Deletes an unfinished workflow although it has undos, which then never run.
-	Force         bool `protobuf:"varint,159,opt,name=force,proto3" json:"force,omitempty"`
+	Force bool `protobuf:"varint,159,opt,name=force,proto3" json:"force,omitempty"`
+	// Deletes the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise.
+	IfState       []string `protobuf:"bytes,125,rep,name=if_state,json=ifState,proto3" json:"if_state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2310,6 +2331,13 @@ func (x *DeleteJobRequest) GetForce() bool {
 		return x.Force
 	}
 	return false
+}
+
+func (x *DeleteJobRequest) GetIfState() []string {
+	if x != nil {
+		return x.IfState
+	}
+	return nil
 }
 
 // The result of `DeleteJob`.
@@ -2755,7 +2783,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"holdReason\x12'\n" +
 	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\x12$\n" +
 	"\n" +
-	"new_job_id\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\bnewJobId:\x06\x9a\xb5\x18\x02\b\x01\"\xe2\x01\n" +
+	"new_job_id\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\bnewJobId:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x03\n" +
 	"\x10CancelJobRequest\x12 \n" +
 	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12&\n" +
 	"\n" +
@@ -2764,16 +2792,18 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12\x15\n" +
 	"\x05force\x18\x9f\x01 \x01(\bR\x05force\x12 \n" +
 	"\vundo_anyway\x18\xa0\x01 \x01(\bR\n" +
-	"undoAnyway:\x06\x9a\xb5\x18\x02\b\x01\"\\\n" +
+	"undoAnyway\x12\x9c\x01\n" +
+	"\bif_state\x18} \x03(\tB\x80\x01\x8a\xb5\x18|h\x10\xa2\x01tX\x01\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\x8a\x01\awaiting\x8a\x01\frolling_back\x8a\x01\x06parked\xe8\x01\x01R\aifState:\x06\x9a\xb5\x18\x02\b\x01\"\\\n" +
 	"\x11CancelJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
-	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\x9f\x01\n" +
+	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\xbe\x02\n" +
 	"\x0eHoldJobRequest\x12 \n" +
 	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
-	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\"Z\n" +
+	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12\x9c\x01\n" +
+	"\bif_state\x18} \x03(\tB\x80\x01\x8a\xb5\x18|h\x10\xa2\x01tX\x01\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\x8a\x01\awaiting\x8a\x01\frolling_back\x8a\x01\x06parked\xe8\x01\x01R\aifState\"Z\n" +
 	"\x0fHoldJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
 	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\xd0\x01\n" +
@@ -2810,13 +2840,14 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"Z\n" +
 	"\x0fMoveJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
-	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\xa1\x01\n" +
+	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\xc0\x02\n" +
 	"\x10DeleteJobRequest\x12 \n" +
 	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x15\n" +
-	"\x05force\x18\x9f\x01 \x01(\bR\x05force:\x06\x9a\xb5\x18\x02\b\x01\"\\\n" +
+	"\x05force\x18\x9f\x01 \x01(\bR\x05force\x12\x9c\x01\n" +
+	"\bif_state\x18} \x03(\tB\x80\x01\x8a\xb5\x18|h\x10\xa2\x01tX\x01\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\x8a\x01\awaiting\x8a\x01\frolling_back\x8a\x01\x06parked\xe8\x01\x01R\aifState:\x06\x9a\xb5\x18\x02\b\x01\"\\\n" +
 	"\x11DeleteJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
 	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\x83\x01\n" +

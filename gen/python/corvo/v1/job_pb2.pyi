@@ -319,13 +319,15 @@ class CancelJobRequest(_message.Message):
     NOTE_FIELD_NUMBER: _ClassVar[int]
     FORCE_FIELD_NUMBER: _ClassVar[int]
     UNDO_ANYWAY_FIELD_NUMBER: _ClassVar[int]
+    IF_STATE_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     request_id: str
     validate_only: bool
     note: str
     force: bool
     undo_anyway: bool
-    def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., note: _Optional[str] = ..., force: _Optional[bool] = ..., undo_anyway: _Optional[bool] = ...) -> None: ...
+    if_state: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., note: _Optional[str] = ..., force: _Optional[bool] = ..., undo_anyway: _Optional[bool] = ..., if_state: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class CancelJobResponse(_message.Message):
     __slots__ = ()
@@ -341,11 +343,13 @@ class HoldJobRequest(_message.Message):
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
+    IF_STATE_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     request_id: str
     validate_only: bool
     note: str
-    def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., note: _Optional[str] = ...) -> None: ...
+    if_state: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., note: _Optional[str] = ..., if_state: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class HoldJobResponse(_message.Message):
     __slots__ = ()
@@ -435,11 +439,13 @@ class DeleteJobRequest(_message.Message):
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     FORCE_FIELD_NUMBER: _ClassVar[int]
+    IF_STATE_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     request_id: str
     validate_only: bool
     force: bool
-    def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., force: _Optional[bool] = ...) -> None: ...
+    if_state: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., force: _Optional[bool] = ..., if_state: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class DeleteJobResponse(_message.Message):
     __slots__ = ()

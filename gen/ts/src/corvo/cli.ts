@@ -362,10 +362,12 @@ export const methods = {
     {"name":"note","kind":"text","help":["An explanation of why you are making the change.","It is recorded in the audit log, and its first 256 bytes appear as the reason in the job's event."]},
     {"name":"force","kind":"bool","help":["Stops a workflow and its children immediately, and leaves their work in place.","No undo runs."]},
     {"name":"undo_anyway","kind":"bool","help":["Rolls a workflow back although it has passed a point of no return.","You need the permission jobs:approve."]},
+    {"name":"if_state","kind":"text","repeated":true,"words":["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"],"help":["Cancels the job only if it is in one of these states, and fails with WRONG_STATE otherwise.","For example, list pending and scheduled to leave a running job alone."]},
   ]},
   holdJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/hold","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job.","You can also identify the job by its key, as idempotency:KEY or unique:QUEUE=KEY."]},
     {"name":"note","kind":"text","help":["An explanation of why you are making the change.","It is recorded in the audit log, and its first 256 bytes appear as the reason in the job's event."]},
+    {"name":"if_state","kind":"text","repeated":true,"words":["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"],"help":["Holds the job only if it is in one of these states, and fails with WRONG_STATE otherwise."]},
   ]},
   approveJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/approve","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job.","You can also identify the job by its key, as idempotency:KEY or unique:QUEUE=KEY."]},
@@ -394,6 +396,7 @@ export const methods = {
   deleteJob: {"routes":[{"verb":"DELETE","path":"/api/v1/jobs/{job_id}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job.","You can also identify the job by its key, as idempotency:KEY or unique:QUEUE=KEY."]},
     {"name":"force","kind":"bool","help":["Deletes an unfinished workflow although it has undos, which then never run."]},
+    {"name":"if_state","kind":"text","repeated":true,"words":["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"],"help":["Deletes the job only if it is in one of these states, and fails with WRONG_STATE otherwise."]},
   ]},
   searchJobs: {"routes":[{"verb":"POST","path":"/api/v1/jobs/search","hasBody":true}],"isRead":true,"rowsField":"jobs","paging":{"cursorField":"cursor","nextField":"cursor","pageDefault":50,"pageMax":1000},"fields":[
     {"name":"queue","kind":"text","help":["Matches jobs in this queue."]},

@@ -372,12 +372,14 @@ export const CancelJobRequestRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
   requestId: { ...noRules, maxLength: 128 },
   note: { ...noRules, maxLength: 4096, names: 1 },
+  ifState: { ...noRules, maxItems: 16, items: { ...noRules, required: true, words: ["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"] } },
 }))();
 
 export const HoldJobRequestRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
   requestId: { ...noRules, maxLength: 128 },
   note: { ...noRules, maxLength: 4096, names: 1 },
+  ifState: { ...noRules, maxItems: 16, items: { ...noRules, required: true, words: ["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"] } },
 }))();
 
 export const ApproveJobRequestRules = /*@__PURE__*/ (() => ({
@@ -416,6 +418,7 @@ export const ChangeJobPriorityRequestRules = /*@__PURE__*/ (() => ({
 export const DeleteJobRequestRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
   requestId: { ...noRules, maxLength: 128 },
+  ifState: { ...noRules, maxItems: 16, items: { ...noRules, required: true, words: ["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"] } },
 }))();
 
 export const SearchJobsRequestRules = /*@__PURE__*/ (() => ({

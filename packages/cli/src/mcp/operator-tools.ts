@@ -110,7 +110,7 @@ const tools: Record<string, Tool> = {
   cancel_job: apiTool(
     "cancelJob",
     "Cancels an unfinished job and the child jobs of its steps. A workflow first runs its undos, unless you set force.",
-    ["job_id", "note", "force"],
+    ["job_id", "if_state", "note", "force"],
   ),
   signal_job: apiTool("signalJob", "Sends a signal to a job. Give either job_id, or queue and unique_key.", [
     "job_id",

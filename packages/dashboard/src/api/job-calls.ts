@@ -46,8 +46,12 @@ export function revise(jobId: string, holdId: string, note: string) {
 }
 export const move = (jobId: string, queue: string) =>
   call(method.moveJob, { jobId, queue }, corvo("job", "move", jobId, queue || "QUEUE"));
-export const remove = (jobId: string, force = false) =>
-  call(method.deleteJob, { jobId, force }, corvo("job", "delete", jobId, ...flag("force", force)));
+/** Returns the call that deletes a job, unless it has left the state in which the user saw it. */
+export function remove(jobId: string, seen: JobState, force = false) {
+  const state = JobState[seen].toLowerCase();
+  const command = corvo("job", "delete", jobId, ...flag("if-state", state), ...flag("force", force));
+  return call(method.deleteJob, { jobId, ifState: [state], force }, command);
+}
 export const prefer = (jobId: string) =>
   call(
     method.changeJobPriority,

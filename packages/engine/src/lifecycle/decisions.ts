@@ -18,7 +18,7 @@ import { EventType } from "../core/tables/event-types.js";
 import { JobState, jobStateNames } from "../core/tables/job-table.js";
 import { finish } from "./finish.js";
 import { addHold, continueAfterHold, eventDataOf, holdJob, holdsOf, removeHold, renewHolds, rulesOf } from "./holds.js";
-import { explainEvent, findTargetJob, jobNotFound, type TargetJob } from "./job-commands.js";
+import { explainEvent, findExpectedJob, findTargetJob, jobNotFound, type TargetJob } from "./job-commands.js";
 import { revokeLease } from "./stopping.js";
 import { isWorkflow } from "./suspension.js";
 
@@ -43,7 +43,7 @@ export const decisionCommands = [
 
 /** Holds a job that does not need a decision yet. It may have other holds, such as a budget's. */
 function holdForOperator(s: State, c: Command): Refusal | undefined {
-  const job = findTargetJob(s, c);
+  const job = findExpectedJob(s, c, "held");
   if (isRefusal(job)) return job;
   const { row } = job;
   if (row < 0 || holdsOf(s, row).some((hold) => rulesOf(s, hold).needsDecision)) return cannotBe(job, "held");

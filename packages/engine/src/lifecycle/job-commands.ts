@@ -104,6 +104,24 @@ export function findTargetJob(s: State, c: Command): TargetJob | Refusal {
   return state < 0 ? staleLookup : { id, row, state };
 }
 
+/** Works like `findTargetJob`, for a request with `if_state`. `done` names the action in the error, as in "held". */
+export function findExpectedJob(s: State, c: Command, done: string): TargetJob | Refusal {
+  const job = findTargetJob(s, c);
+  if (isRefusal(job) || job.state === 0) return job;
+  const expected = expectedStates(c);
+  if (expected.length === 0 || expected.includes(jobStateNames[job.state])) return job;
+  const message = `Job "${job.id}" was not ${done}, because it is ${jobStateNames[job.state]} instead of ${expected.join(" or ")}.`;
+  return refuse("WRONG_STATE", message, { field: "if_state" });
+}
+
+/** Returns the states that a request lists in `if_state`, which has the same field number in all requests. */
+function expectedStates(c: Command): string[] {
+  const r = reader.read(c.buf, c.start, c.end);
+  const states: string[] = [];
+  for (let i = 0; i < r.ifStateCount; i++) states.push(textOf(c.buf, r.ifStateStart[i], r.ifStateEnd[i]));
+  return states;
+}
+
 /** Uses the request's note as the reason of the newest event. */
 export function explainEvent(s: State, c: Command): void {
   const { noteStart, noteEnd } = reader.read(c.buf, c.start, c.end);
@@ -139,15 +157,10 @@ function bringForward(s: State, row: number): Queue {
  * only when its lease has ended.
  */
 function retry(s: State, c: Command): Refusal | undefined {
-  const job = findTargetJob(s, c);
+  const job = findExpectedJob(s, c, "retried");
   if (isRefusal(job)) return job;
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
-  const expected = expectedStates(c);
-  if (expected.length > 0 && !expected.includes(jobStateNames[state])) {
-    const message = `Job "${job.id}" was not retried, because it is ${jobStateNames[state]} instead of ${expected.join(" or ")}.`;
-    return refuse("WRONG_STATE", message, { field: "if_state" });
-  }
   const options = retryOptions(c);
   const handled = s.hooks.handleRetry.first(always, s, row, options);
   if (isRefusal(handled)) return handled;
@@ -161,7 +174,7 @@ function retry(s: State, c: Command): Refusal | undefined {
       state === JobState.scheduled ||
       state === JobState.retrying ||
       state === JobState.waiting ||
-      (state === JobState.active && expected.includes("active")) ||
+      (state === JobState.active && expectedStates(c).includes("active")) ||
       (state === JobState.held && !c.inBulk && !isHeldForReview(s, row));
     if (!isEarly) return wrongState(`job "${job.id}" cannot be retried from state "${jobStateNames[state]}"`);
     s.emitJobEvent(EventType.retried, row, bringForward(s, row));
@@ -177,14 +190,6 @@ function retry(s: State, c: Command): Refusal | undefined {
 }
 
 const retryRequest = new RetryJobRequestReader();
-
-/** Returns the states that a retry lists in `if_state`. */
-function expectedStates(c: Command): string[] {
-  const r = retryRequest.read(c.buf, c.start, c.end);
-  const states: string[] = [];
-  for (let i = 0; i < r.ifStateCount; i++) states.push(textOf(c.buf, r.ifStateStart[i], r.ifStateEnd[i]));
-  return states;
-}
 
 function retryOptions(c: Command): RetryOptions {
   const { asNew, skipUndo, fromStepStart, fromStepEnd } = retryRequest.read(c.buf, c.start, c.end);
@@ -211,7 +216,7 @@ function requeue(s: State, c: Command): Refusal | undefined {
 }
 
 function cancel(s: State, c: Command): Refusal | undefined {
-  const job = findTargetJob(s, c);
+  const job = findExpectedJob(s, c, "cancelled");
   if (isRefusal(job)) return job;
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
@@ -311,11 +316,11 @@ function undosRefusal(s: State, c: Command, { id, row }: TargetJob): Refusal | u
 
 /** Deletes a job in any state. */
 function deleteJob(s: State, c: Command): Refusal | undefined {
-  const job = findTargetJob(s, c);
+  const job = findExpectedJob(s, c, "deleted");
   if (isRefusal(job)) {
     // A key may have passed to an intact job since the leader's lookup, so a lost job must be deleted by its ID.
     const isById = !isJobKey(textOf(c.buf, reader.jobIdStart, reader.jobIdEnd));
-    const refusal = job.reason === "DATA_LOST" && isById ? deleteLostJob(s, c) : job;
+    const refusal = job.reason === "DATA_LOST" && isById && expectedStates(c).length === 0 ? deleteLostJob(s, c) : job;
     if (refusal === undefined && s.needsResponse) respondWithStatus(s.out, "deleted");
     return refusal;
   }

@@ -57,7 +57,7 @@ function jobVerb(state: State, command: CommandOf<PlainVerb>): Outcome {
       message: refusalText(command.verb, command.jobId, undefined),
     };
   const { verb, ifState = [] } = command;
-  if (verb === "retry" && (ifState.length > 0 || job.state === "active") && !ifState.includes(job.state))
+  if ((ifState.length > 0 || (verb === "retry" && job.state === "active")) && !ifState.includes(job.state))
     return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
   const isFree = job.state === "held" && job.holds.every((one) => despite[verb]?.(one));
   if (!from[verb].includes(isFree ? "scheduled" : job.state)) {

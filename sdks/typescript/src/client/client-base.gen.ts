@@ -431,12 +431,13 @@ export class ClientBase extends WorkCalls {
    * Without `force`, a job with steps stays unfinished until it has rolled back.
    */
   async cancel(jobId: JobRef, options: CancelJobOptions = {}): Promise<CancelStatus> {
-    checkOptions("cancel", options, { ...changeOptionNames, note: true, force: true, undoAnyway: true });
+    checkOptions("cancel", options, { ...changeOptionNames, note: true, force: true, undoAnyway: true, ifState: true });
     const request = {
       jobId: jobRefText(jobId),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
       force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
       undoAnyway: options.undoAnyway === undefined ? undefined : convert.checkedType("undoAnyway", options.undoAnyway, "boolean"),
+      ifState: options.ifState === undefined ? undefined : convert.notEmpty("ifState", convert.checkedList("ifState", options.ifState)).map((item) => convert.checkedWord("ifState", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"])),
     };
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).cancelJob({ ...request, requestId }, call));
     return response.status as CancelStatus;
@@ -450,10 +451,11 @@ export class ClientBase extends WorkCalls {
    * @param jobId The ID of the job. You can also identify the job by its key.
    */
   async hold(jobId: JobRef, options: HoldJobOptions = {}): Promise<void> {
-    checkOptions("hold", options, { ...changeOptionNames, note: true });
+    checkOptions("hold", options, { ...changeOptionNames, note: true, ifState: true });
     const request = {
       jobId: jobRefText(jobId),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
+      ifState: options.ifState === undefined ? undefined : convert.notEmpty("ifState", convert.checkedList("ifState", options.ifState)).map((item) => convert.checkedWord("ifState", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"])),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).holdJob({ ...request, requestId }, call));
   }
@@ -545,10 +547,11 @@ export class ClientBase extends WorkCalls {
    * @param jobId The ID of the job. You can also identify the job by its key.
    */
   async delete(jobId: JobRef, options: DeleteJobOptions = {}): Promise<void> {
-    checkOptions("delete", options, { ...changeOptionNames, force: true });
+    checkOptions("delete", options, { ...changeOptionNames, force: true, ifState: true });
     const request = {
       jobId: jobRefText(jobId),
       force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
+      ifState: options.ifState === undefined ? undefined : convert.notEmpty("ifState", convert.checkedList("ifState", options.ifState)).map((item) => convert.checkedWord("ifState", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"])),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).deleteJob({ ...request, requestId }, call));
   }

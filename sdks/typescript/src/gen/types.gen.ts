@@ -2825,6 +2825,11 @@ export interface CancelJobOptions extends ChangeOptions {
   force?: boolean;
   /** Rolls a workflow back although it has passed a point of no return. You need the permission `jobs:approve`. */
   undoAnyway?: boolean;
+  /**
+   * Cancels the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. For example,
+   * list `pending` and `scheduled` to leave a running job alone. The list can have at most 16 items.
+   */
+  ifState?: readonly JobState[];
 }
 
 /** The options of `client.hold`. */
@@ -2834,6 +2839,11 @@ export interface HoldJobOptions extends ChangeOptions {
    * appear as the reason in the job's event. The maximum length is 4,096 characters.
    */
   note?: string;
+  /**
+   * Holds the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. The list can
+   * have at most 16 items.
+   */
+  ifState?: readonly JobState[];
 }
 
 /** The options of `client.approve`. */
@@ -2869,6 +2879,11 @@ export interface RejectJobOptions extends ChangeOptions {
 export interface DeleteJobOptions extends ChangeOptions {
   /** Deletes an unfinished workflow although it has undos, which then never run. */
   force?: boolean;
+  /**
+   * Deletes the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. The list can
+   * have at most 16 items.
+   */
+  ifState?: readonly JobState[];
 }
 
 /** The options of `client.events`. */

@@ -387,6 +387,9 @@ export class CancelJobRequestReader extends Reader {
   noteEnd = 0;
   force = false;
   undoAnyway = false;
+  ifStateCount = 0;
+  ifStateStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  ifStateEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -402,6 +405,7 @@ export class CancelJobRequestReader extends Reader {
     this.noteEnd = 0;
     this.force = false;
     this.undoAnyway = false;
+    this.ifStateCount = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -478,6 +482,28 @@ export class CancelJobRequestReader extends Reader {
           this.noteEnd = pos += n;
           break;
         }
+        case 125: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.ifStateCount++;
+          if (i === this.ifStateStart.length) {
+            this.ifStateStart = grown(this.ifStateStart);
+            this.ifStateEnd = grown(this.ifStateEnd);
+          }
+          this.ifStateStart[i] = pos;
+          this.ifStateEnd[i] = pos += n;
+          break;
+        }
         case 159: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
@@ -543,6 +569,7 @@ export const CancelJobRequestTag = {
   note: 986,
   force: 1272,
   undoAnyway: 1280,
+  ifState: 1002,
 } as const;
 
 /** What `encodeCancelJobRequest` writes. What is absent or zero is not written. */
@@ -553,6 +580,7 @@ export interface CancelJobRequestInit {
   note?: string | Uint8Array;
   force?: boolean;
   undoAnyway?: boolean;
+  ifState?: readonly (string | Uint8Array)[];
 }
 
 /** Writes the fields of corvo.v1.CancelJobRequest, without a length before them. */
@@ -560,6 +588,7 @@ export function encodeCancelJobRequest(w: Writer, init: CancelJobRequestInit): v
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 986, init.note);
+  if (init.ifState !== undefined) for (const one of init.ifState) putStringOrBytes(w, 1002, one);
   if (init.force !== undefined && init.force) putBool(w, 1272, init.force);
   if (init.undoAnyway !== undefined && init.undoAnyway) putBool(w, 1280, init.undoAnyway);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
@@ -1135,6 +1164,9 @@ export class DeleteJobRequestReader extends Reader {
   requestIdEnd = 0;
   validateOnly = false;
   force = false;
+  ifStateCount = 0;
+  ifStateStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  ifStateEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1147,6 +1179,7 @@ export class DeleteJobRequestReader extends Reader {
     this.requestIdEnd = 0;
     this.validateOnly = false;
     this.force = false;
+    this.ifStateCount = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1205,6 +1238,28 @@ export class DeleteJobRequestReader extends Reader {
           this.requestIdEnd = pos += n;
           break;
         }
+        case 125: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.ifStateCount++;
+          if (i === this.ifStateStart.length) {
+            this.ifStateStart = grown(this.ifStateStart);
+            this.ifStateEnd = grown(this.ifStateEnd);
+          }
+          this.ifStateStart[i] = pos;
+          this.ifStateEnd[i] = pos += n;
+          break;
+        }
         case 159: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
@@ -1252,6 +1307,7 @@ export const DeleteJobRequestTag = {
   requestId: 882,
   validateOnly: 1520,
   force: 1272,
+  ifState: 1002,
 } as const;
 
 /** What `encodeDeleteJobRequest` writes. What is absent or zero is not written. */
@@ -1260,12 +1316,14 @@ export interface DeleteJobRequestInit {
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
   force?: boolean;
+  ifState?: readonly (string | Uint8Array)[];
 }
 
 /** Writes the fields of corvo.v1.DeleteJobRequest, without a length before them. */
 export function encodeDeleteJobRequest(w: Writer, init: DeleteJobRequestInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.ifState !== undefined) for (const one of init.ifState) putStringOrBytes(w, 1002, one);
   if (init.force !== undefined && init.force) putBool(w, 1272, init.force);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }

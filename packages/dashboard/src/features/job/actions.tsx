@@ -158,7 +158,7 @@ export function useJobActions(onDeleted: () => void) {
     });
     const isOpen = !isFinished(state) && !job.ending && job.holds.every(isQuestion);
     const dropsUndos = !isFinished(state) && job.undoCount > job.undoneCount;
-    const remove = calls.remove(id, dropsUndos);
+    const remove = calls.remove(id, state, dropsUndos);
     const canHold = !isFinished(state) && job.holds.every(({ kind }) => allowAnotherHold.includes(kind));
     const signal: MenuItem = {
       label: "Send a signal",

@@ -1988,7 +1988,7 @@ class ClientBase(Calls):
         result: RetryJobResult = decode_retry_job_result(response)
         return result
 
-    async def cancel(self, job_id: JobRef, *, note: str | None = None, force: bool | None = None, undo_anyway: bool | None = None, request_id: str | None = None) -> CancelStatus:
+    async def cancel(self, job_id: JobRef, *, note: str | None = None, force: bool | None = None, undo_anyway: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels an unfinished job. If it is running, its worker is asked to stop the handler. A job that is held
         for review has to be rejected instead, unless it is a workflow.
 
@@ -2004,6 +2004,9 @@ class ClientBase(Calls):
                 runs.
             undo_anyway: Rolls a workflow back although it has passed a point of no return. You need the
                 permission `jobs:approve`.
+            if_state: Cancels the job only if it is in one of these states, and fails with `WRONG_STATE`
+                otherwise. For example, list `pending` and `scheduled` to leave a running job alone. The list can
+                have at most 16 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -2017,12 +2020,13 @@ class ClientBase(Calls):
             note=note,
             force=force,
             undo_anyway=undo_anyway,
+            if_state=None if if_state is None else [convert.one_of("if_state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]) for item in convert.items("if_state", convert.not_empty("if_state", if_state))],
         )
         response = await self._change(request, job_pb2.CancelJobResponse, request_id)
         result: CancelStatus = convert.word(response.status)
         return result
 
-    async def hold(self, job_id: JobRef, *, note: str | None = None, request_id: str | None = None) -> None:
+    async def hold(self, job_id: JobRef, *, note: str | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> None:
         """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
         is already held for review, for example by another operator or an approval policy. You can still hold a
         job that is held only by a budget, by a step's question, or because it failed in a sequence.
@@ -2031,12 +2035,15 @@ class ClientBase(Calls):
             job_id: The ID of the job. You can also identify the job by its key.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
+            if_state: Holds the job only if it is in one of these states, and fails with `WRONG_STATE`
+                otherwise. The list can have at most 16 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.HoldJobRequest(
             job_id=job_ref_text(job_id),
             note=note,
+            if_state=None if if_state is None else [convert.one_of("if_state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]) for item in convert.items("if_state", convert.not_empty("if_state", if_state))],
         )
         await self._change(request, job_pb2.HoldJobResponse, request_id)
 
@@ -2131,19 +2138,22 @@ class ClientBase(Calls):
         )
         await self._change(request, job_pb2.ChangeJobPriorityResponse, request_id)
 
-    async def delete(self, job_id: JobRef, *, force: bool | None = None, request_id: str | None = None) -> None:
+    async def delete(self, job_id: JobRef, *, force: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> None:
         """Permanently deletes a job in any state. Its data is erased from the server's files within the time of
         `--erase-within`, which is one hour by default.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
             force: Deletes an unfinished workflow although it has undos, which then never run.
+            if_state: Deletes the job only if it is in one of these states, and fails with `WRONG_STATE`
+                otherwise. The list can have at most 16 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.DeleteJobRequest(
             job_id=job_ref_text(job_id),
             force=force,
+            if_state=None if if_state is None else [convert.one_of("if_state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]) for item in convert.items("if_state", convert.not_empty("if_state", if_state))],
         )
         await self._change(request, job_pb2.DeleteJobResponse, request_id)
 
@@ -3656,7 +3666,7 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.retry(job_id, if_state=if_state, as_new=as_new, from_step=from_step, skip_undo=skip_undo, request_id=request_id))
 
-    def cancel(self, job_id: JobRef, *, note: str | None = None, force: bool | None = None, undo_anyway: bool | None = None, request_id: str | None = None) -> CancelStatus:
+    def cancel(self, job_id: JobRef, *, note: str | None = None, force: bool | None = None, undo_anyway: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels an unfinished job. If it is running, its worker is asked to stop the handler. A job that is held
         for review has to be rejected instead, unless it is a workflow.
 
@@ -3672,6 +3682,9 @@ class SyncClientBase(SyncCalls):
                 runs.
             undo_anyway: Rolls a workflow back although it has passed a point of no return. You need the
                 permission `jobs:approve`.
+            if_state: Cancels the job only if it is in one of these states, and fails with `WRONG_STATE`
+                otherwise. For example, list `pending` and `scheduled` to leave a running job alone. The list can
+                have at most 16 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -3680,9 +3693,9 @@ class SyncClientBase(SyncCalls):
             without steps, `cancelling` means that the job is already cancelled and its worker has yet to
             find out. Without `force`, a job with steps stays unfinished until it has rolled back.
         """
-        return run(self._calls.cancel(job_id, note=note, force=force, undo_anyway=undo_anyway, request_id=request_id))
+        return run(self._calls.cancel(job_id, note=note, force=force, undo_anyway=undo_anyway, if_state=if_state, request_id=request_id))
 
-    def hold(self, job_id: JobRef, *, note: str | None = None, request_id: str | None = None) -> None:
+    def hold(self, job_id: JobRef, *, note: str | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> None:
         """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
         is already held for review, for example by another operator or an approval policy. You can still hold a
         job that is held only by a budget, by a step's question, or because it failed in a sequence.
@@ -3691,10 +3704,12 @@ class SyncClientBase(SyncCalls):
             job_id: The ID of the job. You can also identify the job by its key.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
+            if_state: Holds the job only if it is in one of these states, and fails with `WRONG_STATE`
+                otherwise. The list can have at most 16 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.hold(job_id, note=note, request_id=request_id))
+        return run(self._calls.hold(job_id, note=note, if_state=if_state, request_id=request_id))
 
     def approve(self, job_id: JobRef, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
         """Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds
@@ -3766,17 +3781,19 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.set_priority(job_id, priority, request_id=request_id))
 
-    def delete(self, job_id: JobRef, *, force: bool | None = None, request_id: str | None = None) -> None:
+    def delete(self, job_id: JobRef, *, force: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> None:
         """Permanently deletes a job in any state. Its data is erased from the server's files within the time of
         `--erase-within`, which is one hour by default.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
             force: Deletes an unfinished workflow although it has undos, which then never run.
+            if_state: Deletes the job only if it is in one of these states, and fails with `WRONG_STATE`
+                otherwise. The list can have at most 16 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.delete(job_id, force=force, request_id=request_id))
+        return run(self._calls.delete(job_id, force=force, if_state=if_state, request_id=request_id))
 
     def events(self, *, after: int | None = None, limit: int | None = None, queues: Sequence[str] | None = None, job_ids: Sequence[str] | None = None, types: Sequence[str] | None = None) -> EventPage:
         """Returns a page of stored events, oldest first.
