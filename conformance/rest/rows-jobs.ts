@@ -109,6 +109,23 @@ export const jobRows: readonly Row[] = [
   },
   {
     method: "POST",
+    path: "/jobs/find",
+    cases: [
+      {
+        what: "by its unique key",
+        async given(world) {
+          const queue = world.queue();
+          return { queue, id: await world.rest.add(queue, { unique_key: "k" }) };
+        },
+        body: { queue: "{queue}", unique_key: "k" },
+        status: 200,
+        answers: { id: "{id}" },
+        ours: "new",
+      },
+    ],
+  },
+  {
+    method: "POST",
     path: "/jobs/bulk-get",
     cases: [
       {

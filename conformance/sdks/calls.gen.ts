@@ -47,6 +47,7 @@ export const generatedCalls = {
   "stopWorker": { method: cluster.ClusterService.method.stopWorker, ...{"args":["workerId"],"fields":{"workerId":"id"}} },
   "resumeWorker": { method: cluster.ClusterService.method.resumeWorker, ...{"args":["workerId"],"fields":{"workerId":"id"}} },
   "serverInfo": { method: worker.WorkerService.method.getServerInfo, ...{"args":[],"fields":{}} },
+  "findJob": { method: job.JobService.method.findJob, ...{"args":[],"fields":{"idempotencyKey":"idempotency_key","queue":"queue","uniqueKey":"unique_key"},"result":"job"} },
   "retry": { method: job.JobService.method.retryJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","ifState":"if_state","asNew":"as_new","fromStep":"from_step","skipUndo":"skip_undo"}} },
   "cancel": { method: job.JobService.method.cancelJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note","force":"force","undoAnyway":"undo_anyway","ifState":"if_state"},"result":"status"} },
   "hold": { method: job.JobService.method.holdJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note","ifState":"if_state"}} },

@@ -18,7 +18,8 @@ async function route(request: IncomingMessage): Promise<[status: number, body: s
     case "POST /payment-webhook": {
       // In production, verify the provider's signature first.
       const { order, paid } = (await json(request)) as { order: string; paid: boolean };
-      await corvo.signal({ queue: fulfilOrder.queue, uniqueKey: order }, "payment", { paid });
+      const { id } = await corvo.findJob({ queue: fulfilOrder.queue, uniqueKey: order });
+      await corvo.signal(id, "payment", { paid });
       return [200, "ok"];
     }
     case "POST /providers":

@@ -108,6 +108,33 @@ type Batches struct{ c *Client }
 // Schedules manages schedules, which enqueue jobs at recurring times.
 type Schedules struct{ c *Client }
 
+// JobKey holds the options of [Client.FindJob].
+type JobKey struct {
+	// IdempotencyKey is the idempotency key with which the job was enqueued.
+	IdempotencyKey string
+
+	// Queue is the queue in which the job was enqueued, even if it has been moved since. It is required with
+	// `UniqueKey`.
+	Queue string
+
+	// UniqueKey is the unique key with which the job was enqueued.
+	UniqueKey string
+}
+
+// FindJob returns the job that holds a key, or else the job that held it last. Pass either `IdempotencyKey`, or
+// `Queue` and `UniqueKey`. The request fails with `NOT_FOUND` if there is no such job. A released key is
+// remembered for at most a day if its job has completed, and for at most a week otherwise.
+//
+// Result: The job that was found.
+func (c *Client) FindJob(ctx context.Context, o JobKey) (JobInfo, error) {
+	check, request := new(convert.Check), new(corvov1.FindJobRequest)
+	request.IdempotencyKey = o.IdempotencyKey
+	request.Queue = o.Queue
+	request.UniqueKey = o.UniqueKey
+	response, err := checkedCall(ctx, c, check, c.rpc.job.FindJob, request)
+	return decodeJobInfo(response.GetJob()), err
+}
+
 // Retry makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its
 // attempts back, and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect.
 // The request fails with `WRONG_STATE` if the job is pending, active or held, and with `ALREADY_EXISTS` if
@@ -118,7 +145,7 @@ type Schedules struct{ c *Client }
 // it has completed or has run an undo, you can only retry it with `as_new`. A finished child or undo job
 // continues when you retry its parent.
 //
-// jobID: The ID of the job. You can also identify the job by its key.
+// jobID: The ID of the job.
 func (c *Client) Retry(ctx context.Context, jobID string, options ...CallOption) (RetryJobResult, error) {
 	check, request := new(convert.Check), new(corvov1.RetryJobRequest)
 	request.JobId = jobID
@@ -132,7 +159,7 @@ func (c *Client) Retry(ctx context.Context, jobID string, options ...CallOption)
 // A workflow starts no more steps. When its running functions and its children have ended, it runs its undos.
 // The request fails with `WRONG_STATE` if the workflow or one of its children has passed a point of no return.
 //
-// jobID: The ID of the job. You can also identify the job by its key.
+// jobID: The ID of the job.
 //
 // Result: `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without
 // steps, `cancelling` means that the job is already cancelled and its worker has yet to find out. Without
@@ -148,7 +175,7 @@ func (c *Client) Cancel(ctx context.Context, jobID string, options ...CallOption
 // is already held for review, for example by another operator or an approval policy. You can still hold a job
 // that is held only by a budget, by a step's question, or because it failed in a sequence.
 //
-// jobID: The ID of the job. You can also identify the job by its key.
+// jobID: The ID of the job.
 func (c *Client) Hold(ctx context.Context, jobID string, options ...CallOption) error {
 	check, request := new(convert.Check), new(corvov1.HoldJobRequest)
 	request.JobId = jobID
@@ -159,7 +186,7 @@ func (c *Client) Hold(ctx context.Context, jobID string, options ...CallOption) 
 // Approve approves one hold of a job, or answers one of its questions with yes. The job runs when it has no
 // holds left.
 //
-// jobID: The ID of the job. You can also identify the job by its key.
+// jobID: The ID of the job.
 func (c *Client) Approve(ctx context.Context, jobID string, options ...CallOption) error {
 	check, request := new(convert.Check), new(corvov1.ApproveJobRequest)
 	request.JobId = jobID
@@ -170,7 +197,7 @@ func (c *Client) Approve(ctx context.Context, jobID string, options ...CallOptio
 // Reject rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
 // revise it instead.
 //
-// jobID: The ID of the job. You can also identify the job by its key.
+// jobID: The ID of the job.
 func (c *Client) Reject(ctx context.Context, jobID string, options ...CallOption) error {
 	check, request := new(convert.Check), new(corvov1.RejectJobRequest)
 	request.JobId = jobID
@@ -180,7 +207,7 @@ func (c *Client) Reject(ctx context.Context, jobID string, options ...CallOption
 
 // Move moves a job to the back of another queue, without changing its state.
 //
-// jobID: The ID of the job. You can also identify the job by its key.
+// jobID: The ID of the job.
 //
 // queue: The queue to move the job to. Corvo creates the queue if it does not exist.
 func (c *Client) Move(ctx context.Context, jobID string, queue string, options ...CallOption) error {
@@ -194,7 +221,7 @@ func (c *Client) Move(ctx context.Context, jobID string, queue string, options .
 // Requeue runs a dead job once more without resetting its attempts, so the job is dead again if it fails. The
 // request fails if another job now holds the job's unique key.
 //
-// jobID: The ID of the job. You can also identify the job by its key.
+// jobID: The ID of the job.
 func (c *Client) Requeue(ctx context.Context, jobID string, options ...CallOption) error {
 	check, request := new(convert.Check), new(corvov1.RequeueJobRequest)
 	request.JobId = jobID
@@ -205,14 +232,14 @@ func (c *Client) Requeue(ctx context.Context, jobID string, options ...CallOptio
 // SetPriority changes the priority of a pending or scheduled job. A pending job moves to the back of its new
 // priority level.
 //
-// jobID: The ID of the job. You can also identify the job by its key.
+// jobID: The ID of the job.
 //
 // priority: A job's priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and `3`
-// to `9`. `low` means `5`.
+// to `9`.
 func (c *Client) SetPriority(ctx context.Context, jobID string, priority Priority, options ...CallOption) error {
 	check, request := new(convert.Check), new(corvov1.ChangeJobPriorityRequest)
 	request.JobId = jobID
-	request.Priority = string(convert.CheckedWord(check, "priority", priority, "critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"))
+	request.Priority = string(convert.CheckedWord(check, "priority", priority, "critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"))
 	_, err := checkedCall(ctx, c, check, c.rpc.job.ChangeJobPriority, request, options...)
 	return err
 }
@@ -220,7 +247,7 @@ func (c *Client) SetPriority(ctx context.Context, jobID string, priority Priorit
 // Delete permanently deletes a job in any state. Its data is erased from the server's files within the time of
 // `--erase-within`, which is one hour by default.
 //
-// jobID: The ID of the job. You can also identify the job by its key.
+// jobID: The ID of the job.
 func (c *Client) Delete(ctx context.Context, jobID string, options ...CallOption) error {
 	check, request := new(convert.Check), new(corvov1.DeleteJobRequest)
 	request.JobId = jobID
@@ -249,7 +276,7 @@ type CreateJobTokenOptions struct {
 // CreateJobToken creates a short-lived token with which a browser can follow one job's output. The token never
 // allows more than the API key that created it, and stops working when that key is revoked.
 //
-// jobID: The ID of the job. You can also identify the job by its key.
+// jobID: The ID of the job.
 func (c *Client) CreateJobToken(ctx context.Context, jobID string, o CreateJobTokenOptions) (JobToken, error) {
 	check, request := new(convert.Check), new(corvov1.CreateJobTokenRequest)
 	request.JobId = jobID
@@ -265,7 +292,7 @@ func (c *Client) CreateJobToken(ctx context.Context, jobID string, o CreateJobTo
 // that step's record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if
 // the job has finished.
 //
-// jobID: The ID of the job. You can also identify the job by its key.
+// jobID: The ID of the job.
 //
 // name: The name of the signals to delete.
 //
@@ -398,355 +425,6 @@ func (g *Schedules) NextRuns(ctx context.Context, o NextRunsOptions) ([]time.Tim
 	request.Count = check.Int32("count", o.Count)
 	response, err := checkedCall(ctx, g.c, check, g.c.rpc.schedule.NextRuns, request)
 	return convert.MapList(response.GetRuns(), func(item *convert.Timestamp) time.Time { return convert.TimeOf(item) }), err
-}
-
-// RetryJobResult is the result of `Retry`.
-type RetryJobResult struct {
-	// HoldReason is why the job is held after the retry. The job runs only when that hold has ended, for example
-	// through `Approve`. The field is empty if the job is not held.
-	HoldReason string
-
-	// NewJobID is the ID of the new job, if you set `as_new`.
-	NewJobID string
-}
-
-// Dependency is a job that another job depends on.
-type Dependency struct {
-	// JobID is the ID of the dependency.
-	JobID string
-
-	// State is the dependency's state, for example `active`. It is `missing` if the dependency does not exist or
-	// has been deleted.
-	State JobState
-
-	// Met is true if the dependency has been completed. Once a dependency is met, it stays met even if that job is
-	// later retried or deleted.
-	Met bool
-
-	// Reason is a human-readable explanation of why the dependency is not met, and what you can do about it.
-	Reason string
-}
-
-// AgentPosition is the limits of an agent job, and how much of them the job has used.
-type AgentPosition struct {
-	// MaxIterations is the maximum number of iterations. When the job reaches this limit, it is held until a person
-	// approves it. The default, 0, means no limit.
-	MaxIterations int
-
-	// MaxCostUSD is the maximum total cost in US dollars. When the job exceeds this limit, it is held until a
-	// person approves it. The default, 0, means no limit.
-	MaxCostUSD float64
-
-	// IterationTimeout is how long one iteration may run after it was fetched, for example `90s` or `2m`. It works
-	// like the job's `time_limit_ms`. By default there is no time limit.
-	IterationTimeout string
-
-	// Iteration is the number of the agent job's current iteration, starting at 1. It is not set for other jobs.
-	Iteration int
-
-	// TotalCostUSD is the job's total cost so far, in US dollars.
-	TotalCostUSD float64
-}
-
-// Flow controls when a job may start, based on keys that you choose, such as a customer or an order. A job can
-// use limits, a group and a sequence together. While it waits for a limit or for its sequence, the job is
-// `pending` and uses no attempt.
-type Flow struct {
-	// Limits lists the limits that must have free capacity before the job starts. A job can use up to 4 limits, and
-	// each limit only once. Create the limits with `Limits.Put` first.
-	Limits []LimitUse
-
-	// Group is the group that the job belongs to, such as a customer's ID. The groups of a queue share its workers
-	// fairly, so one group's backlog does not delay the other groups.
-	Group string
-
-	// Sequence orders the job behind the earlier jobs of its queue that have the same sequence key, or merges it
-	// into the latest of those jobs.
-	Sequence *Sequence
-}
-
-// LimitUse is a limit that applies to a job, and how many units of it the job uses. A key, such as a customer's
-// ID, lets you apply the limit to each customer separately.
-type LimitUse struct {
-	// Name is the name of the limit.
-	Name string
-
-	// Key is the key that the job counts against, such as a customer's ID. The limit applies to each key
-	// separately. Omit the key for a limit that all jobs share.
-	Key string
-
-	// Cost is how many units of the limit the job uses, from 1 to 1,000,000,000. The default is 1.
-	Cost int
-}
-
-// Sequence runs the jobs of a queue that have the same key one at a time, in the order in which they were
-// enqueued. Later jobs wait even while the first job is scheduled, retrying or held.
-type Sequence struct {
-	// Key is the key that identifies the sequence within its queue, such as an invoice's ID.
-	Key string
-
-	// Mode is what the new job does to the sequence's latest job. The default is `append`.
-	Mode SequenceMode
-
-	// MaxDelay is the longest time for which newer requests can postpone a job, counted from its creation. It
-	// applies only to the mode `replace`. The default is no maximum.
-	MaxDelay time.Duration
-
-	// Size is the most items that one job collects, from 2 to 1,000. The mode `collect` requires it, and other
-	// modes reject it.
-	Size int
-
-	// HoldOnFailure holds the job when it has failed permanently, so that later jobs wait until you approve,
-	// reject, cancel or delete it. By default, the job becomes dead and the sequence continues.
-	HoldOnFailure bool
-}
-
-// HoldInfo is a reason why a job is in the state `held`, in which no worker can fetch it. A job can have several
-// holds, and runs when all of them have ended.
-type HoldInfo struct {
-	// ID is the hold's ID, which starts with `hold_`. Pass it when you approve or reject the hold. A hold never
-	// changes: if the job is revised, runs again after it has finished, or asks another question, the job gets a
-	// hold with a new ID.
-	ID string
-
-	// Kind is what has put the job on hold.
-	Kind HoldKind
-
-	// Reason is the question, or the reason for the hold. It can be empty.
-	Reason string
-
-	// Step is the name of the step, for the kinds `question` and `reservation`.
-	Step string
-
-	// Policy is the name of the approval policy, for the kind `Policy`.
-	Policy string
-
-	// AmountUSD is how many US dollars the step wants to set aside for its cost. Approving the hold allows this
-	// amount. It is set only if `Kind` is `reservation`.
-	AmountUSD float64
-
-	// CreatedAt is when the hold began.
-	CreatedAt time.Time
-}
-
-// AwaitedStep is a step at which a workflow is waiting.
-type AwaitedStep struct {
-	// Name is the step's full name.
-	Name string
-
-	// WaitingFor is what the step is waiting for.
-	WaitingFor WaitKind
-}
-
-// Event is something that happened to a job, a queue or another object. An event with no fields set is a
-// keep-alive message.
-type Event struct {
-	// Seq is the event's sequence number, which increases by one with each event, even across restarts. Filtered
-	// events leave gaps in the numbers. If you missed events that are no longer stored, you get an event of type
-	// `gap`, whose `Seq` is the last missed number and whose data has the fields `from`, `to` and `missed`.
-	Seq uint64
-
-	// Type is what happened. The special type `gap` means that you missed some events.
-	Type EventType
-
-	// JobID is the ID of the job that the event is about. It is empty if the event is not about a single job.
-	JobID string
-
-	// Queue is the queue that the event is about, if any.
-	Queue string
-
-	// At is when the event happened.
-	At time.Time
-
-	// Data holds further details as JSON, for the event types that have them.
-	Data json.RawMessage
-
-	// Index is the position in the replicated log of the change that caused the event. Several events can have the
-	// same position.
-	Index uint64
-
-	// Actor is the name of the user or API key whose request caused the event. It is empty if a server timer caused
-	// the event, or if the caller is unknown.
-	Actor string
-
-	// Reason is the reason for the event, such as the error of a failed attempt or why a job was held. It is
-	// truncated to 256 bytes.
-	Reason string
-
-	// Attempt is the number of the attempt that the event is about, starting at 1. It is 0 if the event is not
-	// about an attempt.
-	Attempt int
-
-	// WorkerID is the ID of the worker that was running the job, if known.
-	WorkerID string
-}
-
-// JobToken is a token for one job.
-type JobToken struct {
-	// Token is the token. Send it as a bearer token, or as the query parameter `Token`.
-	Token string
-
-	// ExpiresAt is when the token expires.
-	ExpiresAt time.Time
-}
-
-// ScheduleInfo is a schedule with its settings and statistics.
-type ScheduleInfo struct {
-	// Name is the name of the schedule.
-	Name string
-
-	// ID is the schedule's ID, which starts with `sched_`. If you delete a schedule and create it again, it gets a
-	// new ID.
-	ID string
-
-	// Cron is when the schedule runs. This is usually a cron expression with five fields (minute, hour, day of
-	// month, month and day of week), such as `30 2 * * *`. A sixth field at the start gives the seconds.
-	//
-	// It can also be `@hourly`, `@daily`, `@weekly`, `@monthly`, `@yearly`, or a fixed interval of at least one
-	// second, such as `@every 5m`. An interval is counted from when it was set or the schedule was resumed.
-	Cron string
-
-	// Timezone is the time zone of the cron expression, for example `UTC` or `Europe/Madrid`.
-	Timezone string
-
-	// Queue is the name of the queue. Corvo creates the queue when you first use it.
-	Queue string
-
-	// Payload is the job's input, as any JSON value. The worker receives it exactly as you sent it. The default is
-	// `{}`. The size limit is 256 KiB, unless the server was started with a different `--max-payload-size`.
-	Payload json.RawMessage
-
-	// Overlap is what to do when a run is due but the previous run's job has not finished. The default is `allow`.
-	Overlap Overlap
-
-	// CatchUp is what to do about runs that were missed while the server was down. The default is `last`.
-	CatchUp CatchUp
-
-	// Jitter delays each run by a random amount up to this duration, so that schedules do not all start at once.
-	// For example, `30s` delays runs by up to 30 seconds. The maximum is `1h`, and the default is no delay.
-	Jitter string
-
-	// Paused is true if the schedule is paused, so that its runs are skipped.
-	Paused bool
-
-	// Description is a human-readable description of the schedule.
-	Description string
-
-	// CreatedAt is when the schedule was created.
-	CreatedAt time.Time
-
-	// UpdatedAt is when the schedule was last changed or resumed.
-	UpdatedAt time.Time
-
-	// NextRunAt is when the next run is due, including its jitter. It is not set if the schedule is paused or has
-	// no further runs.
-	NextRunAt time.Time
-
-	// LastSlotAt is the scheduled time of the last run that created a job, without jitter. It is not set if there
-	// has been no such run.
-	LastSlotAt time.Time
-
-	// LastJobID is the ID of the last job that the schedule created, including manual runs.
-	LastJobID string
-
-	// Runs is the number of jobs that the schedule has created, including manual runs.
-	Runs int
-
-	// Skipped is the number of runs that were skipped. A run is skipped if the previous job is unfinished, another
-	// job holds the unique key, the job cannot join its batch, or the schedule is paused or its timing changes
-	// while the run is waiting.
-	Skipped int
-
-	// Missed is the number of runs that created no job because the server was down. At most 200 are counted per
-	// outage.
-	Missed int
-
-	// BufferedSlotAt is the scheduled time of the run that is waiting for the previous job to finish, if there is
-	// one.
-	BufferedSlotAt time.Time
-
-	// Principal is the name of the user or API key that created or last changed the schedule, if known. The events
-	// of the schedule's jobs show the same name.
-	Principal string
-
-	// Set is the name of the schedule set that this schedule belongs to, if any. You can pause, resume or run such
-	// a schedule, but only `DeclareSchedules` can change or delete it.
-	Set string
-
-	// LastRunAt is when the schedule last created a job, including manual runs.
-	LastRunAt time.Time
-
-	// RecentOutcomes lists how the schedule's last five finished jobs ended, newest first: `completed`, `dead` or
-	// `cancelled`. A job that you have retried appears once for each time that it finished.
-	RecentOutcomes []string
-}
-
-// ScheduleRun is the job that a manual run of a schedule enqueued.
-type ScheduleRun struct {
-	// JobID is the ID of the new job. For a duplicate or a merged run, this is the ID of the existing job.
-	JobID string
-
-	// Duplicate is true if no job was created because another job already holds the unique key.
-	Duplicate bool
-
-	// Merged is true if no job was created because the run was merged into the latest job of its sequence.
-	Merged bool
-}
-
-// Artifact is a link to a file that a job produced.
-type Artifact struct {
-	// Name is the file's name, as chosen by the worker.
-	Name string
-
-	// URL is the URL of the file, or a `data:` URL that contains the file. Corvo stores the URL but never checks or
-	// downloads it.
-	URL string
-}
-
-// Undoing is the step that an undo job reverses.
-type Undoing struct {
-	// JobID is the ID of the job that is rolling back.
-	JobID string
-
-	// Name is the step's full name.
-	Name string
-
-	// Key is the idempotency key with which the step's function ran.
-	Key string
-
-	// Completed is false if the step failed or was interrupted, in which case its action may or may not have
-	// happened.
-	Completed bool
-
-	// Result is the step's result, if it completed.
-	Result json.RawMessage
-}
-
-// JobBatch is the batch that contains a job, or that enqueued it as a callback.
-type JobBatch struct {
-	// ID is the ID of the batch.
-	ID string
-
-	// Counts is how the batch's jobs ended. This field is set only for the batch's callback job.
-	Counts *BatchCounts
-}
-
-// BatchCounts is the number of a batch's jobs with each outcome, counted when the batch completed.
-type BatchCounts struct {
-	// Total is the number of jobs in the batch.
-	Total int
-
-	// Succeeded is the number of jobs that completed.
-	Succeeded int
-
-	// Failed is the number of jobs that are dead.
-	Failed int
-
-	// Cancelled is the number of jobs that were cancelled.
-	Cancelled int
-
-	// Deleted is the number of jobs that were deleted before they finished.
-	Deleted int
 }
 
 // JobInfo is a job with all its details.
@@ -978,201 +656,353 @@ type JobError struct {
 	ErrorType string
 }
 
-func decodeRetryJobResult(message *corvov1.RetryJobResponse) (value RetryJobResult) {
-	if message == nil {
-		return value
-	}
-	value.HoldReason = message.GetHoldReason()
-	value.NewJobID = message.GetNewJobId()
-	return value
+// AgentPosition is the limits of an agent job, and how much of them the job has used.
+type AgentPosition struct {
+	// MaxIterations is the maximum number of iterations. When the job reaches this limit, it is held until a person
+	// approves it. The default, 0, means no limit.
+	MaxIterations int
+
+	// MaxCostUSD is the maximum total cost in US dollars. When the job exceeds this limit, it is held until a
+	// person approves it. The default, 0, means no limit.
+	MaxCostUSD float64
+
+	// IterationTimeout is how long one iteration may run after it was fetched, for example `90s` or `2m`. It works
+	// like the job's `time_limit_ms`. By default there is no time limit.
+	IterationTimeout string
+
+	// Iteration is the number of the agent job's current iteration, starting at 1. It is not set for other jobs.
+	Iteration int
+
+	// TotalCostUSD is the job's total cost so far, in US dollars.
+	TotalCostUSD float64
 }
 
-func decodeDependency(message *corvov1.JobDependency) (value Dependency) {
-	if message == nil {
-		return value
-	}
-	value.JobID = message.GetJobId()
-	value.State = JobState(message.GetState())
-	value.Met = message.GetMet()
-	value.Reason = message.GetReason()
-	return value
+// Dependency is a job that another job depends on.
+type Dependency struct {
+	// JobID is the ID of the dependency.
+	JobID string
+
+	// State is the dependency's state, for example `active`. It is `missing` if the dependency does not exist or
+	// has been deleted.
+	State JobState
+
+	// Met is true if the dependency has been completed. Once a dependency is met, it stays met even if that job is
+	// later retried or deleted.
+	Met bool
+
+	// Reason is a human-readable explanation of why the dependency is not met, and what you can do about it.
+	Reason string
 }
 
-func decodeAgentPosition(message *corvov1.AgentState) (value AgentPosition) {
-	if message == nil {
-		return value
-	}
-	value.MaxIterations = int(message.GetMaxIterations())
-	value.MaxCostUSD = message.GetMaxCostUsd()
-	value.IterationTimeout = message.GetIterationTimeout()
-	value.Iteration = int(message.GetIteration())
-	value.TotalCostUSD = message.GetTotalCostUsd()
-	return value
+// Artifact is a link to a file that a job produced.
+type Artifact struct {
+	// Name is the file's name, as chosen by the worker.
+	Name string
+
+	// URL is the URL of the file, or a `data:` URL that contains the file. Corvo stores the URL but never checks or
+	// downloads it.
+	URL string
 }
 
-func decodeFlow(message *corvov1.Flow) (value Flow) {
-	if message == nil {
-		return value
-	}
-	value.Limits = convert.MapList(message.GetLimits(), func(item *corvov1.LimitUse) LimitUse { return decodeLimitUse(item) })
-	value.Group = message.GetGroup()
-	value.Sequence = convert.DecodeIfSet(message.GetSequence(), decodeSequence)
-	return value
+// Flow controls when a job may start, based on keys that you choose, such as a customer or an order. A job can
+// use limits, a group and a sequence together. While it waits for a limit or for its sequence, the job is
+// `pending` and uses no attempt.
+type Flow struct {
+	// Limits lists the limits that must have free capacity before the job starts. A job can use up to 4 limits, and
+	// each limit only once. Create the limits with `Limits.Put` first.
+	Limits []LimitUse
+
+	// Group is the group that the job belongs to, such as a customer's ID. The groups of a queue share its workers
+	// fairly, so one group's backlog does not delay the other groups.
+	Group string
+
+	// Sequence orders the job behind the earlier jobs of its queue that have the same sequence key, or merges it
+	// into the latest of those jobs.
+	Sequence *Sequence
 }
 
-func decodeLimitUse(message *corvov1.LimitUse) (value LimitUse) {
-	if message == nil {
-		return value
-	}
-	value.Name = message.GetName()
-	value.Key = message.GetKey()
-	value.Cost = int(message.GetCost())
-	return value
+// LimitUse is a limit that applies to a job, and how many units of it the job uses. A key, such as a customer's
+// ID, lets you apply the limit to each customer separately.
+type LimitUse struct {
+	// Name is the name of the limit.
+	Name string
+
+	// Key is the key that the job counts against, such as a customer's ID. The limit applies to each key
+	// separately. Omit the key for a limit that all jobs share.
+	Key string
+
+	// Cost is how many units of the limit the job uses, from 1 to 1,000,000,000. The default is 1.
+	Cost int
 }
 
-func decodeSequence(message *corvov1.Sequence) (value Sequence) {
-	if message == nil {
-		return value
-	}
-	value.Key = message.GetKey()
-	value.Mode = SequenceMode(convert.EnumWord("SEQUENCE_MODE_", max(message.GetMode(), 1)))
-	value.MaxDelay = time.Duration(message.GetMaxDelayMs()) * time.Millisecond
-	value.Size = int(message.GetSize())
-	value.HoldOnFailure = message.GetHoldOnFailure()
-	return value
+// Sequence runs the jobs of a queue that have the same key one at a time, in the order in which they were
+// enqueued. Later jobs wait even while the first job is scheduled, retrying or held.
+type Sequence struct {
+	// Key is the key that identifies the sequence within its queue, such as an invoice's ID.
+	Key string
+
+	// Mode is what the new job does to the sequence's latest job. The default is `append`.
+	Mode SequenceMode
+
+	// MaxDelay is the longest time for which newer requests can postpone a job, counted from its creation. It
+	// applies only to the mode `replace`. The default is no maximum.
+	MaxDelay time.Duration
+
+	// Size is the most items that one job collects, from 2 to 1,000. The mode `collect` requires it, and other
+	// modes reject it.
+	Size int
+
+	// HoldOnFailure holds the job when it has failed permanently, so that later jobs wait until you approve,
+	// reject, cancel or delete it. By default, the job becomes dead and the sequence continues.
+	HoldOnFailure bool
 }
 
-func decodeHoldInfo(message *corvov1.Hold) (value HoldInfo) {
-	if message == nil {
-		return value
-	}
-	value.ID = message.GetId()
-	value.Kind = HoldKind(convert.EnumWord("HOLD_KIND_", message.GetKind()))
-	value.Reason = message.GetReason()
-	value.Step = message.GetStep()
-	value.Policy = message.GetPolicy()
-	value.AmountUSD = message.GetAmountUsd()
-	value.CreatedAt = convert.TimeOf(message.GetCreatedAt())
-	return value
+// AwaitedStep is a step at which a workflow is waiting.
+type AwaitedStep struct {
+	// Name is the step's full name.
+	Name string
+
+	// WaitingFor is what the step is waiting for.
+	WaitingFor WaitKind
 }
 
-func decodeAwaitedStep(message *corvov1.AwaitedStep) (value AwaitedStep) {
-	if message == nil {
-		return value
-	}
-	value.Name = message.GetName()
-	value.WaitingFor = WaitKind(convert.EnumWord("WAIT_KIND_", message.GetWaitingFor()))
-	return value
+// HoldInfo is a reason why a job is in the state `held`, in which no worker can fetch it. A job can have several
+// holds, and runs when all of them have ended.
+type HoldInfo struct {
+	// ID is the hold's ID, which starts with `hold_`. Pass it when you approve or reject the hold. A hold never
+	// changes: if the job is revised, runs again after it has finished, or asks another question, the job gets a
+	// hold with a new ID.
+	ID string
+
+	// Kind is what has put the job on hold.
+	Kind HoldKind
+
+	// Reason is the question, or the reason for the hold. It can be empty.
+	Reason string
+
+	// Step is the name of the step, for the kinds `question` and `reservation`.
+	Step string
+
+	// Policy is the name of the approval policy, for the kind `Policy`.
+	Policy string
+
+	// AmountUSD is how many US dollars the step wants to set aside for its cost. Approving the hold allows this
+	// amount. It is set only if `Kind` is `reservation`.
+	AmountUSD float64
+
+	// CreatedAt is when the hold began.
+	CreatedAt time.Time
 }
 
-func decodeEvent(message *corvov1.SubscribeEvent) (value Event) {
-	if message == nil {
-		return value
-	}
-	value.Seq = message.GetSeq()
-	value.Type = EventType(message.GetType())
-	value.JobID = message.GetJobId()
-	value.Queue = message.GetQueue()
-	value.At = time.Unix(0, int64(message.GetAtNs())).UTC()
-	value.Data = convert.RawJSON(message.GetDataJson())
-	value.Index = message.GetIndex()
-	value.Actor = message.GetActor()
-	value.Reason = message.GetReason()
-	value.Attempt = int(message.GetAttempt())
-	value.WorkerID = message.GetWorkerId()
-	return value
+// JobBatch is the batch that contains a job, or that enqueued it as a callback.
+type JobBatch struct {
+	// ID is the ID of the batch.
+	ID string
+
+	// Counts is how the batch's jobs ended. This field is set only for the batch's callback job.
+	Counts *BatchCounts
 }
 
-func decodeJobToken(message *corvov1.CreateJobTokenResponse) (value JobToken) {
-	if message == nil {
-		return value
-	}
-	value.Token = message.GetToken()
-	value.ExpiresAt = convert.TimeOf(message.GetExpiresAt())
-	return value
+// BatchCounts is the number of a batch's jobs with each outcome, counted when the batch completed.
+type BatchCounts struct {
+	// Total is the number of jobs in the batch.
+	Total int
+
+	// Succeeded is the number of jobs that completed.
+	Succeeded int
+
+	// Failed is the number of jobs that are dead.
+	Failed int
+
+	// Cancelled is the number of jobs that were cancelled.
+	Cancelled int
+
+	// Deleted is the number of jobs that were deleted before they finished.
+	Deleted int
 }
 
-func decodeScheduleInfo(message *corvov1.Schedule) (value ScheduleInfo) {
-	if message == nil {
-		return value
-	}
-	value.Name = message.GetName()
-	value.ID = message.GetId()
-	value.Cron = message.GetCron()
-	value.Timezone = message.GetTimezone()
-	value.Queue = message.GetJob().GetQueue()
-	value.Payload = convert.RawJSON(message.GetJob().GetPayloadJson())
-	value.Overlap = Overlap(convert.EnumWord("OVERLAP_POLICY_", message.GetOverlap()))
-	value.CatchUp = CatchUp(convert.EnumWord("CATCH_UP_POLICY_", message.GetCatchUp()))
-	value.Jitter = message.GetJitter()
-	value.Paused = message.GetPaused()
-	value.Description = message.GetDescription()
-	value.CreatedAt = convert.TimeOf(message.GetCreatedAt())
-	value.UpdatedAt = convert.TimeOf(message.GetUpdatedAt())
-	value.NextRunAt = convert.TimeOf(message.GetNextRunAt())
-	value.LastSlotAt = convert.TimeOf(message.GetLastSlotAt())
-	value.LastJobID = message.GetLastJobId()
-	value.Runs = int(message.GetRuns())
-	value.Skipped = int(message.GetSkipped())
-	value.Missed = int(message.GetMissed())
-	value.BufferedSlotAt = convert.TimeOf(message.GetBufferedSlotAt())
-	value.Principal = message.GetPrincipal()
-	value.Set = message.GetSet()
-	value.LastRunAt = convert.TimeOf(message.GetLastRunAt())
-	value.RecentOutcomes = message.GetRecentOutcomes()
-	return value
+// Undoing is the step that an undo job reverses.
+type Undoing struct {
+	// JobID is the ID of the job that is rolling back.
+	JobID string
+
+	// Name is the step's full name.
+	Name string
+
+	// Key is the idempotency key with which the step's function ran.
+	Key string
+
+	// Completed is false if the step failed or was interrupted, in which case its action may or may not have
+	// happened.
+	Completed bool
+
+	// Result is the step's result, if it completed.
+	Result json.RawMessage
 }
 
-func decodeScheduleRun(message *corvov1.RunScheduleResponse) (value ScheduleRun) {
-	if message == nil {
-		return value
-	}
-	value.JobID = message.GetJobId()
-	value.Duplicate = message.GetDuplicate()
-	value.Merged = message.GetMerged()
-	return value
+// RetryJobResult is the result of `Retry`.
+type RetryJobResult struct {
+	// HoldReason is why the job is held after the retry. The job runs only when that hold has ended, for example
+	// through `Approve`. The field is empty if the job is not held.
+	HoldReason string
+
+	// NewJobID is the ID of the new job, if you set `as_new`.
+	NewJobID string
 }
 
-func decodeArtifact(message *corvov1.JobArtifact) (value Artifact) {
-	if message == nil {
-		return value
-	}
-	value.Name = message.GetName()
-	value.URL = message.GetUrl()
-	return value
+// Event is something that happened to a job, a queue or another object. An event with no fields set is a
+// keep-alive message.
+type Event struct {
+	// Seq is the event's sequence number, which increases by one with each event, even across restarts. Filtered
+	// events leave gaps in the numbers. If you missed events that are no longer stored, you get an event of type
+	// `gap`, whose `Seq` is the last missed number and whose data has the fields `from`, `to` and `missed`.
+	Seq uint64
+
+	// Type is what happened. The special type `gap` means that you missed some events.
+	Type EventType
+
+	// JobID is the ID of the job that the event is about. It is empty if the event is not about a single job.
+	JobID string
+
+	// Queue is the queue that the event is about, if any.
+	Queue string
+
+	// At is when the event happened.
+	At time.Time
+
+	// Data holds further details as JSON, for the event types that have them.
+	Data json.RawMessage
+
+	// Index is the position in the replicated log of the change that caused the event. Several events can have the
+	// same position.
+	Index uint64
+
+	// Actor is the name of the user or API key whose request caused the event. It is empty if a server timer caused
+	// the event, or if the caller is unknown.
+	Actor string
+
+	// Reason is the reason for the event, such as the error of a failed attempt or why a job was held. It is
+	// truncated to 256 bytes.
+	Reason string
+
+	// Attempt is the number of the attempt that the event is about, starting at 1. It is 0 if the event is not
+	// about an attempt.
+	Attempt int
+
+	// WorkerID is the ID of the worker that was running the job, if known.
+	WorkerID string
 }
 
-func decodeUndoing(message *corvov1.Undoing) (value Undoing) {
-	if message == nil {
-		return value
-	}
-	value.JobID = message.GetJobId()
-	value.Name = message.GetName()
-	value.Key = message.GetKey()
-	value.Completed = message.GetCompleted()
-	value.Result = convert.RawJSON(message.GetResultJson())
-	return value
+// JobToken is a token for one job.
+type JobToken struct {
+	// Token is the token. Send it as a bearer token, or as the query parameter `Token`.
+	Token string
+
+	// ExpiresAt is when the token expires.
+	ExpiresAt time.Time
 }
 
-func decodeJobBatch(message *corvov1.JobBatch) (value JobBatch) {
-	if message == nil {
-		return value
-	}
-	value.ID = message.GetId()
-	value.Counts = convert.DecodeIfSet(message.GetCounts(), decodeBatchCounts)
-	return value
+// ScheduleInfo is a schedule with its settings and statistics.
+type ScheduleInfo struct {
+	// Name is the name of the schedule.
+	Name string
+
+	// ID is the schedule's ID, which starts with `sched_`. If you delete a schedule and create it again, it gets a
+	// new ID.
+	ID string
+
+	// Cron is when the schedule runs. This is usually a cron expression with five fields (minute, hour, day of
+	// month, month and day of week), such as `30 2 * * *`. A sixth field at the start gives the seconds.
+	//
+	// It can also be `@hourly`, `@daily`, `@weekly`, `@monthly`, `@yearly`, or a fixed interval of at least one
+	// second, such as `@every 5m`. An interval is counted from when it was set or the schedule was resumed.
+	Cron string
+
+	// Timezone is the time zone of the cron expression, for example `UTC` or `Europe/Madrid`.
+	Timezone string
+
+	// Queue is the name of the queue. Corvo creates the queue when you first use it.
+	Queue string
+
+	// Payload is the job's input, as any JSON value. The worker receives it exactly as you sent it. The default is
+	// `{}`. The size limit is 256 KiB, unless the server was started with a different `--max-payload-size`.
+	Payload json.RawMessage
+
+	// Overlap is what to do when a run is due but the previous run's job has not finished. The default is `skip`.
+	Overlap Overlap
+
+	// CatchUp is what to do about runs that were missed while the server was down. The default is `last`.
+	CatchUp CatchUp
+
+	// Jitter delays each run by a random amount up to this duration, so that schedules do not all start at once.
+	// For example, `30s` delays runs by up to 30 seconds. The maximum is `1h`, and the default is no delay.
+	Jitter string
+
+	// Paused is true if the schedule is paused, so that its runs are skipped.
+	Paused bool
+
+	// Description is a human-readable description of the schedule.
+	Description string
+
+	// CreatedAt is when the schedule was created.
+	CreatedAt time.Time
+
+	// UpdatedAt is when the schedule was last changed or resumed.
+	UpdatedAt time.Time
+
+	// NextRunAt is when the next run is due, including its jitter. It is not set if the schedule is paused or has
+	// no further runs.
+	NextRunAt time.Time
+
+	// LastSlotAt is the scheduled time of the last run that created a job, without jitter. It is not set if there
+	// has been no such run.
+	LastSlotAt time.Time
+
+	// LastJobID is the ID of the last job that the schedule created, including manual runs.
+	LastJobID string
+
+	// Runs is the number of jobs that the schedule has created, including manual runs.
+	Runs int
+
+	// Skipped is the number of runs that were skipped. A run is skipped if the previous job is unfinished, another
+	// job holds the unique key, the job cannot join its batch, or the schedule is paused or its timing changes
+	// while the run is waiting.
+	Skipped int
+
+	// Missed is the number of runs that created no job because the server was down. At most 200 are counted per
+	// outage.
+	Missed int
+
+	// BufferedSlotAt is the scheduled time of the run that is waiting for the previous job to finish, if there is
+	// one.
+	BufferedSlotAt time.Time
+
+	// Principal is the name of the user or API key that created or last changed the schedule, if known. The events
+	// of the schedule's jobs show the same name.
+	Principal string
+
+	// Set is the name of the schedule set that this schedule belongs to, if any. You can pause, resume or run such
+	// a schedule, but only `DeclareSchedules` can change or delete it.
+	Set string
+
+	// LastRunAt is when the schedule last created a job, including manual runs.
+	LastRunAt time.Time
+
+	// RecentOutcomes lists how the schedule's last five finished jobs ended, newest first: `completed`, `dead` or
+	// `cancelled`. A job that you have retried appears once for each time that it finished.
+	RecentOutcomes []string
 }
 
-func decodeBatchCounts(message *corvov1.BatchCounts) (value BatchCounts) {
-	if message == nil {
-		return value
-	}
-	value.Total = int(message.GetTotal())
-	value.Succeeded = int(message.GetSucceeded())
-	value.Failed = int(message.GetFailed())
-	value.Cancelled = int(message.GetCancelled())
-	value.Deleted = int(message.GetDeleted())
-	return value
+// ScheduleRun is the job that a manual run of a schedule enqueued.
+type ScheduleRun struct {
+	// JobID is the ID of the new job. For a duplicate or a merged run, this is the ID of the existing job.
+	JobID string
+
+	// Duplicate is true if no job was created because another job already holds the unique key.
+	Duplicate bool
+
+	// Merged is true if no job was created because the run was merged into the latest job of its sequence.
+	Merged bool
 }
 
 func decodeJobInfo(message *corvov1.Job) (value JobInfo) {
@@ -1260,6 +1090,203 @@ func decodeJobError(message *corvov1.JobError) (value JobError) {
 	return value
 }
 
+func decodeAgentPosition(message *corvov1.AgentState) (value AgentPosition) {
+	if message == nil {
+		return value
+	}
+	value.MaxIterations = int(message.GetMaxIterations())
+	value.MaxCostUSD = message.GetMaxCostUsd()
+	value.IterationTimeout = message.GetIterationTimeout()
+	value.Iteration = int(message.GetIteration())
+	value.TotalCostUSD = message.GetTotalCostUsd()
+	return value
+}
+
+func decodeDependency(message *corvov1.JobDependency) (value Dependency) {
+	if message == nil {
+		return value
+	}
+	value.JobID = message.GetJobId()
+	value.State = JobState(message.GetState())
+	value.Met = message.GetMet()
+	value.Reason = message.GetReason()
+	return value
+}
+
+func decodeArtifact(message *corvov1.JobArtifact) (value Artifact) {
+	if message == nil {
+		return value
+	}
+	value.Name = message.GetName()
+	value.URL = message.GetUrl()
+	return value
+}
+
+func decodeFlow(message *corvov1.Flow) (value Flow) {
+	if message == nil {
+		return value
+	}
+	value.Limits = convert.MapList(message.GetLimits(), func(item *corvov1.LimitUse) LimitUse { return decodeLimitUse(item) })
+	value.Group = message.GetGroup()
+	value.Sequence = convert.DecodeIfSet(message.GetSequence(), decodeSequence)
+	return value
+}
+
+func decodeLimitUse(message *corvov1.LimitUse) (value LimitUse) {
+	if message == nil {
+		return value
+	}
+	value.Name = message.GetName()
+	value.Key = message.GetKey()
+	value.Cost = int(message.GetCost())
+	return value
+}
+
+func decodeSequence(message *corvov1.Sequence) (value Sequence) {
+	if message == nil {
+		return value
+	}
+	value.Key = message.GetKey()
+	value.Mode = SequenceMode(convert.EnumWord("SEQUENCE_MODE_", max(message.GetMode(), 1)))
+	value.MaxDelay = time.Duration(message.GetMaxDelayMs()) * time.Millisecond
+	value.Size = int(message.GetSize())
+	value.HoldOnFailure = message.GetHoldOnFailure()
+	return value
+}
+
+func decodeAwaitedStep(message *corvov1.AwaitedStep) (value AwaitedStep) {
+	if message == nil {
+		return value
+	}
+	value.Name = message.GetName()
+	value.WaitingFor = WaitKind(convert.EnumWord("WAIT_KIND_", message.GetWaitingFor()))
+	return value
+}
+
+func decodeHoldInfo(message *corvov1.Hold) (value HoldInfo) {
+	if message == nil {
+		return value
+	}
+	value.ID = message.GetId()
+	value.Kind = HoldKind(convert.EnumWord("HOLD_KIND_", message.GetKind()))
+	value.Reason = message.GetReason()
+	value.Step = message.GetStep()
+	value.Policy = message.GetPolicy()
+	value.AmountUSD = message.GetAmountUsd()
+	value.CreatedAt = convert.TimeOf(message.GetCreatedAt())
+	return value
+}
+
+func decodeJobBatch(message *corvov1.JobBatch) (value JobBatch) {
+	if message == nil {
+		return value
+	}
+	value.ID = message.GetId()
+	value.Counts = convert.DecodeIfSet(message.GetCounts(), decodeBatchCounts)
+	return value
+}
+
+func decodeBatchCounts(message *corvov1.BatchCounts) (value BatchCounts) {
+	if message == nil {
+		return value
+	}
+	value.Total = int(message.GetTotal())
+	value.Succeeded = int(message.GetSucceeded())
+	value.Failed = int(message.GetFailed())
+	value.Cancelled = int(message.GetCancelled())
+	value.Deleted = int(message.GetDeleted())
+	return value
+}
+
+func decodeUndoing(message *corvov1.Undoing) (value Undoing) {
+	if message == nil {
+		return value
+	}
+	value.JobID = message.GetJobId()
+	value.Name = message.GetName()
+	value.Key = message.GetKey()
+	value.Completed = message.GetCompleted()
+	value.Result = convert.RawJSON(message.GetResultJson())
+	return value
+}
+
+func decodeRetryJobResult(message *corvov1.RetryJobResponse) (value RetryJobResult) {
+	if message == nil {
+		return value
+	}
+	value.HoldReason = message.GetHoldReason()
+	value.NewJobID = message.GetNewJobId()
+	return value
+}
+
+func decodeEvent(message *corvov1.SubscribeEvent) (value Event) {
+	if message == nil {
+		return value
+	}
+	value.Seq = message.GetSeq()
+	value.Type = EventType(message.GetType())
+	value.JobID = message.GetJobId()
+	value.Queue = message.GetQueue()
+	value.At = time.Unix(0, int64(message.GetAtNs())).UTC()
+	value.Data = convert.RawJSON(message.GetDataJson())
+	value.Index = message.GetIndex()
+	value.Actor = message.GetActor()
+	value.Reason = message.GetReason()
+	value.Attempt = int(message.GetAttempt())
+	value.WorkerID = message.GetWorkerId()
+	return value
+}
+
+func decodeJobToken(message *corvov1.CreateJobTokenResponse) (value JobToken) {
+	if message == nil {
+		return value
+	}
+	value.Token = message.GetToken()
+	value.ExpiresAt = convert.TimeOf(message.GetExpiresAt())
+	return value
+}
+
+func decodeScheduleInfo(message *corvov1.Schedule) (value ScheduleInfo) {
+	if message == nil {
+		return value
+	}
+	value.Name = message.GetName()
+	value.ID = message.GetId()
+	value.Cron = message.GetCron()
+	value.Timezone = message.GetTimezone()
+	value.Queue = message.GetJob().GetQueue()
+	value.Payload = convert.RawJSON(message.GetJob().GetPayloadJson())
+	value.Overlap = Overlap(convert.EnumWord("OVERLAP_POLICY_", message.GetOverlap()))
+	value.CatchUp = CatchUp(convert.EnumWord("CATCH_UP_POLICY_", message.GetCatchUp()))
+	value.Jitter = message.GetJitter()
+	value.Paused = message.GetPaused()
+	value.Description = message.GetDescription()
+	value.CreatedAt = convert.TimeOf(message.GetCreatedAt())
+	value.UpdatedAt = convert.TimeOf(message.GetUpdatedAt())
+	value.NextRunAt = convert.TimeOf(message.GetNextRunAt())
+	value.LastSlotAt = convert.TimeOf(message.GetLastSlotAt())
+	value.LastJobID = message.GetLastJobId()
+	value.Runs = int(message.GetRuns())
+	value.Skipped = int(message.GetSkipped())
+	value.Missed = int(message.GetMissed())
+	value.BufferedSlotAt = convert.TimeOf(message.GetBufferedSlotAt())
+	value.Principal = message.GetPrincipal()
+	value.Set = message.GetSet()
+	value.LastRunAt = convert.TimeOf(message.GetLastRunAt())
+	value.RecentOutcomes = message.GetRecentOutcomes()
+	return value
+}
+
+func decodeScheduleRun(message *corvov1.RunScheduleResponse) (value ScheduleRun) {
+	if message == nil {
+		return value
+	}
+	value.JobID = message.GetJobId()
+	value.Duplicate = message.GetDuplicate()
+	value.Merged = message.GetMerged()
+	return value
+}
+
 // WaitKind is what a workflow is waiting for at one step.
 type WaitKind string
 
@@ -1325,6 +1352,40 @@ const (
 	// The workflow cannot go on, and is waiting for a person to retry or cancel it. It keeps its steps and its
 	// children.
 	StateParked JobState = "parked"
+)
+
+// FailureKind is what has caused a failure. Decide by this kind, because the error's text is for people and can
+// change.
+type FailureKind string
+
+// The values of [FailureKind].
+const (
+	// The worker has reported an error. Only the server can set the other kinds.
+	FailureKindHandler FailureKind = "handler"
+
+	// The worker stopped renewing its lease.
+	FailureKindLeaseExpired FailureKind = "lease_expired"
+
+	// The attempt reached its time limit or iteration timeout. Its handler then failed, or did not stop in time.
+	FailureKindTimeLimit FailureKind = "time_limit"
+
+	// The job expired before a worker fetched it.
+	FailureKindExpired FailureKind = "expired"
+
+	// The job's data on the server's disk is damaged.
+	FailureKindDamaged FailureKind = "damaged"
+
+	// A job that this job depends on no longer exists.
+	FailureKindDependencyMissing FailureKind = "dependency_missing"
+
+	// A reviewer has rejected the job.
+	FailureKindRejected FailureKind = "rejected"
+
+	// The handler has broken a rule of steps, for example by making two calls at once.
+	FailureKindStepMistake FailureKind = "step_mistake"
+
+	// The workflow cannot roll back, because an undo has failed or it has passed a point of no return.
+	FailureKindRollbackBlocked FailureKind = "rollback_blocked"
 )
 
 // SequenceMode is what a new job does to the latest job of its sequence. A mode takes effect only if the latest
@@ -1401,38 +1462,28 @@ const (
 	HoldKindUndeleted HoldKind = "undeleted"
 )
 
-// FailureKind is what has caused a failure. Decide by this kind, because the error's text is for people and can
-// change.
-type FailureKind string
+// Who or what has cancelled a job.
+type CancelCause string
 
-// The values of [FailureKind].
+// The values of [CancelCause].
 const (
-	// The worker has reported an error. Only the server can set the other kinds.
-	FailureKindHandler FailureKind = "handler"
+	// A client or an operator has asked for it.
+	CancelCauseRequest CancelCause = "request"
 
-	// The worker stopped renewing its lease.
-	FailureKindLeaseExpired FailureKind = "lease_expired"
+	// The job's own handler has cancelled it.
+	CancelCauseHandler CancelCause = "handler"
 
-	// The attempt reached its time limit or iteration timeout. Its handler then failed, or did not stop in time.
-	FailureKindTimeLimit FailureKind = "time_limit"
+	// A newer job of its sequence or schedule has replaced it.
+	CancelCauseReplaced CancelCause = "replaced"
 
-	// The job expired before a worker fetched it.
-	FailureKindExpired FailureKind = "expired"
+	// It has exceeded a per-job budget.
+	CancelCauseBudget CancelCause = "budget"
 
-	// The job's data on the server's disk is damaged.
-	FailureKindDamaged FailureKind = "damaged"
+	// Its parent has ended, or no longer waits for it.
+	CancelCauseParent CancelCause = "parent"
 
-	// A job that this job depends on no longer exists.
-	FailureKindDependencyMissing FailureKind = "dependency_missing"
-
-	// A reviewer has rejected the job.
-	FailureKindRejected FailureKind = "rejected"
-
-	// The handler has broken a rule of steps, for example by making two calls at once.
-	FailureKindStepMistake FailureKind = "step_mistake"
-
-	// The workflow cannot roll back, because an undo has failed or it has passed a point of no return.
-	FailureKindRollbackBlocked FailureKind = "rollback_blocked"
+	// It would have waited for its own parent.
+	CancelCauseDeadlock CancelCause = "deadlock"
 )
 
 // Overlap is what a schedule does when a run is due but the job from its previous run has not finished.
@@ -1650,28 +1701,4 @@ const (
 
 	// A workflow was parked, and is waiting for a person.
 	EventTypeParked EventType = "parked"
-)
-
-// Who or what has cancelled a job.
-type CancelCause string
-
-// The values of [CancelCause].
-const (
-	// A client or an operator has asked for it.
-	CancelCauseRequest CancelCause = "request"
-
-	// The job's own handler has cancelled it.
-	CancelCauseHandler CancelCause = "handler"
-
-	// A newer job of its sequence or schedule has replaced it.
-	CancelCauseReplaced CancelCause = "replaced"
-
-	// It has exceeded a per-job budget.
-	CancelCauseBudget CancelCause = "budget"
-
-	// Its parent has ended, or no longer waits for it.
-	CancelCauseParent CancelCause = "parent"
-
-	// It would have waited for its own parent.
-	CancelCauseDeadlock CancelCause = "deadlock"
 )

@@ -9,7 +9,6 @@ import (
 	"corvo.dev/corvo/internal/convert"
 	"corvo.dev/corvo/internal/core"
 	"corvo.dev/corvo/internal/enqueue"
-	"corvo.dev/corvo/internal/jobs"
 	"corvo.dev/corvo/internal/transport"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -143,13 +142,6 @@ func (c *Client) prepare(request proto.Message, options []CallOption) error {
 	}
 	message := request.ProtoReflect()
 	fields := message.Descriptor().Fields()
-	if field := fields.ByName("job_id"); field != nil && message.Has(field) {
-		text, err := jobs.RefText(message.Get(field).String())
-		if err != nil {
-			return err
-		}
-		message.Set(field, protoreflect.ValueOfString(text))
-	}
 	if field := fields.ByName("request_id"); field != nil && message.Get(field).String() == "" {
 		if o.requestID == "" {
 			o.requestID = transport.NewRequestID()

@@ -29,7 +29,6 @@ var notOffered = map[string][]string{
 		"EnqueueRequest.expire_after", "EnqueueRequest.retry_base_delay_ms", "EnqueueRequest.retry_max_delay_ms",
 		"EnqueueRequest.chain_id", "EnqueueRequest.chain_step", "EnqueueRequest.chain_config_json", "AckRequest.ack_status",
 		"SetApprovalPolicyRequest.tag_key", "SetApprovalPolicyRequest.tag_value", "HeartbeatJobUpdate.stream_delta",
-		"SignalJobRequest.queue", "SignalJobRequest.unique_key",
 	},
 	"the server does not store it": {"AckRequest.trace_json", "AckRequest.exit_reason"},
 	"the server sets it":           {"OutputEntry.seq", "OutputEntry.at", "OutputEntry.attempt", "OutputEntry.state"},

@@ -1,16 +1,15 @@
 package corvo
 
-// This file identifies, reads, awaits and revises jobs. The other calls that change a single job, such as
+// This file reads, awaits and revises jobs. The other calls that change a single job, such as
 // [Client.Retry], are generated.
 
 import (
 	"context"
-	"strings"
+	"slices"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
 	"corvo.dev/corvo/internal/core"
-	"corvo.dev/corvo/internal/jobs"
 )
 
 // Ended reports whether the job is completed, dead or cancelled.
@@ -50,21 +49,11 @@ func (c *Client) Job(ctx context.Context, id string) (*JobInfo, error) {
 
 // Jobs returns several jobs in the order of their IDs. Jobs that do not exist are left out. If some jobs are damaged on
 // the server's disk, it returns the others together with an error that names them and has the reason DATA_LOST.
-//
-// An ID that only looks like a reference by key fails the whole call with [NotFound].
 func (c *Client) Jobs(ctx context.Context, ids ...string) ([]*JobInfo, error) {
 	const perCall = 20 // Each job can take 768 KiB.
 	var found []*JobInfo
 	var damaged []string
-	for len(ids) > 0 {
-		part := make([]string, min(len(ids), perCall))
-		for i := range part {
-			var err error
-			if part[i], err = jobs.RefText(ids[i]); err != nil {
-				return nil, err
-			}
-		}
-		ids = ids[len(part):]
+	for part := range slices.Chunk(ids, perCall) {
 		answer, err := call(ctx, c, c.rpc.job.BulkGetJobs, &corvov1.BulkGetJobsRequest{JobIds: part})
 		if err != nil {
 			return nil, err
@@ -98,31 +87,6 @@ func (c *Client) Revise(ctx context.Context, id string, revision Revision, optio
 	return err
 }
 
-// ByIdempotencyKey identifies the job that was enqueued with [WithIdempotencyKey]. Pass the result in place of a job's ID,
-// for example to [Client.Job], [Client.Finished], [Client.Signal], [Client.Cancel], [Client.Retry] or [Client.Delete].
-//
-// The result is valid only in this process, so store the key instead.
-func ByIdempotencyKey(key string) string { return jobs.Signed("idempotency:" + key) }
-
-// ByUniqueKey identifies the latest job that was enqueued in this queue with [WithUniqueKey]. Use it like [ByIdempotencyKey].
-func ByUniqueKey(queue, key string) string {
-	return jobs.Signed("unique:" + queueEscaper.Replace(queue) + "=" + key)
-}
-
-var queueEscaper = strings.NewReplacer("%", "%25", "=", "%3D")
-
-// idOf resolves a key once for a call that takes several requests, because the key could pass to another job meanwhile.
-func (c *Client) idOf(ctx context.Context, job string) (string, error) {
-	if !jobs.IsKey(job) {
-		return job, nil
-	}
-	info, err := c.Job(ctx, job)
-	if err != nil {
-		return "", err
-	}
-	return info.ID, nil
-}
-
 // Finished waits until a job is completed, dead or cancelled, and returns it. It waits as long as the context allows,
 // even through server outages, and fails with [NotFound] if the job does not exist or was deleted. Many calls can wait
 // at once, because they share one event stream.
@@ -139,8 +103,6 @@ func (c *Client) Finished(ctx context.Context, id string) (*JobInfo, error) {
 		case job == nil:
 		case job.State.Ended():
 			return job, nil
-		case jobs.IsKey(id): // A key can pass to another job, so the wait continues with the ID.
-			return c.Finished(ctx, job.ID)
 		default:
 			queue = job.Queue
 		}

@@ -65,12 +65,7 @@ func WithFollow(follow bool) OutputOption {
 // a gap or a duplicate. It yields an error, and stops, if the job does not exist, the context is done or the client is closed.
 func (c *Client) Output(ctx context.Context, jobID string, options ...OutputOption) iter.Seq2[OutputEntry, error] {
 	return func(yield func(OutputEntry, error) bool) {
-		id, lookupErr := c.idOf(ctx, jobID)
-		if lookupErr != nil {
-			yield(OutputEntry{}, lookupErr)
-			return
-		}
-		request := &corvov1.ReadOutputRequest{JobId: id, Follow: true}
+		request := &corvov1.ReadOutputRequest{JobId: jobID, Follow: true}
 		for _, option := range options {
 			option(&outputOptions{request})
 		}

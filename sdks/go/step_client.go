@@ -89,10 +89,7 @@ type UnreadSignal struct {
 
 // Steps returns a job's steps and its unread signals. They remain available after the job has finished.
 func (c *Client) Steps(ctx context.Context, jobID string) (JobSteps, error) {
-	jobID, err := c.idOf(ctx, jobID)
-	if err != nil {
-		return JobSteps{}, err
-	}
+	var err error
 	records := make(map[string]*corvov1.StepRecord)
 	page := &corvov1.ListStepsResponse{HasMore: true}
 	for page.HasMore {

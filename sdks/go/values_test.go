@@ -287,19 +287,3 @@ func TestMiddlewareThatWrapsASuccessDoesNotRepeatIt(t *testing.T) {
 		t.Errorf("the job is %s after attempt %d", job.State, job.Attempt)
 	}
 }
-
-func TestJobsAcceptsAKeyButNoTextThatLooksLikeOne(t *testing.T) {
-	client, queue := Connect(t)
-	added, err := client.Enqueue(Within(t), corvo.To(queue, 1), corvo.WithUniqueKey("order#7"))
-	Must(t, err)
-	jobs, err := client.Jobs(Within(t), corvo.ByUniqueKey(queue, "order#7"))
-	if err != nil || len(jobs) != 1 || jobs[0].ID != added.ID {
-		t.Error(jobs, err)
-	}
-	altered := strings.Replace(corvo.ByUniqueKey(queue, "order#8"), "order#8", "order#7", 1)
-	for _, forged := range []string{"unique:" + queue + "=order#7", altered} {
-		if _, err := client.Jobs(Within(t), forged); !errors.Is(err, corvo.NotFound) {
-			t.Error(forged, err)
-		}
-	}
-}

@@ -1,4 +1,4 @@
-// Requests that identify a job by its key: URLs, access, resent requests, the audit log, searches and imports.
+// Finding a job by its key: access, searches and imports.
 import { beforeAll, describe, expect, it } from "vitest";
 import type { Rest } from "./rest.js";
 import { allLayouts } from "./tenant-layouts.js";
@@ -18,55 +18,58 @@ describe.each(allLayouts)("$name", (layout) => {
     rest = await withKey({ name: "alice" });
   });
 
-  const at = (key: string) => `jobs/${encodeURIComponent(key)}`;
-
-  it("reads and changes a job by any key, and audits the job's ID", async () => {
+  it("finds a job by any key, also after it has finished", async () => {
     const key = "../é 🐦/%2F=?#";
     const id = await rest.add("any", { idempotency_key: key, unique_key: key });
-    for (const ref of [`idempotency:${key}`, `unique:any=${key}`]) {
-      expect((await rest.post(`${at(ref)}/cancel`, {})).json).toEqual({ status: "cancelled", resolved_job_id: id });
-      expect((await rest.get(at(ref))).json).toMatchObject({ id, idempotency_key: key });
-      for (const read of ["steps", "explain", "retry-preview", "dependencies", "iterations", "children"])
-        expect((await rest.get(`${at(ref)}/${read}`)).status, read).toBe(200);
-      expect((await rest.post("jobs/bulk-get", { job_ids: [ref, "idempotency:none"] })).json.jobs).toMatchObject([
-        { id },
-      ]);
-      expect((await rest.post(`${at(ref)}/retry`, {})).json.resolved_job_id).toBe(id);
-      for (const read of ["output", "steps?cursor=1"])
-        expect((await rest.get(`${at(ref)}/${read}`)).text).toContain("needs the job's ID");
-    }
-    expect((await rest.get("audit-logs?limit=1")).text).toContain(id);
+    await rest.post(`jobs/${id}/cancel`, {});
+    for (const body of [{ idempotency_key: key }, { queue: "any", unique_key: key }])
+      expect((await rest.post("jobs/find", body)).json).toMatchObject({ id, idempotency_key: key });
     await rest.add("any", { idempotency_key: "another" });
     const search = async () => (await rest.post("jobs/search", { idempotency_key: key })).json.jobs;
     await expect.poll(search).toMatchObject([{ id }]);
   });
 
-  it("does not apply a resent request or a dry run to the key's next job", async () => {
-    const cancel = async (body: object) => (await rest.post("jobs/unique:resent=k/cancel", body)).json;
-    const first = await rest.add("resent", { unique_key: "k" });
-    await cancel({ request_id: "once" });
-    const second = await rest.add("resent", { unique_key: "k" });
-    expect((await cancel({ request_id: "once" })).resolved_job_id).toBe(first);
-    await cancel({ validate_only: true });
-    expect((await rest.get("jobs/unique:resent=k")).json).toMatchObject({ id: second, state: "pending" });
+  it("takes no key in place of an ID", async () => {
+    const id = await rest.add("guessed", { idempotency_key: "order-7", unique_key: "order-7" });
+    for (const text of ["idempotency:order-7", "unique:guessed=order-7"]) {
+      for (const response of [
+        rest.get(`jobs/${text}`),
+        rest.get(`jobs/${text}/steps`),
+        rest.post(`jobs/${text}/cancel`, {}),
+        rest.post("signals", { job_id: text, name: "go" }),
+        rest.delete(`jobs/${text}`),
+      ])
+        expect((await response).json.error).toContain("not found");
+      expect((await rest.post("jobs/bulk-get", { job_ids: [text] })).json.jobs).toEqual([]);
+    }
+    expect((await rest.job(id)).state).toBe("pending");
+  });
+
+  it.each<[Record<string, string>, string]>([
+    [{}, "idempotency_key"],
+    [{ unique_key: "k" }, "queue"],
+    [{ queue: "q" }, "unique_key"],
+    [{ queue: "q", idempotency_key: "k" }, "queue"],
+  ])("rejects a lookup with %j", async (key, field) => {
+    expect(await rest.post("jobs/find", key)).toMatchObject({ status: 400, json: { field } });
   });
 
   it("gives callers the same response for a job beyond their reach as for no job", async () => {
     const scoped = await withKey({ name: "scoped", queue_scope: "mail*" });
     const outsider = await withKey({ name: "outsider", namespace: "other" });
+    const pay = { idempotency_key: "pay" };
+    const bodies = [pay, ...["pay", "acme::pay", "mail"].map((queue) => ({ queue, unique_key: "k" }))];
     async function responses(): Promise<string[]> {
       const texts: string[] = [];
       for (const client of [scoped, outsider])
-        for (const path of ["idempotency:pay", "unique:pay=k", "unique:acme::pay=k", "unique:mail=moved"].map(at))
-          for (const response of [client.get(path), client.post(`${path}/retry`, {}), client.delete(path)])
-            texts.push((await response).json.error);
+        for (const body of bodies) texts.push((await client.post("jobs/find", body)).json.error);
       return texts;
     }
     const before = await responses();
     expect(before.filter((text) => !text.startsWith("No job was found"))).toEqual([]);
     const ids = [
       await rest.add("pay", { idempotency_key: "pay", unique_key: "k" }),
-      await rest.add("mail", { unique_key: "moved" }),
+      await rest.add("mail", { unique_key: "k" }),
     ];
     await rest.post(`jobs/${ids[1]}/move`, { queue: "pay" });
     expect(await responses()).toEqual(before);
@@ -74,27 +77,10 @@ describe.each(allLayouts)("$name", (layout) => {
     expect(await responses()).toEqual(before);
 
     const own = await scoped.add("mail", { idempotency_key: "pay" });
-    expect((await scoped.get("jobs/idempotency:pay")).json.id).toBe(own);
-    expect((await rest.get("jobs/idempotency:pay")).json.id).toBe(ids[0]);
+    expect((await scoped.post("jobs/find", pay)).json.id).toBe(own);
+    expect((await rest.post("jobs/find", pay)).json.id).toBe(ids[0]);
     await scoped.add("mail2", { idempotency_key: "pay" });
-    expect((await scoped.get("jobs/idempotency:pay")).json.error).toContain("several queues");
-  });
-
-  it("does not release the idempotency key of a finished job that was moved out of the caller's reach", async () => {
-    const scoped = await withKey({ name: "mover", queue_scope: "orders" });
-    const id = await scoped.add("orders", { idempotency_key: "moved" });
-    await rest.post(`jobs/${id}/move`, { queue: "review" });
-    await rest.post(`jobs/${id}/cancel`, {});
-    expect((await scoped.delete("jobs/idempotency:moved")).json.error).toContain("No job was found");
-    expect((await scoped.post("enqueue", { queue: "orders", idempotency_key: "moved" })).json.job_id).toBe(id);
-  });
-
-  it("binds a job token to the job and not to its key", async () => {
-    const id = await rest.add("tokens", { idempotency_key: "token" });
-    const { token } = (await rest.post("jobs/idempotency:token/tokens", { signals: ["go"] })).json;
-    const browser = root.with({ "x-api-key": token });
-    expect((await browser.post("signals", { job_id: id, name: "go" })).status).toBe(200);
-    expect((await browser.post("signals", { job_id: "idempotency:token", name: "go" })).status).toBe(403);
+    expect((await scoped.post("jobs/find", pay)).json.error).toContain("several queues");
   });
 
   it("imports an unfinished job's idempotency key, and a callback's counters", async () => {
@@ -109,7 +95,7 @@ describe.each(allLayouts)("$name", (layout) => {
       "admin/restore?namespace=to&state=pending",
       (await root.get("admin/backup?format=json&namespace=from")).json,
     );
-    expect((await to.get("jobs/idempotency:k")).json.state).toBe("pending");
+    expect((await to.post("jobs/find", { idempotency_key: "k" })).json.state).toBe("pending");
     const callback = (await to.get(`jobs/${(await to.take("after", 60)).job_id}`)).json;
     expect(callback.callback_of).toMatchObject({ id: json.batch_id, counts: { total: 1, cancelled: 1 } });
   });

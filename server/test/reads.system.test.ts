@@ -40,6 +40,7 @@ for (const file of readdirSync(folder).filter((name) => name.endsWith("_pb.ts"))
 const anonymous = "GetIdentityProvider";
 /** Without these fields, the request is rejected before anything is read. */
 const needed: Record<string, object> = {
+  FindJob: { idempotencyKey: "none" },
   BulkGetJobs: { jobIds: ["none"] },
   ListSteps: { jobId: "none" },
   PreviewRetry: { jobId: "none" },

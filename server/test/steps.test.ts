@@ -43,8 +43,7 @@ describe.each(layouts)("$name", (layout) => {
     const child = await rest.take("ship");
     expect(await rest.job(child.job_id)).toMatchObject({ parent_id: job.job_id, parent_step: "call" });
     await rest.post(`ack/${child.job_id}`, { result: large });
-    for (const name of ["paid", "unread"])
-      await rest.post("signals", { queue: "order", unique_key: "order-1", name, value: large });
+    for (const name of ["paid", "unread"]) await rest.post("signals", { job_id: job.job_id, name, value: large });
     const waiting = rest.take("order", 30);
     await server.whenFetchesWait();
     await server.advance(1000);

@@ -464,25 +464,21 @@ compare("a unique key is free when its job has finished", ["`jobId` with", "`ded
 });
 
 compare("a finished job blocks its ID until it is removed", ["`jobId` of a job", "`job.remove()` |"], async () => {
-  const key = { idempotencyKey: "k" };
-  const add = (n: number) =>
-    Promise.all([queue.add("a", n, { jobId: "k" }), corvo.enqueue("q", n, { ...key, maxAttempts: 1 })]);
-  const remove = async () => Promise.all([(await queue.getJob("k")).remove(), corvo.delete(key)]);
-  for (const finish of [[], [bullComplete, corvoComplete], [bullFail, corvoFail]]) {
+  const options = { uniqueKey: "k", uniquePeriodSeconds: 86_400 };
+  const add = (n: number) => Promise.all([queue.add("a", n, { jobId: "k" }), corvo.enqueue("q", n, options)]);
+  for (const finish of [[], [bullComplete, corvoComplete]]) {
     await add(1);
     for (const side of finish) await side();
     await add(2);
-    both((await queue.getJob("k")).data, (await corvo.job(key)).payload, 1);
-    await remove();
+    const [job, { id, payload }] = [await queue.getJob("k"), await corvo.findJob({ queue: "q", uniqueKey: "k" })];
+    both(job.data, payload, 1);
+    await Promise.all([job.remove(), corvo.delete(id)]);
   }
-  const [job] = await add(3);
+  const [job, { id }] = await add(3);
   both(await bullTake(), await corvoTake(), [3]);
   await expect(job.remove()).rejects.toThrow("locked");
-  await corvo.delete(key);
-  await expect(corvo.delete(key)).rejects.toMatchObject({ reason: "NOT_FOUND" });
-
-  await corvo.cancel((await corvo.enqueue("q", 4, key)).id);
-  expect((await corvo.enqueue("q", 5, key)).duplicate).toBe(true);
+  await corvo.delete(id);
+  await expect(corvo.delete(id)).rejects.toMatchObject({ reason: "NOT_FOUND" });
 });
 
 compare("a unique period blocks an ID after a long delay", ["`jobId` that must"], async () => {
@@ -494,7 +490,7 @@ compare("a unique period blocks an ID after a long delay", ["`jobId` that must"]
   await advance(6 * day);
   await add(2);
   both(await bullTake(), await corvoTake(), []);
-  await Promise.all([job.remove(), corvo.delete({ queue: "q", uniqueKey: "k" })]);
+  await Promise.all([job.remove(), corvo.delete((await corvo.findJob({ queue: "q", uniqueKey: "k" })).id)]);
   await add(3);
   await Promise.all([bullFail(), corvoFail()]);
   await add(4);
@@ -539,13 +535,13 @@ compare("only force stops a running job with steps", ["`job.remove()` of"], asyn
 compare("a job is found by the application's name for it", ["`queue.getJob(jobId)`"], async () => {
   await queue.add("a", 1, { jobId: "k" });
   await corvo.enqueue("q", 1, { idempotencyKey: "k", uniqueKey: "k" });
-  both((await queue.getJob("k")).data, (await corvo.job({ queue: "q", uniqueKey: "k" })).payload, 1);
+  both((await queue.getJob("k")).data, (await corvo.findJob({ queue: "q", uniqueKey: "k" })).payload, 1);
   await Promise.all([bullComplete(), corvoComplete()]);
-  both((await queue.getJob("k")).returnvalue, (await corvo.job({ idempotencyKey: "k" })).result, "done");
+  both((await queue.getJob("k")).returnvalue, (await corvo.findJob({ idempotencyKey: "k" })).result, "done");
   expect(await queue.getJob("unknown")).toBeUndefined();
   await advance(3 * day);
   for (const key of [{ idempotencyKey: "unknown" }, { queue: "q", uniqueKey: "k" }])
-    await expect(corvo.job(key)).rejects.toMatchObject({ reason: "NOT_FOUND" });
+    await expect(corvo.findJob(key)).rejects.toMatchObject({ reason: "NOT_FOUND" });
 });
 
 compare("a key still finds a cancelled job", ["`queue.getJob(jobId)`"], async () => {
@@ -553,7 +549,7 @@ compare("a key still finds a cancelled job", ["`queue.getJob(jobId)`"], async ()
   expect(await queue.getJob("k")).toBeUndefined();
   await corvo.cancel((await corvo.enqueue("q", 1, { idempotencyKey: "k", uniqueKey: "k" })).id);
   for (const key of [{ idempotencyKey: "k" }, { queue: "q", uniqueKey: "k" }])
-    expect((await corvo.job(key)).state).toBe("cancelled");
+    expect((await corvo.findJob(key)).state).toBe("cancelled");
 });
 
 compare("a period blocks duplicates, even of a job that has failed", ["`deduplication: { id, ttl }`"], async () => {

@@ -449,28 +449,28 @@ func (c *Case) CheckDuplicates() {
 // Row: `GetTaskInfo
 // Row: `DeleteTask` of
 func (c *Case) CheckOwnIDs() {
-	key := corvo.ByUniqueKey("q", "mine")
+	key := corvo.JobKey{Queue: "q", UniqueKey: "mine"}
 	for _, text := range []string{"first", "second"} {
 		taskID, jobID := c.addTask(text, asynq.TaskID("mine")), c.addJob(text, corvo.WithUniqueKey("mine"))
 		same(string(must(c.inspector.GetTaskInfo("default", "mine")).Payload), text)
-		same(string(must(c.client.Job(ctx, key)).Payload), `"`+text+`"`)
+		same(string(must(c.client.FindJob(ctx, key)).Payload), `"`+text+`"`)
 		ok(c.inspector.DeleteTask("default", "mine"))
-		must(c.client.Cancel(ctx, key, corvo.WithForce()))
+		must(c.client.Cancel(ctx, must(c.client.FindJob(ctx, key)).ID, corvo.WithForce()))
 		c.reach(taskID, jobID, "gone cancelled")
 	}
-	same(errors.Is(errorOf(c.client.Cancel(ctx, key, corvo.WithForce())), corvo.WrongState), true)
+	same(errors.Is(errorOf(c.client.Cancel(ctx, must(c.client.FindJob(ctx, key)).ID, corvo.WithForce())), corvo.WrongState), true)
 }
 
 // Row: `ArchiveTask`
 // Row: `DeleteTask` |
 // Row: `DeleteTask` of
 func (c *Case) CheckDeletingArchivedTasks() {
-	key := corvo.ByUniqueKey("q", "mine")
+	key := corvo.JobKey{Queue: "q", UniqueKey: "mine"}
 	for range 2 {
 		taskID, jobID := c.addTask("", asynq.TaskID("mine")), c.addJob("", corvo.WithUniqueKey("mine"))
 		ok(errors.Join(c.inspector.ArchiveTask("default", taskID), c.client.Hold(ctx, jobID)))
-		same(errors.Is(errorOf(c.client.Cancel(ctx, key, corvo.WithForce())), corvo.WrongState), true)
-		ok(errors.Join(c.inspector.DeleteTask("default", taskID), c.client.Delete(ctx, key)))
+		same(errors.Is(errorOf(c.client.Cancel(ctx, must(c.client.FindJob(ctx, key)).ID, corvo.WithForce())), corvo.WrongState), true)
+		ok(errors.Join(c.inspector.DeleteTask("default", taskID), c.client.Delete(ctx, must(c.client.FindJob(ctx, key)).ID)))
 	}
 	jobID := c.addJob("running")
 	same(c.take(), "[running]")
@@ -646,8 +646,8 @@ func (c *Case) CheckForwarding() {
 func (c *Case) CheckForwardingKeepsTaskIDs() {
 	c.serve(asynq.Config{}, forward[Text](c.client, true))
 	c.addTask(`"ada"`, asynq.TaskID("mine"))
-	key := corvo.ByUniqueKey("q", "mine")
-	becomes(func() any { return errorOf(c.client.Job(ctx, key)) }, nil)
+	key := corvo.JobKey{Queue: "q", UniqueKey: "mine"}
+	becomes(func() any { return errorOf(c.client.FindJob(ctx, key)) }, nil)
 	same(must(c.client.Enqueue(ctx, Text("ada"), corvo.WithUniqueKey("mine"))).Duplicate, true)
 }
 

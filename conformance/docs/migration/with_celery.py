@@ -443,7 +443,7 @@ def check_own_ids(client):
         double.apply_async([1], task_id="mine")
     same(notes(2), [1, 1])
     same([client.enqueue(double_job, 1, idempotency_key="mine").duplicate for _ in range(2)], [False, True])
-    same(app.AsyncResult("mine").get(), client.finished(corvo.IdempotencyKey("mine")).result, 2)
+    same(app.AsyncResult("mine").get(), client.finished(client.find_job(idempotency_key="mine").id).result, 2)
     notes()
     for _ in range(2):
         client.call(double_job, 1, unique_key="reused")
@@ -824,7 +824,7 @@ def check_forwarding(client):
     last = app.send_task("tasks.send_welcome_email", ["delayed", "de"], queue="forward", countdown=0.1)
     celery_worker("-Q", "forward", module="forwarder")
     last.get()
-    same(client.job(corvo.IdempotencyKey("delivered-twice")).payload["to"], "waiting")
+    same(client.find_job(idempotency_key="delivered-twice").payload["to"], "waiting")
     assert client.enqueue("emails.welcome", {"to": "switched"}, idempotency_key="delivered-twice").duplicate
     same(take(client, "emails.welcome"), [{"to": "waiting", "language": "en"}, {"to": "delayed", "language": "de"}])
     # Celery keeps no copy of a task that has run out of retries.

@@ -1,47 +1,21 @@
-# Identifying a job by its key, and what a handler knows about its job.
-- name: a job is read, signalled, cancelled, awaited, retried and deleted by its idempotency key
+# Finding a job by its key, and what a handler knows about its job.
+- name: a job is found by its keys until it is deleted
   tags: [sdk]
   steps:
-    - { enqueue: { queue: =q, payload: 1, options: { idempotencyKey: =k } }, as: job }
-    - { job: { id: { idempotencyKey: =k } }, gives: { id: $job.id, idempotencyKey: =k } }
-    - signalJob: { id: { idempotencyKey: =k }, name: paid, value: 1 }
-    - { steps: { id: { idempotencyKey: =k } }, gives: { unreadSignals: [{ name: paid }] } }
-    - cancel: { id: { idempotencyKey: =k } }
-    - { finished: { id: { idempotencyKey: =k } }, gives: { id: $job.id, state: cancelled } }
-    - retry: { id: { idempotencyKey: =k } }
-    - { fetch: { queues: [=q], waitMs: 0 }, gives: { jobs: [{ id: $job.id, idempotencyKey: =k }] } }
-    - delete: { id: { idempotencyKey: =k } }
-    - { job: { id: { idempotencyKey: =k } }, fails: NOT_FOUND }
-    - { enqueue: { queue: =q, payload: 2, options: { idempotencyKey: =k } }, gives: { duplicate: false } }
-
-- name: a job is read, signalled, cancelled, awaited, retried and deleted by its unique key
-  tags: [sdk]
-  steps:
-    - { enqueue: { queue: =q, payload: 1, options: { uniqueKey: "a/é=%3D" } }, as: job }
-    - { job: { id: { queue: =q, uniqueKey: "a/é=%3D" } }, gives: { id: $job.id, uniqueKey: "a/é=%3D" } }
-    - signalJob: { id: { queue: =q, uniqueKey: "a/é=%3D" }, name: paid, value: 1 }
-    - { steps: { id: { queue: =q, uniqueKey: "a/é=%3D" } }, gives: { unreadSignals: [{ name: paid }] } }
-    - cancel: { id: { queue: =q, uniqueKey: "a/é=%3D" } }
-    - { finished: { id: { queue: =q, uniqueKey: "a/é=%3D" } }, gives: { id: $job.id, state: cancelled } }
-    - retry: { id: { queue: =q, uniqueKey: "a/é=%3D" } }
-    - { fetch: { queues: [=q], waitMs: 0 }, gives: { jobs: [{ id: $job.id, uniqueKey: "a/é=%3D" }] } }
-    - delete: { id: { queue: =q, uniqueKey: "a/é=%3D" } }
-    - { job: { id: { queue: =q, uniqueKey: "a/é=%3D" } }, fails: NOT_FOUND }
-    - { enqueue: { queue: =q, payload: 2, options: { uniqueKey: "a/é=%3D" } }, gives: { duplicate: false } }
-
-- name: a reference by key can have a queue whose name contains the separator
-  tags: [sdk]
-  steps:
-    - { enqueue: { queue: "keys=%3D", payload: 1, options: { uniqueKey: =k } }, as: job }
-    - { job: { id: { queue: "keys=%3D", uniqueKey: =k } }, gives: { id: $job.id } }
+    - { enqueue: { queue: =q, payload: 1, options: { idempotencyKey: =k, uniqueKey: "a/é=%3D" } }, as: job }
+    - { findJob: { idempotencyKey: =k }, gives: { id: $job.id, idempotencyKey: =k, payload: 1 } }
+    - { fetch: { queues: [=q], waitMs: 0 }, gives: { jobs: [{ idempotencyKey: =k, uniqueKey: "a/é=%3D" }] } }
+    - cancel: { id: $job.id }
+    - { findJob: { queue: =q, uniqueKey: "a/é=%3D" }, gives: { id: $job.id, state: cancelled } }
     - delete: { id: $job.id }
+    - { findJob: { idempotencyKey: =k }, fails: NOT_FOUND }
 
-- name: a call by key is rejected if the key or its list of states is empty
+- name: a call is rejected if its key or its list of states is empty
   tags: [sdk]
   steps:
-    - { cancel: { id: { idempotencyKey: "" } }, fails: INVALID_VALUE }
-    - { job: { id: { queue: =q, uniqueKey: "" } }, fails: INVALID_VALUE }
-    - { retry: { id: { idempotencyKey: =k }, ifState: [] }, fails: INVALID_ARGUMENT }
+    - { findJob: { idempotencyKey: "" }, fails: INVALID_VALUE }
+    - { findJob: { queue: =q, uniqueKey: "" }, fails: INVALID_VALUE }
+    - { cancel: { id: job_18000000000000000000000001, ifState: [] }, fails: INVALID_ARGUMENT }
 
 - name: an enqueue is rejected if its key is empty
   tags: [sdk]
@@ -91,11 +65,3 @@
     - fail: { id: $got.jobs.1.id, fence: $got.jobs.1.fence, error: broken }
     - fetch: { queues: [=after], waitMs: 0 }
       gives: { jobs: [{ batch: { id: $batch.batchId, counts: { total: 2, succeeded: 1, failed: 1 } } }] }
-
-- name: an ID that only looks like a reference by key finds no job
-  tags: [sdk]
-  steps:
-    - { enqueue: { queue: guessable, payload: 1, options: { uniqueKey: order-7 } }, as: job }
-    - { job: { id: "unique:guessable=order-7" }, fails: NOT_FOUND }
-    - { cancel: { id: "unique:guessable=order-7" }, fails: NOT_FOUND }
-    - { job: { id: { queue: guessable, uniqueKey: order-7 } }, gives: { id: $job.id, state: pending } }

@@ -145,7 +145,7 @@
     - pauseQueue: { queue: =q }
     - advance: 5000
     - signalJob: { id: $job.id, name: message, value: null }
-    - signalJob: { queue: =q, uniqueKey: order, name: message, value: second }
+    - signalJob: { id: $job.id, name: message, value: second }
     - signalJob: { id: $job.id, name: message, value: third }
     - resumeQueue: { queue: =q }
     - { reaches: completed, gives: { result: [late, null, second] } }

@@ -45,7 +45,7 @@ test("an operator sees what a job waits for, signals it and answers it", async (
     /quote +completed +40\n.*waiting for signal paid until .*\n.*asking "Ship it\?" until/,
   );
 
-  expect((await corvo("job signal --queue orders 1042 paid 12345678901234567890")).out).toContain(
+  expect((await corvo("job signal unique:orders=1042 paid 12345678901234567890")).out).toContain(
     "received by step paid",
   );
   expect((await corvo(`job signal ${id} late`)).out).toContain("kept until a step waits for it");

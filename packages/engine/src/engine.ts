@@ -1,8 +1,6 @@
 // Applies log entries. This is the only way in which the state changes while a node is serving.
 
-import { putText } from "@corvo/gen/corvo/fast/runtime.js";
 import type { CommandReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import { RetryJobResponseTag } from "@corvo/gen/corvo/v1/job_fast.js";
 import { commandFlags, EntryReader, isRefusal, type Refusal, Verb } from "@corvo/protocol";
 import { badMessage, type Command, dryRun, runCommand, runDeferred, workOfCommand } from "./core/command.js";
 import { always } from "./core/hooks.js";
@@ -240,9 +238,6 @@ export class Engine extends Reads {
       refusal = badMessage(cause);
     }
     if (refusal !== undefined) return refusal;
-    // All commands on one job have this field under the same number. A signal's response has the job's ID anyway.
-    if (c.resolvedJobId !== "" && c.verb !== Verb.SIGNAL)
-      putText(s.out, RetryJobResponseTag.resolvedJobId, c.resolvedJobId);
     const empty = s.granted === 0 && fetches(one.verb) && (one.verb !== Verb.LIFECYCLE || idleFrame());
     if (remember && !empty)
       memory.keep(

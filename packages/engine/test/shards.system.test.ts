@@ -411,7 +411,7 @@ describe("splitting one shard into several", () => {
       spent: engine.spentTodayUsd(),
       order: engine.workerOrder("acme", "quiet"),
       remembers: engine.remembers(Verb.ENQUEUE, "acme", remembered.body),
-      hasKey: engine.reads({ flags: 0, namespace: "acme" }).jobIdOfKey("idempotency:k") !== "",
+      hasKey: engine.reads({ flags: 0, namespace: "acme" }).jobIdOfKey({ idempotencyKey: "k" }) !== "",
     });
     expect(parts.map(facts)).toEqual([
       { keys: 1, pendingOfServer: 1, spent: 0, order: "", remembers: false, hasKey: false },

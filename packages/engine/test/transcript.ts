@@ -28,7 +28,7 @@ import { requestOf, workerLine } from "./transcript-worker.js";
  * following ones. A verb without a `case` here is sent by its descriptor: see `transcript-rpc.ts`.
  */
 export class Transcript {
-  private readonly names: TranscriptNames;
+  readonly names: TranscriptNames;
   private readonly copies: JobCopies;
   private eventsSeen = 0;
 

@@ -8,10 +8,11 @@ import { Transcript } from "./transcript.js";
 function runningJob() {
   const transcript = new Transcript();
   const { bench } = transcript;
-  transcript.run("enqueue queue=q unique_key=k\nfetch queue=q");
+  transcript.run("enqueue queue=q\nfetch queue=q");
+  const jobId = transcript.names.jobId("A");
   /** Sends a signal until it is rejected, and returns how many were accepted. */
   const flood = (name: string, valueJson = "1", fromToken = false): number => {
-    const body = encode(SignalJobRequestSchema, { queue: "q", uniqueKey: "k", name, valueJson, fromToken });
+    const body = encode(SignalJobRequestSchema, { jobId, name, valueJson, fromToken });
     let sent = 0;
     while (sent <= limits.unreadSignalsMax && bench.apply({ verb: Verb.SIGNAL, body }).refusal === undefined) sent++;
     return sent;

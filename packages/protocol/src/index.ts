@@ -13,7 +13,6 @@ export * from "./fair-queue.js";
 export * from "./flow-json.js";
 export * from "./frame-error.js";
 export * from "./ids.js";
-export * from "./job-key.js";
 export * from "./job-options-json.js";
 export * from "./json.js";
 export * from "./json-fields.js";

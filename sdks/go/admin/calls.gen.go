@@ -159,7 +159,7 @@ type Webhooks struct{ c *Client }
 // Explain returns every reason why a job is not running, along with its position in the queue and its estimated
 // start time. If the job is running or has finished, the response says so.
 //
-// jobID: The ID of the job. You can also identify the job by its key.
+// jobID: The ID of the job.
 func (c *Client) Explain(ctx context.Context, jobID string) (Explanation, error) {
 	check, request := new(convert.Check), new(corvov1.ExplainJobRequest)
 	request.JobId = jobID
@@ -618,7 +618,7 @@ type PreviewRetryOptions struct {
 // keep. It changes nothing. If the job's steps do not allow that retry, you get the error that `Retry` would
 // return.
 //
-// jobID: The ID of the job. You can also identify the job by its key.
+// jobID: The ID of the job.
 func (c *Client) PreviewRetry(ctx context.Context, jobID string, o PreviewRetryOptions) (PreviewRetryResult, error) {
 	check, request := new(convert.Check), new(corvov1.PreviewRetryRequest)
 	request.JobId = jobID
@@ -699,7 +699,7 @@ func (c *Client) SetTextIndex(ctx context.Context, queue string, enabled bool, o
 // Iterations returns the iterations of an agent job, oldest first. They remain available after the job has
 // finished.
 //
-// jobID: The ID of the job. You can also identify the job by its key.
+// jobID: The ID of the job.
 //
 // Result: The job's iterations, oldest first. Corvo keeps the most recent 1,000 iterations, up to a total of 4
 // MiB.
@@ -714,7 +714,7 @@ func (g *Agents) Iterations(ctx context.Context, jobID string) ([]IterationInfo,
 // the same queue, payload, priority, tags and limits, and starts at iteration 1 with no cost. The original job
 // can be in any state and is not changed.
 //
-// jobID: The ID of the agent job to replay. You can also identify the job by its key.
+// jobID: The ID of the agent job to replay.
 //
 // iteration: The iteration whose checkpoint the new job starts from. If Corvo has no record of that iteration,
 // it uses the job's latest checkpoint.
@@ -1399,7 +1399,7 @@ func (g *Batches) Chain(ctx context.Context, chainID string) (ChainInfo, error) 
 // Dependencies returns the jobs that a job depends on, and the jobs that depend on it. The request fails with
 // `NOT_FOUND` if the job does not exist.
 //
-// jobID: The ID of the job. You can also identify the job by its key.
+// jobID: The ID of the job.
 func (g *Batches) Dependencies(ctx context.Context, jobID string) (Dependencies, error) {
 	check, request := new(convert.Check), new(corvov1.GetDependenciesRequest)
 	request.JobId = jobID
@@ -1418,8 +1418,7 @@ type ChildrenOptions struct {
 
 // Children counts and lists a job's children, which are the jobs that have its ID as their `parent_id`.
 //
-// jobID: The ID of the parent job. The parent itself does not have to exist. You can also identify the job by
-// its key.
+// jobID: The ID of the parent job. The parent itself does not have to exist.
 func (g *Batches) Children(ctx context.Context, jobID string, o ChildrenOptions) (Children, error) {
 	check, request := new(convert.Check), new(corvov1.GetChildrenRequest)
 	request.JobId = jobID
@@ -4830,6 +4829,84 @@ func decodeServerInfo(message *corvov1.GetServerInfoResponse) (value ServerInfo)
 	return value
 }
 
+func decodeAgentPosition(message *corvov1.AgentState) (value corvo.AgentPosition) {
+	if message == nil {
+		return value
+	}
+	value.MaxIterations = int(message.GetMaxIterations())
+	value.MaxCostUSD = message.GetMaxCostUsd()
+	value.IterationTimeout = message.GetIterationTimeout()
+	value.Iteration = int(message.GetIteration())
+	value.TotalCostUSD = message.GetTotalCostUsd()
+	return value
+}
+
+func decodeDependency(message *corvov1.JobDependency) (value corvo.Dependency) {
+	if message == nil {
+		return value
+	}
+	value.JobID = message.GetJobId()
+	value.State = corvo.JobState(message.GetState())
+	value.Met = message.GetMet()
+	value.Reason = message.GetReason()
+	return value
+}
+
+func decodeFlow(message *corvov1.Flow) (value corvo.Flow) {
+	if message == nil {
+		return value
+	}
+	value.Limits = convert.MapList(message.GetLimits(), func(item *corvov1.LimitUse) corvo.LimitUse { return decodeLimitUse(item) })
+	value.Group = message.GetGroup()
+	value.Sequence = convert.DecodeIfSet(message.GetSequence(), decodeSequence)
+	return value
+}
+
+func decodeLimitUse(message *corvov1.LimitUse) (value corvo.LimitUse) {
+	if message == nil {
+		return value
+	}
+	value.Name = message.GetName()
+	value.Key = message.GetKey()
+	value.Cost = int(message.GetCost())
+	return value
+}
+
+func decodeSequence(message *corvov1.Sequence) (value corvo.Sequence) {
+	if message == nil {
+		return value
+	}
+	value.Key = message.GetKey()
+	value.Mode = corvo.SequenceMode(convert.EnumWord("SEQUENCE_MODE_", max(message.GetMode(), 1)))
+	value.MaxDelay = time.Duration(message.GetMaxDelayMs()) * time.Millisecond
+	value.Size = int(message.GetSize())
+	value.HoldOnFailure = message.GetHoldOnFailure()
+	return value
+}
+
+func decodeAwaitedStep(message *corvov1.AwaitedStep) (value corvo.AwaitedStep) {
+	if message == nil {
+		return value
+	}
+	value.Name = message.GetName()
+	value.WaitingFor = corvo.WaitKind(convert.EnumWord("WAIT_KIND_", message.GetWaitingFor()))
+	return value
+}
+
+func decodeHoldInfo(message *corvov1.Hold) (value corvo.HoldInfo) {
+	if message == nil {
+		return value
+	}
+	value.ID = message.GetId()
+	value.Kind = corvo.HoldKind(convert.EnumWord("HOLD_KIND_", message.GetKind()))
+	value.Reason = message.GetReason()
+	value.Step = message.GetStep()
+	value.Policy = message.GetPolicy()
+	value.AmountUSD = message.GetAmountUsd()
+	value.CreatedAt = convert.TimeOf(message.GetCreatedAt())
+	return value
+}
+
 func encodeJobFilter(check *convert.Check, value JobFilter) *corvov1.SearchFilter {
 	message := new(corvov1.SearchFilter)
 	message.Queue = convert.NotEmptyText(check, "queue", value.Queue)
@@ -4970,17 +5047,6 @@ func decodeDependencies(message *corvov1.GetDependenciesResponse) (value Depende
 	return value
 }
 
-func decodeDependency(message *corvov1.JobDependency) (value corvo.Dependency) {
-	if message == nil {
-		return value
-	}
-	value.JobID = message.GetJobId()
-	value.State = corvo.JobState(message.GetState())
-	value.Met = message.GetMet()
-	value.Reason = message.GetReason()
-	return value
-}
-
 func decodeChildren(message *corvov1.GetChildrenResponse) (value Children) {
 	if message == nil {
 		return value
@@ -5031,73 +5097,6 @@ func decodeFoundJob(message *corvov1.JobSummary) (value FoundJob) {
 	value.Awaited = convert.DecodeIfSet(message.GetAwaited(), decodeAwaitedStep)
 	value.UndoCount = int(message.GetUndoCount())
 	value.UndoneCount = int(message.GetUndoneCount())
-	return value
-}
-
-func decodeAgentPosition(message *corvov1.AgentState) (value corvo.AgentPosition) {
-	if message == nil {
-		return value
-	}
-	value.MaxIterations = int(message.GetMaxIterations())
-	value.MaxCostUSD = message.GetMaxCostUsd()
-	value.IterationTimeout = message.GetIterationTimeout()
-	value.Iteration = int(message.GetIteration())
-	value.TotalCostUSD = message.GetTotalCostUsd()
-	return value
-}
-
-func decodeFlow(message *corvov1.Flow) (value corvo.Flow) {
-	if message == nil {
-		return value
-	}
-	value.Limits = convert.MapList(message.GetLimits(), func(item *corvov1.LimitUse) corvo.LimitUse { return decodeLimitUse(item) })
-	value.Group = message.GetGroup()
-	value.Sequence = convert.DecodeIfSet(message.GetSequence(), decodeSequence)
-	return value
-}
-
-func decodeLimitUse(message *corvov1.LimitUse) (value corvo.LimitUse) {
-	if message == nil {
-		return value
-	}
-	value.Name = message.GetName()
-	value.Key = message.GetKey()
-	value.Cost = int(message.GetCost())
-	return value
-}
-
-func decodeSequence(message *corvov1.Sequence) (value corvo.Sequence) {
-	if message == nil {
-		return value
-	}
-	value.Key = message.GetKey()
-	value.Mode = corvo.SequenceMode(convert.EnumWord("SEQUENCE_MODE_", max(message.GetMode(), 1)))
-	value.MaxDelay = time.Duration(message.GetMaxDelayMs()) * time.Millisecond
-	value.Size = int(message.GetSize())
-	value.HoldOnFailure = message.GetHoldOnFailure()
-	return value
-}
-
-func decodeHoldInfo(message *corvov1.Hold) (value corvo.HoldInfo) {
-	if message == nil {
-		return value
-	}
-	value.ID = message.GetId()
-	value.Kind = corvo.HoldKind(convert.EnumWord("HOLD_KIND_", message.GetKind()))
-	value.Reason = message.GetReason()
-	value.Step = message.GetStep()
-	value.Policy = message.GetPolicy()
-	value.AmountUSD = message.GetAmountUsd()
-	value.CreatedAt = convert.TimeOf(message.GetCreatedAt())
-	return value
-}
-
-func decodeAwaitedStep(message *corvov1.AwaitedStep) (value corvo.AwaitedStep) {
-	if message == nil {
-		return value
-	}
-	value.Name = message.GetName()
-	value.WaitingFor = corvo.WaitKind(convert.EnumWord("WAIT_KIND_", message.GetWaitingFor()))
 	return value
 }
 

@@ -43,7 +43,7 @@ async def test_every_kind_of_handler_has_steps(client: corvo.Client, definition:
     async with asyncio.timeout(80), worker.use(middleware):
         added = await client.enqueue(definition, None, unique_key="order")
         await suspended.wait()
-        assert await client.signal(corvo.UniqueJob(definition, "order"), "paid", 7) == corvo.Signalled(added.id, "paid")
+        assert await client.signal(added.id, "paid", 7) == corvo.Signalled(added.id, "paid")
         entries = [(one.step, one.text or one.state) async for one in client.output(added.id)]
     assert entries == [(None, "starting"), ("draft", "text"), (None, "paid 7"), (None, "completed")]
     assert [(one.name, one.result) for one in (await client.steps(added.id)).steps] == [("draft", None), ("paid", 7)]

@@ -31,7 +31,6 @@ import { WorkerStream } from "@corvo/gen/workerpb/worker_pb.js";
 import type { Route } from "@corvo/transport";
 import { audit } from "../api/interceptors/audit.js";
 import { fieldLimits } from "../api/interceptors/field-limits.js";
-import { jobKeys } from "../api/interceptors/job-keys.js";
 import { logIndex } from "../api/interceptors/log-index.js";
 import { oneChange } from "../api/interceptors/one-change.js";
 import { readTurns } from "../api/interceptors/read-turns.js";
@@ -122,7 +121,6 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
     tokenSignals,
     logIndex(rpc),
     readTurns(rpc),
-    jobKeys(rpc),
   ];
   const ofAccess = [...interceptors, oneChange(rpc)];
   const ofCodeq = [shortFields, ...interceptors];

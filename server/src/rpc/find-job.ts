@@ -1,6 +1,6 @@
 // Finds a job by its ID. Unfinished jobs are in the engine's memory, and finished jobs are in the archive on disk.
 import type { JobRecord, ParsedId, Reads, ValueRange } from "@corvo/engine";
-import { isJobKey, isRefusal, jobNotFoundText, parseJobId } from "@corvo/protocol";
+import { parseJobId } from "@corvo/protocol";
 import { JobDamaged } from "@corvo/replica";
 import type { ArchiveStore } from "@corvo/storage";
 import { type Call, RpcError, rejected } from "@corvo/transport";
@@ -11,27 +11,6 @@ import type { RpcDeps } from "./deps.js";
 /** Returns the job whose ID is `text`, or undefined if the job does not exist or the caller may not see it. */
 export function findJob(deps: RpcDeps, call: Call, text: string): Promise<JobRecord | undefined> {
   return findJobOf(deps, () => callerOf(call), text);
-}
-
-/**
- * Resolves a job ID or a user-defined job key to a job ID. An ID is returned unchanged. For a key, it returns the ID of
- * the caller's job with that key, or an empty string if there is none.
- */
-export async function resolveJobId(deps: RpcDeps, call: Call, idOrKey: string): Promise<string> {
-  if (!isJobKey(idOrKey)) return idOrKey;
-  const id = deps.replica.engine.reads(callerOf(call)).jobIdOfKey(idOrKey);
-  if (isRefusal(id)) throw toRpcError(id);
-  return (await findJob(deps, call, id))?.id ?? "";
-}
-
-/**
- * Returns the error for a request that identifies a job by its key, such as its unique key, where only the job ID is
- * allowed. This applies to follow-up requests, such as one for the next page, because the key may belong to a different
- * job by then. `what` describes the request, and begins the error message.
- */
-export function needsJobId(what: string): RpcError {
-  const message = `${what} needs the job's ID, because a key can pass to another job between two requests. Get the job by its key first.`;
-  return rejected("INVALID_VALUE", message, { field: "job_id" });
 }
 
 /**
@@ -123,7 +102,7 @@ export async function readFinished({ replica }: RpcDeps, seq: number, id?: strin
 }
 
 export function jobNotFound(jobId: string): RpcError {
-  return rejected("NOT_FOUND", jobNotFoundText(jobId), { field: "job_id" });
+  return rejected("NOT_FOUND", `job "${jobId}" not found`, { field: "job_id" });
 }
 
 /** Reports whether a read has failed because no node has an intact copy of a job's data. */

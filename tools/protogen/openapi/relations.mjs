@@ -158,15 +158,15 @@ export const relations = {
     { anyOf: [jobsAreNamed, given("token"), filterLimits] },
   ],
   PreviewBulkRequest: [noEmptyCondition, { properties: { filter: bulkFilter } }],
+  FindJobRequest: [
+    { anyOf: [given("idempotency_key"), { allOf: [given("queue"), given("unique_key")] }] },
+    implies(given("idempotency_key"), { properties: every("queue unique_key", noText) }),
+  ],
   RetryJobRequest: [
     whenGiven("from_step", { properties: { as_new: { const: true } }, required: ["as_new"] }),
     when("as_new", true, { properties: { skip_undo: { not: { const: true } } } }),
   ],
   CancelJobRequest: [when("force", true, { properties: { undo_anyway: { not: { const: true } } } })],
-  SignalJobRequest: [
-    { anyOf: [given("job_id"), { allOf: [given("queue"), given("unique_key")] }] },
-    implies(given("job_id"), { properties: every("queue unique_key", noText) }),
-  ],
   RejectJobRequest: [
     // Unlike other fields, a payload counts as given even if it is `null`.
     implies({ required: ["payload"] }, revises),

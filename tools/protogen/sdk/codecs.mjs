@@ -25,9 +25,6 @@ const timestamp = {
   py: ["datetime", "$.ToDatetime(UTC)", "convert.timestamp(NAME, $)"],
 };
 
-/** A job's ID or one of its keys. Go has functions that turn a key into a string. */
-const jobRef = { ts: ["JobRef", "$", "jobRefText($)"], go: ["string"], py: ["JobRef", "$", "job_ref_text($)"] };
-
 /** The codecs that a field selects with `sdk_field.conversion`. */
 const conversions = {
   TIME_TEXT: {
@@ -77,7 +74,6 @@ export const typescriptName = (name) => ({ Event: "JobEvent", Backoff: "JobBacko
 export function codecFor(field, rules, sdk, { typeName, format, conversion }) {
   if (field.message) return typeName ? message(typeName) : timestamp;
   if (field.enum) return enumeration(field.enum, typeName);
-  if (rules.acceptsKey) return jobRef;
   if (conversion in conversions) return { ...conversions[conversion], isConverted: true };
   if (rules.jsonText || conversion === "JSON") return json(rules.jsonObject || field.name.startsWith("tags"));
   if (["TIME", "DATE_OR_TIME"].includes(format)) return { ...conversions.TIME_TEXT, isConverted: true };

@@ -241,7 +241,6 @@ function comment(descriptor) {
     .trim()
     .replace(/(?<!\n)\n(?!\n) ?/g, " ")
     .replaceAll(", or omitted in REST,", "")
-    .replace(", as `idempotency:KEY` or `unique:QUEUE=KEY`", "")
     .replace(/(?<=\.) (Over )?REST\b.*?\.(?= |$)/gm, "")
     .replace(/\n+ */g, "\n");
 }

@@ -114,7 +114,7 @@ export function pythonFiles(model) {
     "sdks/python/src/corvo/_gen/calls_gen.py": [
       '"""The administrative calls, each in an asynchronous and a synchronous form."""\n',
       imports,
-      "from .._core.calls import Calls, SyncCalls\nfrom .._core.job_ref import JobRef, job_ref_text\nfrom .._core.threads import iterate, run",
+      "from .._core.calls import Calls, SyncCalls\nfrom .._core.threads import iterate, run",
       importFrom(".types_gen", [...namesOf(types), ...converters]),
       [false, true].map((isSync) => [...groups, client].map((group) => groupClass(group, isSync))),
     ],

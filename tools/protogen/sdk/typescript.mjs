@@ -67,7 +67,6 @@ export function typescriptFiles(model) {
     ],
     '"../core/json.js"': ["jsonText"],
     '"../core/option-names.js"': ["checkOptions"],
-    '"../gen/job-ref.js"': ["type JobRef", "jobRefText"],
   };
   const converterImports = {
     ...typeImports,

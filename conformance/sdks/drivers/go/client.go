@@ -248,9 +248,6 @@ var clientVerbs = map[string]clientVerb{
 		return committedOf(committed), err
 	},
 	"signalJob": nothing(func(ctx context.Context, c *corvo.Client, a args) error {
-		if a.ID == "" {
-			return c.Signal(ctx, corvo.ByUniqueKey(a.Queue, a.UniqueKey), a.Name, value(a.Value))
-		}
 		return c.Signal(ctx, a.ID, a.Name, value(a.Value))
 	}),
 	"steps": func(ctx context.Context, c *corvo.Client, a args) (any, error) {

@@ -126,7 +126,7 @@ func (d *driver) do(r request) (result any, err error) {
 		return nil, errUnsupported("verb " + r.Verb)
 	}
 	var a args
-	if err := json.Unmarshal(withJobRef(r.Args), &a); err != nil {
+	if err := json.Unmarshal(r.Args, &a); err != nil {
 		return nil, err
 	}
 	client, err := d.client(a.Client)

@@ -96,9 +96,6 @@ func parse[T any](name string, raw json.RawMessage) (parsed T) {
 
 // unmarshal rejects a value that Go's compiler would reject, such as a fraction for an int.
 func unmarshal(name string, raw json.RawMessage, into any) {
-	if name == "jobId" {
-		raw = jobRef(raw)
-	}
 	if err := json.Unmarshal(raw, into); err != nil && len(raw) > 0 {
 		panic(name + ": " + err.Error())
 	}

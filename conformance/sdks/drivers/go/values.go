@@ -194,31 +194,6 @@ func deliveryOf(j *corvo.Delivery) object {
 	})
 }
 
-// withJobRef converts an "id" that is an object with a job's key.
-func withJobRef(args json.RawMessage) json.RawMessage {
-	var fields map[string]json.RawMessage
-	if json.Unmarshal(args, &fields) != nil || !bytes.HasPrefix(fields["id"], []byte("{")) {
-		return args
-	}
-	fields["id"] = jobRef(fields["id"])
-	args, _ = json.Marshal(fields)
-	return args
-}
-
-// jobRef turns an object with a job's key into the SDK's string, and leaves other values unchanged.
-func jobRef(value json.RawMessage) json.RawMessage {
-	var key *struct{ IdempotencyKey, Queue, UniqueKey string }
-	if json.Unmarshal(value, &key) != nil || key == nil {
-		return value
-	}
-	ref := corvo.ByIdempotencyKey(key.IdempotencyKey)
-	if key.Queue != "" {
-		ref = corvo.ByUniqueKey(key.Queue, key.UniqueKey)
-	}
-	value, _ = json.Marshal(ref)
-	return value
-}
-
 type commitArgs struct {
 	Jobs        []newJob
 	Checkpoint  json.RawMessage

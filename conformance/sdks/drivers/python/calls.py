@@ -112,8 +112,7 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
         return view(await client(args).commit(args["id"], **words))
 
     async def signal_job(args: Args) -> None:
-        target = args["id"] if "id" in args else corvo.UniqueJob(args["queue"], args["uniqueKey"])
-        await client(args).signal(target, args["name"], **given(args, "value"))
+        await client(args).signal(args["id"], args["name"], **given(args, "value"))
 
     async def steps(args: Args) -> Args:
         return view(await client(args).steps(args["id"]))

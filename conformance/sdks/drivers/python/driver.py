@@ -28,17 +28,6 @@ def say(line: dict[str, Any]) -> None:
         sys.stdout.flush()
 
 
-def with_job_ref(fields: dict[str, Any]) -> dict[str, Any]:
-    """Converts an object with a job's key, which is either an `id` or the argument `jobId` of a generated call."""
-    name = "value" if fields.get("name") == "jobId" else "id"
-    match fields.get(name):
-        case {"idempotencyKey": key}:
-            fields[name] = corvo.IdempotencyKey(key)
-        case {"queue": queue, "uniqueKey": key}:
-            fields[name] = corvo.UniqueJob(queue, key)
-    return fields
-
-
 async def answer(verbs: dict[str, Verb], request: dict[str, Any]) -> None:
     try:
         verb = verbs.get(request["verb"])
@@ -68,7 +57,7 @@ async def main() -> None:
     verbs["leave"] = leave
 
     def start(line: str) -> None:
-        task = loop.create_task(answer(verbs, json.loads(line, object_hook=with_job_ref)))
+        task = loop.create_task(answer(verbs, json.loads(line)))
         tasks.add(task)
         task.add_done_callback(tasks.discard)
 

@@ -109,7 +109,7 @@ const verbs: Record<string, Verb> = {
     );
     return { jobs: Object.fromEntries([...said].map(([id, status]) => [id, { status }])) };
   },
-  signalJob: (c, { id, queue, uniqueKey, name, value }) => c.signal(id ?? { queue, uniqueKey }, name, value),
+  signalJob: (c, { id, name, value }) => c.signal(id, name, value),
   steps: (c, { id }) => c.steps(id),
   async output(c, { id, ...options }) {
     const entries: object[] = [];

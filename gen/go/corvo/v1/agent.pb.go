@@ -204,7 +204,6 @@ func (x *Iteration) GetCreatedAt() *timestamppb.Timestamp {
 type ListIterationsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
 	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
@@ -317,7 +316,6 @@ func (x *ListIterationsResponse) GetLogIndex() uint64 {
 type ReplayJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the agent job to replay.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// The iteration whose checkpoint the new job starts from. If Corvo has no record of that iteration, it uses the job's
 	// latest checkpoint.
@@ -401,9 +399,7 @@ type ReplayJobResponse struct {
 	UniqueExisting bool `protobuf:"varint,3,opt,name=unique_existing,json=uniqueExisting,proto3" json:"unique_existing,omitempty"`
 	// The position in the replicated log at which the request was executed. Pass it as `min_index` to make a later read
 	// reflect this write.
-	LogIndex uint64 `protobuf:"varint,100,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
-	// The ID of the original job, if the request identified it by a key.
-	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
+	LogIndex      uint64 `protobuf:"varint,100,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -464,13 +460,6 @@ func (x *ReplayJobResponse) GetLogIndex() uint64 {
 		return x.LogIndex
 	}
 	return 0
-}
-
-func (x *ReplayJobResponse) GetResolvedJobId() string {
-	if x != nil {
-		return x.ResolvedJobId
-	}
-	return ""
 }
 
 // A rule that holds agent jobs until a person approves them. Corvo checks the policy's conditions whenever a worker
@@ -1074,27 +1063,26 @@ const file_corvo_v1_agent_proto_rawDesc = "" +
 	"\bprovider\x18\r \x01(\tR\bprovider\x12\x19\n" +
 	"\bcost_usd\x18\x0e \x01(\x01R\acostUsd\x129\n" +
 	"\n" +
-	"created_at\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\"U\n" +
-	"\x15ListIterationsRequest\x12\x1e\n" +
-	"\x06job_id\x18\x01 \x01(\tB\a\x8a\xb5\x18\x03\xf0\x02\x01R\x05jobId\x12\x1c\n" +
+	"created_at\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\"L\n" +
+	"\x15ListIterationsRequest\x12\x15\n" +
+	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"{\n" +
 	"\x16ListIterationsResponse\x12;\n" +
 	"\n" +
 	"iterations\x18\x01 \x03(\v2\x13.corvo.v1.IterationB\x06\x8a\xb5\x18\x02\x18\x01R\n" +
 	"iterations\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xad\x01\n" +
-	"\x10ReplayJobRequest\x12 \n" +
-	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12!\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xaa\x01\n" +
+	"\x10ReplayJobRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12!\n" +
 	"\x04from\x18\x02 \x01(\x05B\r\x8a\xb5\x18\tq\x00\x00\x00\x00\x00\x00\xf0?R\x04from\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xd1\x01\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xa8\x01\n" +
 	"\x11ReplayJobResponse\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1e\n" +
 	"\x06status\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12/\n" +
 	"\x0funique_existing\x18\x03 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x0euniqueExisting\x12#\n" +
-	"\tlog_index\x18d \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\x12'\n" +
-	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\x80\x04\n" +
+	"\tlog_index\x18d \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x80\x04\n" +
 	"\x0eApprovalPolicy\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x1a\n" +
 	"\x04name\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12\x1a\n" +

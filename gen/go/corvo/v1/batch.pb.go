@@ -1044,7 +1044,6 @@ func (x *ChainStepInfo) GetJobId() string {
 type GetDependenciesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
 	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
@@ -1175,7 +1174,6 @@ func (x *GetDependenciesResponse) GetLogIndex() uint64 {
 type GetChildrenRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the parent job. The parent itself does not have to exist.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// The maximum number of children per page, from 1 to 1,000. The default is 50.
 	Limit int32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
@@ -1445,9 +1443,9 @@ const file_corvo_v1_batch_proto_rawDesc = "" +
 	"\bended_at\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\aendedAt\"N\n" +
 	"\rChainStepInfo\x12\x1e\n" +
 	"\x05queue\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x05queue\x12\x1d\n" +
-	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\x05jobId\"X\n" +
-	"\x16GetDependenciesRequest\x12 \n" +
-	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05@\x03\xf0\x02\x01R\x05jobId\x12\x1c\n" +
+	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\x05jobId\"U\n" +
+	"\x16GetDependenciesRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\x05jobId\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xcb\x01\n" +
 	"\x17GetDependenciesResponse\x12>\n" +
 	"\n" +
@@ -1456,9 +1454,9 @@ const file_corvo_v1_batch_proto_rawDesc = "" +
 	"\n" +
 	"dependents\x18\x03 \x03(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\n" +
 	"dependents\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x82\x01\n" +
-	"\x12GetChildrenRequest\x12 \n" +
-	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05@\b\xf0\x02\x01R\x05jobId\x12\x14\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x7f\n" +
+	"\x12GetChildrenRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\bR\x05jobId\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\x05R\x05limit\x12\x16\n" +
 	"\x06cursor\x18\x03 \x01(\tR\x06cursor\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xd9\x02\n" +

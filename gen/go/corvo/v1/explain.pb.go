@@ -436,7 +436,6 @@ func (x *RootCause) GetViaJobIds() []string {
 type ExplainJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
 	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
@@ -654,9 +653,9 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12/\n" +
 	"\x06reason\x18\x03 \x01(\v2\x17.corvo.v1.ExplainReasonR\x06reason\x12\x1e\n" +
-	"\vvia_job_ids\x18\x04 \x03(\tR\tviaJobIds\"Q\n" +
-	"\x11ExplainJobRequest\x12\x1e\n" +
-	"\x06job_id\x18\x01 \x01(\tB\a\x8a\xb5\x18\x03\xf0\x02\x01R\x05jobId\x12\x1c\n" +
+	"\vvia_job_ids\x18\x04 \x03(\tR\tviaJobIds\"H\n" +
+	"\x11ExplainJobRequest\x12\x15\n" +
+	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xc1\x03\n" +
 	"\x12ExplainJobResponse\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +

@@ -1074,7 +1074,6 @@ func (x *JobDependency) GetReason() string {
 type GetJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
 	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
@@ -1183,6 +1182,136 @@ func (x *GetJobResponse) GetLogIndex() uint64 {
 	return 0
 }
 
+// The parameters of `FindJob`.
+type FindJobRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The idempotency key with which the job was enqueued.
+	IdempotencyKey string `protobuf:"bytes,1,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
+	// The queue in which the job was enqueued, even if it has been moved since. It is required with `unique_key`.
+	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The unique key with which the job was enqueued.
+	UniqueKey string `protobuf:"bytes,3,opt,name=unique_key,json=uniqueKey,proto3" json:"unique_key,omitempty"`
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
+	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FindJobRequest) Reset() {
+	*x = FindJobRequest{}
+	mi := &file_corvo_v1_job_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FindJobRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FindJobRequest) ProtoMessage() {}
+
+func (x *FindJobRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_job_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FindJobRequest.ProtoReflect.Descriptor instead.
+func (*FindJobRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *FindJobRequest) GetIdempotencyKey() string {
+	if x != nil {
+		return x.IdempotencyKey
+	}
+	return ""
+}
+
+func (x *FindJobRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *FindJobRequest) GetUniqueKey() string {
+	if x != nil {
+		return x.UniqueKey
+	}
+	return ""
+}
+
+func (x *FindJobRequest) GetMinIndex() uint64 {
+	if x != nil {
+		return x.MinIndex
+	}
+	return 0
+}
+
+// The result of `FindJob`.
+type FindJobResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The job that was found.
+	Job *Job `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	// The position in the replicated log that this response reflects.
+	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FindJobResponse) Reset() {
+	*x = FindJobResponse{}
+	mi := &file_corvo_v1_job_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FindJobResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FindJobResponse) ProtoMessage() {}
+
+func (x *FindJobResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_job_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FindJobResponse.ProtoReflect.Descriptor instead.
+func (*FindJobResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *FindJobResponse) GetJob() *Job {
+	if x != nil {
+		return x.Job
+	}
+	return nil
+}
+
+func (x *FindJobResponse) GetLogIndex() uint64 {
+	if x != nil {
+		return x.LogIndex
+	}
+	return 0
+}
+
 // The parameters of `BulkGetJobs`.
 type BulkGetJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1198,7 +1327,7 @@ type BulkGetJobsRequest struct {
 
 func (x *BulkGetJobsRequest) Reset() {
 	*x = BulkGetJobsRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[5]
+	mi := &file_corvo_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1210,7 +1339,7 @@ func (x *BulkGetJobsRequest) String() string {
 func (*BulkGetJobsRequest) ProtoMessage() {}
 
 func (x *BulkGetJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[5]
+	mi := &file_corvo_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1223,7 +1352,7 @@ func (x *BulkGetJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkGetJobsRequest.ProtoReflect.Descriptor instead.
 func (*BulkGetJobsRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *BulkGetJobsRequest) GetJobIds() []string {
@@ -1255,7 +1384,7 @@ type BulkGetJobsResponse struct {
 
 func (x *BulkGetJobsResponse) Reset() {
 	*x = BulkGetJobsResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[6]
+	mi := &file_corvo_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1267,7 +1396,7 @@ func (x *BulkGetJobsResponse) String() string {
 func (*BulkGetJobsResponse) ProtoMessage() {}
 
 func (x *BulkGetJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[6]
+	mi := &file_corvo_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1280,7 +1409,7 @@ func (x *BulkGetJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkGetJobsResponse.ProtoReflect.Descriptor instead.
 func (*BulkGetJobsResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *BulkGetJobsResponse) GetJobs() []*Job {
@@ -1308,7 +1437,6 @@ func (x *BulkGetJobsResponse) GetDamagedJobIds() []string {
 type RetryJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -1334,7 +1462,7 @@ type RetryJobRequest struct {
 
 func (x *RetryJobRequest) Reset() {
 	*x = RetryJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[7]
+	mi := &file_corvo_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1346,7 +1474,7 @@ func (x *RetryJobRequest) String() string {
 func (*RetryJobRequest) ProtoMessage() {}
 
 func (x *RetryJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[7]
+	mi := &file_corvo_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1359,7 +1487,7 @@ func (x *RetryJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryJobRequest.ProtoReflect.Descriptor instead.
 func (*RetryJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RetryJobRequest) GetJobId() string {
@@ -1419,8 +1547,6 @@ type RetryJobResponse struct {
 	// Why the job is held after the retry. The job runs only when that hold has ended, for example through `ApproveJob`.
 	// The field is empty if the job is not held.
 	HoldReason string `protobuf:"bytes,2,opt,name=hold_reason,json=holdReason,proto3" json:"hold_reason,omitempty"`
-	// The ID of the job, if the request identified it by a key.
-	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
 	// The ID of the new job, if you set `as_new`.
 	NewJobId      string `protobuf:"bytes,3,opt,name=new_job_id,json=newJobId,proto3" json:"new_job_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1429,7 +1555,7 @@ type RetryJobResponse struct {
 
 func (x *RetryJobResponse) Reset() {
 	*x = RetryJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[8]
+	mi := &file_corvo_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1441,7 +1567,7 @@ func (x *RetryJobResponse) String() string {
 func (*RetryJobResponse) ProtoMessage() {}
 
 func (x *RetryJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[8]
+	mi := &file_corvo_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1454,7 +1580,7 @@ func (x *RetryJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryJobResponse.ProtoReflect.Descriptor instead.
 func (*RetryJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RetryJobResponse) GetStatus() string {
@@ -1471,13 +1597,6 @@ func (x *RetryJobResponse) GetHoldReason() string {
 	return ""
 }
 
-func (x *RetryJobResponse) GetResolvedJobId() string {
-	if x != nil {
-		return x.ResolvedJobId
-	}
-	return ""
-}
-
 func (x *RetryJobResponse) GetNewJobId() string {
 	if x != nil {
 		return x.NewJobId
@@ -1489,7 +1608,6 @@ func (x *RetryJobResponse) GetNewJobId() string {
 type CancelJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -1513,7 +1631,7 @@ type CancelJobRequest struct {
 
 func (x *CancelJobRequest) Reset() {
 	*x = CancelJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[9]
+	mi := &file_corvo_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1525,7 +1643,7 @@ func (x *CancelJobRequest) String() string {
 func (*CancelJobRequest) ProtoMessage() {}
 
 func (x *CancelJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[9]
+	mi := &file_corvo_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1538,7 +1656,7 @@ func (x *CancelJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelJobRequest.ProtoReflect.Descriptor instead.
 func (*CancelJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CancelJobRequest) GetJobId() string {
@@ -1596,16 +1714,14 @@ type CancelJobResponse struct {
 	// `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without steps,
 	// `cancelling` means that the job is already cancelled and its worker has yet to find out. Without `force`, a job
 	// with steps stays unfinished until it has rolled back.
-	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
-	// The ID of the job, if the request identified it by a key.
-	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
+	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CancelJobResponse) Reset() {
 	*x = CancelJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[10]
+	mi := &file_corvo_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1617,7 +1733,7 @@ func (x *CancelJobResponse) String() string {
 func (*CancelJobResponse) ProtoMessage() {}
 
 func (x *CancelJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[10]
+	mi := &file_corvo_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1630,7 +1746,7 @@ func (x *CancelJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelJobResponse.ProtoReflect.Descriptor instead.
 func (*CancelJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CancelJobResponse) GetStatus() string {
@@ -1640,18 +1756,10 @@ func (x *CancelJobResponse) GetStatus() string {
 	return ""
 }
 
-func (x *CancelJobResponse) GetResolvedJobId() string {
-	if x != nil {
-		return x.ResolvedJobId
-	}
-	return ""
-}
-
 // The parameters of `HoldJob`.
 type HoldJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -1670,7 +1778,7 @@ type HoldJobRequest struct {
 
 func (x *HoldJobRequest) Reset() {
 	*x = HoldJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[11]
+	mi := &file_corvo_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1682,7 +1790,7 @@ func (x *HoldJobRequest) String() string {
 func (*HoldJobRequest) ProtoMessage() {}
 
 func (x *HoldJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[11]
+	mi := &file_corvo_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1695,7 +1803,7 @@ func (x *HoldJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldJobRequest.ProtoReflect.Descriptor instead.
 func (*HoldJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *HoldJobRequest) GetJobId() string {
@@ -1737,16 +1845,14 @@ func (x *HoldJobRequest) GetIfState() []string {
 type HoldJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// This field is always `held`.
-	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
-	// The ID of the job, if the request identified it by a key.
-	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
+	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *HoldJobResponse) Reset() {
 	*x = HoldJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[12]
+	mi := &file_corvo_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1758,7 +1864,7 @@ func (x *HoldJobResponse) String() string {
 func (*HoldJobResponse) ProtoMessage() {}
 
 func (x *HoldJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[12]
+	mi := &file_corvo_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1771,7 +1877,7 @@ func (x *HoldJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldJobResponse.ProtoReflect.Descriptor instead.
 func (*HoldJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *HoldJobResponse) GetStatus() string {
@@ -1781,18 +1887,10 @@ func (x *HoldJobResponse) GetStatus() string {
 	return ""
 }
 
-func (x *HoldJobResponse) GetResolvedJobId() string {
-	if x != nil {
-		return x.ResolvedJobId
-	}
-	return ""
-}
-
 // The parameters of `ApproveJob`.
 type ApproveJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -1805,8 +1903,7 @@ type ApproveJobRequest struct {
 	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
 	// The ID of the hold or question that you are deciding on. The request fails with `STALE_HOLD` if the job no longer
 	// has that hold. This field is required to answer a question that one of the job's steps has asked, or to let a step
-	// reserve more money than is available. It is also required if you identify the job by its key. In other cases, the
-	// default is the first of the job's `holds`.
+	// reserve more money than is available. In other cases, the default is the first of the job's `holds`.
 	HoldId        string `protobuf:"bytes,125,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1814,7 +1911,7 @@ type ApproveJobRequest struct {
 
 func (x *ApproveJobRequest) Reset() {
 	*x = ApproveJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[13]
+	mi := &file_corvo_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1826,7 +1923,7 @@ func (x *ApproveJobRequest) String() string {
 func (*ApproveJobRequest) ProtoMessage() {}
 
 func (x *ApproveJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[13]
+	mi := &file_corvo_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1839,7 +1936,7 @@ func (x *ApproveJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveJobRequest.ProtoReflect.Descriptor instead.
 func (*ApproveJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ApproveJobRequest) GetJobId() string {
@@ -1884,16 +1981,14 @@ type ApproveJobResponse struct {
 	// was held and is not yet due, and `held` if the job has another hold.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	// The text that the audit log records for this request. It has the decision, and the hold's ID and kind.
-	Decision string `protobuf:"bytes,100,opt,name=decision,proto3" json:"decision,omitempty"`
-	// The ID of the job, if the request identified it by a key.
-	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
+	Decision      string `protobuf:"bytes,100,opt,name=decision,proto3" json:"decision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ApproveJobResponse) Reset() {
 	*x = ApproveJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[14]
+	mi := &file_corvo_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1905,7 +2000,7 @@ func (x *ApproveJobResponse) String() string {
 func (*ApproveJobResponse) ProtoMessage() {}
 
 func (x *ApproveJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[14]
+	mi := &file_corvo_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1918,7 +2013,7 @@ func (x *ApproveJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveJobResponse.ProtoReflect.Descriptor instead.
 func (*ApproveJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ApproveJobResponse) GetStatus() string {
@@ -1935,18 +2030,10 @@ func (x *ApproveJobResponse) GetDecision() string {
 	return ""
 }
 
-func (x *ApproveJobResponse) GetResolvedJobId() string {
-	if x != nil {
-		return x.ResolvedJobId
-	}
-	return ""
-}
-
 // The parameters of `RejectJob`.
 type RejectJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -1966,8 +2053,8 @@ type RejectJobRequest struct {
 	// `revision_note`.
 	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
 	// The ID of the hold or question that you are deciding on. The request fails with `STALE_HOLD` if the job no longer
-	// has that hold. This field is required to say no to a question that one of the job's steps has asked. It is also
-	// required if you identify the job by its key. In other cases, the default is the first of the job's `holds`.
+	// has that hold. This field is required to say no to a question that one of the job's steps has asked. In other
+	// cases, the default is the first of the job's `holds`.
 	HoldId        string `protobuf:"bytes,125,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1975,7 +2062,7 @@ type RejectJobRequest struct {
 
 func (x *RejectJobRequest) Reset() {
 	*x = RejectJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[15]
+	mi := &file_corvo_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1987,7 +2074,7 @@ func (x *RejectJobRequest) String() string {
 func (*RejectJobRequest) ProtoMessage() {}
 
 func (x *RejectJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[15]
+	mi := &file_corvo_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2000,7 +2087,7 @@ func (x *RejectJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RejectJobRequest.ProtoReflect.Descriptor instead.
 func (*RejectJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RejectJobRequest) GetJobId() string {
@@ -2066,16 +2153,14 @@ type RejectJobResponse struct {
 	// `retrying` if the job is not yet due.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	// The text that the audit log records for this request. It has the decision, and the hold's ID and kind.
-	Decision string `protobuf:"bytes,100,opt,name=decision,proto3" json:"decision,omitempty"`
-	// The ID of the job, if the request identified it by a key.
-	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
+	Decision      string `protobuf:"bytes,100,opt,name=decision,proto3" json:"decision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RejectJobResponse) Reset() {
 	*x = RejectJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[16]
+	mi := &file_corvo_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2087,7 +2172,7 @@ func (x *RejectJobResponse) String() string {
 func (*RejectJobResponse) ProtoMessage() {}
 
 func (x *RejectJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[16]
+	mi := &file_corvo_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2100,7 +2185,7 @@ func (x *RejectJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RejectJobResponse.ProtoReflect.Descriptor instead.
 func (*RejectJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RejectJobResponse) GetStatus() string {
@@ -2117,18 +2202,10 @@ func (x *RejectJobResponse) GetDecision() string {
 	return ""
 }
 
-func (x *RejectJobResponse) GetResolvedJobId() string {
-	if x != nil {
-		return x.ResolvedJobId
-	}
-	return ""
-}
-
 // The parameters of `MoveJob`.
 type MoveJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// The queue to move the job to. Corvo creates the queue if it does not exist.
 	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
@@ -2144,7 +2221,7 @@ type MoveJobRequest struct {
 
 func (x *MoveJobRequest) Reset() {
 	*x = MoveJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[17]
+	mi := &file_corvo_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2156,7 +2233,7 @@ func (x *MoveJobRequest) String() string {
 func (*MoveJobRequest) ProtoMessage() {}
 
 func (x *MoveJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[17]
+	mi := &file_corvo_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2169,7 +2246,7 @@ func (x *MoveJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveJobRequest.ProtoReflect.Descriptor instead.
 func (*MoveJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *MoveJobRequest) GetJobId() string {
@@ -2204,16 +2281,14 @@ func (x *MoveJobRequest) GetValidateOnly() bool {
 type MoveJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// This field is always `moved`.
-	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
-	// The ID of the job, if the request identified it by a key.
-	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
+	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MoveJobResponse) Reset() {
 	*x = MoveJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[18]
+	mi := &file_corvo_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2225,7 +2300,7 @@ func (x *MoveJobResponse) String() string {
 func (*MoveJobResponse) ProtoMessage() {}
 
 func (x *MoveJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[18]
+	mi := &file_corvo_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2238,7 +2313,7 @@ func (x *MoveJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveJobResponse.ProtoReflect.Descriptor instead.
 func (*MoveJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *MoveJobResponse) GetStatus() string {
@@ -2248,18 +2323,10 @@ func (x *MoveJobResponse) GetStatus() string {
 	return ""
 }
 
-func (x *MoveJobResponse) GetResolvedJobId() string {
-	if x != nil {
-		return x.ResolvedJobId
-	}
-	return ""
-}
-
 // The parameters of `DeleteJob`.
 type DeleteJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -2277,7 +2344,7 @@ type DeleteJobRequest struct {
 
 func (x *DeleteJobRequest) Reset() {
 	*x = DeleteJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[19]
+	mi := &file_corvo_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2289,7 +2356,7 @@ func (x *DeleteJobRequest) String() string {
 func (*DeleteJobRequest) ProtoMessage() {}
 
 func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[19]
+	mi := &file_corvo_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2302,7 +2369,7 @@ func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DeleteJobRequest) GetJobId() string {
@@ -2344,16 +2411,14 @@ func (x *DeleteJobRequest) GetIfState() []string {
 type DeleteJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// This field is always `deleted`.
-	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
-	// The ID of the job, if the request identified it by a key.
-	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
+	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DeleteJobResponse) Reset() {
 	*x = DeleteJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[20]
+	mi := &file_corvo_v1_job_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2365,7 +2430,7 @@ func (x *DeleteJobResponse) String() string {
 func (*DeleteJobResponse) ProtoMessage() {}
 
 func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[20]
+	mi := &file_corvo_v1_job_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2378,7 +2443,7 @@ func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobResponse.ProtoReflect.Descriptor instead.
 func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DeleteJobResponse) GetStatus() string {
@@ -2388,18 +2453,10 @@ func (x *DeleteJobResponse) GetStatus() string {
 	return ""
 }
 
-func (x *DeleteJobResponse) GetResolvedJobId() string {
-	if x != nil {
-		return x.ResolvedJobId
-	}
-	return ""
-}
-
 // The parameters of `RequeueJob`.
 type RequeueJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -2413,7 +2470,7 @@ type RequeueJobRequest struct {
 
 func (x *RequeueJobRequest) Reset() {
 	*x = RequeueJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[21]
+	mi := &file_corvo_v1_job_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2425,7 +2482,7 @@ func (x *RequeueJobRequest) String() string {
 func (*RequeueJobRequest) ProtoMessage() {}
 
 func (x *RequeueJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[21]
+	mi := &file_corvo_v1_job_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2438,7 +2495,7 @@ func (x *RequeueJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequeueJobRequest.ProtoReflect.Descriptor instead.
 func (*RequeueJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RequeueJobRequest) GetJobId() string {
@@ -2466,16 +2523,14 @@ func (x *RequeueJobRequest) GetValidateOnly() bool {
 type RequeueJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// This field is always `requeued`.
-	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
-	// The ID of the job, if the request identified it by a key.
-	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
+	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RequeueJobResponse) Reset() {
 	*x = RequeueJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[22]
+	mi := &file_corvo_v1_job_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2487,7 +2542,7 @@ func (x *RequeueJobResponse) String() string {
 func (*RequeueJobResponse) ProtoMessage() {}
 
 func (x *RequeueJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[22]
+	mi := &file_corvo_v1_job_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2500,7 +2555,7 @@ func (x *RequeueJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequeueJobResponse.ProtoReflect.Descriptor instead.
 func (*RequeueJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{22}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RequeueJobResponse) GetStatus() string {
@@ -2510,21 +2565,13 @@ func (x *RequeueJobResponse) GetStatus() string {
 	return ""
 }
 
-func (x *RequeueJobResponse) GetResolvedJobId() string {
-	if x != nil {
-		return x.ResolvedJobId
-	}
-	return ""
-}
-
 // The parameters of `ChangeJobPriority`.
 type ChangeJobPriorityRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// The new priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and the digits `3` to
-	// `9`. `low` means `5`. Unknown values mean `normal`.
+	// `9`. Unknown values mean `normal`.
 	Priority string `protobuf:"bytes,2,opt,name=priority,proto3" json:"priority,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -2538,7 +2585,7 @@ type ChangeJobPriorityRequest struct {
 
 func (x *ChangeJobPriorityRequest) Reset() {
 	*x = ChangeJobPriorityRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[23]
+	mi := &file_corvo_v1_job_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2550,7 +2597,7 @@ func (x *ChangeJobPriorityRequest) String() string {
 func (*ChangeJobPriorityRequest) ProtoMessage() {}
 
 func (x *ChangeJobPriorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[23]
+	mi := &file_corvo_v1_job_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2563,7 +2610,7 @@ func (x *ChangeJobPriorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeJobPriorityRequest.ProtoReflect.Descriptor instead.
 func (*ChangeJobPriorityRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{23}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ChangeJobPriorityRequest) GetJobId() string {
@@ -2598,16 +2645,14 @@ func (x *ChangeJobPriorityRequest) GetValidateOnly() bool {
 type ChangeJobPriorityResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// This field is always `changed`.
-	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
-	// The ID of the job, if the request identified it by a key.
-	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
+	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ChangeJobPriorityResponse) Reset() {
 	*x = ChangeJobPriorityResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[24]
+	mi := &file_corvo_v1_job_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2619,7 +2664,7 @@ func (x *ChangeJobPriorityResponse) String() string {
 func (*ChangeJobPriorityResponse) ProtoMessage() {}
 
 func (x *ChangeJobPriorityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[24]
+	mi := &file_corvo_v1_job_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2632,19 +2677,12 @@ func (x *ChangeJobPriorityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeJobPriorityResponse.ProtoReflect.Descriptor instead.
 func (*ChangeJobPriorityResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{24}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ChangeJobPriorityResponse) GetStatus() string {
 	if x != nil {
 		return x.Status
-	}
-	return ""
-}
-
-func (x *ChangeJobPriorityResponse) GetResolvedJobId() string {
-	if x != nil {
-		return x.ResolvedJobId
 	}
 	return ""
 }
@@ -2753,12 +2791,21 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x05jobId\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x18\n" +
 	"\x03met\x18\x03 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x03met\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"M\n" +
-	"\rGetJobRequest\x12\x1e\n" +
-	"\x06job_id\x18\x01 \x01(\tB\a\x8a\xb5\x18\x03\xf0\x02\x01R\x05jobId\x12\x1c\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"D\n" +
+	"\rGetJobRequest\x12\x15\n" +
+	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"W\n" +
 	"\x0eGetJobResponse\x12\x1f\n" +
 	"\x03job\x18\x01 \x01(\v2\r.corvo.v1.JobR\x03job\x12$\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x8c\x01\n" +
+	"\x0eFindJobRequest\x12'\n" +
+	"\x0fidempotency_key\x18\x01 \x01(\tR\x0eidempotencyKey\x12\x14\n" +
+	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x1d\n" +
+	"\n" +
+	"unique_key\x18\x03 \x01(\tR\tuniqueKey\x12\x1c\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"`\n" +
+	"\x0fFindJobResponse\x12'\n" +
+	"\x03job\x18\x01 \x01(\v2\r.corvo.v1.JobB\x06\x8a\xb5\x18\x02\x18\x01R\x03job\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"V\n" +
 	"\x12BulkGetJobsRequest\x12\"\n" +
 	"\ajob_ids\x18\x01 \x03(\tB\t\x8a\xb5\x18\x05X\x01h\xe8\aR\x06jobIds\x12\x1c\n" +
@@ -2766,9 +2813,9 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x13BulkGetJobsResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\r.corvo.v1.JobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\x12.\n" +
-	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\x85\x03\n" +
-	"\x0fRetryJobRequest\x12 \n" +
-	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12&\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\x82\x03\n" +
+	"\x0fRetryJobRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x9c\x01\n" +
@@ -2776,16 +2823,15 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x06as_new\x18y \x01(\bR\x05asNew\x12'\n" +
 	"\tfrom_step\x18x \x01(\tB\n" +
 	"\x8a\xb5\x18\x06`\xff\x01\xe8\x01\x01R\bfromStep\x12\x1b\n" +
-	"\tskip_undo\x18z \x01(\bR\bskipUndo:\x06\x9a\xb5\x18\x02\b\x01\"\xaa\x01\n" +
+	"\tskip_undo\x18z \x01(\bR\bskipUndo:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x01\n" +
 	"\x10RetryJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x1f\n" +
 	"\vhold_reason\x18\x02 \x01(\tR\n" +
-	"holdReason\x12'\n" +
-	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\x12$\n" +
+	"holdReason\x12$\n" +
 	"\n" +
-	"new_job_id\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\bnewJobId:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x03\n" +
-	"\x10CancelJobRequest\x12 \n" +
-	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12&\n" +
+	"new_job_id\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\bnewJobId:\x06\x9a\xb5\x18\x02\b\x01\"\xfe\x02\n" +
+	"\x10CancelJobRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
@@ -2793,33 +2839,30 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x05force\x18\x9f\x01 \x01(\bR\x05force\x12 \n" +
 	"\vundo_anyway\x18\xa0\x01 \x01(\bR\n" +
 	"undoAnyway\x12\x9c\x01\n" +
-	"\bif_state\x18} \x03(\tB\x80\x01\x8a\xb5\x18|h\x10\xa2\x01tX\x01\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\x8a\x01\awaiting\x8a\x01\frolling_back\x8a\x01\x06parked\xe8\x01\x01R\aifState:\x06\x9a\xb5\x18\x02\b\x01\"\\\n" +
+	"\bif_state\x18} \x03(\tB\x80\x01\x8a\xb5\x18|h\x10\xa2\x01tX\x01\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\x8a\x01\awaiting\x8a\x01\frolling_back\x8a\x01\x06parked\xe8\x01\x01R\aifState:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
 	"\x11CancelJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
-	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\xbe\x02\n" +
-	"\x0eHoldJobRequest\x12 \n" +
-	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12&\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xbb\x02\n" +
+	"\x0eHoldJobRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
 	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12\x9c\x01\n" +
-	"\bif_state\x18} \x03(\tB\x80\x01\x8a\xb5\x18|h\x10\xa2\x01tX\x01\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\x8a\x01\awaiting\x8a\x01\frolling_back\x8a\x01\x06parked\xe8\x01\x01R\aifState\"Z\n" +
+	"\bif_state\x18} \x03(\tB\x80\x01\x8a\xb5\x18|h\x10\xa2\x01tX\x01\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\x8a\x01\awaiting\x8a\x01\frolling_back\x8a\x01\x06parked\xe8\x01\x01R\aifState\"1\n" +
 	"\x0fHoldJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
-	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\xd0\x01\n" +
-	"\x11ApproveJobRequest\x12 \n" +
-	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12&\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xcd\x01\n" +
+	"\x11ApproveJobRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
 	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12$\n" +
-	"\ahold_id\x18} \x01(\tB\v\x8a\xb5\x18\a@\x01`@\xe8\x01\x01R\x06holdId:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x01\n" +
+	"\ahold_id\x18} \x01(\tB\v\x8a\xb5\x18\a@\x01`@\xe8\x01\x01R\x06holdId:\x06\x9a\xb5\x18\x02\b\x01\"X\n" +
 	"\x12ApproveJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\"\n" +
-	"\bdecision\x18d \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\bdecision\x12'\n" +
-	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\xcb\x02\n" +
-	"\x10RejectJobRequest\x12 \n" +
-	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12&\n" +
+	"\bdecision\x18d \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\bdecision\"\xc8\x02\n" +
+	"\x10RejectJobRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x16\n" +
@@ -2827,47 +2870,42 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\fpayload_json\x18y \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\vpayloadJson\x124\n" +
 	"\x0fcheckpoint_json\x18z \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\x0echeckpointJson\x12\x1b\n" +
 	"\x04note\x18{ \x01(\tB\a\x8a\xb5\x18\x03`\x80 R\x04note\x12$\n" +
-	"\ahold_id\x18} \x01(\tB\v\x8a\xb5\x18\a@\x01`@\xe8\x01\x01R\x06holdId:\x06\x9a\xb5\x18\x02\b\x01\"\x80\x01\n" +
+	"\ahold_id\x18} \x01(\tB\v\x8a\xb5\x18\a@\x01`@\xe8\x01\x01R\x06holdId:\x06\x9a\xb5\x18\x02\b\x01\"W\n" +
 	"\x11RejectJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\"\n" +
-	"\bdecision\x18d \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\bdecision\x12'\n" +
-	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\xa9\x01\n" +
-	"\x0eMoveJobRequest\x12 \n" +
-	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12\x1f\n" +
+	"\bdecision\x18d \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\bdecision\"\xa6\x01\n" +
+	"\x0eMoveJobRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x1f\n" +
 	"\x05queue\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"Z\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"1\n" +
 	"\x0fMoveJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
-	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\xc0\x02\n" +
-	"\x10DeleteJobRequest\x12 \n" +
-	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12&\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xbd\x02\n" +
+	"\x10DeleteJobRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x15\n" +
 	"\x05force\x18\x9f\x01 \x01(\bR\x05force\x12\x9c\x01\n" +
-	"\bif_state\x18} \x03(\tB\x80\x01\x8a\xb5\x18|h\x10\xa2\x01tX\x01\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\x8a\x01\awaiting\x8a\x01\frolling_back\x8a\x01\x06parked\xe8\x01\x01R\aifState:\x06\x9a\xb5\x18\x02\b\x01\"\\\n" +
+	"\bif_state\x18} \x03(\tB\x80\x01\x8a\xb5\x18|h\x10\xa2\x01tX\x01\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\x8a\x01\awaiting\x8a\x01\frolling_back\x8a\x01\x06parked\xe8\x01\x01R\aifState:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
 	"\x11DeleteJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
-	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\x83\x01\n" +
-	"\x11RequeueJobRequest\x12 \n" +
-	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12&\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x80\x01\n" +
+	"\x11RequeueJobRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"]\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"4\n" +
 	"\x12RequeueJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
-	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\xdf\x01\n" +
-	"\x18ChangeJobPriorityRequest\x12 \n" +
-	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12K\n" +
-	"\bpriority\x18\x02 \x01(\tB/\x8a\xb5\x18+X\x01\xb2\x02&critical high normal low 3 4 5 6 7 8 9R\bpriority\x12&\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xd8\x01\n" +
+	"\x18ChangeJobPriorityRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12G\n" +
+	"\bpriority\x18\x02 \x01(\tB+\x8a\xb5\x18'X\x01\xb2\x02\"critical high normal 3 4 5 6 7 8 9R\bpriority\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"d\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\";\n" +
 	"\x19ChangeJobPriorityResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
-	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId*\xa6\x02\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status*\xa6\x02\n" +
 	"\bJobState\x12\x19\n" +
 	"\x15JOB_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11JOB_STATE_PENDING\x10\x01\x12\x14\n" +
@@ -2900,11 +2938,13 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x15CANCEL_CAUSE_REPLACED\x10\x03\x12\x17\n" +
 	"\x13CANCEL_CAUSE_BUDGET\x10\x04\x12\x17\n" +
 	"\x13CANCEL_CAUSE_PARENT\x10\x05\x12\x19\n" +
-	"\x15CANCEL_CAUSE_DEADLOCK\x10\x062\xae\x0e\n" +
+	"\x15CANCEL_CAUSE_DEADLOCK\x10\x062\xa8\x0f\n" +
 	"\n" +
 	"JobService\x12v\n" +
 	"\x06GetJob\x12\x17.corvo.v1.GetJobRequest\x1a\x18.corvo.v1.GetJobResponse\"9\xa2\xb5\x18\x10\n" +
-	"\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02\x1cb\x03job\x12\x15/api/v1/jobs/{job_id}\x90\x02\x01\x12\x9b\x01\n" +
+	"\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02\x1cb\x03job\x12\x15/api/v1/jobs/{job_id}\x90\x02\x01\x12x\n" +
+	"\aFindJob\x12\x18.corvo.v1.FindJobRequest\x1a\x19.corvo.v1.FindJobResponse\"8\xa2\xb5\x18\x10\n" +
+	"\x04jobs\x12\x04read\x18\x04 \x02\x82\xd3\xe4\x93\x02\x1b:\x01*b\x03job\"\x11/api/v1/jobs/find\x90\x02\x01\x12\x9b\x01\n" +
 	"\vBulkGetJobs\x12\x1c.corvo.v1.BulkGetJobsRequest\x1a\x1d.corvo.v1.BulkGetJobsResponse\"O\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x12\n" +
 	"\x04jobs\x12\x04read\x18\x03 \x03@\x01\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/api/v1/jobs/bulk-get\x90\x02\x01\x12\xa4\x01\n" +
 	"\bRetryJob\x12\x19.corvo.v1.RetryJobRequest\x1a\x1a.corvo.v1.RetryJobResponse\"a\x92\xb5\x18\x112\vRETRY_ERROR@\x01P\x01\xa2\xb5\x18\x13\n" +
@@ -2946,7 +2986,7 @@ func file_corvo_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_corvo_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_corvo_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_corvo_v1_job_proto_goTypes = []any{
 	(JobState)(0),                     // 0: corvo.v1.JobState
 	(FailureKind)(0),                  // 1: corvo.v1.FailureKind
@@ -2956,89 +2996,94 @@ var file_corvo_v1_job_proto_goTypes = []any{
 	(*JobDependency)(nil),             // 5: corvo.v1.JobDependency
 	(*GetJobRequest)(nil),             // 6: corvo.v1.GetJobRequest
 	(*GetJobResponse)(nil),            // 7: corvo.v1.GetJobResponse
-	(*BulkGetJobsRequest)(nil),        // 8: corvo.v1.BulkGetJobsRequest
-	(*BulkGetJobsResponse)(nil),       // 9: corvo.v1.BulkGetJobsResponse
-	(*RetryJobRequest)(nil),           // 10: corvo.v1.RetryJobRequest
-	(*RetryJobResponse)(nil),          // 11: corvo.v1.RetryJobResponse
-	(*CancelJobRequest)(nil),          // 12: corvo.v1.CancelJobRequest
-	(*CancelJobResponse)(nil),         // 13: corvo.v1.CancelJobResponse
-	(*HoldJobRequest)(nil),            // 14: corvo.v1.HoldJobRequest
-	(*HoldJobResponse)(nil),           // 15: corvo.v1.HoldJobResponse
-	(*ApproveJobRequest)(nil),         // 16: corvo.v1.ApproveJobRequest
-	(*ApproveJobResponse)(nil),        // 17: corvo.v1.ApproveJobResponse
-	(*RejectJobRequest)(nil),          // 18: corvo.v1.RejectJobRequest
-	(*RejectJobResponse)(nil),         // 19: corvo.v1.RejectJobResponse
-	(*MoveJobRequest)(nil),            // 20: corvo.v1.MoveJobRequest
-	(*MoveJobResponse)(nil),           // 21: corvo.v1.MoveJobResponse
-	(*DeleteJobRequest)(nil),          // 22: corvo.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),         // 23: corvo.v1.DeleteJobResponse
-	(*RequeueJobRequest)(nil),         // 24: corvo.v1.RequeueJobRequest
-	(*RequeueJobResponse)(nil),        // 25: corvo.v1.RequeueJobResponse
-	(*ChangeJobPriorityRequest)(nil),  // 26: corvo.v1.ChangeJobPriorityRequest
-	(*ChangeJobPriorityResponse)(nil), // 27: corvo.v1.ChangeJobPriorityResponse
-	(*timestamppb.Timestamp)(nil),     // 28: google.protobuf.Timestamp
-	(*AgentState)(nil),                // 29: corvo.v1.AgentState
-	(*JobArtifact)(nil),               // 30: corvo.v1.JobArtifact
-	(*Flow)(nil),                      // 31: corvo.v1.Flow
-	(*AwaitedStep)(nil),               // 32: corvo.v1.AwaitedStep
-	(*Hold)(nil),                      // 33: corvo.v1.Hold
-	(*JobBatch)(nil),                  // 34: corvo.v1.JobBatch
-	(*Undoing)(nil),                   // 35: corvo.v1.Undoing
+	(*FindJobRequest)(nil),            // 8: corvo.v1.FindJobRequest
+	(*FindJobResponse)(nil),           // 9: corvo.v1.FindJobResponse
+	(*BulkGetJobsRequest)(nil),        // 10: corvo.v1.BulkGetJobsRequest
+	(*BulkGetJobsResponse)(nil),       // 11: corvo.v1.BulkGetJobsResponse
+	(*RetryJobRequest)(nil),           // 12: corvo.v1.RetryJobRequest
+	(*RetryJobResponse)(nil),          // 13: corvo.v1.RetryJobResponse
+	(*CancelJobRequest)(nil),          // 14: corvo.v1.CancelJobRequest
+	(*CancelJobResponse)(nil),         // 15: corvo.v1.CancelJobResponse
+	(*HoldJobRequest)(nil),            // 16: corvo.v1.HoldJobRequest
+	(*HoldJobResponse)(nil),           // 17: corvo.v1.HoldJobResponse
+	(*ApproveJobRequest)(nil),         // 18: corvo.v1.ApproveJobRequest
+	(*ApproveJobResponse)(nil),        // 19: corvo.v1.ApproveJobResponse
+	(*RejectJobRequest)(nil),          // 20: corvo.v1.RejectJobRequest
+	(*RejectJobResponse)(nil),         // 21: corvo.v1.RejectJobResponse
+	(*MoveJobRequest)(nil),            // 22: corvo.v1.MoveJobRequest
+	(*MoveJobResponse)(nil),           // 23: corvo.v1.MoveJobResponse
+	(*DeleteJobRequest)(nil),          // 24: corvo.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),         // 25: corvo.v1.DeleteJobResponse
+	(*RequeueJobRequest)(nil),         // 26: corvo.v1.RequeueJobRequest
+	(*RequeueJobResponse)(nil),        // 27: corvo.v1.RequeueJobResponse
+	(*ChangeJobPriorityRequest)(nil),  // 28: corvo.v1.ChangeJobPriorityRequest
+	(*ChangeJobPriorityResponse)(nil), // 29: corvo.v1.ChangeJobPriorityResponse
+	(*timestamppb.Timestamp)(nil),     // 30: google.protobuf.Timestamp
+	(*AgentState)(nil),                // 31: corvo.v1.AgentState
+	(*JobArtifact)(nil),               // 32: corvo.v1.JobArtifact
+	(*Flow)(nil),                      // 33: corvo.v1.Flow
+	(*AwaitedStep)(nil),               // 34: corvo.v1.AwaitedStep
+	(*Hold)(nil),                      // 35: corvo.v1.Hold
+	(*JobBatch)(nil),                  // 36: corvo.v1.JobBatch
+	(*Undoing)(nil),                   // 37: corvo.v1.Undoing
 }
 var file_corvo_v1_job_proto_depIdxs = []int32{
-	28, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
-	28, // 1: corvo.v1.JobError.started_at:type_name -> google.protobuf.Timestamp
+	30, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
+	30, // 1: corvo.v1.JobError.started_at:type_name -> google.protobuf.Timestamp
 	1,  // 2: corvo.v1.JobError.kind:type_name -> corvo.v1.FailureKind
 	0,  // 3: corvo.v1.Job.state:type_name -> corvo.v1.JobState
-	28, // 4: corvo.v1.Job.lease_expires_at:type_name -> google.protobuf.Timestamp
-	28, // 5: corvo.v1.Job.scheduled_at:type_name -> google.protobuf.Timestamp
-	28, // 6: corvo.v1.Job.expire_at:type_name -> google.protobuf.Timestamp
-	28, // 7: corvo.v1.Job.created_at:type_name -> google.protobuf.Timestamp
-	28, // 8: corvo.v1.Job.started_at:type_name -> google.protobuf.Timestamp
-	28, // 9: corvo.v1.Job.completed_at:type_name -> google.protobuf.Timestamp
-	28, // 10: corvo.v1.Job.failed_at:type_name -> google.protobuf.Timestamp
+	30, // 4: corvo.v1.Job.lease_expires_at:type_name -> google.protobuf.Timestamp
+	30, // 5: corvo.v1.Job.scheduled_at:type_name -> google.protobuf.Timestamp
+	30, // 6: corvo.v1.Job.expire_at:type_name -> google.protobuf.Timestamp
+	30, // 7: corvo.v1.Job.created_at:type_name -> google.protobuf.Timestamp
+	30, // 8: corvo.v1.Job.started_at:type_name -> google.protobuf.Timestamp
+	30, // 9: corvo.v1.Job.completed_at:type_name -> google.protobuf.Timestamp
+	30, // 10: corvo.v1.Job.failed_at:type_name -> google.protobuf.Timestamp
 	3,  // 11: corvo.v1.Job.errors:type_name -> corvo.v1.JobError
-	29, // 12: corvo.v1.Job.agent:type_name -> corvo.v1.AgentState
-	28, // 13: corvo.v1.Job.cancelled_at:type_name -> google.protobuf.Timestamp
+	31, // 12: corvo.v1.Job.agent:type_name -> corvo.v1.AgentState
+	30, // 13: corvo.v1.Job.cancelled_at:type_name -> google.protobuf.Timestamp
 	5,  // 14: corvo.v1.Job.waiting_for:type_name -> corvo.v1.JobDependency
-	28, // 15: corvo.v1.Job.schedule_slot_at:type_name -> google.protobuf.Timestamp
-	30, // 16: corvo.v1.Job.artifacts:type_name -> corvo.v1.JobArtifact
-	31, // 17: corvo.v1.Job.flow:type_name -> corvo.v1.Flow
-	32, // 18: corvo.v1.Job.awaited:type_name -> corvo.v1.AwaitedStep
-	33, // 19: corvo.v1.Job.holds:type_name -> corvo.v1.Hold
-	34, // 20: corvo.v1.Job.callback_of:type_name -> corvo.v1.JobBatch
+	30, // 15: corvo.v1.Job.schedule_slot_at:type_name -> google.protobuf.Timestamp
+	32, // 16: corvo.v1.Job.artifacts:type_name -> corvo.v1.JobArtifact
+	33, // 17: corvo.v1.Job.flow:type_name -> corvo.v1.Flow
+	34, // 18: corvo.v1.Job.awaited:type_name -> corvo.v1.AwaitedStep
+	35, // 19: corvo.v1.Job.holds:type_name -> corvo.v1.Hold
+	36, // 20: corvo.v1.Job.callback_of:type_name -> corvo.v1.JobBatch
 	2,  // 21: corvo.v1.Job.cancel_cause:type_name -> corvo.v1.CancelCause
 	0,  // 22: corvo.v1.Job.ending:type_name -> corvo.v1.JobState
-	35, // 23: corvo.v1.Job.undoing:type_name -> corvo.v1.Undoing
+	37, // 23: corvo.v1.Job.undoing:type_name -> corvo.v1.Undoing
 	4,  // 24: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
-	4,  // 25: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
-	6,  // 26: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
-	8,  // 27: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
-	10, // 28: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
-	12, // 29: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
-	14, // 30: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
-	16, // 31: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
-	18, // 32: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
-	20, // 33: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
-	24, // 34: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
-	26, // 35: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
-	22, // 36: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
-	7,  // 37: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
-	9,  // 38: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
-	11, // 39: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
-	13, // 40: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
-	15, // 41: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
-	17, // 42: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
-	19, // 43: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
-	21, // 44: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
-	25, // 45: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
-	27, // 46: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
-	23, // 47: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
-	37, // [37:48] is the sub-list for method output_type
-	26, // [26:37] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	4,  // 25: corvo.v1.FindJobResponse.job:type_name -> corvo.v1.Job
+	4,  // 26: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
+	6,  // 27: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
+	8,  // 28: corvo.v1.JobService.FindJob:input_type -> corvo.v1.FindJobRequest
+	10, // 29: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
+	12, // 30: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
+	14, // 31: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
+	16, // 32: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
+	18, // 33: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
+	20, // 34: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
+	22, // 35: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
+	26, // 36: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
+	28, // 37: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
+	24, // 38: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
+	7,  // 39: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
+	9,  // 40: corvo.v1.JobService.FindJob:output_type -> corvo.v1.FindJobResponse
+	11, // 41: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
+	13, // 42: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
+	15, // 43: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
+	17, // 44: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
+	19, // 45: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
+	21, // 46: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
+	23, // 47: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
+	27, // 48: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
+	29, // 49: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
+	25, // 50: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
+	39, // [39:51] is the sub-list for method output_type
+	27, // [27:39] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_job_proto_init() }
@@ -3057,7 +3102,7 @@ func file_corvo_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_job_proto_rawDesc), len(file_corvo_v1_job_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   25,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -573,7 +573,6 @@ func (x *ReadOutputResponse) GetEntries() []*OutputEntry {
 type CreateJobTokenRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// How long the token is valid. The default is 15 minutes, and the maximum is 24 hours.
 	TtlMs int64 `protobuf:"varint,2,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
@@ -763,9 +762,9 @@ const file_corvo_v1_output_proto_rawDesc = "" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x16\n" +
 	"\x06follow\x18\x03 \x01(\bR\x06follow\"E\n" +
 	"\x12ReadOutputResponse\x12/\n" +
-	"\aentries\x18\x01 \x03(\v2\x15.corvo.v1.OutputEntryR\aentries\"\xec\x01\n" +
-	"\x15CreateJobTokenRequest\x12 \n" +
-	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x127\n" +
+	"\aentries\x18\x01 \x03(\v2\x15.corvo.v1.OutputEntryR\aentries\"\xe9\x01\n" +
+	"\x15CreateJobTokenRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x127\n" +
 	"\x06ttl_ms\x18\x02 \x01(\x03B \x8a\xb5\x18\x1c2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\x03ttlR\x05ttlMs\x12\x12\n" +
 	"\x04logs\x18\x03 \x01(\bR\x04logs\x12\x1c\n" +
 	"\tquestions\x18\x05 \x01(\bR\tquestions\x12(\n" +

@@ -1430,7 +1430,6 @@ func (x *WriteStepsResponse) GetResults() []*StepUpdateResult {
 type ListStepsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// Returns only the records that have changed since the response that had this `cursor`. By default you get all
 	// records.
@@ -1654,7 +1653,6 @@ func (x *ListStepsResponse) GetLogIndex() uint64 {
 type PreviewRetryRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// Previews a retry as a new job.
 	AsNew bool `protobuf:"varint,2,opt,name=as_new,json=asNew,proto3" json:"as_new,omitempty"`
@@ -1863,16 +1861,11 @@ func (x *PreviewRetryResponse) GetLogIndex() uint64 {
 	return 0
 }
 
-// The parameters of `SignalJob`. Identify the job either by `job_id`, or by `queue` and `unique_key`.
+// The parameters of `SignalJob`.
 type SignalJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// The job's queue. Set it together with `unique_key` if you do not send `job_id`.
-	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
-	// The unique key with which the job was enqueued.
-	UniqueKey string `protobuf:"bytes,3,opt,name=unique_key,json=uniqueKey,proto3" json:"unique_key,omitempty"`
 	// The signal's name, for example `paid`.
 	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
 	// The value that the waiting step receives, as JSON. It has the same size limit as a payload. The default is `true`.
@@ -1923,20 +1916,6 @@ func (*SignalJobRequest) Descriptor() ([]byte, []int) {
 func (x *SignalJobRequest) GetJobId() string {
 	if x != nil {
 		return x.JobId
-	}
-	return ""
-}
-
-func (x *SignalJobRequest) GetQueue() string {
-	if x != nil {
-		return x.Queue
-	}
-	return ""
-}
-
-func (x *SignalJobRequest) GetUniqueKey() string {
-	if x != nil {
-		return x.UniqueKey
 	}
 	return ""
 }
@@ -2035,7 +2014,6 @@ func (x *SignalJobResponse) GetStep() string {
 type DeleteSignalsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
-	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// The name of the signals to delete.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
@@ -2111,9 +2089,7 @@ func (x *DeleteSignalsRequest) GetValidateOnly() bool {
 type DeleteSignalsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of signals that were deleted.
-	Deleted uint32 `protobuf:"varint,1,opt,name=deleted,proto3" json:"deleted,omitempty"`
-	// The ID of the job, if the request identified it by a key.
-	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
+	Deleted       uint32 `protobuf:"varint,1,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2153,13 +2129,6 @@ func (x *DeleteSignalsResponse) GetDeleted() uint32 {
 		return x.Deleted
 	}
 	return 0
-}
-
-func (x *DeleteSignalsResponse) GetResolvedJobId() string {
-	if x != nil {
-		return x.ResolvedJobId
-	}
-	return ""
 }
 
 var File_corvo_v1_step_proto protoreflect.FileDescriptor
@@ -2276,9 +2245,9 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x03run\x18\x06 \x03(\tR\x03run\x12.\n" +
 	"\x0eretry_after_ms\x18\a \x01(\rB\b\x8a\xb5\x18\x042\x02msR\fretryAfterMs\"Z\n" +
 	"\x12WriteStepsResponse\x12<\n" +
-	"\aresults\x18\x01 \x03(\v2\x1a.corvo.v1.StepUpdateResultB\x06\x8a\xb5\x18\x02\x18\x01R\aresults:\x06\x9a\xb5\x18\x02\b\x01\"s\n" +
-	"\x10ListStepsRequest\x12 \n" +
-	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12\x1f\n" +
+	"\aresults\x18\x01 \x03(\v2\x1a.corvo.v1.StepUpdateResultB\x06\x8a\xb5\x18\x02\x18\x01R\aresults:\x06\x9a\xb5\x18\x02\b\x01\"p\n" +
+	"\x10ListStepsRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x1f\n" +
 	"\x06cursor\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\x06cursor\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x8e\x01\n" +
 	"\fUnreadSignal\x12\x1a\n" +
@@ -2292,9 +2261,9 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\bhas_more\x18\x04 \x01(\bR\ahasMore\x12\x1c\n" +
 	"\trestarted\x18\x05 \x01(\bR\trestarted\x12=\n" +
 	"\x0eunread_signals\x18\x06 \x03(\v2\x16.corvo.v1.UnreadSignalR\runreadSignals\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\x92\x01\n" +
-	"\x13PreviewRetryRequest\x12 \n" +
-	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12\x15\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\x8f\x01\n" +
+	"\x13PreviewRetryRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x15\n" +
 	"\x06as_new\x18\x02 \x01(\bR\x05asNew\x12$\n" +
 	"\tfrom_step\x18\x03 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\bfromStep\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xa6\x01\n" +
@@ -2307,12 +2276,9 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x0erepeated_steps\x18\x01 \x03(\v2\x17.corvo.v1.PreviewedStepB\x06\x8a\xb5\x18\x02\x18\x01R\rrepeatedSteps\x12>\n" +
 	"\n" +
 	"kept_steps\x18\x02 \x03(\v2\x17.corvo.v1.PreviewedStepB\x06\x8a\xb5\x18\x02\x18\x01R\tkeptSteps\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xb9\x02\n" +
-	"\x10SignalJobRequest\x12\x1e\n" +
-	"\x06job_id\x18\x01 \x01(\tB\a\x8a\xb5\x18\x03\xf0\x02\x01R\x05jobId\x12\x1d\n" +
-	"\x05queue\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x05queue\x12&\n" +
-	"\n" +
-	"unique_key\x18\x03 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\tuniqueKey\x12\x1d\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xf1\x01\n" +
+	"\x10SignalJobRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x1d\n" +
 	"\x04name\x18\x04 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12*\n" +
 	"\n" +
 	"value_json\x18\x05 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\tvalueJson\x12%\n" +
@@ -2323,16 +2289,15 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"F\n" +
 	"\x11SignalJobResponse\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x12\n" +
-	"\x04step\x18\x02 \x01(\tR\x04step\"\xa5\x01\n" +
-	"\x14DeleteSignalsRequest\x12 \n" +
-	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12\x1d\n" +
+	"\x04step\x18\x02 \x01(\tR\x04step\"\xa2\x01\n" +
+	"\x14DeleteSignalsRequest\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x1d\n" +
 	"\x04name\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"b\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"9\n" +
 	"\x15DeleteSignalsResponse\x12 \n" +
-	"\adeleted\x18\x01 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\adeleted\x12'\n" +
-	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId*\xcc\x01\n" +
+	"\adeleted\x18\x01 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\adeleted*\xcc\x01\n" +
 	"\bStepKind\x12\x19\n" +
 	"\x15STEP_KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rSTEP_KIND_RUN\x10\x01\x12\x12\n" +

@@ -78,13 +78,11 @@ class ReplayJobResponse(_message.Message):
     STATUS_FIELD_NUMBER: _ClassVar[int]
     UNIQUE_EXISTING_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
-    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     status: str
     unique_existing: bool
     log_index: int
-    resolved_job_id: str
-    def __init__(self, job_id: _Optional[str] = ..., status: _Optional[str] = ..., unique_existing: _Optional[bool] = ..., log_index: _Optional[int] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, job_id: _Optional[str] = ..., status: _Optional[str] = ..., unique_existing: _Optional[bool] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class ApprovalPolicy(_message.Message):
     __slots__ = ()

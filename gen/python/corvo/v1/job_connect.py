@@ -21,7 +21,7 @@ from connectrpc.protocol import ProtocolType
 from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DEFAULT_READ_MAX_BYTES, Endpoint, EndpointSync
 from pyqwest import Client, SyncClient
 
-from .job_pb2 import ApproveJobRequest, ApproveJobResponse, BulkGetJobsRequest, BulkGetJobsResponse, CancelJobRequest, CancelJobResponse, ChangeJobPriorityRequest, ChangeJobPriorityResponse, DeleteJobRequest, DeleteJobResponse, GetJobRequest, GetJobResponse, HoldJobRequest, HoldJobResponse, MoveJobRequest, MoveJobResponse, RejectJobRequest, RejectJobResponse, RequeueJobRequest, RequeueJobResponse, RetryJobRequest, RetryJobResponse
+from .job_pb2 import ApproveJobRequest, ApproveJobResponse, BulkGetJobsRequest, BulkGetJobsResponse, CancelJobRequest, CancelJobResponse, ChangeJobPriorityRequest, ChangeJobPriorityResponse, DeleteJobRequest, DeleteJobResponse, FindJobRequest, FindJobResponse, GetJobRequest, GetJobResponse, HoldJobRequest, HoldJobResponse, MoveJobRequest, MoveJobResponse, RejectJobRequest, RejectJobResponse, RequeueJobRequest, RequeueJobResponse, RetryJobRequest, RetryJobResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Mapping
@@ -46,6 +46,14 @@ class JobService(Protocol):
     async def get_job(self, request: GetJobRequest, ctx: RequestContext[GetJobRequest, GetJobResponse], /) -> GetJobResponse:
         """
         Returns a job with all its details.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def find_job(self, request: FindJobRequest, ctx: RequestContext[FindJobRequest, FindJobResponse], /) -> FindJobResponse:
+        """
+        Returns the job that holds a key, or else the job that held it last. Pass either `idempotency_key`, or `queue` and
+        `unique_key`. The request fails with `NOT_FOUND` if there is no such job. A released key is remembered for at most
+        a day if its job has completed, and for at most a week otherwise.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -151,6 +159,17 @@ class JobServiceASGIApplication(ConnectASGIApplication[JobService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.get_job,
+                ),
+                "/corvo.v1.JobService/FindJob": Endpoint.unary(
+                    method=MethodInfo(
+                        name="FindJob",
+                        service_name="corvo.v1.JobService",
+                        input=FindJobRequest,
+                        output=FindJobResponse,
+                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.find_job,
                 ),
                 "/corvo.v1.JobService/BulkGetJobs": Endpoint.unary(
                     method=MethodInfo(
@@ -323,6 +342,33 @@ class JobServiceClient(ConnectClient):
                 service_name="corvo.v1.JobService",
                 input=GetJobRequest,
                 output=GetJobResponse,
+                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+            use_get=use_get,
+        )
+    async def find_job(
+        self,
+        request: FindJobRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> FindJobResponse:
+        """
+        Returns the job that holds a key, or else the job that held it last. Pass either `idempotency_key`, or `queue` and
+        `unique_key`. The request fails with `NOT_FOUND` if there is no such job. A released key is remembered for at most
+        a day if its job has completed, and for at most a week otherwise.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="FindJob",
+                service_name="corvo.v1.JobService",
+                input=FindJobRequest,
+                output=FindJobResponse,
                 idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
                 stream_type=StreamType.UNARY,
             ),
@@ -593,6 +639,14 @@ class JobServiceSync(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    def find_job(self, request: FindJobRequest, ctx: RequestContext[FindJobRequest, FindJobResponse], /) -> FindJobResponse:
+        """
+        Returns the job that holds a key, or else the job that held it last. Pass either `idempotency_key`, or `queue` and
+        `unique_key`. The request fails with `NOT_FOUND` if there is no such job. A released key is remembered for at most
+        a day if its job has completed, and for at most a week otherwise.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     def bulk_get_jobs(self, request: BulkGetJobsRequest, ctx: RequestContext[BulkGetJobsRequest, BulkGetJobsResponse], /) -> BulkGetJobsResponse:
         """
         Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
@@ -693,6 +747,17 @@ class JobServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.get_job,
+                ),
+                "/corvo.v1.JobService/FindJob": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="FindJob",
+                        service_name="corvo.v1.JobService",
+                        input=FindJobRequest,
+                        output=FindJobResponse,
+                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.find_job,
                 ),
                 "/corvo.v1.JobService/BulkGetJobs": EndpointSync.unary(
                     method=MethodInfo(
@@ -865,6 +930,33 @@ class JobServiceClientSync(ConnectClientSync):
                 service_name="corvo.v1.JobService",
                 input=GetJobRequest,
                 output=GetJobResponse,
+                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+            use_get=use_get,
+        )
+    def find_job(
+        self,
+        request: FindJobRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> FindJobResponse:
+        """
+        Returns the job that holds a key, or else the job that held it last. Pass either `idempotency_key`, or `queue` and
+        `unique_key`. The request fails with `NOT_FOUND` if there is no such job. A released key is remembered for at most
+        a day if its job has completed, and for at most a week otherwise.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="FindJob",
+                service_name="corvo.v1.JobService",
+                input=FindJobRequest,
+                output=FindJobResponse,
                 idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
                 stream_type=StreamType.UNARY,
             ),

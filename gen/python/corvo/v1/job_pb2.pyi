@@ -263,6 +263,26 @@ class GetJobResponse(_message.Message):
     log_index: int
     def __init__(self, job: _Optional[_Union[Job, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
+class FindJobRequest(_message.Message):
+    __slots__ = ()
+    IDEMPOTENCY_KEY_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    UNIQUE_KEY_FIELD_NUMBER: _ClassVar[int]
+    MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
+    idempotency_key: str
+    queue: str
+    unique_key: str
+    min_index: int
+    def __init__(self, idempotency_key: _Optional[str] = ..., queue: _Optional[str] = ..., unique_key: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
+
+class FindJobResponse(_message.Message):
+    __slots__ = ()
+    JOB_FIELD_NUMBER: _ClassVar[int]
+    LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    job: Job
+    log_index: int
+    def __init__(self, job: _Optional[_Union[Job, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
+
 class BulkGetJobsRequest(_message.Message):
     __slots__ = ()
     JOB_IDS_FIELD_NUMBER: _ClassVar[int]
@@ -303,13 +323,11 @@ class RetryJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
     HOLD_REASON_FIELD_NUMBER: _ClassVar[int]
-    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     NEW_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
     hold_reason: str
-    resolved_job_id: str
     new_job_id: str
-    def __init__(self, status: _Optional[str] = ..., hold_reason: _Optional[str] = ..., resolved_job_id: _Optional[str] = ..., new_job_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, status: _Optional[str] = ..., hold_reason: _Optional[str] = ..., new_job_id: _Optional[str] = ...) -> None: ...
 
 class CancelJobRequest(_message.Message):
     __slots__ = ()
@@ -332,10 +350,8 @@ class CancelJobRequest(_message.Message):
 class CancelJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
-    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
-    resolved_job_id: str
-    def __init__(self, status: _Optional[str] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class HoldJobRequest(_message.Message):
     __slots__ = ()
@@ -354,10 +370,8 @@ class HoldJobRequest(_message.Message):
 class HoldJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
-    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
-    resolved_job_id: str
-    def __init__(self, status: _Optional[str] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class ApproveJobRequest(_message.Message):
     __slots__ = ()
@@ -377,11 +391,9 @@ class ApproveJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
     DECISION_FIELD_NUMBER: _ClassVar[int]
-    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
     decision: str
-    resolved_job_id: str
-    def __init__(self, status: _Optional[str] = ..., decision: _Optional[str] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, status: _Optional[str] = ..., decision: _Optional[str] = ...) -> None: ...
 
 class RejectJobRequest(_message.Message):
     __slots__ = ()
@@ -407,11 +419,9 @@ class RejectJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
     DECISION_FIELD_NUMBER: _ClassVar[int]
-    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
     decision: str
-    resolved_job_id: str
-    def __init__(self, status: _Optional[str] = ..., decision: _Optional[str] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, status: _Optional[str] = ..., decision: _Optional[str] = ...) -> None: ...
 
 class MoveJobRequest(_message.Message):
     __slots__ = ()
@@ -428,10 +438,8 @@ class MoveJobRequest(_message.Message):
 class MoveJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
-    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
-    resolved_job_id: str
-    def __init__(self, status: _Optional[str] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class DeleteJobRequest(_message.Message):
     __slots__ = ()
@@ -450,10 +458,8 @@ class DeleteJobRequest(_message.Message):
 class DeleteJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
-    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
-    resolved_job_id: str
-    def __init__(self, status: _Optional[str] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class RequeueJobRequest(_message.Message):
     __slots__ = ()
@@ -468,10 +474,8 @@ class RequeueJobRequest(_message.Message):
 class RequeueJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
-    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
-    resolved_job_id: str
-    def __init__(self, status: _Optional[str] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class ChangeJobPriorityRequest(_message.Message):
     __slots__ = ()
@@ -488,7 +492,5 @@ class ChangeJobPriorityRequest(_message.Message):
 class ChangeJobPriorityResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
-    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
-    resolved_job_id: str
-    def __init__(self, status: _Optional[str] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, status: _Optional[str] = ...) -> None: ...

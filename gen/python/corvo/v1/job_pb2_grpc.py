@@ -42,6 +42,11 @@ class JobServiceStub:
                 request_serializer=corvo_dot_v1_dot_job__pb2.GetJobRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_job__pb2.GetJobResponse.FromString,
                 _registered_method=True)
+        self.FindJob = channel.unary_unary(
+                '/corvo.v1.JobService/FindJob',
+                request_serializer=corvo_dot_v1_dot_job__pb2.FindJobRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_job__pb2.FindJobResponse.FromString,
+                _registered_method=True)
         self.BulkGetJobs = channel.unary_unary(
                 '/corvo.v1.JobService/BulkGetJobs',
                 request_serializer=corvo_dot_v1_dot_job__pb2.BulkGetJobsRequest.SerializeToString,
@@ -102,6 +107,15 @@ class JobServiceServicer:
 
     def GetJob(self, request, context):
         """Returns a job with all its details.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def FindJob(self, request, context):
+        """Returns the job that holds a key, or else the job that held it last. Pass either `idempotency_key`, or `queue` and
+        `unique_key`. The request fails with `NOT_FOUND` if there is no such job. A released key is remembered for at most
+        a day if its job has completed, and for at most a week otherwise.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -203,6 +217,11 @@ def add_JobServiceServicer_to_server(servicer, server):
                     request_deserializer=corvo_dot_v1_dot_job__pb2.GetJobRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_job__pb2.GetJobResponse.SerializeToString,
             ),
+            'FindJob': grpc.unary_unary_rpc_method_handler(
+                    servicer.FindJob,
+                    request_deserializer=corvo_dot_v1_dot_job__pb2.FindJobRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_job__pb2.FindJobResponse.SerializeToString,
+            ),
             'BulkGetJobs': grpc.unary_unary_rpc_method_handler(
                     servicer.BulkGetJobs,
                     request_deserializer=corvo_dot_v1_dot_job__pb2.BulkGetJobsRequest.FromString,
@@ -284,6 +303,33 @@ class JobService:
             '/corvo.v1.JobService/GetJob',
             corvo_dot_v1_dot_job__pb2.GetJobRequest.SerializeToString,
             corvo_dot_v1_dot_job__pb2.GetJobResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def FindJob(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.JobService/FindJob',
+            corvo_dot_v1_dot_job__pb2.FindJobRequest.SerializeToString,
+            corvo_dot_v1_dot_job__pb2.FindJobResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -355,22 +355,18 @@ class PreviewRetryResponse(_message.Message):
 class SignalJobRequest(_message.Message):
     __slots__ = ()
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
-    QUEUE_FIELD_NUMBER: _ClassVar[int]
-    UNIQUE_KEY_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     VALUE_JSON_FIELD_NUMBER: _ClassVar[int]
     FROM_TOKEN_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     job_id: str
-    queue: str
-    unique_key: str
     name: str
     value_json: str
     from_token: bool
     request_id: str
     validate_only: bool
-    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., unique_key: _Optional[str] = ..., name: _Optional[str] = ..., value_json: _Optional[str] = ..., from_token: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, job_id: _Optional[str] = ..., name: _Optional[str] = ..., value_json: _Optional[str] = ..., from_token: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SignalJobResponse(_message.Message):
     __slots__ = ()
@@ -395,7 +391,5 @@ class DeleteSignalsRequest(_message.Message):
 class DeleteSignalsResponse(_message.Message):
     __slots__ = ()
     DELETED_FIELD_NUMBER: _ClassVar[int]
-    RESOLVED_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     deleted: int
-    resolved_job_id: str
-    def __init__(self, deleted: _Optional[int] = ..., resolved_job_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, deleted: _Optional[int] = ...) -> None: ...

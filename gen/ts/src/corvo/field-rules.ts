@@ -746,8 +746,7 @@ export const PreviewRetryRequestRules = /*@__PURE__*/ (() => ({
 }))();
 
 export const SignalJobRequestRules = /*@__PURE__*/ (() => ({
-  queue: { ...noRules, maxLength: 255 },
-  uniqueKey: { ...noRules, maxLength: 255 },
+  jobId: { ...noRules, required: true },
   name: { ...noRules, required: true, maxLength: 255 },
   valueJson: { ...noRules, payload: true, jsonText: true },
   requestId: { ...noRules, maxLength: 128 },

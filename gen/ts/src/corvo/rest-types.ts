@@ -68,6 +68,7 @@ export interface Responses {
   heartbeat: HeartbeatResponse;
   getServerInfo: GetServerInfoResponse;
   getJob: Job;
+  findJob: Job;
   bulkGetJobs: BulkGetJobsResponse;
   retryJob: RetryJobResponse;
   cancelJob: CancelJobResponse;
@@ -412,7 +413,6 @@ export interface ReplayJobResponse {
   job_id: string;
   status: string;
   unique_existing: boolean;
-  resolved_job_id?: string;
 }
 
 export interface ApprovalPolicy {
@@ -705,48 +705,39 @@ export interface BulkGetJobsResponse {
 export interface RetryJobResponse {
   status: string;
   hold_reason?: string;
-  resolved_job_id?: string;
   new_job_id?: string;
 }
 
 export interface CancelJobResponse {
   status: string;
-  resolved_job_id?: string;
 }
 
 export interface HoldJobResponse {
   status: string;
-  resolved_job_id?: string;
 }
 
 export interface ApproveJobResponse {
   status: string;
-  resolved_job_id?: string;
 }
 
 export interface RejectJobResponse {
   status: string;
-  resolved_job_id?: string;
 }
 
 export interface MoveJobResponse {
   status: string;
-  resolved_job_id?: string;
 }
 
 export interface RequeueJobResponse {
   status: string;
-  resolved_job_id?: string;
 }
 
 export interface ChangeJobPriorityResponse {
   status: string;
-  resolved_job_id?: string;
 }
 
 export interface DeleteJobResponse {
   status: string;
-  resolved_job_id?: string;
 }
 
 export interface SearchJobsResponse {
@@ -1172,7 +1163,6 @@ export interface SignalJobResponse {
 
 export interface DeleteSignalsResponse {
   deleted: number;
-  resolved_job_id?: string;
 }
 
 export interface SetRetentionResponse {

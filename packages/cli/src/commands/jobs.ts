@@ -72,7 +72,7 @@ export const move: CommandSpec = {
   async run(session, args, { requestId }) {
     const queue = args.at(-1) ?? "";
     if (args.length < 2) throw usageFailure("the target queue is missing", `corvo job move ${args[0]} emails.slow`);
-    const ids = await jobIds(session, args.slice(0, -1), true);
+    const ids = await jobIds(session, args.slice(0, -1));
     onlyOneJob(ids, requestId, "--request-id");
     if (ids.length > 0) await guardQueueName(session, queue, `corvo job move ${args.join(" ")}`);
     return await eachJob(

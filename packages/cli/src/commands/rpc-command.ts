@@ -10,7 +10,7 @@ import type { ApiRequest, ApiResponse, MethodName } from "../core/client.js";
 import { type CommandSpec, type FlagSpec, type Flags, requestIdFlag } from "../core/command.js";
 import { exitCodes, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
-import { jobIds, jobsNote, rememberJob, singleJobId } from "../input/jobs.js";
+import { isJobKey, jobIds, jobsNote, rememberJob, singleJobId } from "../input/jobs.js";
 import { guardQueueName, rejectWildcard } from "../input/queues.js";
 import { type Field, type FlagOptions, mayBeEmpty, parseField, RequestFlags } from "../input/request-flags.js";
 import { type Listing, printList, printOne, valueAt } from "../output/listing.js";
@@ -113,6 +113,8 @@ export function rpcCommand<M extends MethodName>(name: M, command: RpcCommand<M>
       request.request_id = flags.requestId;
       const invocation: Invocation = { session, request, flags, jobs: [] };
       await command.prepare?.(invocation);
+      if (isDecision(method) && request.hold_id === undefined && given.some(isJobKey))
+        throw usageFailure("a decision by key needs --hold-id, because the key may have passed to another job");
       if (hasJob) invocation.jobs = await readJobs(invocation, given, args[0].isVariadic);
       const queue = method.isRead ? undefined : args.find(({ shown }) => shown === "queue");
       if (queue) {
@@ -136,6 +138,8 @@ export function rpcCommand<M extends MethodName>(name: M, command: RpcCommand<M>
   };
 }
 
+const isDecision = ({ fields }: Method): boolean => fields.some((field) => field.name === "hold_id");
+
 async function readArguments(session: Session, args: readonly Argument[], given: readonly string[]) {
   const request: Record<string, unknown> = {};
   for (const [i, { shown, field, isVariadic }] of args.entries()) {
@@ -151,7 +155,7 @@ async function readArguments(session: Session, args: readonly Argument[], given:
 async function readJobs({ session, request, flags }: Invocation, given: readonly string[], isVariadic: boolean) {
   if (given.includes("-") && Object.values(flags).includes("-"))
     throw usageFailure("the job IDs and a flag cannot both come from standard input", "pass the flag's value as @file");
-  const ids = isVariadic ? await jobIds(session, given, true) : [await singleJobId(session, given[0], true)];
+  const ids = isVariadic ? await jobIds(session, given) : [await singleJobId(session, given[0])];
   onlyOneJob(ids, request.fence, "--fence");
   onlyOneJob(ids, request.hold_id, "--hold-id");
   onlyOneJob(ids, request.request_id, "--request-id");
@@ -159,13 +163,14 @@ async function readJobs({ session, request, flags }: Invocation, given: readonly
 }
 
 async function printResponse<M extends MethodName>(
-  { rowsField, isRead, fields }: Method,
+  method: Method,
   command: RpcCommand<M>,
   response: ApiResponse<Responses[M]>,
   subject: string,
   ignoresOutputJson: boolean,
   invocation: Invocation,
 ): Promise<void> {
+  const { rowsField, isRead } = method;
   const { session } = invocation;
   if (session.dryRun) return session.printChange(response, subject, "", command.forecast?.(response.body));
   const name = command.name?.(response.body, invocation) ?? subject;
@@ -175,8 +180,7 @@ async function printResponse<M extends MethodName>(
   else if (command.success === undefined || (session.outputJson && !ignoresOutputJson))
     printOne(session, response, name, print);
   else session.printChange(response, name, command.success(response.body, invocation));
-  const isDecision = fields.some((field) => field.name === "hold_id");
-  if (isDecision && valueAt(response.body, "status") === "held")
+  if (isDecision(method) && valueAt(response.body, "status") === "held")
     session.note(`note: the job is still held for another reason; to see it, run: corvo explain ${subject}`);
   await command.after?.(response.body, invocation);
 }

@@ -1,7 +1,7 @@
 // The commands for durable steps: `steps` lists a job's steps, and `signal` sends a signal to a job.
 
 import type { StepRecord, StepUndo } from "@corvo/gen/corvo/rest-types.js";
-import { type CommandSpec, flagValue, requestIdFlag } from "../core/command.js";
+import { type CommandSpec, requestIdFlag } from "../core/command.js";
 import { ServerError } from "../core/failure.js";
 import { readSteps } from "../core/job-history.js";
 import type { Session } from "../core/session.js";
@@ -129,21 +129,17 @@ export const signal: CommandSpec = {
   args: "<job> <name> [value]",
   summary: "send a signal to a job",
   mutates: true,
-  examples: [`corvo job signal ${exampleId} paid`, `corvo job signal ${exampleId} shipped '{"carrier": "DHL"}'`],
-  flags: [
-    { flags: "--queue <queue>", description: "treat <job> as the unique key of a job in this queue" },
-    requestIdFlag,
-  ],
+  examples: [`corvo job signal ${exampleId} paid`, `corvo job signal unique:orders=1042 shipped '{"carrier": "DHL"}'`],
+  flags: [requestIdFlag],
   notes: [
     "The value is JSON, @file, or - for standard input, and its default is true. If no step is waiting for the signal yet, Corvo keeps the signal until a step does.",
   ],
   async run(session, [job, name, json], flags) {
-    const queue = flagValue(flags, "queue");
-    const target = queue === undefined ? { job_id: await singleJobId(session, job, true) } : { queue, unique_key: job };
+    const id = await singleJobId(session, job);
     const value = json === undefined ? undefined : await readJson(session.io, "value", json);
-    const response = await session.client.call("signalJob", { ...target, name, value, request_id: flags.requestId });
-    const { job_id: id, step } = response.body;
+    const response = await session.client.call("signalJob", { job_id: id, name, value, request_id: flags.requestId });
+    const { step } = response.body;
     const outcome = step ? `received by step ${oneLine(step)}` : "kept until a step waits for it";
-    session.printChange(response, id || job, `Signal ${name} sent to ${id}, and ${outcome}`);
+    session.printChange(response, id, `Signal ${name} sent to ${id}, and ${outcome}`);
   },
 };

@@ -139,7 +139,8 @@ const ofJobs = new Set(["jobs", "ack", "fail", "release"]);
 
 function notFoundHint({ path, field }: ErrorResponse): string | undefined {
   if (field === "from_step") return undefined; // The job exists, and the message says how to list its steps.
-  if (/\/jobs\/(idempotency|unique)/.test(path)) return "corvo search --where key:KEY, or --where idempotency:KEY";
+  if (field === "idempotency_key" || field === "unique_key")
+    return "corvo search --where key:KEY, or --where idempotency:KEY";
   const [place] = path.replace(/^\/api\/v1\/(auth\/)?/, "").split(/[/?]/);
   const list = lists[field] ?? lists[place];
   if (list) return `list them with: ${list}`;

@@ -19,15 +19,12 @@ const charactersMin = 6;
 /** The maximum number of jobs that the error for an ambiguous prefix lists. */
 const candidatesShown = 5;
 
-/**
- * Resolves arguments to job IDs, in order and without duplicates. `jobsNote` describes the accepted forms. With
- * `keepsKeys`, the keys of jobs are left for the request that acts on them.
- */
-export async function jobIds(session: Session, args: readonly string[], keepsKeys = false): Promise<string[]> {
+/** Resolves arguments to job IDs, in order and without duplicates. `jobsNote` describes the accepted forms. */
+export async function jobIds(session: Session, args: readonly string[]): Promise<string[]> {
   const ids: string[] = [];
   for (const arg of args) {
-    if (arg !== "-") ids.push(await jobIdOf(session, arg, keepsKeys));
-    else for (const text of (await onStdin(session)) ?? []) ids.push(await jobIdOf(session, text, keepsKeys));
+    if (arg !== "-") ids.push(await jobIdOf(session, arg));
+    else for (const text of (await onStdin(session)) ?? []) ids.push(await jobIdOf(session, text));
   }
   if (ids.length === 0) session.note("no job ids on standard input: nothing done");
   return [...new Set(ids)];
@@ -72,15 +69,14 @@ async function onStdin(session: Session): Promise<string[] | undefined> {
 }
 
 /** The job of a flag or argument that accepts only one. */
-export async function singleJobId(session: Session, arg: string, keepsKeys = false): Promise<string> {
-  const ids = await jobIds(session, [arg], keepsKeys);
+export async function singleJobId(session: Session, arg: string): Promise<string> {
+  const ids = await jobIds(session, [arg]);
   if (ids.length !== 1) throw usageFailure(`expected exactly one job on standard input, but got ${ids.length}`);
   return ids[0];
 }
 
-async function jobIdOf(session: Session, text: string, keepsKeys = false): Promise<string> {
-  if (/^(idempotency|unique):/.test(text))
-    return keepsKeys ? text : (await session.client.call("getJob", { job_id: text })).body.id;
+async function jobIdOf(session: Session, text: string): Promise<string> {
+  if (isJobKey(text)) return (await session.client.call("findJob", keyOf(text))).body.id;
   if (text === "@last") return await lastJob(session);
   const page = /^https?:\/\/.*\/jobs\/([^/?#]+)/.exec(text);
   const id = page ? page[1] : text;
@@ -93,6 +89,17 @@ async function jobIdOf(session: Session, text: string, keepsKeys = false): Promi
   }
   if (taskId.test(id)) return id.toLowerCase().replace(taskId, "job_$1$2$3$4$5");
   return beginning.test(id) && !wholeId.test(id) ? await resolveIdPrefix(session, id) : id;
+}
+
+export const isJobKey = (text: string): boolean => /^(idempotency|unique):/.test(text);
+
+/** Reads `idempotency:KEY` or `unique:QUEUE=KEY`. In the queue's name, `%` and `=` are written as `%25` and `%3D`. */
+function keyOf(text: string) {
+  const [, queue, key] = /^(?:idempotency:|unique:([^=]+)=)(.+)$/s.exec(text) ?? [];
+  if (key === undefined)
+    throw usageFailure(`"${text}" lacks its key or its queue`, "write idempotency:KEY or unique:QUEUE=KEY");
+  if (queue === undefined) return { idempotency_key: key };
+  return { queue: queue.replace(/%(25|3D)/gi, (code) => decodeURIComponent(code)), unique_key: key };
 }
 
 /** The job with this ID prefix. If several match, it throws an error that lists them. */

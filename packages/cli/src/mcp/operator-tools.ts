@@ -112,13 +112,7 @@ const tools: Record<string, Tool> = {
     "Cancels an unfinished job and the child jobs of its steps. A workflow first runs its undos, unless you set force.",
     ["job_id", "if_state", "note", "force"],
   ),
-  signal_job: apiTool("signalJob", "Sends a signal to a job. Give either job_id, or queue and unique_key.", [
-    "job_id",
-    "queue",
-    "unique_key",
-    "name",
-    "value",
-  ]),
+  signal_job: apiTool("signalJob", "Sends a signal to a job.", ["job_id", "name", "value"]),
   pause_queue: apiTool("pauseQueue", "Stops a queue from starting jobs. Its running jobs continue.", ["name", "note"]),
   resume_queue: apiTool("resumeQueue", "Lets a paused queue start jobs again.", ["name"]),
 };

@@ -37,8 +37,6 @@ export class Command {
   flags = 0;
   /** Whether the command handles one job of a bulk operation. */
   inBulk = false;
-  /** The ID of the job that the request has identified by a key, or an empty string. */
-  resolvedJobId = "";
   /** The note of that bulk operation. */
   bulkNote: Uint8Array | undefined;
   buf: Uint8Array = new Uint8Array(0);
@@ -64,7 +62,6 @@ export class Command {
     this.start = start;
     this.end = end;
     this.facts = undefined;
-    this.resolvedJobId = "";
     if (!this.isLookedUp) return this;
     wrapped.read(buf, start, end);
     this.start = wrapped.requestStart;

@@ -11,7 +11,7 @@ import type { ServerSetting } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import type { Hold } from "@corvo/gen/corvo/v1/hold_pb.js";
 import type { CancelCause, FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import type { JobKey, Refusal } from "@corvo/protocol";
+import type { Refusal } from "@corvo/protocol";
 import type { ArtifactRanges, DocumentEdit } from "./document.js";
 import type { ExplainSubject, Reason } from "./reasons.js";
 import type { State } from "./state.js";
@@ -20,7 +20,6 @@ import type { ArchivePlace } from "./tables/archive.js";
 import { ensure } from "./tables/invariant.js";
 import type { FinishedState } from "./tables/job-table.js";
 import type { Queue, QueueGate } from "./tables/queues.js";
-import type { Tenant } from "./tenant.js";
 import type { WaitLink } from "./wait-links.js";
 
 /** A job's identity. `formatJobId` turns it into the public ID. */
@@ -258,10 +257,6 @@ export interface EngineHooks {
   /** These unfinished jobs are about to be deleted, and nothing has changed yet. There can be millions, so a server must not list them. */
   deleting(s: State, rows: Iterable<number>): void;
   finishedJobDeleted(s: State, job: ArchivedJobReader): void;
-  /** Returns the job that holds a key or has held it last. The job may be gone, or may have moved out of the tenant's reach. */
-  resolveKey(s: State, tenant: Tenant, key: JobKey): JobRef | Refusal | undefined;
-  /** Runs before a job is deleted by its key, even if the job is already gone. Returns true if it has released the key. */
-  deletingByKey(s: State, key: JobKey): true | undefined;
   /** The queue is new, and has no jobs yet. */
   queueCreated(s: State, queue: Queue): void;
   /** The queue is about to be deleted with its gates. Its jobs are removed later. */
@@ -396,8 +391,6 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   revived: "engine",
   deleting: "engine",
   finishedJobDeleted: "engine",
-  resolveKey: "engine",
-  deletingByKey: "engine",
   queueCreated: "engine",
   queueDestroyed: "engine",
   purged: "engine",

@@ -6,14 +6,10 @@
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import {
-  formatJobId,
-  isJobKey,
-  isRefusal,
   JobIdReader,
   jobIdSequences,
   limits,
   overlapsScope,
-  parseJobKey,
   quoted,
   type Refusal,
   readQueuePattern,
@@ -59,32 +55,6 @@ export function findJob(s: State, buf: Uint8Array, start: number, end: number, t
   return findSeq40(s, tenant, id.createdMs, id.seq40);
 }
 const id = new JobIdReader();
-
-/**
- * Returns the ID of the job that a text such as `idempotency:KEY` refers to, or an empty string if there is none. Look the
- * job up before you show the ID, because it may have moved to a queue that the tenant cannot access.
- */
-export function jobIdOfKey(s: State, tenant: Tenant, text: string): string | Refusal {
-  const key = parseJobKey(text);
-  const job = isRefusal(key) ? key : s.hooks.resolveKey.first(always, s, tenant, key);
-  if (job === undefined) return "";
-  return isRefusal(job) ? job : formatJobId(job.createdMs, job.seq);
-}
-
-/** Works like `findJob`, for a request whose `job_id` can also be a key. */
-export function findJobByIdOrKey(
-  s: State,
-  buf: Uint8Array,
-  start: number,
-  end: number,
-  tenant = s.tenant,
-): number | Refusal {
-  const row = findJob(s, buf, start, end, tenant);
-  const text = row === notFound ? textOf(buf, start, end) : "";
-  if (!isJobKey(text)) return row;
-  const found = jobIdOfKey(s, tenant, text);
-  return isRefusal(found) ? found : findJob(s, encodeUtf8(found), 0, found.length, tenant);
-}
 
 /**
  * Finds a job that a worker claims to hold. Workers' commands do not read the archive, so the owner of a finished job
@@ -333,13 +303,6 @@ type RecordHead = Pick<ArchivedJobReader, "seq" | "state" | "buf" | "queueStart"
  */
 export function visibleRecord(s: State, r: RecordHead, segment: number, offset: number): number {
   return recordState(s, r.seq, findQueueByFullName(s, r.buf, r.queueStart, r.queueEnd), r.state, segment, offset);
-}
-
-/** Reports whether a record's job still exists, but in a queue that the tenant cannot access. */
-export function isRecordOutOfReach(s: State, r: RecordHead, segment: number, offset: number): boolean {
-  const queue = findQueueUnchecked(s, serverTenant, r.buf, r.queueStart, r.queueEnd);
-  if (queue === undefined || canAccess(s.tenant, queue)) return false;
-  return recordState(s, r.seq, queue, r.state, segment, offset) !== 0;
 }
 
 /** Works like `visibleRecord`, for a caller that has already looked up the record's queue. */

@@ -5,7 +5,7 @@ import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { ApproveJobRequestReader, RejectJobRequestReader } from "@corvo/gen/corvo/v1/job_fast.js";
 import { ApproveJobResponseSchema, RejectJobResponseSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { FailureReason, StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { isJobKey, isRefusal, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
+import { isRefusal, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { type Command, respondWithStatus } from "../core/command.js";
 import { changeDocument, edit, readFacts } from "../core/document.js";
 import { rawCommand, respond } from "../core/feature.js";
@@ -81,10 +81,6 @@ function findDecidedHold(s: State, job: TargetJob, id: string, decision: Decisio
     return (job.row < 0 ? undefined : findHold(s, job.row, id)) ?? staleHold(job.id, id);
   const [first] = job.row < 0 ? [] : holdsOf(s, job.row);
   if (first === undefined) return decision === "revised" ? notHeld(job) : cannotBe(job, decision);
-  if (isJobKey(job.id)) {
-    const message = `A decision by key needs "hold_id", because the key may have passed to another job since your review. Send the ID of the hold that you have reviewed, or use the job's ID.`;
-    return refuse("REQUIRED", message, { field: "hold_id" });
-  }
   if (!rulesOf(s, first).needsIdFor?.includes(decision)) return first;
   const message = `Job "${job.id}" is held by a ${eventDataOf(first).kind} in step ${quoted(first.step)}, so your decision must name that hold. Review the job's "holds", and send the hold's ID as "hold_id".`;
   return refuse("WRONG_STATE", message, { field: "hold_id" });

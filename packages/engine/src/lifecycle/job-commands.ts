@@ -13,16 +13,7 @@ import {
 import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
 import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
-import {
-  formatJobId,
-  isJobKey,
-  isRefusal,
-  jobNotFoundText,
-  parseJobKey,
-  type Refusal,
-  refuse,
-  Verb,
-} from "@corvo/protocol";
+import { isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { type Command, respondWithStatus, runDeferred, staleLookup } from "../core/command.js";
 import { readDocument } from "../core/document.js";
 import { rawCommand } from "../core/feature.js";
@@ -32,8 +23,7 @@ import { countJobMemory, replaceRequest } from "../core/memory.js";
 import { attachRecords, detachRecords } from "../core/owned-records.js";
 import {
   createQueue,
-  findJobByIdOrKey,
-  isRecordOutOfReach,
+  findJob,
   liveJobRow,
   notFound,
   notLive,
@@ -80,7 +70,7 @@ const reader = new CancelJobRequestReader();
 
 /** The job that an operator's command refers to. */
 export interface TargetJob {
-  /** The job's ID or key as the request has it. */
+  /** The job's ID as the request has it. */
   readonly id: string;
   /** The job's row, which is negative if the job has finished or does not exist. */
   readonly row: number;
@@ -93,14 +83,10 @@ export function findTargetJob(s: State, c: Command): TargetJob | Refusal {
   const { jobIdStart, jobIdEnd } = reader.read(c.buf, c.start, c.end);
   if (jobIdEnd === jobIdStart) return refuse("REQUIRED", "job_id is required", { field: "job_id" });
   const id = textOf(c.buf, jobIdStart, jobIdEnd);
-  const row = findJobByIdOrKey(s, c.buf, jobIdStart, jobIdEnd);
-  if (isRefusal(row)) return row;
+  const row = findJob(s, c.buf, jobIdStart, jobIdEnd);
   // The job may have been retried since the leader found it in the archive. The attached record is then ignored.
   if (row === notLive && c.isDamaged) return damagedJobRefusal(s, c, id);
-  // The job for which the leader found no record may be one that had the key earlier.
-  if (row === notLive && isJobKey(id) && !c.hasRecord && c.fact(s.foundSeq) === undefined) return staleLookup;
   const state = row >= 0 ? s.jobs.state(row) : row === notFound ? 0 : archivedState(s, c);
-  if (state > 0 && isJobKey(id)) c.resolvedJobId = formatJobId(s.foundCreatedMs, s.foundSeq);
   return state < 0 ? staleLookup : { id, row, state };
 }
 
@@ -129,7 +115,7 @@ export function explainEvent(s: State, c: Command): void {
 }
 
 export function jobNotFound(job: TargetJob): Refusal {
-  return refuse("NOT_FOUND", jobNotFoundText(job.id));
+  return refuse("NOT_FOUND", `job "${job.id}" not found`);
 }
 
 function wrongState(message: string): Refusal {
@@ -318,23 +304,15 @@ function undosRefusal(s: State, c: Command, { id, row }: TargetJob): Refusal | u
 function deleteJob(s: State, c: Command): Refusal | undefined {
   const job = findExpectedJob(s, c, "deleted");
   if (isRefusal(job)) {
-    // A key may have passed to an intact job since the leader's lookup, so a lost job must be deleted by its ID.
-    const isById = !isJobKey(textOf(c.buf, reader.jobIdStart, reader.jobIdEnd));
-    const refusal = job.reason === "DATA_LOST" && isById && expectedStates(c).length === 0 ? deleteLostJob(s, c) : job;
+    const refusal = job.reason === "DATA_LOST" && expectedStates(c).length === 0 ? deleteLostJob(s, c) : job;
     if (refusal === undefined && s.needsResponse) respondWithStatus(s.out, "deleted");
     return refusal;
   }
   const { row, state } = job;
-  // A job that was moved out of the caller's reach keeps its key, or the caller could make its work run again.
-  if (state === 0 && row === notLive && c.hasRecord && isRecordOutOfReach(s, archivedJob, c.segment, c.offset))
-    return jobNotFound(job);
+  if (state === 0) return jobNotFound(job);
   const refusal = row < 0 ? undefined : undosRefusal(s, c, job);
   if (refusal !== undefined) return refusal;
-  const key = isJobKey(job.id) ? parseJobKey(job.id) : undefined;
-  const hasReleasedKey = key !== undefined && !isRefusal(key) && s.hooks.deletingByKey.first(always, s, key);
-  if (state === 0) {
-    if (!hasReleasedKey) return jobNotFound(job);
-  } else if (row < 0) {
+  if (row < 0) {
     const { queue, values } = voidRecord(s, c);
     for (const value of values) s.archive.releaseValue(queue, value);
     s.hooks.finishedJobDeleted.each(always, s, archivedJob);

@@ -13,11 +13,10 @@ import type { ValueRange } from "../core/read-values.js";
 import type { SlotsOf } from "../core/reasons.js";
 import {
   canAccess,
-  findJobByIdOrKey,
+  findJob,
   findQueueNamed,
   findSeq40,
   isVisible,
-  jobIdOfKey,
   liveJobRow,
   notLive,
   queuesMatching,
@@ -363,14 +362,9 @@ export class JobReads {
       return undefined; // The request is rejected when it is applied.
     }
     const tenant = caller ? tenantNamed(this.state, caller.flags, caller.namespace, caller.queueScope) : this.tenant;
-    return findJobByIdOrKey(this.state, body, jobRequest.jobIdStart, jobRequest.jobIdEnd, tenant) === notLive
+    return findJob(this.state, body, jobRequest.jobIdStart, jobRequest.jobIdEnd, tenant) === notLive
       ? this.state.foundSeq
       : undefined;
-  }
-
-  /** Resolves a text such as `idempotency:KEY`. See the function of the same name in `core/resolve.ts`. */
-  jobIdOfKey(text: string): string | Refusal {
-    return jobIdOfKey(this.state, this.tenant, text);
   }
 
   /** Reports whether a command runs a finished job again. The leader must then also look up `dependenciesOfRecord`. */

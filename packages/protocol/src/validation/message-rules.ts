@@ -15,7 +15,6 @@ import {
   type PutScheduleRequest,
   PutScheduleRequestSchema,
 } from "@corvo/gen/corvo/v1/schedule_pb.js";
-import { SignalJobRequestSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import { SetRetentionRequestSchema } from "@corvo/gen/corvo/v1/storage_pb.js";
 import { SetWebhookRequestSchema } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { EnqueueRequestSchema, JobOptionsSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -69,12 +68,6 @@ const messageRules = new Map([
   rule(CancelJobRequestSchema, ({ force, undoAnyway }) =>
     force && undoAnyway ? conflict("undo_anyway", "force") : undefined,
   ),
-  rule(SignalJobRequestSchema, ({ jobId, queue, uniqueKey }) => {
-    if (jobId !== "") return queue + uniqueKey === "" ? undefined : conflict(queue ? "queue" : "unique_key", "job_id");
-    if (queue !== "" && uniqueKey !== "") return undefined;
-    const field = queue ? "unique_key" : uniqueKey ? "queue" : "job_id";
-    return violation("REQUIRED", field, 'Identify the job either by "job_id", or by both "queue" and "unique_key".');
-  }),
   rule(RejectJobRequestSchema, ({ revise, payloadJson, checkpointJson }) => {
     const changes = { payload_json: payloadJson, checkpoint_json: checkpointJson };
     const field = Object.entries(changes).find(([, value]) => value)?.[0];

@@ -272,7 +272,7 @@ type HandWrittenCommand =
     }
   | { verb: "appendOutput"; chunks: OutputChunk[] }
   | { verb: "writeSteps"; updates: StepUpdate[] }
-  | { verb: "signal"; jobId: string; queue?: string; uniqueKey?: string; name: string; value: string }
+  | { verb: "signal"; jobId: string; name: string; value: string }
   | {
       verb: "revise";
       jobId: string;

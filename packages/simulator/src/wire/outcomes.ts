@@ -22,14 +22,7 @@ export function decodeOutcome(verb: Verb, bytes: Uint8Array): Outcome {
   const response = decodePlain(method.output, bytes);
   const convert = converters[verb] as ((response: unknown) => Outcome) | undefined;
   if (convert) return convert(response);
-  const {
-    status = "",
-    decision: _forAuditLog,
-    holdReason: _alsoInJob,
-    resolvedJobId: _ofKey,
-    newJobId: _asNew,
-    ...fields
-  } = response;
+  const { status = "", decision: _forAuditLog, holdReason: _alsoInJob, newJobId: _asNew, ...fields } = response;
   return { kind: "done", status: status as string, ...(Object.keys(fields).length > 0 && { fields }) };
 }
 
@@ -131,7 +124,7 @@ export function keyRecordOf(given: NonNullable<ResponseOf<"setLimitKey">["key"]>
   return { ...key, holders: holders.length < 10 ? holders.map(({ jobId }) => jobId).sort() : [] };
 }
 
-function enqueued({ jobId, status, uniqueExisting, logIndex }: Omit<ResponseOf<"replay">, "resolvedJobId">): Outcome {
+function enqueued({ jobId, status, uniqueExisting, logIndex }: ResponseOf<"replay">): Outcome {
   if (uniqueExisting !== (status === "duplicate"))
     throw new Error(`unique_existing is ${uniqueExisting}, but the status is ${status}`);
   return { kind: "enqueued", jobId, status: status as EnqueueStatus, logIndex };

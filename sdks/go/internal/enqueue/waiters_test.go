@@ -283,29 +283,3 @@ func TestFinishedOutlastsAnOutageAtItsFirstRead(t *testing.T) {
 		t.Fatal(job, err)
 	}
 }
-
-func TestFinishedStaysWithItsJobWhenTheKeyPasses(t *testing.T) {
-	other, queue := Connect(t)
-	add := func() string {
-		added, err := other.Enqueue(Within(t), corvo.To(queue, 1), corvo.WithUniqueKey("k"))
-		if err != nil {
-			t.Error(err)
-		}
-		return added.ID
-	}
-	first := add()
-	client, s := spied(t, servertest.Shared(t).URL)
-	var reads atomic.Int64
-	s.before = func(method string) *http.Response {
-		if method == "GetJob" && reads.Add(1) == 2 {
-			CancelJob(t, other, first)
-			CancelJob(t, other, add())
-		}
-		return nil
-	}
-	job, err := client.Finished(Within(t), corvo.ByUniqueKey(queue, "k"))
-	Must(t, err)
-	if job.ID != first {
-		t.Errorf("got job %s, want %s", job.ID, first)
-	}
-}

@@ -53,7 +53,6 @@ from ._core.errors import (
     UnavailableError as UnavailableError,
     WrongStateError as WrongStateError,
 )
-from ._core.job_ref import IdempotencyKey as IdempotencyKey, JobRef as JobRef, UniqueJob as UniqueJob
 from ._core.payload import Bytes as Bytes
 from ._gen.flow_types import Flow as Flow, Sequence as Sequence, Use as Use
 from ._gen.types_gen import *  # noqa: F403 (its `__all__` lists only the everyday types, such as `JobInfo`)

@@ -14,9 +14,8 @@ import * as convert from "../gen/conversions.js";
 import { create } from "@bufbuild/protobuf";
 import { type CallOptions, type ChangeOptions, callOptionNames, changeOptionNames } from "../core/calls.js";
 import { checkOptions } from "../core/option-names.js";
-import { type JobRef, jobRefText } from "../gen/job-ref.js";
-import type { CancelStatus, Priority, Explanation, QueueInfo, WaitingSteps, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, WorkerInfo, ServerInfo, RetryJobResult, EventPage, JobToken, QueueGroups, Demand, PreviewRetryResult, ListWaitingStepsOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, PauseQueuesOptions, ClearQueuesOptions, DestroyQueuesOptions, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, DeleteJobOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, PreviewRetryOptions, SetRetentionOptions } from "../gen/types.gen.js";
-import { decodeExplanation, decodeQueueInfo, decodeWaitingSteps, decodeClearResult, decodeQueueTotals, decodeResumeQueuesResult, decodeClearQueuesResult, decodeClusterStatus, decodeWorkerInfo, decodeServerInfo, decodeRetryJobResult, decodeEventPage, decodeJobToken, decodeQueueGroups, decodeDemand, decodePreviewRetryResult } from "../gen/converters.gen.js";
+import type { CancelStatus, Priority, Explanation, QueueInfo, WaitingSteps, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, WorkerInfo, ServerInfo, JobInfo, RetryJobResult, EventPage, JobToken, QueueGroups, Demand, PreviewRetryResult, ListWaitingStepsOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, PauseQueuesOptions, ClearQueuesOptions, DestroyQueuesOptions, JobKey, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, DeleteJobOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, PreviewRetryOptions, SetRetentionOptions } from "../gen/types.gen.js";
+import { decodeExplanation, decodeQueueInfo, decodeWaitingSteps, decodeClearResult, decodeQueueTotals, decodeResumeQueuesResult, decodeClearQueuesResult, decodeClusterStatus, decodeWorkerInfo, decodeServerInfo, decodeJobInfo, decodeRetryJobResult, decodeEventPage, decodeJobToken, decodeQueueGroups, decodeDemand, decodePreviewRetryResult } from "../gen/converters.gen.js";
 import { Agents, Limits, Webhooks } from "../gen/calls.gen.js";
 import { WorkCalls } from "./work-calls.js";
 
@@ -33,12 +32,12 @@ export class ClientBase extends WorkCalls {
    * Returns every reason why a job is not running, along with its position in the queue and its estimated start
    * time. If the job is running or has finished, the response says so.
    *
-   * @param jobId The ID of the job. You can also identify the job by its key.
+   * @param jobId The ID of the job.
    */
-  async explain(jobId: JobRef, options: CallOptions = {}): Promise<Explanation> {
+  async explain(jobId: string, options: CallOptions = {}): Promise<Explanation> {
     checkOptions("explain", options, { ...callOptionNames });
     const request = {
-      jobId: jobRefText(jobId),
+      jobId: convert.checkedType("jobId", jobId, "string"),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(explainPb.ExplainService).explainJob(request, call));
     return decodeExplanation(response);
@@ -392,6 +391,24 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
+   * Returns the job that holds a key, or else the job that held it last. Pass either `idempotencyKey`, or
+   * `queue` and `uniqueKey`. The request fails with `NOT_FOUND` if there is no such job. A released key is
+   * remembered for at most a day if its job has completed, and for at most a week otherwise.
+   *
+   * @returns The job that was found.
+   */
+  async findJob(options: JobKey = {}): Promise<JobInfo> {
+    checkOptions("findJob", options, { ...callOptionNames, idempotencyKey: true, queue: true, uniqueKey: true });
+    const request = {
+      idempotencyKey: options.idempotencyKey === undefined ? undefined : convert.checkedType("idempotencyKey", options.idempotencyKey, "string"),
+      queue: options.queue === undefined ? undefined : convert.checkedType("queue", options.queue, "string"),
+      uniqueKey: options.uniqueKey === undefined ? undefined : convert.checkedType("uniqueKey", options.uniqueKey, "string"),
+    };
+    const response = await this.caller.read(options, (call) => this.caller.stub(jobPb.JobService).findJob(request, call));
+    return decodeJobInfo(response.job ?? create(jobPb.JobSchema));
+  }
+
+  /**
    * Makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its
    * attempts back, and a scheduled or retrying job skips its delay. Use `ifState` to say which state you expect.
    * The request fails with `WRONG_STATE` if the job is pending, active or held, and with `ALREADY_EXISTS` if
@@ -402,12 +419,12 @@ export class ClientBase extends WorkCalls {
    * If it has completed or has run an undo, you can only retry it with `asNew`. A finished child or undo job
    * continues when you retry its parent.
    *
-   * @param jobId The ID of the job. You can also identify the job by its key.
+   * @param jobId The ID of the job.
    */
-  async retry(jobId: JobRef, options: RetryJobOptions = {}): Promise<RetryJobResult> {
+  async retry(jobId: string, options: RetryJobOptions = {}): Promise<RetryJobResult> {
     checkOptions("retry", options, { ...changeOptionNames, ifState: true, asNew: true, fromStep: true, skipUndo: true });
     const request = {
-      jobId: jobRefText(jobId),
+      jobId: convert.checkedType("jobId", jobId, "string"),
       ifState: options.ifState === undefined ? undefined : convert.notEmpty("ifState", convert.checkedList("ifState", options.ifState)).map((item) => convert.checkedWord("ifState", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"])),
       asNew: options.asNew === undefined ? undefined : convert.checkedType("asNew", options.asNew, "boolean"),
       fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", convert.notEmpty("fromStep", options.fromStep), "string"),
@@ -424,16 +441,16 @@ export class ClientBase extends WorkCalls {
    * A workflow starts no more steps. When its running functions and its children have ended, it runs its undos.
    * The request fails with `WRONG_STATE` if the workflow or one of its children has passed a point of no return.
    *
-   * @param jobId The ID of the job. You can also identify the job by its key.
+   * @param jobId The ID of the job.
    *
    * @returns `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job
    * without steps, `cancelling` means that the job is already cancelled and its worker has yet to find out.
    * Without `force`, a job with steps stays unfinished until it has rolled back.
    */
-  async cancel(jobId: JobRef, options: CancelJobOptions = {}): Promise<CancelStatus> {
+  async cancel(jobId: string, options: CancelJobOptions = {}): Promise<CancelStatus> {
     checkOptions("cancel", options, { ...changeOptionNames, note: true, force: true, undoAnyway: true, ifState: true });
     const request = {
-      jobId: jobRefText(jobId),
+      jobId: convert.checkedType("jobId", jobId, "string"),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
       force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
       undoAnyway: options.undoAnyway === undefined ? undefined : convert.checkedType("undoAnyway", options.undoAnyway, "boolean"),
@@ -448,12 +465,12 @@ export class ClientBase extends WorkCalls {
    * already held for review, for example by another operator or an approval policy. You can still hold a job
    * that is held only by a budget, by a step's question, or because it failed in a sequence.
    *
-   * @param jobId The ID of the job. You can also identify the job by its key.
+   * @param jobId The ID of the job.
    */
-  async hold(jobId: JobRef, options: HoldJobOptions = {}): Promise<void> {
+  async hold(jobId: string, options: HoldJobOptions = {}): Promise<void> {
     checkOptions("hold", options, { ...changeOptionNames, note: true, ifState: true });
     const request = {
-      jobId: jobRefText(jobId),
+      jobId: convert.checkedType("jobId", jobId, "string"),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
       ifState: options.ifState === undefined ? undefined : convert.notEmpty("ifState", convert.checkedList("ifState", options.ifState)).map((item) => convert.checkedWord("ifState", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"])),
     };
@@ -464,12 +481,12 @@ export class ClientBase extends WorkCalls {
    * Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds
    * left.
    *
-   * @param jobId The ID of the job. You can also identify the job by its key.
+   * @param jobId The ID of the job.
    */
-  async approve(jobId: JobRef, options: ApproveJobOptions = {}): Promise<void> {
+  async approve(jobId: string, options: ApproveJobOptions = {}): Promise<void> {
     checkOptions("approve", options, { ...changeOptionNames, note: true, holdId: true });
     const request = {
-      jobId: jobRefText(jobId),
+      jobId: convert.checkedType("jobId", jobId, "string"),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
       holdId: options.holdId === undefined ? undefined : convert.checkedType("holdId", convert.notEmpty("holdId", options.holdId), "string"),
     };
@@ -480,12 +497,12 @@ export class ClientBase extends WorkCalls {
    * Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
    * revise it instead.
    *
-   * @param jobId The ID of the job. You can also identify the job by its key.
+   * @param jobId The ID of the job.
    */
-  async reject(jobId: JobRef, options: RejectJobOptions = {}): Promise<void> {
+  async reject(jobId: string, options: RejectJobOptions = {}): Promise<void> {
     checkOptions("reject", options, { ...changeOptionNames, note: true, holdId: true });
     const request = {
-      jobId: jobRefText(jobId),
+      jobId: convert.checkedType("jobId", jobId, "string"),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
       holdId: options.holdId === undefined ? undefined : convert.checkedType("holdId", convert.notEmpty("holdId", options.holdId), "string"),
     };
@@ -495,14 +512,14 @@ export class ClientBase extends WorkCalls {
   /**
    * Moves a job to the back of another queue, without changing its state.
    *
-   * @param jobId The ID of the job. You can also identify the job by its key.
+   * @param jobId The ID of the job.
    *
    * @param queue The queue to move the job to. Corvo creates the queue if it does not exist.
    */
-  async move(jobId: JobRef, queue: string, options: ChangeOptions = {}): Promise<void> {
+  async move(jobId: string, queue: string, options: ChangeOptions = {}): Promise<void> {
     checkOptions("move", options, { ...changeOptionNames });
     const request = {
-      jobId: jobRefText(jobId),
+      jobId: convert.checkedType("jobId", jobId, "string"),
       queue: convert.checkedQueue(convert.checkedType("queue", queue, "string")),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).moveJob({ ...request, requestId }, call));
@@ -512,12 +529,12 @@ export class ClientBase extends WorkCalls {
    * Runs a dead job once more without resetting its attempts, so the job is dead again if it fails. The request
    * fails if another job now holds the job's unique key.
    *
-   * @param jobId The ID of the job. You can also identify the job by its key.
+   * @param jobId The ID of the job.
    */
-  async requeue(jobId: JobRef, options: ChangeOptions = {}): Promise<void> {
+  async requeue(jobId: string, options: ChangeOptions = {}): Promise<void> {
     checkOptions("requeue", options, { ...changeOptionNames });
     const request = {
-      jobId: jobRefText(jobId),
+      jobId: convert.checkedType("jobId", jobId, "string"),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).requeueJob({ ...request, requestId }, call));
   }
@@ -526,16 +543,16 @@ export class ClientBase extends WorkCalls {
    * Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority
    * level.
    *
-   * @param jobId The ID of the job. You can also identify the job by its key.
+   * @param jobId The ID of the job.
    *
    * @param priority A job's priority. From highest to lowest, the priorities are `critical`, `high`, `normal`,
-   * and `3` to `9`. `low` means `5`.
+   * and `3` to `9`.
    */
-  async setPriority(jobId: JobRef, priority: Priority, options: ChangeOptions = {}): Promise<void> {
+  async setPriority(jobId: string, priority: Priority, options: ChangeOptions = {}): Promise<void> {
     checkOptions("setPriority", options, { ...changeOptionNames });
     const request = {
-      jobId: jobRefText(jobId),
-      priority: convert.checkedWord("priority", priority, ["critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"]),
+      jobId: convert.checkedType("jobId", jobId, "string"),
+      priority: convert.checkedWord("priority", priority, ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).changeJobPriority({ ...request, requestId }, call));
   }
@@ -544,12 +561,12 @@ export class ClientBase extends WorkCalls {
    * Permanently deletes a job in any state. Its data is erased from the server's files within the time of
    * `--erase-within`, which is one hour by default.
    *
-   * @param jobId The ID of the job. You can also identify the job by its key.
+   * @param jobId The ID of the job.
    */
-  async delete(jobId: JobRef, options: DeleteJobOptions = {}): Promise<void> {
+  async delete(jobId: string, options: DeleteJobOptions = {}): Promise<void> {
     checkOptions("delete", options, { ...changeOptionNames, force: true, ifState: true });
     const request = {
-      jobId: jobRefText(jobId),
+      jobId: convert.checkedType("jobId", jobId, "string"),
       force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
       ifState: options.ifState === undefined ? undefined : convert.notEmpty("ifState", convert.checkedList("ifState", options.ifState)).map((item) => convert.checkedWord("ifState", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"])),
     };
@@ -574,12 +591,12 @@ export class ClientBase extends WorkCalls {
    * Creates a short-lived token with which a browser can follow one job's output. The token never allows more
    * than the API key that created it, and stops working when that key is revoked.
    *
-   * @param jobId The ID of the job. You can also identify the job by its key.
+   * @param jobId The ID of the job.
    */
-  async createJobToken(jobId: JobRef, options: CreateJobTokenOptions = {}): Promise<JobToken> {
+  async createJobToken(jobId: string, options: CreateJobTokenOptions = {}): Promise<JobToken> {
     checkOptions("createJobToken", options, { ...callOptionNames, ttlMs: true, logs: true, questions: true, signals: true });
     const request = {
-      jobId: jobRefText(jobId),
+      jobId: convert.checkedType("jobId", jobId, "string"),
       ttlMs: options.ttlMs === undefined ? undefined : BigInt(convert.checkedInteger("ttlMs", options.ttlMs, 0, 86400000)),
       logs: options.logs === undefined ? undefined : convert.checkedType("logs", options.logs, "boolean"),
       questions: options.questions === undefined ? undefined : convert.checkedType("questions", options.questions, "boolean"),
@@ -682,12 +699,12 @@ export class ClientBase extends WorkCalls {
    * Lists the steps that `retry` would run again with the same options, and the steps that it would keep. It
    * changes nothing. If the job's steps do not allow that retry, you get the error that `retry` would return.
    *
-   * @param jobId The ID of the job. You can also identify the job by its key.
+   * @param jobId The ID of the job.
    */
-  async previewRetry(jobId: JobRef, options: PreviewRetryOptions = {}): Promise<PreviewRetryResult> {
+  async previewRetry(jobId: string, options: PreviewRetryOptions = {}): Promise<PreviewRetryResult> {
     checkOptions("previewRetry", options, { ...callOptionNames, asNew: true, fromStep: true });
     const request = {
-      jobId: jobRefText(jobId),
+      jobId: convert.checkedType("jobId", jobId, "string"),
       asNew: options.asNew === undefined ? undefined : convert.checkedType("asNew", options.asNew, "boolean"),
       fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", options.fromStep, "string"),
     };
@@ -700,16 +717,16 @@ export class ClientBase extends WorkCalls {
    * record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has
    * finished.
    *
-   * @param jobId The ID of the job. You can also identify the job by its key.
+   * @param jobId The ID of the job.
    *
    * @param name The name of the signals to delete.
    *
    * @returns The number of signals that were deleted.
    */
-  async deleteSignals(jobId: JobRef, name: string, options: ChangeOptions = {}): Promise<number> {
+  async deleteSignals(jobId: string, name: string, options: ChangeOptions = {}): Promise<number> {
     checkOptions("deleteSignals", options, { ...changeOptionNames });
     const request = {
-      jobId: jobRefText(jobId),
+      jobId: convert.checkedType("jobId", jobId, "string"),
       name: convert.checkedType("name", name, "string"),
     };
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(stepPb.StepService).deleteSignals({ ...request, requestId }, call));

@@ -5,13 +5,13 @@ import { eventTypes } from "@corvo/gen/corvo/event-types.js";
 import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
 import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { type CallOptions, type ChangeOptions, callOptionNames, changeOptionNames } from "../core/calls.js";
+import type { JobId } from "../core/enqueued.js";
 import { CorvoError, reportDamaged, toCorvoError } from "../core/errors.js";
 import { jsonText } from "../core/json.js";
 import { checkOptions } from "../core/option-names.js";
 import { checkedMs, jitteredMs, pause } from "../core/retry.js";
 import { checkedInteger, checkedList, checkedText, checkedType, checkedWord, notEmpty } from "../gen/conversions.js";
 import { decodeEvent, decodeJobInfo, decodeRestored } from "../gen/converters.gen.js";
-import { type JobRef, jobRefText } from "../gen/job-ref.js";
 import type { EventType, JobEvent, JobInfo, Restored } from "../gen/types.gen.js";
 import type { JobDefinition } from "../jobs/job.js";
 import type { EnqueueOptions } from "../jobs/job-options.js";
@@ -95,9 +95,9 @@ export class CorvoClient extends ClientBase {
    * Returns a job with its state, payload, result and errors. Rejects with the reason `NOT_FOUND` if the job does not
    * exist.
    */
-  async job<Result = unknown>(id: JobRef<Result>, options: CallOptions = {}): Promise<JobInfo<Result>> {
+  async job<Result = unknown>(id: JobId<Result>, options: CallOptions = {}): Promise<JobInfo<Result>> {
     checkOptions("job", options, callOptionNames);
-    const jobId = jobRefText(id);
+    const jobId = checkedText(id, "jobId");
     const { job } = await this.repeat(options, (call) => this.rpc.jobs.getJob({ jobId }, call));
     if (!job) throw new CorvoError(`job "${jobId}" not found`, { code: "not_found", reason: "NOT_FOUND" });
     return decodeJobInfo(job) as JobInfo<Result>;
@@ -108,13 +108,13 @@ export class CorvoClient extends ClientBase {
    * server's disk if you pass `onDamaged`, which receives their IDs. Otherwise they cause a `DATA_LOST` error.
    */
   async jobs(
-    ids: readonly JobRef[],
+    ids: readonly string[],
     options: CallOptions & { onDamaged?: (jobId: string) => void } = {},
   ): Promise<JobInfo[]> {
     checkOptions("jobs", options, { ...callOptionNames, onDamaged: true });
     const found: JobInfo[] = [];
     for (let start = 0; start < ids.length; start += jobsPerCall) {
-      const jobIds = ids.slice(start, start + jobsPerCall).map(jobRefText);
+      const jobIds = ids.slice(start, start + jobsPerCall).map((id) => checkedText(id, "jobId"));
       const { jobs, damagedJobIds } = await this.repeat(options, (call) => this.rpc.jobs.bulkGetJobs({ jobIds }, call));
       reportDamaged(damagedJobIds, options.onDamaged);
       found.push(...jobs.map(decodeJobInfo));
@@ -128,7 +128,7 @@ export class CorvoClient extends ClientBase {
    * `job.revisionNote`. You cannot replace the payload of a workflow.
    */
   async revise(
-    id: JobRef,
+    id: string,
     revision: {
       payload?: unknown;
       checkpoint?: unknown;
@@ -141,7 +141,7 @@ export class CorvoClient extends ClientBase {
     checkOptions("a revision", revision, { ...changeOptionNames, ...names });
     const { holdId } = revision;
     const request = {
-      jobId: jobRefText(id),
+      jobId: checkedText(id, "jobId"),
       revise: true,
       payloadJson: jsonText(revision.payload, "payload"),
       checkpointJson: jsonText(revision.checkpoint, "checkpoint"),
@@ -159,7 +159,7 @@ export class CorvoClient extends ClientBase {
    * aborted or the client is closed.
    */
   async finished<Result = unknown>(
-    id: JobRef<Result>,
+    id: JobId<Result>,
     options: { signal?: AbortSignal } = {},
   ): Promise<JobInfo<Result>> {
     checkOptions("finished", options, { signal: true });
@@ -194,21 +194,21 @@ export class CorvoClient extends ClientBase {
 
   /**
    * Sends a signal to a job, which receives it with `job.waitFor`. If the job is not waiting yet, the signal is kept.
-   * Identify the job by its ID, or by one of its keys. `value` can be up to 256 KiB as JSON.
+   * `value` can be up to 256 KiB as JSON.
    *
    * Returns the job's ID and the name of the step that received the signal, which is empty if the signal was kept. Rejects
    * with the reason `WRONG_STATE` if the job has finished, and with `QUOTA_EXCEEDED` if it has no room for more
    * unread signals of that name.
    */
   async signal(
-    job: JobRef,
+    id: string,
     name: string,
     value: unknown = true,
     options: ChangeOptions = {},
   ): Promise<{ jobId: string; step: string }> {
     checkOptions("signal", options, changeOptionNames);
     const request = {
-      jobId: jobRefText(job),
+      jobId: checkedText(id, "jobId"),
       name: checkedText(name, "name"),
       valueJson: jsonText(value, "signal's value"),
     };
@@ -219,9 +219,9 @@ export class CorvoClient extends ClientBase {
   }
 
   /** Returns a job's steps and unread signals. Rejects with the reason `NOT_FOUND` if the job does not exist. */
-  async steps(id: JobRef, options: CallOptions = {}): Promise<JobSteps> {
+  async steps(id: string, options: CallOptions = {}): Promise<JobSteps> {
     checkOptions("steps", options, callOptionNames);
-    const request = { jobId: await this.idOf(id, options), cursor: "" };
+    const request = { jobId: checkedText(id, "jobId"), cursor: "" };
     const records = new Map<string, StepRecord>();
     for (;;) {
       const page = await this.repeat(options, (call) => this.caller.stub(StepService).listSteps(request, call));
@@ -239,12 +239,12 @@ export class CorvoClient extends ClientBase {
    * @param options `after` skips the entries up to that `seq`. With `follow: false`, you get only the stored entries.
    */
   async *output(
-    id: JobRef,
+    id: string,
     options: { after?: number; follow?: boolean; signal?: AbortSignal } = {},
   ): AsyncGenerator<OutputEntry, void, undefined> {
     checkOptions("output", options, { after: true, follow: true, signal: true });
     const request = {
-      jobId: await this.idOf(id, { signal: options.signal }),
+      jobId: checkedText(id, "jobId"),
       after: BigInt(checkedInteger("after", options.after ?? 0, 0)),
       follow: checkedType("follow", options.follow ?? true, "boolean"),
     };
@@ -324,11 +324,6 @@ export class CorvoClient extends ClientBase {
       lastEventId = event.seq;
       yield decodeEvent(event);
     }
-  }
-
-  /** Resolves a key once for a call that takes several requests, because the key could pass to another job meanwhile. */
-  private async idOf(job: JobRef, options: CallOptions): Promise<string> {
-    return typeof job === "string" ? jobRefText(job) : (await this.job(job, options)).id;
   }
 
   /** Opens a stream again whenever its connection is lost. An endless stream is also reopened if the server closes it. */

@@ -6,7 +6,6 @@ export { CorvoError, type ErrorFacts } from "../core/errors.js";
 export type { LogLevel } from "../core/job-output.js";
 export type { Backoff } from "../core/retry.js";
 export type * from "../gen/everyday-types.gen.js";
-export type { JobRef } from "../gen/job-ref.js";
 export type { IterationOptions, Usage } from "../jobs/agent.js";
 export {
   FetchedJob,

@@ -182,24 +182,3 @@ describe("the stream that waiters share", () => {
     expect(streams()[0]?.aborted).toBe(true);
   });
 });
-
-test("finished: stays with its job when the key passes to another one", async () => {
-  const client = connect({ url: server.url });
-  onTestFinished(() => client.close());
-  const add = () => client.enqueue("passed", {}, { uniqueKey: "k" });
-  const { id } = await add();
-  const before = await client.job(id);
-  await client.cancel(id);
-  await client.cancel((await add()).id);
-  vi.spyOn(client, "job").mockResolvedValueOnce(before);
-  expect(await client.finished({ queue: "passed", uniqueKey: "k" })).toMatchObject({ id, state: "cancelled" });
-});
-
-test("a string is never taken for a key", async () => {
-  const client = connect({ url: server.url });
-  onTestFinished(() => client.close());
-  await client.enqueue("guessed", {}, { uniqueKey: "k", idempotencyKey: "guessed" });
-  for (const id of ["unique:guessed=k", "idempotency:guessed"])
-    for (const call of ["job", "steps", "cancel", "finished"] as const)
-      await expect(client[call](id)).rejects.toMatchObject({ reason: "NOT_FOUND" });
-});

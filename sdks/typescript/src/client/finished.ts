@@ -5,7 +5,6 @@ import { CorvoError, cancelled, toCorvoError } from "../core/errors.js";
 import { parseExactly } from "../core/json.js";
 import { pause } from "../core/retry.js";
 import { isWorkerd } from "../core/workerd.js";
-import { type JobRef, jobRefText } from "../gen/job-ref.js";
 import type { EventPage, EventType, JobEvent, JobInfo, ListEventsOptions } from "../gen/types.gen.js";
 
 const endStates: ReadonlySet<string> = new Set(["completed", "dead", "cancelled"]);
@@ -33,7 +32,7 @@ const lingerMs = 250;
 
 /** The calls of the client that waiting needs. */
 interface JobReader {
-  job(id: JobRef, options: CallOptions): Promise<JobInfo>;
+  job(id: string, options: CallOptions): Promise<JobInfo>;
   events(options: ListEventsOptions): Promise<EventPage>;
   subscribe(filter: { types: EventType[]; after: number; signal: AbortSignal }): AsyncIterable<JobEvent>;
 }
@@ -86,24 +85,21 @@ export class JobWaiters {
   };
 
   /** See `CorvoClient.finished`. */
-  finished(ref: JobRef, signal: AbortSignal | undefined): Promise<JobInfo> {
-    if (!isWorkerd) return this.wait(ref, signal);
+  finished(id: string, signal: AbortSignal | undefined): Promise<JobInfo> {
+    if (!isWorkerd) return this.wait(id, signal);
     const unshared = new JobWaiters(this.client, this.closed);
-    return unshared.wait(ref, signal).finally(unshared.close);
+    return unshared.wait(id, signal).finally(unshared.close);
   }
 
-  private async wait(ref: JobRef, signal: AbortSignal | undefined): Promise<JobInfo> {
-    const id = jobRefText(ref);
+  private async wait(id: string, signal: AbortSignal | undefined): Promise<JobInfo> {
     // Register before the first read, so that no event is missed in between.
     const waiter = this.add(id);
     signal?.addEventListener("abort", waiter.wake);
     try {
       for (;;) {
-        const job = await this.look(ref, signal);
+        const job = await this.look(id, signal);
         if (job && endStates.has(job.state)) return job;
         this.checkOpen(signal);
-        // A key can pass to another job, so the wait continues with the ID.
-        if (job && typeof ref !== "string") return this.finished(job.id, signal);
         if (job) waiter.queue = job.queue;
         if (!this.watching) void this.watch();
         const { ms, msPerJob } = this.live && job ? withEvents : withoutEvents;
@@ -122,7 +118,7 @@ export class JobWaiters {
   }
 
   /** Reads the job. Returns undefined after a temporary error, and throws any other error. */
-  private async look(id: JobRef, signal: AbortSignal | undefined): Promise<JobInfo | undefined> {
+  private async look(id: string, signal: AbortSignal | undefined): Promise<JobInfo | undefined> {
     try {
       return await this.client.job(id, { signal });
     } catch (thrown) {

@@ -16,7 +16,6 @@ import {
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { CorvoClient } from "../client/client.js";
 import { jsonText } from "../core/json.js";
-import { type JobRef, parseJobRef } from "../gen/job-ref.js";
 import type { Artifact, JobBatch, Undoing } from "../gen/types.gen.js";
 import { type Usage, usageOf } from "../jobs/agent.js";
 import type { AnyJob, CollectingJobDefinition, JobDefinition } from "../jobs/job.js";
@@ -41,7 +40,7 @@ export interface Added {
 
 /** A signal that the code under test has sent. */
 export interface SentSignal {
-  job: JobRef;
+  jobId: string;
   name: string;
   value: unknown;
 }
@@ -112,7 +111,7 @@ class Recording {
       // This ends the handler before any function has run, and `work` then rejects.
       writeSteps: ({ updates }) => ({ results: updates.map(() => ({ action: StepAction.STOP })) }),
       signalJob: ({ jobId, name, valueJson }) => {
-        this.signals.push({ job: parseJobRef(jobId), name, value: JSON.parse(valueJson) });
+        this.signals.push({ jobId, name, value: JSON.parse(valueJson) });
         return { jobId };
       },
     });

@@ -17,7 +17,6 @@ import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { type Caller, type CallOptions, type ChangeOptions, callOptionNames, changeOptionNames } from "../core/calls.js";
 import { jsonText } from "../core/json.js";
 import { checkOptions } from "../core/option-names.js";
-import { type JobRef, jobRefText } from "../gen/job-ref.js";
 import type { Page, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, JobFilter, JobCounts, TextMatches, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, ScheduleInfo, ScheduleRun, WebhookInfo, SavedWebhook, WebhookDelivery, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, PreviewBulkOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "../gen/types.gen.js";
 import { decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, encodeJobFilter, decodeJobCounts, decodeTextMatches, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeScheduleInfo, decodeScheduleRun, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "../gen/converters.gen.js";
 
@@ -28,15 +27,15 @@ export class Agents {
   /**
    * Returns the iterations of an agent job, oldest first. They remain available after the job has finished.
    *
-   * @param jobId The ID of the job. You can also identify the job by its key.
+   * @param jobId The ID of the job.
    *
    * @returns The job's iterations, oldest first. Corvo keeps the most recent 1,000 iterations, up to a total of
    * 4 MiB.
    */
-  async iterations(jobId: JobRef, options: CallOptions = {}): Promise<IterationInfo[]> {
+  async iterations(jobId: string, options: CallOptions = {}): Promise<IterationInfo[]> {
     checkOptions("agents.iterations", options, { ...callOptionNames });
     const request = {
-      jobId: jobRefText(jobId),
+      jobId: convert.checkedType("jobId", jobId, "string"),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(agentPb.AgentService).listIterations(request, call));
     return response.iterations.map((item) => decodeIterationInfo(item));
@@ -47,17 +46,17 @@ export class Agents {
    * same queue, payload, priority, tags and limits, and starts at iteration 1 with no cost. The original job can
    * be in any state and is not changed.
    *
-   * @param jobId The ID of the agent job to replay. You can also identify the job by its key.
+   * @param jobId The ID of the agent job to replay.
    *
    * @param iteration The iteration whose checkpoint the new job starts from. If Corvo has no record of that
    * iteration, it uses the job's latest checkpoint.
    *
    * @returns The ID of the new job.
    */
-  async replay(jobId: JobRef, iteration: number, options: ChangeOptions = {}): Promise<string> {
+  async replay(jobId: string, iteration: number, options: ChangeOptions = {}): Promise<string> {
     checkOptions("agents.replay", options, { ...changeOptionNames });
     const request = {
-      jobId: jobRefText(jobId),
+      jobId: convert.checkedType("jobId", jobId, "string"),
       from: convert.checkedInteger("iteration", iteration, 0, 2147483647),
     };
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(agentPb.AgentService).replayJob({ ...request, requestId }, call));
@@ -702,12 +701,12 @@ export class BatchesBase {
    * Returns the jobs that a job depends on, and the jobs that depend on it. The request fails with `NOT_FOUND`
    * if the job does not exist.
    *
-   * @param jobId The ID of the job. You can also identify the job by its key.
+   * @param jobId The ID of the job.
    */
-  async dependencies(jobId: JobRef, options: CallOptions = {}): Promise<Dependencies> {
+  async dependencies(jobId: string, options: CallOptions = {}): Promise<Dependencies> {
     checkOptions("batches.dependencies", options, { ...callOptionNames });
     const request = {
-      jobId: jobRefText(jobId),
+      jobId: convert.checkedType("jobId", jobId, "string"),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(batchPb.BatchService).getDependencies(request, call));
     return decodeDependencies(response);
@@ -716,13 +715,12 @@ export class BatchesBase {
   /**
    * Counts and lists a job's children, which are the jobs that have its ID as their `parent_id`.
    *
-   * @param jobId The ID of the parent job. The parent itself does not have to exist. You can also identify the
-   * job by its key.
+   * @param jobId The ID of the parent job. The parent itself does not have to exist.
    */
-  async children(jobId: JobRef, options: ChildrenOptions = {}): Promise<Children> {
+  async children(jobId: string, options: ChildrenOptions = {}): Promise<Children> {
     checkOptions("batches.children", options, { ...callOptionNames, limit: true, cursor: true });
     const request = {
-      jobId: jobRefText(jobId),
+      jobId: convert.checkedType("jobId", jobId, "string"),
       limit: convert.checkedLimit("limit", options.limit ?? 1000, 1000),
       cursor: options.cursor === undefined ? undefined : convert.checkedType("cursor", options.cursor, "string"),
     };

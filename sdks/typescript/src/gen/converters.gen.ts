@@ -27,7 +27,7 @@ import * as convert from "../gen/conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "../core/option-names.js";
-import type { WaitCode, WaitKind, JobState, SequenceMode, HoldKind, LimitKeyState, FailureKind, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, CancelCause, OnExceed, BulkAction, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, AwaitedStep, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, Undoing, JobBatch, BatchCounts, JobInfo, JobError, FoundJobs, BulkResult } from "../gen/types.gen.js";
+import type { WaitCode, WaitKind, JobState, FailureKind, SequenceMode, HoldKind, CancelCause, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, JobInfo, JobError, AgentPosition, Dependency, Artifact, Flow, LimitUse, Sequence, AwaitedStep, HoldInfo, JobBatch, BatchCounts, Undoing, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Children, FoundJob, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, FoundJobs, BulkResult } from "../gen/types.gen.js";
 
 export function decodeExplanation(message: explainPb.ExplainJobResponse): Explanation {
   return {
@@ -529,6 +529,190 @@ export function decodeServerInfo(message: workerPb.GetServerInfoResponse): Serve
   };
 }
 
+export function decodeJobInfo(message: jobPb.Job): JobInfo {
+  return {
+    id: message.id,
+    queue: message.queue,
+    state: convert.enumWord(jobPb.JobStateSchema, message.state) as JobState,
+    payload: convert.parseJson(message.payloadJson, {}) as unknown,
+    payloadJson: message.payloadJson,
+    priority: convert.priorityName(message.priority),
+    attempt: message.attempt,
+    maxAttempts: message.maxRetries,
+    backoff: message.retryBackoff as JobBackoff,
+    backoffBaseMs: Number(message.retryBaseDelayMs),
+    backoffMaxMs: Number(message.retryMaxDelayMs),
+    uniqueKey: message.uniqueKey,
+    workerId: message.workerId,
+    hostname: message.hostname,
+    tags: convert.parseJson(message.tagsJson, {}) as Record<string, unknown>,
+    tagsJson: message.tagsJson,
+    progress: convert.parseJson(message.progressJson) as unknown,
+    progressJson: message.progressJson,
+    checkpoint: convert.parseJson(message.checkpointJson) as unknown,
+    checkpointJson: message.checkpointJson,
+    result: convert.parseJson(message.resultJson) as unknown,
+    resultJson: message.resultJson,
+    leaseExpiresAt: message.leaseExpiresAt === undefined ? undefined : timestampDate(message.leaseExpiresAt),
+    scheduledAt: message.scheduledAt === undefined ? undefined : timestampDate(message.scheduledAt),
+    expireAt: message.expireAt === undefined ? undefined : timestampDate(message.expireAt),
+    parentId: message.parentId,
+    createdAt: message.createdAt === undefined ? undefined : timestampDate(message.createdAt),
+    startedAt: message.startedAt === undefined ? undefined : timestampDate(message.startedAt),
+    completedAt: message.completedAt === undefined ? undefined : timestampDate(message.completedAt),
+    failedAt: message.failedAt === undefined ? undefined : timestampDate(message.failedAt),
+    errors: message.errors.map((item) => decodeJobError(item)),
+    agent: message.agent === undefined ? undefined : decodeAgentPosition(message.agent),
+    holdReason: message.holdReason,
+    fence: Number(message.fence),
+    cancelledAt: message.cancelledAt === undefined ? undefined : timestampDate(message.cancelledAt),
+    revisionNote: message.revisionNote,
+    revisions: message.revisions,
+    costUsd: message.costUsd,
+    releases: message.releases,
+    releaseReason: message.releaseReason,
+    chainId: message.chainId,
+    chainStep: message.chainStep,
+    waitingFor: message.waitingFor.map((item) => decodeDependency(item)),
+    batchId: message.batchId,
+    scheduleId: message.scheduleId,
+    scheduleSlotAt: message.scheduleSlotAt === undefined ? undefined : timestampDate(message.scheduleSlotAt),
+    callbackUrl: message.callbackUrl,
+    creator: message.creator,
+    artifacts: message.artifacts.map((item) => decodeArtifact(item)),
+    flow: message.flow === undefined ? undefined : decodeFlow(message.flow),
+    timeLimitMs: Number(message.timeLimitMs),
+    stepCount: message.stepCount,
+    parentStep: message.parentStep,
+    awaited: message.awaited === undefined ? undefined : decodeAwaitedStep(message.awaited),
+    holds: message.holds.map((item) => decodeHoldInfo(item)),
+    idempotencyKey: message.idempotencyKey,
+    callbackOf: message.callbackOf === undefined ? undefined : decodeJobBatch(message.callbackOf),
+    resultError: message.resultError,
+    cancelCause: convert.enumWord(jobPb.CancelCauseSchema, message.cancelCause) as CancelCause,
+    ending: convert.enumWord(jobPb.JobStateSchema, message.ending) as JobState,
+    undoCount: message.undoCount,
+    undoneCount: message.undoneCount,
+    pointOfNoReturn: message.pointOfNoReturn,
+    undoing: message.undoing === undefined ? undefined : decodeUndoing(message.undoing),
+    retriedAs: message.retriedAs,
+  };
+}
+
+export function decodeJobError(message: jobPb.JobError): JobError {
+  return {
+    id: Number(message.id),
+    jobId: message.jobId,
+    attempt: message.attempt,
+    error: message.error,
+    backtrace: message.backtrace,
+    at: message.createdAt === undefined ? undefined : timestampDate(message.createdAt),
+    workerId: message.workerId,
+    startedAt: message.startedAt === undefined ? undefined : timestampDate(message.startedAt),
+    workerVersion: message.workerVersion,
+    kind: convert.enumWord(jobPb.FailureKindSchema, message.kind) as FailureKind,
+  };
+}
+
+export function decodeAgentPosition(message: workerPb.AgentState): AgentPosition {
+  return {
+    maxIterations: message.maxIterations,
+    maxCostUsd: message.maxCostUsd,
+    iterationTimeout: message.iterationTimeout,
+    iteration: message.iteration,
+    totalCostUsd: message.totalCostUsd,
+  };
+}
+
+export function decodeDependency(message: jobPb.JobDependency): Dependency {
+  return {
+    jobId: message.jobId,
+    state: message.state as JobState | "missing",
+    met: message.met,
+    reason: message.reason,
+  };
+}
+
+export function decodeArtifact(message: workerPb.JobArtifact): Artifact {
+  return {
+    name: message.name,
+    url: message.url,
+  };
+}
+
+export function decodeFlow(message: flowPb.Flow): Flow {
+  return {
+    limits: message.limits.map((item) => decodeLimitUse(item)),
+    group: message.group,
+    sequence: message.sequence === undefined ? undefined : decodeSequence(message.sequence),
+  };
+}
+
+export function decodeLimitUse(message: flowPb.LimitUse): LimitUse {
+  return {
+    name: message.name,
+    key: message.key,
+    cost: message.cost,
+  };
+}
+
+export function decodeSequence(message: flowPb.Sequence): Sequence {
+  return {
+    key: message.key,
+    mode: convert.enumWord(flowPb.SequenceModeSchema, message.mode || 1) as SequenceMode,
+    maxDelayMs: Number(message.maxDelayMs),
+    size: message.size,
+    holdOnFailure: message.holdOnFailure,
+  };
+}
+
+export function decodeAwaitedStep(message: queuePb.AwaitedStep): AwaitedStep {
+  return {
+    name: message.name,
+    waitingFor: convert.enumWord(queuePb.WaitKindSchema, message.waitingFor) as WaitKind,
+  };
+}
+
+export function decodeHoldInfo(message: holdPb.Hold): HoldInfo {
+  return {
+    id: message.id,
+    kind: convert.enumWord(holdPb.HoldKindSchema, message.kind) as HoldKind,
+    reason: message.reason,
+    step: message.step,
+    policy: message.policy,
+    amountUsd: message.amountUsd,
+    createdAt: message.createdAt === undefined ? undefined : timestampDate(message.createdAt),
+  };
+}
+
+export function decodeJobBatch(message: workerPb.JobBatch): JobBatch {
+  return {
+    id: message.id,
+    counts: message.counts === undefined ? undefined : decodeBatchCounts(message.counts),
+  };
+}
+
+export function decodeBatchCounts(message: workerPb.BatchCounts): BatchCounts {
+  return {
+    total: message.total,
+    succeeded: message.succeeded,
+    failed: message.failed,
+    cancelled: message.cancelled,
+    deleted: message.deleted,
+  };
+}
+
+export function decodeUndoing(message: workerPb.Undoing): Undoing {
+  return {
+    jobId: message.jobId,
+    name: message.name,
+    key: message.key,
+    completed: message.completed,
+    result: convert.parseJson(message.resultJson) as unknown,
+    resultJson: message.resultJson,
+  };
+}
+
 export function decodeRetryJobResult(message: jobPb.RetryJobResponse): RetryJobResult {
   return {
     holdReason: message.holdReason,
@@ -664,15 +848,6 @@ export function decodeDependencies(message: batchPb.GetDependenciesResponse): De
   };
 }
 
-export function decodeDependency(message: jobPb.JobDependency): Dependency {
-  return {
-    jobId: message.jobId,
-    state: message.state as JobState | "missing",
-    met: message.met,
-    reason: message.reason,
-  };
-}
-
 export function decodeChildren(message: batchPb.GetChildrenResponse): Children {
   return {
     total: Number(message.total),
@@ -721,61 +896,6 @@ export function decodeFoundJob(message: searchPb.JobSummary): FoundJob {
     awaited: message.awaited === undefined ? undefined : decodeAwaitedStep(message.awaited),
     undoCount: message.undoCount,
     undoneCount: message.undoneCount,
-  };
-}
-
-export function decodeAgentPosition(message: workerPb.AgentState): AgentPosition {
-  return {
-    maxIterations: message.maxIterations,
-    maxCostUsd: message.maxCostUsd,
-    iterationTimeout: message.iterationTimeout,
-    iteration: message.iteration,
-    totalCostUsd: message.totalCostUsd,
-  };
-}
-
-export function decodeFlow(message: flowPb.Flow): Flow {
-  return {
-    limits: message.limits.map((item) => decodeLimitUse(item)),
-    group: message.group,
-    sequence: message.sequence === undefined ? undefined : decodeSequence(message.sequence),
-  };
-}
-
-export function decodeLimitUse(message: flowPb.LimitUse): LimitUse {
-  return {
-    name: message.name,
-    key: message.key,
-    cost: message.cost,
-  };
-}
-
-export function decodeSequence(message: flowPb.Sequence): Sequence {
-  return {
-    key: message.key,
-    mode: convert.enumWord(flowPb.SequenceModeSchema, message.mode || 1) as SequenceMode,
-    maxDelayMs: Number(message.maxDelayMs),
-    size: message.size,
-    holdOnFailure: message.holdOnFailure,
-  };
-}
-
-export function decodeHoldInfo(message: holdPb.Hold): HoldInfo {
-  return {
-    id: message.id,
-    kind: convert.enumWord(holdPb.HoldKindSchema, message.kind) as HoldKind,
-    reason: message.reason,
-    step: message.step,
-    policy: message.policy,
-    amountUsd: message.amountUsd,
-    createdAt: message.createdAt === undefined ? undefined : timestampDate(message.createdAt),
-  };
-}
-
-export function decodeAwaitedStep(message: queuePb.AwaitedStep): AwaitedStep {
-  return {
-    name: message.name,
-    waitingFor: convert.enumWord(queuePb.WaitKindSchema, message.waitingFor) as WaitKind,
   };
 }
 
@@ -1220,127 +1340,6 @@ export function decodeRestored(message: adminPb.RestoreResponse): Restored {
     queues: Number(message.queues),
     clusterId: message.clusterId,
     warnings: message.warnings.map((item) => item),
-  };
-}
-
-export function decodeArtifact(message: workerPb.JobArtifact): Artifact {
-  return {
-    name: message.name,
-    url: message.url,
-  };
-}
-
-export function decodeUndoing(message: workerPb.Undoing): Undoing {
-  return {
-    jobId: message.jobId,
-    name: message.name,
-    key: message.key,
-    completed: message.completed,
-    result: convert.parseJson(message.resultJson) as unknown,
-    resultJson: message.resultJson,
-  };
-}
-
-export function decodeJobBatch(message: workerPb.JobBatch): JobBatch {
-  return {
-    id: message.id,
-    counts: message.counts === undefined ? undefined : decodeBatchCounts(message.counts),
-  };
-}
-
-export function decodeBatchCounts(message: workerPb.BatchCounts): BatchCounts {
-  return {
-    total: message.total,
-    succeeded: message.succeeded,
-    failed: message.failed,
-    cancelled: message.cancelled,
-    deleted: message.deleted,
-  };
-}
-
-export function decodeJobInfo(message: jobPb.Job): JobInfo {
-  return {
-    id: message.id,
-    queue: message.queue,
-    state: convert.enumWord(jobPb.JobStateSchema, message.state) as JobState,
-    payload: convert.parseJson(message.payloadJson, {}) as unknown,
-    payloadJson: message.payloadJson,
-    priority: convert.priorityName(message.priority),
-    attempt: message.attempt,
-    maxAttempts: message.maxRetries,
-    backoff: message.retryBackoff as JobBackoff,
-    backoffBaseMs: Number(message.retryBaseDelayMs),
-    backoffMaxMs: Number(message.retryMaxDelayMs),
-    uniqueKey: message.uniqueKey,
-    workerId: message.workerId,
-    hostname: message.hostname,
-    tags: convert.parseJson(message.tagsJson, {}) as Record<string, unknown>,
-    tagsJson: message.tagsJson,
-    progress: convert.parseJson(message.progressJson) as unknown,
-    progressJson: message.progressJson,
-    checkpoint: convert.parseJson(message.checkpointJson) as unknown,
-    checkpointJson: message.checkpointJson,
-    result: convert.parseJson(message.resultJson) as unknown,
-    resultJson: message.resultJson,
-    leaseExpiresAt: message.leaseExpiresAt === undefined ? undefined : timestampDate(message.leaseExpiresAt),
-    scheduledAt: message.scheduledAt === undefined ? undefined : timestampDate(message.scheduledAt),
-    expireAt: message.expireAt === undefined ? undefined : timestampDate(message.expireAt),
-    parentId: message.parentId,
-    createdAt: message.createdAt === undefined ? undefined : timestampDate(message.createdAt),
-    startedAt: message.startedAt === undefined ? undefined : timestampDate(message.startedAt),
-    completedAt: message.completedAt === undefined ? undefined : timestampDate(message.completedAt),
-    failedAt: message.failedAt === undefined ? undefined : timestampDate(message.failedAt),
-    errors: message.errors.map((item) => decodeJobError(item)),
-    agent: message.agent === undefined ? undefined : decodeAgentPosition(message.agent),
-    holdReason: message.holdReason,
-    fence: Number(message.fence),
-    cancelledAt: message.cancelledAt === undefined ? undefined : timestampDate(message.cancelledAt),
-    revisionNote: message.revisionNote,
-    revisions: message.revisions,
-    costUsd: message.costUsd,
-    releases: message.releases,
-    releaseReason: message.releaseReason,
-    chainId: message.chainId,
-    chainStep: message.chainStep,
-    waitingFor: message.waitingFor.map((item) => decodeDependency(item)),
-    batchId: message.batchId,
-    scheduleId: message.scheduleId,
-    scheduleSlotAt: message.scheduleSlotAt === undefined ? undefined : timestampDate(message.scheduleSlotAt),
-    callbackUrl: message.callbackUrl,
-    creator: message.creator,
-    artifacts: message.artifacts.map((item) => decodeArtifact(item)),
-    flow: message.flow === undefined ? undefined : decodeFlow(message.flow),
-    timeLimitMs: Number(message.timeLimitMs),
-    stepCount: message.stepCount,
-    parentStep: message.parentStep,
-    awaited: message.awaited === undefined ? undefined : decodeAwaitedStep(message.awaited),
-    holds: message.holds.map((item) => decodeHoldInfo(item)),
-    idempotencyKey: message.idempotencyKey,
-    callbackOf: message.callbackOf === undefined ? undefined : decodeJobBatch(message.callbackOf),
-    resultError: message.resultError,
-    cancelCause: convert.enumWord(jobPb.CancelCauseSchema, message.cancelCause) as CancelCause,
-    ending: convert.enumWord(jobPb.JobStateSchema, message.ending) as JobState,
-    undoCount: message.undoCount,
-    undoneCount: message.undoneCount,
-    pointOfNoReturn: message.pointOfNoReturn,
-    undoing: message.undoing === undefined ? undefined : decodeUndoing(message.undoing),
-    retriedAs: message.retriedAs,
-  };
-}
-
-export function decodeJobError(message: jobPb.JobError): JobError {
-  return {
-    id: Number(message.id),
-    jobId: message.jobId,
-    attempt: message.attempt,
-    error: message.error,
-    backtrace: message.backtrace,
-    at: message.createdAt === undefined ? undefined : timestampDate(message.createdAt),
-    workerId: message.workerId,
-    startedAt: message.startedAt === undefined ? undefined : timestampDate(message.startedAt),
-    workerVersion: message.workerVersion,
-    kind: convert.enumWord(jobPb.FailureKindSchema, message.kind) as FailureKind,
-    errorType: message.errorType,
   };
 }
 

@@ -24,6 +24,7 @@ export type {
   JobError,
   JobEvent,
   JobInfo,
+  JobKey,
   JobState,
   JobToken,
   LimitUse,

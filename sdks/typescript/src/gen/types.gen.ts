@@ -14,6 +14,9 @@ export type WaitKind = "signal" | "sleep" | "question" | "child" | "race" | "att
 /** The state of a job. */
 export type JobState = "pending" | "active" | "held" | "completed" | "retrying" | "dead" | "cancelled" | "scheduled" | "waiting" | "rolling_back" | "parked";
 
+/** What has caused a failure. Decide by this kind, because the error's text is for people and can change. */
+export type FailureKind = "handler" | "lease_expired" | "time_limit" | "expired" | "damaged" | "dependency_missing" | "rejected" | "step_mistake" | "rollback_blocked";
+
 /**
  * What a new job does to the latest job of its sequence. A mode takes effect only if the latest job was enqueued
  * with the same mode. Otherwise the new job is appended.
@@ -23,11 +26,11 @@ export type SequenceMode = "append" | "replace" | "collect" | "cancel";
 /** What has put a job on hold. */
 export type HoldKind = "operator" | "handler" | "policy" | "max_iterations" | "max_cost" | "budget" | "job_budget" | "reservation" | "unknown_limit" | "failed_sequence" | "question" | "rejected" | "imported" | "undeleted";
 
+/** Who or what has cancelled a job. */
+export type CancelCause = "request" | "handler" | "replaced" | "budget" | "parent" | "deadlock";
+
 /** Whether a limit currently allows the jobs with a given key, such as a customer ID, to start. */
 export type LimitKeyState = "open" | "full" | "rate_limited" | "paused";
-
-/** What has caused a failure. Decide by this kind, because the error's text is for people and can change. */
-export type FailureKind = "handler" | "lease_expired" | "time_limit" | "expired" | "damaged" | "dependency_missing" | "rejected" | "step_mistake" | "rollback_blocked";
 
 /** What a schedule does when a run is due but the job from its previous run has not finished. */
 export type Overlap = "skip" | "allow" | "buffer_one" | "cancel_previous";
@@ -58,9 +61,6 @@ export type JobBackoff = "exponential" | "linear" | "fixed" | "none" | "full_jit
  * example `queue_paused`.
  */
 export type EventType = "enqueued" | "started" | "completed" | "failed" | "retried" | "cancelled" | "held" | "approved" | "rejected" | "progress" | "moved" | "deleted" | "promoted" | "reclaimed" | "expired" | "retrying" | "dead" | "continued" | "requeued" | "revised" | "released" | "priority_changed" | "purged" | "batch_completed" | "schedule_fired" | "budget_exceeded" | "queue_created" | "queue_paused" | "queue_resumed" | "queue_drained" | "queue_cleared" | "queue_deleted" | "queue_limits_changed" | "webhook_test" | "suspended" | "resumed" | "signalled" | "cancelling" | "undeleted" | "rolling_back" | "parked";
-
-/** Who or what has cancelled a job. */
-export type CancelCause = "request" | "handler" | "replaced" | "budget" | "parent" | "deadlock";
 
 /**
  * `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without steps,
@@ -1084,6 +1084,373 @@ export interface ServerInfo {
   features: string[];
 }
 
+/** A job with all its details. */
+export interface JobInfo<Result = unknown> {
+  /** The job's ID, which starts with `job_`. */
+  id: string;
+  /** The queue that the job belongs to. */
+  queue: string;
+  /** The job's current state. */
+  state: JobState;
+  /** The job's payload, exactly as the producer sent it. */
+  payload: unknown;
+  /** The JSON text of `payload`, which keeps every digit of large integers. It is empty if there is no value. */
+  payloadJson: string;
+  /** The job's priority. */
+  priority: Priority;
+  /** The number of attempts that the job has used so far. Each fetch counts as one attempt. */
+  attempt: number;
+  /** The maximum number of attempts, including the first attempt. */
+  maxAttempts: number;
+  /** How the delay between attempts grows, for example `exponential` or `fixed`. */
+  backoff: JobBackoff;
+  /** The delay before the first retry in milliseconds, from which later delays are calculated. */
+  backoffBaseMs: number;
+  /** The longest delay between two attempts in milliseconds, or 0 for no limit. */
+  backoffMaxMs: number;
+  /** The job's unique key, if it has one. */
+  uniqueKey: string;
+  /** The ID of the worker that is running the job, or that was running it when it was cancelled. */
+  workerId: string;
+  /** The host name of the worker that is running the job. */
+  hostname: string;
+  /** The job's tags, if it has any. */
+  tags: Record<string, unknown>;
+  /** The JSON text of `tags`, which keeps every digit of large integers. It is empty if there is no value. */
+  tagsJson: string;
+  /** The progress that the worker most recently reported. */
+  progress: unknown;
+  /** The JSON text of `progress`, which keeps every digit of large integers. It is empty if there is no value. */
+  progressJson: string;
+  /**
+   * The job's most recent checkpoint, if it has one. A worker can use the checkpoint to resume where an earlier
+   * attempt stopped.
+   */
+  checkpoint: unknown;
+  /** The JSON text of `checkpoint`, which keeps every digit of large integers. It is empty if there is no value. */
+  checkpointJson: string;
+  /** The result that the worker reported when it acknowledged the job. */
+  result: Result | undefined;
+  /** The JSON text of `result`, which keeps every digit of large integers. It is empty if there is no value. */
+  resultJson: string;
+  /** When the current lease expires. It is set only while the job is active. */
+  leaseExpiresAt: Date | undefined;
+  /** When the job is due to run, which is either its scheduled time or the time of its next retry. */
+  scheduledAt: Date | undefined;
+  /** When the job expires if no worker has fetched it by then. */
+  expireAt: Date | undefined;
+  /** The ID of the job's parent, if it has one. */
+  parentId: string;
+  /** When the job was enqueued. */
+  createdAt: Date | undefined;
+  /** When the job's latest attempt started. */
+  startedAt: Date | undefined;
+  /** When the job was completed. */
+  completedAt: Date | undefined;
+  /** When the job last failed or moved to the `dead` state. */
+  failedAt: Date | undefined;
+  /** The errors from the job's failed attempts, oldest first. Corvo keeps up to the last 100. */
+  errors: JobError[];
+  /** The limits, current iteration and cost of an agent job. This field is not set for other jobs. */
+  agent: AgentPosition | undefined;
+  /** The reason for the first hold in `holds`. It is empty unless the job is held. */
+  holdReason: string;
+  /** The fencing token of the current lease, or 0 if the job is not leased. */
+  fence: number;
+  /** When the job was cancelled. */
+  cancelledAt: Date | undefined;
+  /**
+   * The note from the reviewer who last rejected the job or sent it back for revision. For an agent job, the
+   * note is cleared when the next iteration starts.
+   */
+  revisionNote: string;
+  /** How many times reviewers have sent the job back for revision. */
+  revisions: number;
+  /** The total cost that workers have reported for the job, in US dollars. */
+  costUsd: number;
+  /**
+   * How many times workers have released the job back to its queue, for example to snooze it. Releases do not
+   * count as attempts.
+   */
+  releases: number;
+  /** The reason that a worker gave when it last released or cancelled the job. */
+  releaseReason: string;
+  /** The ID of the chain that the job belongs to, if any. */
+  chainId: string;
+  /** The job's position in its chain, starting at 0. The `on_exit` job has -1, and the `on_failure` job has -2. */
+  chainStep: number | undefined;
+  /** The job's dependencies that have not been completed. The job cannot run until this list is empty. */
+  waitingFor: Dependency[];
+  /** The ID of the batch that the job belongs to, if any. */
+  batchId: string;
+  /** The ID of the schedule that created the job, if any. */
+  scheduleId: string;
+  /** The time of the scheduled run that created the job. */
+  scheduleSlotAt: Date | undefined;
+  /** The URL that receives a POST request when the job is completed, dead or cancelled. */
+  callbackUrl: string;
+  /** The `caller_id` of whoever enqueued the job, if they asked Corvo to record it. The server has verified it. */
+  creator: string;
+  /** Links to the files that the job produced. The list is empty until the job has finished. */
+  artifacts: Artifact[];
+  /** The job's limits, group and sequence, if it has any. */
+  flow: Flow | undefined;
+  /** The longest time in milliseconds that one attempt may run, or 0 for no limit. */
+  timeLimitMs: number;
+  /** The number of steps that the job has recorded. */
+  stepCount: number;
+  /** The name of the parent's step that enqueued this job and receives its result, if there is one. */
+  parentStep: string;
+  /**
+   * The step at which the workflow has been waiting longest. It is set only while the job waits without a
+   * worker.
+   */
+  awaited: AwaitedStep | undefined;
+  /**
+   * The job's holds, newest first, except that a question comes last. A finished job keeps the holds that still
+   * need a reviewer's approval, so that they apply again if you retry the job.
+   */
+  holds: HoldInfo[];
+  /** The job's idempotency key, if it has one. */
+  idempotencyKey: string;
+  /** If the job is a batch's callback, that batch and its job counts. */
+  callbackOf: JobBatch | undefined;
+  /** Why the result of this completed job could not be stored, if it has none for that reason. */
+  resultError: string;
+  /** Who or what has cancelled the job, if it is cancelled or is rolling back for that reason. */
+  cancelCause: CancelCause;
+  /**
+   * The state that a workflow will have once its functions, children and undos have ended. It is set only from
+   * the moment that the workflow has begun to end.
+   */
+  ending: JobState;
+  /** How many undos the workflow has, including those that its completed children have handed over. */
+  undoCount: number;
+  /** How many of those undos have completed or were skipped. */
+  undoneCount: number;
+  /** The name of the irreversible step, in this job or a descendant, that keeps the workflow from rolling back. */
+  pointOfNoReturn: string;
+  /** The step that this job reverses, if it is an undo job. */
+  undoing: Undoing | undefined;
+  /** The ID of the job that a retry with `as_new` has enqueued in place of this one. */
+  retriedAs: string;
+}
+
+/** The error from one failed attempt. */
+export interface JobError {
+  /** The position of this error among all of the job's errors, starting at 1. */
+  id: number;
+  /** The ID of the job. */
+  jobId: string;
+  /** The number of the attempt that failed. */
+  attempt: number;
+  /** The error message. */
+  error: string;
+  /** The error's stack trace, if the worker sent one. */
+  backtrace: string;
+  /** When the attempt failed. */
+  at: Date | undefined;
+  /** The ID of the worker that ran the attempt, if known. */
+  workerId: string;
+  /** When the attempt started. It is not set if the job was not running when it failed. */
+  startedAt: Date | undefined;
+  /** The version of the application that ran the attempt, if its worker reported one. */
+  workerVersion: string;
+  /** What has caused the failure. */
+  kind: FailureKind;
+}
+
+/** The limits of an agent job, and how much of them the job has used. */
+export interface AgentPosition {
+  /**
+   * The maximum number of iterations. When the job reaches this limit, it is held until a person approves it.
+   * The default, 0, means no limit.
+   */
+  maxIterations: number;
+  /**
+   * The maximum total cost in US dollars. When the job exceeds this limit, it is held until a person approves
+   * it. The default, 0, means no limit.
+   */
+  maxCostUsd: number;
+  /**
+   * How long one iteration may run after it was fetched, for example `90s` or `2m`. It works like the job's
+   * `time_limit_ms`. By default there is no time limit.
+   */
+  iterationTimeout: string;
+  /** The number of the agent job's current iteration, starting at 1. It is not set for other jobs. */
+  iteration: number;
+  /** The job's total cost so far, in US dollars. */
+  totalCostUsd: number;
+}
+
+/** A job that another job depends on. */
+export interface Dependency {
+  /** The ID of the dependency. */
+  jobId: string;
+  /**
+   * The dependency's state, for example `active`. It is `missing` if the dependency does not exist or has been
+   * deleted.
+   */
+  state: JobState | "missing";
+  /**
+   * True if the dependency has been completed. Once a dependency is met, it stays met even if that job is later
+   * retried or deleted.
+   */
+  met: boolean;
+  /** A human-readable explanation of why the dependency is not met, and what you can do about it. */
+  reason: string;
+}
+
+/** A link to a file that a job produced. */
+export interface Artifact {
+  /** The file's name, as chosen by the worker. */
+  name: string;
+  /**
+   * The URL of the file, or a `data:` URL that contains the file. Corvo stores the URL but never checks or
+   * downloads it.
+   */
+  url: string;
+}
+
+/**
+ * Controls when a job may start, based on keys that you choose, such as a customer or an order. A job can use
+ * limits, a group and a sequence together. While it waits for a limit or for its sequence, the job is `pending`
+ * and uses no attempt.
+ */
+export interface Flow {
+  /**
+   * The limits that must have free capacity before the job starts. A job can use up to 4 limits, and each limit
+   * only once. Create the limits with `limits.put` first.
+   */
+  limits: LimitUse[];
+  /**
+   * The group that the job belongs to, such as a customer's ID. The groups of a queue share its workers fairly,
+   * so one group's backlog does not delay the other groups.
+   */
+  group: string;
+  /**
+   * Orders the job behind the earlier jobs of its queue that have the same sequence key, or merges it into the
+   * latest of those jobs.
+   */
+  sequence: Sequence | undefined;
+}
+
+/**
+ * A limit that applies to a job, and how many units of it the job uses. A key, such as a customer's ID, lets you
+ * apply the limit to each customer separately.
+ */
+export interface LimitUse {
+  /** The name of the limit. */
+  name: string;
+  /**
+   * The key that the job counts against, such as a customer's ID. The limit applies to each key separately. Omit
+   * the key for a limit that all jobs share.
+   */
+  key: string;
+  /** How many units of the limit the job uses, from 1 to 1,000,000,000. The default is 1. */
+  cost: number | undefined;
+}
+
+/**
+ * Runs the jobs of a queue that have the same key one at a time, in the order in which they were enqueued. Later
+ * jobs wait even while the first job is scheduled, retrying or held.
+ */
+export interface Sequence {
+  /** The key that identifies the sequence within its queue, such as an invoice's ID. */
+  key: string;
+  /** What the new job does to the sequence's latest job. The default is `append`. */
+  mode: SequenceMode;
+  /**
+   * The longest time in milliseconds for which newer requests can postpone a job, counted from its creation. It
+   * applies only to the mode `replace`. The default is no maximum.
+   */
+  maxDelayMs: number;
+  /**
+   * The most items that one job collects, from 2 to 1,000. The mode `collect` requires it, and other modes
+   * reject it.
+   */
+  size: number;
+  /**
+   * Holds the job when it has failed permanently, so that later jobs wait until you approve, reject, cancel or
+   * delete it. By default, the job becomes dead and the sequence continues.
+   */
+  holdOnFailure: boolean;
+}
+
+/** A step at which a workflow is waiting. */
+export interface AwaitedStep {
+  /** The step's full name. */
+  name: string;
+  /** What the step is waiting for. */
+  waitingFor: WaitKind;
+}
+
+/**
+ * A reason why a job is in the state `held`, in which no worker can fetch it. A job can have several holds, and
+ * runs when all of them have ended.
+ */
+export interface HoldInfo {
+  /**
+   * The hold's ID, which starts with `hold_`. Pass it when you approve or reject the hold. A hold never changes:
+   * if the job is revised, runs again after it has finished, or asks another question, the job gets a hold with
+   * a new ID.
+   */
+  id: string;
+  /** What has put the job on hold. */
+  kind: HoldKind;
+  /** The question, or the reason for the hold. It can be empty. */
+  reason: string;
+  /** The name of the step, for the kinds `question` and `reservation`. */
+  step: string;
+  /** The name of the approval policy, for the kind `policy`. */
+  policy: string;
+  /**
+   * How many US dollars the step wants to set aside for its cost. Approving the hold allows this amount. It is
+   * set only if `kind` is `reservation`.
+   */
+  amountUsd: number;
+  /** When the hold began. */
+  createdAt: Date | undefined;
+}
+
+/** The batch that contains a job, or that enqueued it as a callback. */
+export interface JobBatch {
+  /** The ID of the batch. */
+  id: string;
+  /** How the batch's jobs ended. This field is set only for the batch's callback job. */
+  counts: BatchCounts | undefined;
+}
+
+/** The number of a batch's jobs with each outcome, counted when the batch completed. */
+export interface BatchCounts {
+  /** The number of jobs in the batch. */
+  total: number;
+  /** The number of jobs that completed. */
+  succeeded: number;
+  /** The number of jobs that are dead. */
+  failed: number;
+  /** The number of jobs that were cancelled. */
+  cancelled: number;
+  /** The number of jobs that were deleted before they finished. */
+  deleted: number;
+}
+
+/** The step that an undo job reverses. */
+export interface Undoing<Result = unknown> {
+  /** The ID of the job that is rolling back. */
+  jobId: string;
+  /** The step's full name. */
+  name: string;
+  /** The idempotency key with which the step's function ran. */
+  key: string;
+  /** False if the step failed or was interrupted, in which case its action may or may not have happened. */
+  completed: boolean;
+  /** The step's result, if it completed. */
+  result: Result | undefined;
+  /** The JSON text of `result`, which keeps every digit of large integers. It is empty if there is no value. */
+  resultJson: string;
+}
+
 /** The result of `retry`. */
 export interface RetryJobResult {
   /**
@@ -1346,24 +1713,6 @@ export interface Dependencies {
   dependents: string[];
 }
 
-/** A job that another job depends on. */
-export interface Dependency {
-  /** The ID of the dependency. */
-  jobId: string;
-  /**
-   * The dependency's state, for example `active`. It is `missing` if the dependency does not exist or has been
-   * deleted.
-   */
-  state: JobState | "missing";
-  /**
-   * True if the dependency has been completed. Once a dependency is met, it stays met even if that job is later
-   * retried or deleted.
-   */
-  met: boolean;
-  /** A human-readable explanation of why the dependency is not met, and what you can do about it. */
-  reason: string;
-}
-
 /**
  * A job's children and their outcomes. `total` is always the sum of `pending`, `succeeded`, `failed`,
  * `cancelled` and `deleted`. The counts cover all queues, so they are 0 if your API key is limited to certain
@@ -1468,130 +1817,6 @@ export interface FoundJob {
    * equals `undoCount`.
    */
   undoneCount: number;
-}
-
-/** The limits of an agent job, and how much of them the job has used. */
-export interface AgentPosition {
-  /**
-   * The maximum number of iterations. When the job reaches this limit, it is held until a person approves it.
-   * The default, 0, means no limit.
-   */
-  maxIterations: number;
-  /**
-   * The maximum total cost in US dollars. When the job exceeds this limit, it is held until a person approves
-   * it. The default, 0, means no limit.
-   */
-  maxCostUsd: number;
-  /**
-   * How long one iteration may run after it was fetched, for example `90s` or `2m`. It works like the job's
-   * `time_limit_ms`. By default there is no time limit.
-   */
-  iterationTimeout: string;
-  /** The number of the agent job's current iteration, starting at 1. It is not set for other jobs. */
-  iteration: number;
-  /** The job's total cost so far, in US dollars. */
-  totalCostUsd: number;
-}
-
-/**
- * Controls when a job may start, based on keys that you choose, such as a customer or an order. A job can use
- * limits, a group and a sequence together. While it waits for a limit or for its sequence, the job is `pending`
- * and uses no attempt.
- */
-export interface Flow {
-  /**
-   * The limits that must have free capacity before the job starts. A job can use up to 4 limits, and each limit
-   * only once. Create the limits with `limits.put` first.
-   */
-  limits: LimitUse[];
-  /**
-   * The group that the job belongs to, such as a customer's ID. The groups of a queue share its workers fairly,
-   * so one group's backlog does not delay the other groups.
-   */
-  group: string;
-  /**
-   * Orders the job behind the earlier jobs of its queue that have the same sequence key, or merges it into the
-   * latest of those jobs.
-   */
-  sequence: Sequence | undefined;
-}
-
-/**
- * A limit that applies to a job, and how many units of it the job uses. A key, such as a customer's ID, lets you
- * apply the limit to each customer separately.
- */
-export interface LimitUse {
-  /** The name of the limit. */
-  name: string;
-  /**
-   * The key that the job counts against, such as a customer's ID. The limit applies to each key separately. Omit
-   * the key for a limit that all jobs share.
-   */
-  key: string;
-  /** How many units of the limit the job uses, from 1 to 1,000,000,000. The default is 1. */
-  cost: number | undefined;
-}
-
-/**
- * Runs the jobs of a queue that have the same key one at a time, in the order in which they were enqueued. Later
- * jobs wait even while the first job is scheduled, retrying or held.
- */
-export interface Sequence {
-  /** The key that identifies the sequence within its queue, such as an invoice's ID. */
-  key: string;
-  /** What the new job does to the sequence's latest job. The default is `append`. */
-  mode: SequenceMode;
-  /**
-   * The longest time in milliseconds for which newer requests can postpone a job, counted from its creation. It
-   * applies only to the mode `replace`. The default is no maximum.
-   */
-  maxDelayMs: number;
-  /**
-   * The most items that one job collects, from 2 to 1,000. The mode `collect` requires it, and other modes
-   * reject it.
-   */
-  size: number;
-  /**
-   * Holds the job when it has failed permanently, so that later jobs wait until you approve, reject, cancel or
-   * delete it. By default, the job becomes dead and the sequence continues.
-   */
-  holdOnFailure: boolean;
-}
-
-/**
- * A reason why a job is in the state `held`, in which no worker can fetch it. A job can have several holds, and
- * runs when all of them have ended.
- */
-export interface HoldInfo {
-  /**
-   * The hold's ID, which starts with `hold_`. Pass it when you approve or reject the hold. A hold never changes:
-   * if the job is revised, runs again after it has finished, or asks another question, the job gets a hold with
-   * a new ID.
-   */
-  id: string;
-  /** What has put the job on hold. */
-  kind: HoldKind;
-  /** The question, or the reason for the hold. It can be empty. */
-  reason: string;
-  /** The name of the step, for the kinds `question` and `reservation`. */
-  step: string;
-  /** The name of the approval policy, for the kind `policy`. */
-  policy: string;
-  /**
-   * How many US dollars the step wants to set aside for its cost. Approving the hold allows this amount. It is
-   * set only if `kind` is `reservation`.
-   */
-  amountUsd: number;
-  /** When the hold began. */
-  createdAt: Date | undefined;
-}
-
-/** A step at which a workflow is waiting. */
-export interface AwaitedStep {
-  /** The step's full name. */
-  name: string;
-  /** What the step is waiting for. */
-  waitingFor: WaitKind;
 }
 
 /**
@@ -2440,233 +2665,6 @@ export interface Restored {
   warnings: string[];
 }
 
-/** A link to a file that a job produced. */
-export interface Artifact {
-  /** The file's name, as chosen by the worker. */
-  name: string;
-  /**
-   * The URL of the file, or a `data:` URL that contains the file. Corvo stores the URL but never checks or
-   * downloads it.
-   */
-  url: string;
-}
-
-/** The step that an undo job reverses. */
-export interface Undoing<Result = unknown> {
-  /** The ID of the job that is rolling back. */
-  jobId: string;
-  /** The step's full name. */
-  name: string;
-  /** The idempotency key with which the step's function ran. */
-  key: string;
-  /** False if the step failed or was interrupted, in which case its action may or may not have happened. */
-  completed: boolean;
-  /** The step's result, if it completed. */
-  result: Result | undefined;
-  /** The JSON text of `result`, which keeps every digit of large integers. It is empty if there is no value. */
-  resultJson: string;
-}
-
-/** The batch that contains a job, or that enqueued it as a callback. */
-export interface JobBatch {
-  /** The ID of the batch. */
-  id: string;
-  /** How the batch's jobs ended. This field is set only for the batch's callback job. */
-  counts: BatchCounts | undefined;
-}
-
-/** The number of a batch's jobs with each outcome, counted when the batch completed. */
-export interface BatchCounts {
-  /** The number of jobs in the batch. */
-  total: number;
-  /** The number of jobs that completed. */
-  succeeded: number;
-  /** The number of jobs that are dead. */
-  failed: number;
-  /** The number of jobs that were cancelled. */
-  cancelled: number;
-  /** The number of jobs that were deleted before they finished. */
-  deleted: number;
-}
-
-/** A job with all its details. */
-export interface JobInfo<Result = unknown> {
-  /** The job's ID, which starts with `job_`. */
-  id: string;
-  /** The queue that the job belongs to. */
-  queue: string;
-  /** The job's current state. */
-  state: JobState;
-  /** The job's payload, exactly as the producer sent it. */
-  payload: unknown;
-  /** The JSON text of `payload`, which keeps every digit of large integers. It is empty if there is no value. */
-  payloadJson: string;
-  /** The job's priority. */
-  priority: Priority;
-  /** The number of attempts that the job has used so far. Each fetch counts as one attempt. */
-  attempt: number;
-  /** The maximum number of attempts, including the first attempt. */
-  maxAttempts: number;
-  /** How the delay between attempts grows, for example `exponential` or `fixed`. */
-  backoff: JobBackoff;
-  /** The delay before the first retry in milliseconds, from which later delays are calculated. */
-  backoffBaseMs: number;
-  /** The longest delay between two attempts in milliseconds, or 0 for no limit. */
-  backoffMaxMs: number;
-  /** The job's unique key, if it has one. */
-  uniqueKey: string;
-  /** The ID of the worker that is running the job, or that was running it when it was cancelled. */
-  workerId: string;
-  /** The host name of the worker that is running the job. */
-  hostname: string;
-  /** The job's tags, if it has any. */
-  tags: Record<string, unknown>;
-  /** The JSON text of `tags`, which keeps every digit of large integers. It is empty if there is no value. */
-  tagsJson: string;
-  /** The progress that the worker most recently reported. */
-  progress: unknown;
-  /** The JSON text of `progress`, which keeps every digit of large integers. It is empty if there is no value. */
-  progressJson: string;
-  /**
-   * The job's most recent checkpoint, if it has one. A worker can use the checkpoint to resume where an earlier
-   * attempt stopped.
-   */
-  checkpoint: unknown;
-  /** The JSON text of `checkpoint`, which keeps every digit of large integers. It is empty if there is no value. */
-  checkpointJson: string;
-  /** The result that the worker reported when it acknowledged the job. */
-  result: Result | undefined;
-  /** The JSON text of `result`, which keeps every digit of large integers. It is empty if there is no value. */
-  resultJson: string;
-  /** When the current lease expires. It is set only while the job is active. */
-  leaseExpiresAt: Date | undefined;
-  /** When the job is due to run, which is either its scheduled time or the time of its next retry. */
-  scheduledAt: Date | undefined;
-  /** When the job expires if no worker has fetched it by then. */
-  expireAt: Date | undefined;
-  /** The ID of the job's parent, if it has one. */
-  parentId: string;
-  /** When the job was enqueued. */
-  createdAt: Date | undefined;
-  /** When the job's latest attempt started. */
-  startedAt: Date | undefined;
-  /** When the job was completed. */
-  completedAt: Date | undefined;
-  /** When the job last failed or moved to the `dead` state. */
-  failedAt: Date | undefined;
-  /** The errors from the job's failed attempts, oldest first. Corvo keeps up to the last 100. */
-  errors: JobError[];
-  /** The limits, current iteration and cost of an agent job. This field is not set for other jobs. */
-  agent: AgentPosition | undefined;
-  /** The reason for the first hold in `holds`. It is empty unless the job is held. */
-  holdReason: string;
-  /** The fencing token of the current lease, or 0 if the job is not leased. */
-  fence: number;
-  /** When the job was cancelled. */
-  cancelledAt: Date | undefined;
-  /**
-   * The note from the reviewer who last rejected the job or sent it back for revision. For an agent job, the
-   * note is cleared when the next iteration starts.
-   */
-  revisionNote: string;
-  /** How many times reviewers have sent the job back for revision. */
-  revisions: number;
-  /** The total cost that workers have reported for the job, in US dollars. */
-  costUsd: number;
-  /**
-   * How many times workers have released the job back to its queue, for example to snooze it. Releases do not
-   * count as attempts.
-   */
-  releases: number;
-  /** The reason that a worker gave when it last released or cancelled the job. */
-  releaseReason: string;
-  /** The ID of the chain that the job belongs to, if any. */
-  chainId: string;
-  /** The job's position in its chain, starting at 0. The `on_exit` job has -1, and the `on_failure` job has -2. */
-  chainStep: number | undefined;
-  /** The job's dependencies that have not been completed. The job cannot run until this list is empty. */
-  waitingFor: Dependency[];
-  /** The ID of the batch that the job belongs to, if any. */
-  batchId: string;
-  /** The ID of the schedule that created the job, if any. */
-  scheduleId: string;
-  /** The time of the scheduled run that created the job. */
-  scheduleSlotAt: Date | undefined;
-  /** The URL that receives a POST request when the job is completed, dead or cancelled. */
-  callbackUrl: string;
-  /** The `caller_id` of whoever enqueued the job, if they asked Corvo to record it. The server has verified it. */
-  creator: string;
-  /** Links to the files that the job produced. The list is empty until the job has finished. */
-  artifacts: Artifact[];
-  /** The job's limits, group and sequence, if it has any. */
-  flow: Flow | undefined;
-  /** The longest time in milliseconds that one attempt may run, or 0 for no limit. */
-  timeLimitMs: number;
-  /** The number of steps that the job has recorded. */
-  stepCount: number;
-  /** The name of the parent's step that enqueued this job and receives its result, if there is one. */
-  parentStep: string;
-  /**
-   * The step at which the workflow has been waiting longest. It is set only while the job waits without a
-   * worker.
-   */
-  awaited: AwaitedStep | undefined;
-  /**
-   * The job's holds, newest first, except that a question comes last. A finished job keeps the holds that still
-   * need a reviewer's approval, so that they apply again if you retry the job.
-   */
-  holds: HoldInfo[];
-  /** The job's idempotency key, if it has one. */
-  idempotencyKey: string;
-  /** If the job is a batch's callback, that batch and its job counts. */
-  callbackOf: JobBatch | undefined;
-  /** Why the result of this completed job could not be stored, if it has none for that reason. */
-  resultError: string;
-  /** Who or what has cancelled the job, if it is cancelled or is rolling back for that reason. */
-  cancelCause: CancelCause;
-  /**
-   * The state that a workflow will have once its functions, children and undos have ended. It is set only from
-   * the moment that the workflow has begun to end.
-   */
-  ending: JobState;
-  /** How many undos the workflow has, including those that its completed children have handed over. */
-  undoCount: number;
-  /** How many of those undos have completed or were skipped. */
-  undoneCount: number;
-  /** The name of the irreversible step, in this job or a descendant, that keeps the workflow from rolling back. */
-  pointOfNoReturn: string;
-  /** The step that this job reverses, if it is an undo job. */
-  undoing: Undoing | undefined;
-  /** The ID of the job that a retry with `as_new` has enqueued in place of this one. */
-  retriedAs: string;
-}
-
-/** The error from one failed attempt. */
-export interface JobError {
-  /** The position of this error among all of the job's errors, starting at 1. */
-  id: number;
-  /** The ID of the job. */
-  jobId: string;
-  /** The number of the attempt that failed. */
-  attempt: number;
-  /** The error message. */
-  error: string;
-  /** The error's stack trace, if the worker sent one. */
-  backtrace: string;
-  /** When the attempt failed. */
-  at: Date | undefined;
-  /** The ID of the worker that ran the attempt, if known. */
-  workerId: string;
-  /** When the attempt started. It is not set if the job was not running when it failed. */
-  startedAt: Date | undefined;
-  /** The version of the application that ran the attempt, if its worker reported one. */
-  workerVersion: string;
-  /** What has caused the failure. */
-  kind: FailureKind;
-  /** The name of the error's class, if the worker sent one. Django's workers do. */
-  errorType: string;
-}
-
 /** A page of search results. */
 export interface FoundJobs {
   /** The matching jobs, in the requested order. */
@@ -2787,6 +2785,16 @@ export interface DestroyQueuesOptions extends ChangeOptions {
   confirm?: string;
 }
 
+/** The options of `client.findJob`. */
+export interface JobKey extends CallOptions {
+  /** The idempotency key with which the job was enqueued. */
+  idempotencyKey?: string;
+  /** The queue in which the job was enqueued, even if it has been moved since. It is required with `uniqueKey`. */
+  queue?: string;
+  /** The unique key with which the job was enqueued. */
+  uniqueKey?: string;
+}
+
 /** The options of `client.retry`. */
 export interface RetryJobOptions extends ChangeOptions {
   /**
@@ -2856,8 +2864,8 @@ export interface ApproveJobOptions extends ChangeOptions {
   /**
    * The ID of the hold or question that you are deciding on. The request fails with `STALE_HOLD` if the job no
    * longer has that hold. This field is required to answer a question that one of the job's steps has asked, or
-   * to let a step reserve more money than is available. It is also required if you identify the job by its key.
-   * In other cases, the default is the first of the job's `holds`.
+   * to let a step reserve more money than is available. In other cases, the default is the first of the job's
+   * `holds`.
    */
   holdId?: string;
 }
@@ -2869,8 +2877,7 @@ export interface RejectJobOptions extends ChangeOptions {
   /**
    * The ID of the hold or question that you are deciding on. The request fails with `STALE_HOLD` if the job no
    * longer has that hold. This field is required to say no to a question that one of the job's steps has asked.
-   * It is also required if you identify the job by its key. In other cases, the default is the first of the
-   * job's `holds`.
+   * In other cases, the default is the first of the job's `holds`.
    */
   holdId?: string;
 }

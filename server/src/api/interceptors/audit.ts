@@ -31,7 +31,7 @@ export const audit =
     const named = guard.directory.identityOf(keyHash);
     const mayBeKey = keyHash !== "" && (named === undefined || !sees(caller, named));
     const place = mayBeKey ? withoutUrl(call) : call;
-    let subject = mayBeKey ? "" : subjectOf(request.method, request.message);
+    const subject = mayBeKey ? "" : subjectOf(request.method, request.message);
     const recorded = recordedAs(call);
     const hasChanged = watchChanges(call);
     let status = successStatusOf(request.method);
@@ -41,7 +41,6 @@ export const audit =
       const response = await next(request);
       isRoutine = !response.stream && repeatsDeclaration(response.message);
       decision = (response.message as { decision?: string }).decision;
-      subject = (response.message as { resolvedJobId?: string }).resolvedJobId || subject;
       return response;
     } catch (thrown) {
       status = restStatusOf(thrown);

@@ -23,8 +23,6 @@ export const tokenSignals: Interceptor = (next) => (request) => {
   if (!isMessage(message, SignalJobRequestSchema)) return next(request);
   const who = principalOf(callIn(request.contextValues));
   if (who?.token === undefined) return next(request);
-  if (message.queue !== "" || message.uniqueKey !== "")
-    throw forbidden('A job token cannot find a job by its unique key. Send "job_id" instead.');
   checkTokenJob(who, message.jobId);
   if (!who.token.signals.includes(message.name))
     throw forbidden(

@@ -1,16 +1,25 @@
-// Looks up jobs by ID, both unfinished jobs in memory and finished jobs in the archive. RPCs that change a job go
+// Looks up jobs by ID or by key, both unfinished jobs in memory and finished jobs in the archive. RPCs that change a job go
 // directly to the engine, so they have no handlers in this file.
 
 import { copiedOptions, type JobRecord, readOptions } from "@corvo/engine";
-import { type Job, JobErrorSchema, JobSchema, type JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
+import {
+  type FindJobRequest,
+  type Job,
+  JobErrorSchema,
+  JobSchema,
+  type JobService,
+  JobState,
+} from "@corvo/gen/corvo/v1/job_pb.js";
 import { type JobSummary, JobSummarySchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { errorCause, errorWords, firstLine, limits, toMessage } from "@corvo/protocol";
+import { errorCause, errorWords, firstLine, isRefusal, limits, quoted, toMessage } from "@corvo/protocol";
 import { type Call, RpcError, rejected } from "@corvo/transport";
 import { artifactsOf } from "../../features/artifacts/stored-outcome.js";
-import { findWholeJob, isDataLost, jobNotFound, resolveJobId, warnOfDamage } from "../../rpc/find-job.js";
+import { readsOf } from "../../rpc/context.js";
+import { findWholeJob, isDataLost, jobNotFound, warnOfDamage } from "../../rpc/find-job.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
+import { toRpcError } from "../../util/messages.js";
 import { longRead } from "../interceptors/read-turns.js";
 import { dependencies } from "./dependencies.js";
 import type { ServiceDeps } from "./deps.js";
@@ -22,11 +31,28 @@ export const jobService = (deps: ServiceDeps): Handlers<typeof JobService> => ({
     if (!record) throw jobNotFound(jobId);
     return { job: await fullJob(deps, call, record) };
   },
+  async findJob(request, context) {
+    const call = callOf(context);
+    const id = readsOf(deps, call).jobIdOfKey(keyOf(request));
+    if (isRefusal(id)) throw toRpcError(id);
+    const record = await findWholeJob(deps, call, id);
+    if (record) return { job: await fullJob(deps, call, record) };
+    const message = `No job was found for the key ${quoted(request.idempotencyKey || request.uniqueKey)}. Corvo remembers the key of a finished job only for a limited time, so search for an older job.`;
+    throw rejected("NOT_FOUND", message, { field: request.idempotencyKey ? "idempotency_key" : "unique_key" });
+  },
   async bulkGetJobs({ jobIds }, context) {
     const call = callOf(context);
     return warnOfDamage(call, await longRead(deps, call, () => jobsWithIds(deps, call, jobIds)));
   },
 });
+
+function keyOf({ idempotencyKey, queue, uniqueKey }: FindJobRequest) {
+  if (idempotencyKey && !queue && !uniqueKey) return { idempotencyKey };
+  if (!idempotencyKey && queue && uniqueKey) return { queue, uniqueKey };
+  const message = 'Identify the job either by "idempotency_key" alone, or by both "queue" and "unique_key".';
+  const missing = uniqueKey ? "queue" : queue ? "unique_key" : "idempotency_key";
+  throw rejected("INVALID_VALUE", message, { field: idempotencyKey ? (queue ? "queue" : "unique_key") : missing });
+}
 
 async function jobsWithIds(deps: ServiceDeps, call: Call, jobIds: readonly string[]) {
   const jobs: Job[] = [];
@@ -34,7 +60,7 @@ async function jobsWithIds(deps: ServiceDeps, call: Call, jobIds: readonly strin
   let bytes = 0;
   for (const id of jobIds) {
     try {
-      const record = await findWholeJob(deps, call, await resolveJobId(deps, call, id));
+      const record = await findWholeJob(deps, call, id);
       if (record === undefined) continue;
       bytes += textBytes(record);
       if (bytes > limits.messageBytesMax)

@@ -5,13 +5,13 @@
 import { create } from "@bufbuild/protobuf";
 import type { FinalOutput, JobOutput, Reads } from "@corvo/engine";
 import { type OutputEntry, OutputEntrySchema, OutputKind } from "@corvo/gen/corvo/v1/output_pb.js";
-import { isJobKey, parseJobId, timestamp } from "@corvo/protocol";
+import { parseJobId, timestamp } from "@corvo/protocol";
 import { type RpcError, rejected } from "@corvo/transport";
 import { checkTokenJob, entryForToken } from "../../auth/job-tokens.js";
 import type { Principal } from "../../auth/principal.js";
 import { callerFrom } from "../../rpc/context.js";
 import type { RpcDeps } from "../../rpc/deps.js";
-import { jobNotFound, needsJobId, readFinished } from "../../rpc/find-job.js";
+import { jobNotFound, readFinished } from "../../rpc/find-job.js";
 
 const keepaliveMs = 15_000;
 
@@ -47,7 +47,6 @@ export class OutputReader {
     private readonly signal: AbortSignal,
   ) {
     checkTokenJob(caller.principal, query.jobId);
-    if (isJobKey(query.jobId.replace(/%3A/i, ":"))) throw needsJobId("The output stream");
     const id = parseJobId(query.jobId);
     if (id === undefined) throw jobNotFound(query.jobId.slice(0, 64));
     this.id = id;

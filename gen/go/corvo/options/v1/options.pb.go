@@ -540,9 +540,7 @@ type FieldRules struct {
 	NotEmpty bool `protobuf:"varint,29,opt,name=not_empty,json=notEmpty,proto3" json:"not_empty,omitempty"`
 	// For a request's list that takes precedence over other fields: their names. JSON cannot combine them with `[]`,
 	// because they would then apply instead of the list.
-	Overrides []string `protobuf:"bytes,31,rep,name=overrides,proto3" json:"overrides,omitempty"`
-	// For a request's `job_id`: the field also accepts a job's key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
-	AcceptsKey    bool `protobuf:"varint,46,opt,name=accepts_key,json=acceptsKey,proto3" json:"accepts_key,omitempty"`
+	Overrides     []string `protobuf:"bytes,31,rep,name=overrides,proto3" json:"overrides,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -806,13 +804,6 @@ func (x *FieldRules) GetOverrides() []string {
 		return x.Overrides
 	}
 	return nil
-}
-
-func (x *FieldRules) GetAcceptsKey() bool {
-	if x != nil {
-		return x.AcceptsKey
-	}
-	return false
 }
 
 // Options of one method. Except for the rules on unknown fields, they affect only REST.
@@ -1842,7 +1833,7 @@ var File_corvo_options_v1_options_proto protoreflect.FileDescriptor
 
 const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\n" +
-	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\xbe\b\n" +
+	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\x9d\b\n" +
 	"\n" +
 	"FieldRules\x12\x1b\n" +
 	"\tjson_text\x18\x01 \x01(\bR\bjsonText\x12\x1b\n" +
@@ -1884,9 +1875,7 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"ignoreCase\x12$\n" +
 	"\x0erest_max_items\x18\x1c \x01(\rR\frestMaxItems\x12\x1b\n" +
 	"\tnot_empty\x18\x1d \x01(\bR\bnotEmpty\x12\x1c\n" +
-	"\toverrides\x18\x1f \x03(\tR\toverrides\x12\x1f\n" +
-	"\vaccepts_key\x18. \x01(\bR\n" +
-	"acceptsKeyB\x06\n" +
+	"\toverrides\x18\x1f \x03(\tR\toverridesB\x06\n" +
 	"\x04_minB\x06\n" +
 	"\x04_maxB\b\n" +
 	"\x06_above\"\xde\x03\n" +

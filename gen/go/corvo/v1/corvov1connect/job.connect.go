@@ -37,6 +37,8 @@ const (
 const (
 	// JobServiceGetJobProcedure is the fully-qualified name of the JobService's GetJob RPC.
 	JobServiceGetJobProcedure = "/corvo.v1.JobService/GetJob"
+	// JobServiceFindJobProcedure is the fully-qualified name of the JobService's FindJob RPC.
+	JobServiceFindJobProcedure = "/corvo.v1.JobService/FindJob"
 	// JobServiceBulkGetJobsProcedure is the fully-qualified name of the JobService's BulkGetJobs RPC.
 	JobServiceBulkGetJobsProcedure = "/corvo.v1.JobService/BulkGetJobs"
 	// JobServiceRetryJobProcedure is the fully-qualified name of the JobService's RetryJob RPC.
@@ -64,6 +66,10 @@ const (
 type JobServiceClient interface {
 	// Returns a job with all its details.
 	GetJob(context.Context, *connect.Request[v1.GetJobRequest]) (*connect.Response[v1.GetJobResponse], error)
+	// Returns the job that holds a key, or else the job that held it last. Pass either `idempotency_key`, or `queue` and
+	// `unique_key`. The request fails with `NOT_FOUND` if there is no such job. A released key is remembered for at most
+	// a day if its job has completed, and for at most a week otherwise.
+	FindJob(context.Context, *connect.Request[v1.FindJobRequest]) (*connect.Response[v1.FindJobResponse], error)
 	// Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
 	// MiB, the request fails with `TOO_LARGE`.
 	BulkGetJobs(context.Context, *connect.Request[v1.BulkGetJobsRequest]) (*connect.Response[v1.BulkGetJobsResponse], error)
@@ -119,6 +125,13 @@ func NewJobServiceClient(httpClient connect.HTTPClient, baseURL string, opts ...
 			httpClient,
 			baseURL+JobServiceGetJobProcedure,
 			connect.WithSchema(jobServiceMethods.ByName("GetJob")),
+			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+			connect.WithClientOptions(opts...),
+		),
+		findJob: connect.NewClient[v1.FindJobRequest, v1.FindJobResponse](
+			httpClient,
+			baseURL+JobServiceFindJobProcedure,
+			connect.WithSchema(jobServiceMethods.ByName("FindJob")),
 			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
 			connect.WithClientOptions(opts...),
 		),
@@ -189,6 +202,7 @@ func NewJobServiceClient(httpClient connect.HTTPClient, baseURL string, opts ...
 // jobServiceClient implements JobServiceClient.
 type jobServiceClient struct {
 	getJob            *connect.Client[v1.GetJobRequest, v1.GetJobResponse]
+	findJob           *connect.Client[v1.FindJobRequest, v1.FindJobResponse]
 	bulkGetJobs       *connect.Client[v1.BulkGetJobsRequest, v1.BulkGetJobsResponse]
 	retryJob          *connect.Client[v1.RetryJobRequest, v1.RetryJobResponse]
 	cancelJob         *connect.Client[v1.CancelJobRequest, v1.CancelJobResponse]
@@ -204,6 +218,11 @@ type jobServiceClient struct {
 // GetJob calls corvo.v1.JobService.GetJob.
 func (c *jobServiceClient) GetJob(ctx context.Context, req *connect.Request[v1.GetJobRequest]) (*connect.Response[v1.GetJobResponse], error) {
 	return c.getJob.CallUnary(ctx, req)
+}
+
+// FindJob calls corvo.v1.JobService.FindJob.
+func (c *jobServiceClient) FindJob(ctx context.Context, req *connect.Request[v1.FindJobRequest]) (*connect.Response[v1.FindJobResponse], error) {
+	return c.findJob.CallUnary(ctx, req)
 }
 
 // BulkGetJobs calls corvo.v1.JobService.BulkGetJobs.
@@ -260,6 +279,10 @@ func (c *jobServiceClient) DeleteJob(ctx context.Context, req *connect.Request[v
 type JobServiceHandler interface {
 	// Returns a job with all its details.
 	GetJob(context.Context, *connect.Request[v1.GetJobRequest]) (*connect.Response[v1.GetJobResponse], error)
+	// Returns the job that holds a key, or else the job that held it last. Pass either `idempotency_key`, or `queue` and
+	// `unique_key`. The request fails with `NOT_FOUND` if there is no such job. A released key is remembered for at most
+	// a day if its job has completed, and for at most a week otherwise.
+	FindJob(context.Context, *connect.Request[v1.FindJobRequest]) (*connect.Response[v1.FindJobResponse], error)
 	// Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
 	// MiB, the request fails with `TOO_LARGE`.
 	BulkGetJobs(context.Context, *connect.Request[v1.BulkGetJobsRequest]) (*connect.Response[v1.BulkGetJobsResponse], error)
@@ -311,6 +334,13 @@ func NewJobServiceHandler(svc JobServiceHandler, opts ...connect.HandlerOption) 
 		JobServiceGetJobProcedure,
 		svc.GetJob,
 		connect.WithSchema(jobServiceMethods.ByName("GetJob")),
+		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+		connect.WithHandlerOptions(opts...),
+	)
+	jobServiceFindJobHandler := connect.NewUnaryHandler(
+		JobServiceFindJobProcedure,
+		svc.FindJob,
+		connect.WithSchema(jobServiceMethods.ByName("FindJob")),
 		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
 		connect.WithHandlerOptions(opts...),
 	)
@@ -379,6 +409,8 @@ func NewJobServiceHandler(svc JobServiceHandler, opts ...connect.HandlerOption) 
 		switch r.URL.Path {
 		case JobServiceGetJobProcedure:
 			jobServiceGetJobHandler.ServeHTTP(w, r)
+		case JobServiceFindJobProcedure:
+			jobServiceFindJobHandler.ServeHTTP(w, r)
 		case JobServiceBulkGetJobsProcedure:
 			jobServiceBulkGetJobsHandler.ServeHTTP(w, r)
 		case JobServiceRetryJobProcedure:
@@ -410,6 +442,10 @@ type UnimplementedJobServiceHandler struct{}
 
 func (UnimplementedJobServiceHandler) GetJob(context.Context, *connect.Request[v1.GetJobRequest]) (*connect.Response[v1.GetJobResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.JobService.GetJob is not implemented"))
+}
+
+func (UnimplementedJobServiceHandler) FindJob(context.Context, *connect.Request[v1.FindJobRequest]) (*connect.Response[v1.FindJobResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.JobService.FindJob is not implemented"))
 }
 
 func (UnimplementedJobServiceHandler) BulkGetJobs(context.Context, *connect.Request[v1.BulkGetJobsRequest]) (*connect.Response[v1.BulkGetJobsResponse], error) {

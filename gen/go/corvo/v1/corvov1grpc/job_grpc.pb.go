@@ -24,6 +24,7 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	JobService_GetJob_FullMethodName            = "/corvo.v1.JobService/GetJob"
+	JobService_FindJob_FullMethodName           = "/corvo.v1.JobService/FindJob"
 	JobService_BulkGetJobs_FullMethodName       = "/corvo.v1.JobService/BulkGetJobs"
 	JobService_RetryJob_FullMethodName          = "/corvo.v1.JobService/RetryJob"
 	JobService_CancelJob_FullMethodName         = "/corvo.v1.JobService/CancelJob"
@@ -46,6 +47,10 @@ const (
 type JobServiceClient interface {
 	// Returns a job with all its details.
 	GetJob(ctx context.Context, in *GetJobRequest, opts ...grpc.CallOption) (*GetJobResponse, error)
+	// Returns the job that holds a key, or else the job that held it last. Pass either `idempotency_key`, or `queue` and
+	// `unique_key`. The request fails with `NOT_FOUND` if there is no such job. A released key is remembered for at most
+	// a day if its job has completed, and for at most a week otherwise.
+	FindJob(ctx context.Context, in *FindJobRequest, opts ...grpc.CallOption) (*FindJobResponse, error)
 	// Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
 	// MiB, the request fails with `TOO_LARGE`.
 	BulkGetJobs(ctx context.Context, in *BulkGetJobsRequest, opts ...grpc.CallOption) (*BulkGetJobsResponse, error)
@@ -98,6 +103,16 @@ func (c *jobServiceClient) GetJob(ctx context.Context, in *GetJobRequest, opts .
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(GetJobResponse)
 	err := c.cc.Invoke(ctx, JobService_GetJob_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *jobServiceClient) FindJob(ctx context.Context, in *FindJobRequest, opts ...grpc.CallOption) (*FindJobResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FindJobResponse)
+	err := c.cc.Invoke(ctx, JobService_FindJob_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -214,6 +229,10 @@ func (c *jobServiceClient) DeleteJob(ctx context.Context, in *DeleteJobRequest, 
 type JobServiceServer interface {
 	// Returns a job with all its details.
 	GetJob(context.Context, *GetJobRequest) (*GetJobResponse, error)
+	// Returns the job that holds a key, or else the job that held it last. Pass either `idempotency_key`, or `queue` and
+	// `unique_key`. The request fails with `NOT_FOUND` if there is no such job. A released key is remembered for at most
+	// a day if its job has completed, and for at most a week otherwise.
+	FindJob(context.Context, *FindJobRequest) (*FindJobResponse, error)
 	// Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
 	// MiB, the request fails with `TOO_LARGE`.
 	BulkGetJobs(context.Context, *BulkGetJobsRequest) (*BulkGetJobsResponse, error)
@@ -264,6 +283,9 @@ type UnimplementedJobServiceServer struct{}
 
 func (UnimplementedJobServiceServer) GetJob(context.Context, *GetJobRequest) (*GetJobResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetJob not implemented")
+}
+func (UnimplementedJobServiceServer) FindJob(context.Context, *FindJobRequest) (*FindJobResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method FindJob not implemented")
 }
 func (UnimplementedJobServiceServer) BulkGetJobs(context.Context, *BulkGetJobsRequest) (*BulkGetJobsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method BulkGetJobs not implemented")
@@ -330,6 +352,24 @@ func _JobService_GetJob_Handler(srv interface{}, ctx context.Context, dec func(i
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(JobServiceServer).GetJob(ctx, req.(*GetJobRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _JobService_FindJob_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FindJobRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(JobServiceServer).FindJob(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: JobService_FindJob_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(JobServiceServer).FindJob(ctx, req.(*FindJobRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -524,6 +564,10 @@ var JobService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetJob",
 			Handler:    _JobService_GetJob_Handler,
+		},
+		{
+			MethodName: "FindJob",
+			Handler:    _JobService_FindJob_Handler,
 		},
 		{
 			MethodName: "BulkGetJobs",

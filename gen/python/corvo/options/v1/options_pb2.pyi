@@ -188,7 +188,6 @@ class FieldRules(_message.Message):
     REST_MAX_ITEMS_FIELD_NUMBER: _ClassVar[int]
     NOT_EMPTY_FIELD_NUMBER: _ClassVar[int]
     OVERRIDES_FIELD_NUMBER: _ClassVar[int]
-    ACCEPTS_KEY_FIELD_NUMBER: _ClassVar[int]
     json_text: bool
     rest_name: str
     always: bool
@@ -222,8 +221,7 @@ class FieldRules(_message.Message):
     rest_max_items: int
     not_empty: bool
     overrides: _containers.RepeatedScalarFieldContainer[str]
-    accepts_key: bool
-    def __init__(self, json_text: _Optional[bool] = ..., rest_name: _Optional[str] = ..., always: _Optional[bool] = ..., hidden: _Optional[bool] = ..., json_object: _Optional[bool] = ..., unit: _Optional[str] = ..., keep_null: _Optional[bool] = ..., names: _Optional[_Union[Names, str]] = ..., list_key: _Optional[str] = ..., known_only: _Optional[bool] = ..., required: _Optional[bool] = ..., max_length: _Optional[int] = ..., min_items: _Optional[int] = ..., max_items: _Optional[int] = ..., min: _Optional[float] = ..., max: _Optional[float] = ..., above: _Optional[float] = ..., words: _Optional[_Iterable[str]] = ..., pattern: _Optional[str] = ..., format: _Optional[_Union[Format, str]] = ..., items: _Optional[_Union[FieldRules, _Mapping]] = ..., refusal: _Optional[str] = ..., free_text: _Optional[bool] = ..., rest_alias: _Optional[str] = ..., known_words: _Optional[str] = ..., expects_object: _Optional[bool] = ..., max_bytes: _Optional[int] = ..., payload: _Optional[bool] = ..., truncate_bytes: _Optional[int] = ..., ignore_case: _Optional[bool] = ..., rest_max_items: _Optional[int] = ..., not_empty: _Optional[bool] = ..., overrides: _Optional[_Iterable[str]] = ..., accepts_key: _Optional[bool] = ...) -> None: ...
+    def __init__(self, json_text: _Optional[bool] = ..., rest_name: _Optional[str] = ..., always: _Optional[bool] = ..., hidden: _Optional[bool] = ..., json_object: _Optional[bool] = ..., unit: _Optional[str] = ..., keep_null: _Optional[bool] = ..., names: _Optional[_Union[Names, str]] = ..., list_key: _Optional[str] = ..., known_only: _Optional[bool] = ..., required: _Optional[bool] = ..., max_length: _Optional[int] = ..., min_items: _Optional[int] = ..., max_items: _Optional[int] = ..., min: _Optional[float] = ..., max: _Optional[float] = ..., above: _Optional[float] = ..., words: _Optional[_Iterable[str]] = ..., pattern: _Optional[str] = ..., format: _Optional[_Union[Format, str]] = ..., items: _Optional[_Union[FieldRules, _Mapping]] = ..., refusal: _Optional[str] = ..., free_text: _Optional[bool] = ..., rest_alias: _Optional[str] = ..., known_words: _Optional[str] = ..., expects_object: _Optional[bool] = ..., max_bytes: _Optional[int] = ..., payload: _Optional[bool] = ..., truncate_bytes: _Optional[int] = ..., ignore_case: _Optional[bool] = ..., rest_max_items: _Optional[int] = ..., not_empty: _Optional[bool] = ..., overrides: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class MethodRules(_message.Message):
     __slots__ = ()

@@ -232,8 +232,6 @@ export class RetryJobResponseReader extends Reader {
   statusEnd = 0;
   holdReasonStart = 0;
   holdReasonEnd = 0;
-  resolvedJobIdStart = 0;
-  resolvedJobIdEnd = 0;
   newJobIdStart = 0;
   newJobIdEnd = 0;
 
@@ -246,8 +244,6 @@ export class RetryJobResponseReader extends Reader {
     this.statusEnd = 0;
     this.holdReasonStart = 0;
     this.holdReasonEnd = 0;
-    this.resolvedJobIdStart = 0;
-    this.resolvedJobIdEnd = 0;
     this.newJobIdStart = 0;
     this.newJobIdEnd = 0;
     let pos = start;
@@ -264,7 +260,6 @@ export class RetryJobResponseReader extends Reader {
           pos = this.pos;
         }
       }
-      if (tag < 128) {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
@@ -323,30 +318,6 @@ export class RetryJobResponseReader extends Reader {
         default:
           pos = this.unknown(tag, pos);
       }
-      } else {
-      switch (tag >>> 3) {
-        case 193: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.resolvedJobIdEnd !== 0) this.hasUnknown = true;
-          this.resolvedJobIdStart = pos;
-          this.resolvedJobIdEnd = pos += n;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      }
     }
     return this;
   }
@@ -356,7 +327,6 @@ export class RetryJobResponseReader extends Reader {
 export const RetryJobResponseTag = {
   status: 10,
   holdReason: 18,
-  resolvedJobId: 1546,
   newJobId: 26,
 } as const;
 
@@ -364,7 +334,6 @@ export const RetryJobResponseTag = {
 export interface RetryJobResponseInit {
   status?: string | Uint8Array;
   holdReason?: string | Uint8Array;
-  resolvedJobId?: string | Uint8Array;
   newJobId?: string | Uint8Array;
 }
 
@@ -373,7 +342,6 @@ export function encodeRetryJobResponse(w: Writer, init: RetryJobResponseInit): v
   if (init.status !== undefined && init.status.length > 0) putStringOrBytes(w, 10, init.status);
   if (init.holdReason !== undefined && init.holdReason.length > 0) putStringOrBytes(w, 18, init.holdReason);
   if (init.newJobId !== undefined && init.newJobId.length > 0) putStringOrBytes(w, 26, init.newJobId);
-  if (init.resolvedJobId !== undefined && init.resolvedJobId.length > 0) putStringOrBytes(w, 1546, init.resolvedJobId);
 }
 
 /** Reads corvo.v1.CancelJobRequest. */

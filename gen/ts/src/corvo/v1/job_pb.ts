@@ -24,7 +24,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/job.proto.
  */
 export const file_corvo_v1_job: GenFile = /*@__PURE__*/
-  fileDesc("ChJjb3J2by92MS9qb2IucHJvdG8SCGNvcnZvLnYxIqkCCghKb2JFcnJvchISCgJpZBgBIAEoA0IGirUYAhgBEhYKBmpvYl9pZBgCIAEoCUIGirUYAhgBEhcKB2F0dGVtcHQYAyABKAVCBoq1GAIYARIVCgVlcnJvchgEIAEoCUIGirUYAhgBEhEKCWJhY2t0cmFjZRgFIAEoCRIuCgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIRCgl3b3JrZXJfaWQYZCABKAkSLgoKc3RhcnRlZF9hdBhlIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFgoOd29ya2VyX3ZlcnNpb24YZiABKAkSIwoEa2luZBhnIAEoDjIVLmNvcnZvLnYxLkZhaWx1cmVLaW5kIqwPCgNKb2ISFAoCaWQYASABKAlCCIq1GAQYAUADEhUKBXF1ZXVlGAIgASgJQgaKtRgCGAESKQoFc3RhdGUYAyABKA4yEi5jb3J2by52MS5Kb2JTdGF0ZUIGirUYAhgBEh4KDHBheWxvYWRfanNvbhgEIAEoCUIIirUYBAgBGAESGAoIcHJpb3JpdHkYBSABKAVCBoq1GAIYARIXCgdhdHRlbXB0GAYgASgFQgaKtRgCGAESGwoLbWF4X3JldHJpZXMYByABKAVCBoq1GAIYARIdCg1yZXRyeV9iYWNrb2ZmGAggASgJQgaKtRgCGAESJwoTcmV0cnlfYmFzZV9kZWxheV9tcxgJIAEoA0IKirUYBhgBMgJtcxImChJyZXRyeV9tYXhfZGVsYXlfbXMYCiABKANCCoq1GAYYATICbXMSEgoKdW5pcXVlX2tleRgLIAEoCRIRCgl3b3JrZXJfaWQYDCABKAkSGAoIaG9zdG5hbWUYDSABKAlCBoq1GAJACRIZCgl0YWdzX2pzb24YDiABKAlCBoq1GAIIARIdCg1wcm9ncmVzc19qc29uGA8gASgJQgaKtRgCCAESHwoPY2hlY2twb2ludF9qc29uGBAgASgJQgaKtRgCCAESGwoLcmVzdWx0X2pzb24YESABKAlCBoq1GAIIARI0ChBsZWFzZV9leHBpcmVzX2F0GBIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgxzY2hlZHVsZWRfYXQYEyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi0KCWV4cGlyZV9hdBgUIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASGQoJcGFyZW50X2lkGBUgASgJQgaKtRgCQAgSLgoKY3JlYXRlZF9hdBgWIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLgoKc3RhcnRlZF9hdBgXIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMY29tcGxldGVkX2F0GBggASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBItCglmYWlsZWRfYXQYGSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiIKBmVycm9ycxgaIAMoCzISLmNvcnZvLnYxLkpvYkVycm9yEiMKBWFnZW50GBsgASgLMhQuY29ydm8udjEuQWdlbnRTdGF0ZRITCgtob2xkX3JlYXNvbhgcIAEoCRINCgVmZW5jZRgdIAEoBBIwCgxjYW5jZWxsZWRfYXQYHiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhUKDXJldmlzaW9uX25vdGUYeCABKAkSEQoJcmV2aXNpb25zGHkgASgFEhAKCGNvc3RfdXNkGHogASgBEhAKCHJlbGVhc2VzGHsgASgNEhYKDnJlbGVhc2VfcmVhc29uGHwgASgJEhgKCGNoYWluX2lkGHUgASgJQgaKtRgCQAcSFwoKY2hhaW5fc3RlcBh2IAEoBUgAiAEBEiMKEWNoYWluX2NvbmZpZ19qc29uGHcgASgJQgiKtRgECAFABRIsCgt3YWl0aW5nX2ZvchhzIAMoCzIXLmNvcnZvLnYxLkpvYkRlcGVuZGVuY3kSEAoIYmF0Y2hfaWQYdCABKAkSHAoLc2NoZWR1bGVfaWQYlgEgASgJQgaKtRgCQAESNQoQc2NoZWR1bGVfc2xvdF9hdBiXASABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhUKDGNhbGxiYWNrX3VybBiYASABKAkSEAoHY3JlYXRvchiRASABKAkSKQoJYXJ0aWZhY3RzGJkBIAMoCzIVLmNvcnZvLnYxLkpvYkFydGlmYWN0Eh0KBGZsb3cYhgEgASgLMg4uY29ydm8udjEuRmxvdxIgCg10aW1lX2xpbWl0X21zGIcBIAEoA0IIirUYBDICbXMSEwoKc3RlcF9jb3VudBigASABKA0SFAoLcGFyZW50X3N0ZXAYoQEgASgJEicKB2F3YWl0ZWQYogEgASgLMhUuY29ydm8udjEuQXdhaXRlZFN0ZXASHgoFaG9sZHMYowEgAygLMg4uY29ydm8udjEuSG9sZBIYCg9pZGVtcG90ZW5jeV9rZXkYqgEgASgJEigKC2NhbGxiYWNrX29mGKsBIAEoCzISLmNvcnZvLnYxLkpvYkJhdGNoEhUKDHJlc3VsdF9lcnJvchisASABKAkSLAoMY2FuY2VsX2NhdXNlGK0BIAEoDjIVLmNvcnZvLnYxLkNhbmNlbENhdXNlEiMKBmVuZGluZxikASABKA4yEi5jb3J2by52MS5Kb2JTdGF0ZRITCgp1bmRvX2NvdW50GKUBIAEoDRIVCgx1bmRvbmVfY291bnQYpgEgASgNEhsKEnBvaW50X29mX25vX3JldHVybhinASABKAkSIwoHdW5kb2luZxioASABKAsyES5jb3J2by52MS5VbmRvaW5nEhsKCnJldHJpZWRfYXMYqQEgASgJQgaKtRgCQANCDQoLX2NoYWluX3N0ZXAiZQoNSm9iRGVwZW5kZW5jeRIYCgZqb2JfaWQYASABKAlCCIq1GAQYAUADEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESEwoDbWV0GAMgASgIQgaKtRgCGAESDgoGcmVhc29uGAQgASgJIjwKDUdldEpvYlJlcXVlc3QSFwoGam9iX2lkGAEgASgJQgeKtRgD8AIBEhIKCW1pbl9pbmRleBi/ASABKAQiSAoOR2V0Sm9iUmVzcG9uc2USGgoDam9iGAEgASgLMg0uY29ydm8udjEuSm9iEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJEChJCdWxrR2V0Sm9ic1JlcXVlc3QSGgoHam9iX2lkcxgBIAMoCUIJirUYBVgBaOgHEhIKCW1pbl9pbmRleBi/ASABKAQidwoTQnVsa0dldEpvYnNSZXNwb25zZRIjCgRqb2JzGAEgAygLMg0uY29ydm8udjEuSm9iQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABEh8KD2RhbWFnZWRfam9iX2lkcxhmIAMoCUIGirUYAkADIsECCg9SZXRyeUpvYlJlcXVlc3QSGQoGam9iX2lkGAEgASgJQgmKtRgFWAHwAgESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBKTAQoIaWZfc3RhdGUYfSADKAlCgAGKtRh8aBCiAXRYAYoBB3BlbmRpbmeKAQZhY3RpdmWKAQRoZWxkigEJY29tcGxldGVkigEIcmV0cnlpbmeKAQRkZWFkigEJY2FuY2VsbGVkigEJc2NoZWR1bGVkigEHd2FpdGluZ4oBDHJvbGxpbmdfYmFja4oBBnBhcmtlZOgBARIOCgZhc19uZXcYeSABKAgSHQoJZnJvbV9zdGVwGHggASgJQgqKtRgGYP8B6AEBEhEKCXNraXBfdW5kbxh6IAEoCDoGmrUYAggBIn0KEFJldHJ5Sm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESEwoLaG9sZF9yZWFzb24YAiABKAkSGAoPcmVzb2x2ZWRfam9iX2lkGMEBIAEoCRIaCgpuZXdfam9iX2lkGAMgASgJQgaKtRgCQAM6Bpq1GAIIASK/AgoQQ2FuY2VsSm9iUmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVYAfACARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhcKBG5vdGUYeyABKAlCCYq1GAVAAWCAIBIOCgVmb3JjZRifASABKAgSFAoLdW5kb19hbnl3YXkYoAEgASgIEpMBCghpZl9zdGF0ZRh9IAMoCUKAAYq1GHxoEKIBdFgBigEHcGVuZGluZ4oBBmFjdGl2ZYoBBGhlbGSKAQljb21wbGV0ZWSKAQhyZXRyeWluZ4oBBGRlYWSKAQljYW5jZWxsZWSKAQlzY2hlZHVsZWSKAQd3YWl0aW5nigEMcm9sbGluZ19iYWNrigEGcGFya2Vk6AEBOgaatRgCCAEiRQoRQ2FuY2VsSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESGAoPcmVzb2x2ZWRfam9iX2lkGMEBIAEoCSKPAgoOSG9sZEpvYlJlcXVlc3QSGQoGam9iX2lkGAEgASgJQgmKtRgFWAHwAgESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIXCgRub3RlGHsgASgJQgmKtRgFQAFggCASkwEKCGlmX3N0YXRlGH0gAygJQoABirUYfGgQogF0WAGKAQdwZW5kaW5nigEGYWN0aXZligEEaGVsZIoBCWNvbXBsZXRlZIoBCHJldHJ5aW5nigEEZGVhZIoBCWNhbmNlbGxlZIoBCXNjaGVkdWxlZIoBB3dhaXRpbmeKAQxyb2xsaW5nX2JhY2uKAQZwYXJrZWToAQEiQwoPSG9sZEpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhgKD3Jlc29sdmVkX2pvYl9pZBjBASABKAkiogEKEUFwcHJvdmVKb2JSZXF1ZXN0EhkKBmpvYl9pZBgBIAEoCUIJirUYBVgB8AIBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSFwoEbm90ZRh7IAEoCUIJirUYBUABYIAgEhwKB2hvbGRfaWQYfSABKAlCC4q1GAdAAWBA6AEBOgaatRgCCAEiYAoSQXBwcm92ZUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhgKCGRlY2lzaW9uGGQgASgJQgaKtRgCIAESGAoPcmVzb2x2ZWRfam9iX2lkGMEBIAEoCSL4AQoQUmVqZWN0Sm9iUmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVYAfACARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEg4KBnJldmlzZRh4IAEoCBIhCgxwYXlsb2FkX2pzb24YeSABKAlCC4q1GAcIATgByAEBEiQKD2NoZWNrcG9pbnRfanNvbhh6IAEoCUILirUYBwgBwAGAgBASFQoEbm90ZRh7IAEoCUIHirUYA2CAIBIcCgdob2xkX2lkGH0gASgJQguKtRgHQAFgQOgBAToGmrUYAggBIl8KEVJlamVjdEpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhgKCGRlY2lzaW9uGGQgASgJQgaKtRgCIAESGAoPcmVzb2x2ZWRfam9iX2lkGMEBIAEoCSKCAQoOTW92ZUpvYlJlcXVlc3QSGQoGam9iX2lkGAEgASgJQgmKtRgFWAHwAgESGAoFcXVldWUYAiABKAlCCYq1GAVYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiQwoPTW92ZUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhgKD3Jlc29sdmVkX2pvYl9pZBjBASABKAkikAIKEERlbGV0ZUpvYlJlcXVlc3QSGQoGam9iX2lkGAEgASgJQgmKtRgFWAHwAgESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIOCgVmb3JjZRifASABKAgSkwEKCGlmX3N0YXRlGH0gAygJQoABirUYfGgQogF0WAGKAQdwZW5kaW5nigEGYWN0aXZligEEaGVsZIoBCWNvbXBsZXRlZIoBCHJldHJ5aW5nigEEZGVhZIoBCWNhbmNlbGxlZIoBCXNjaGVkdWxlZIoBB3dhaXRpbmeKAQxyb2xsaW5nX2JhY2uKAQZwYXJrZWToAQE6Bpq1GAIIASJFChFEZWxldGVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIYCg9yZXNvbHZlZF9qb2JfaWQYwQEgASgJImMKEVJlcXVldWVKb2JSZXF1ZXN0EhkKBmpvYl9pZBgBIAEoCUIJirUYBVgB8AIBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiRgoSUmVxdWV1ZUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhgKD3Jlc29sdmVkX2pvYl9pZBjBASABKAkisQEKGENoYW5nZUpvYlByaW9yaXR5UmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVYAfACARI9Cghwcmlvcml0eRgCIAEoCUIrirUYJ1gBsgIiY3JpdGljYWwgaGlnaCBub3JtYWwgMyA0IDUgNiA3IDggORIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiTQoZQ2hhbmdlSm9iUHJpb3JpdHlSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIYCg9yZXNvbHZlZF9qb2JfaWQYwQEgASgJKqYCCghKb2JTdGF0ZRIZChVKT0JfU1RBVEVfVU5TUEVDSUZJRUQQABIVChFKT0JfU1RBVEVfUEVORElORxABEhQKEEpPQl9TVEFURV9BQ1RJVkUQAhISCg5KT0JfU1RBVEVfSEVMRBADEhcKE0pPQl9TVEFURV9DT01QTEVURUQQBBIWChJKT0JfU1RBVEVfUkVUUllJTkcQBRISCg5KT0JfU1RBVEVfREVBRBAGEhcKE0pPQl9TVEFURV9DQU5DRUxMRUQQBxIXChNKT0JfU1RBVEVfU0NIRURVTEVEEAgSFQoRSk9CX1NUQVRFX1dBSVRJTkcQCRIaChZKT0JfU1RBVEVfUk9MTElOR19CQUNLEAoSFAoQSk9CX1NUQVRFX1BBUktFRBALKrgCCgtGYWlsdXJlS2luZBIcChhGQUlMVVJFX0tJTkRfVU5TUEVDSUZJRUQQABIYChRGQUlMVVJFX0tJTkRfSEFORExFUhABEh4KGkZBSUxVUkVfS0lORF9MRUFTRV9FWFBJUkVEEAISGwoXRkFJTFVSRV9LSU5EX1RJTUVfTElNSVQQAxIYChRGQUlMVVJFX0tJTkRfRVhQSVJFRBAEEhgKFEZBSUxVUkVfS0lORF9EQU1BR0VEEAUSIwofRkFJTFVSRV9LSU5EX0RFUEVOREVOQ1lfTUlTU0lORxAGEhkKFUZBSUxVUkVfS0lORF9SRUpFQ1RFRBAHEh0KGUZBSUxVUkVfS0lORF9TVEVQX01JU1RBS0UQCBIhCh1GQUlMVVJFX0tJTkRfUk9MTEJBQ0tfQkxPQ0tFRBAJKscBCgtDYW5jZWxDYXVzZRIcChhDQU5DRUxfQ0FVU0VfVU5TUEVDSUZJRUQQABIYChRDQU5DRUxfQ0FVU0VfUkVRVUVTVBABEhgKFENBTkNFTF9DQVVTRV9IQU5ETEVSEAISGQoVQ0FOQ0VMX0NBVVNFX1JFUExBQ0VEEAMSFwoTQ0FOQ0VMX0NBVVNFX0JVREdFVBAEEhcKE0NBTkNFTF9DQVVTRV9QQVJFTlQQBRIZChVDQU5DRUxfQ0FVU0VfREVBRExPQ0sQBjKuDgoKSm9iU2VydmljZRJ2CgZHZXRKb2ISFy5jb3J2by52MS5HZXRKb2JSZXF1ZXN0GhguY29ydm8udjEuR2V0Sm9iUmVzcG9uc2UiOZACAaK1GBAKBGpvYnMSBHJlYWQYBCADgtPkkwIcYgNqb2ISFS9hcGkvdjEvam9icy97am9iX2lkfRKbAQoLQnVsa0dldEpvYnMSHC5jb3J2by52MS5CdWxrR2V0Sm9ic1JlcXVlc3QaHS5jb3J2by52MS5CdWxrR2V0Sm9ic1Jlc3BvbnNlIk+QAgGStRgSMhBWQUxJREFUSU9OX0VSUk9SorUYEgoEam9icxIEcmVhZBgDIANAAYLT5JMCGjoBKiIVL2FwaS92MS9qb2JzL2J1bGstZ2V0EqQBCghSZXRyeUpvYhIZLmNvcnZvLnYxLlJldHJ5Sm9iUmVxdWVzdBoaLmNvcnZvLnYxLlJldHJ5Sm9iUmVzcG9uc2UiYZK1GBEyC1JFVFJZX0VSUk9SQAFQAaK1GBMKBGpvYnMSBXJldHJ5GAYgA0ABqrUYCwgKEgVyZXRyeSABgtPkkwIgOgEqIhsvYXBpL3YxL2pvYnMve2pvYl9pZH0vcmV0cnkSqwEKCUNhbmNlbEpvYhIaLmNvcnZvLnYxLkNhbmNlbEpvYlJlcXVlc3QaGy5jb3J2by52MS5DYW5jZWxKb2JSZXNwb25zZSJlkrUYEjIMQ0FOQ0VMX0VSUk9SQAFQAaK1GBQKBGpvYnMSBmNhbmNlbBgGIANAAaq1GAwICxIGY2FuY2VsIAGC0+STAiE6ASoiHC9hcGkvdjEvam9icy97am9iX2lkfS9jYW5jZWwSmwEKB0hvbGRKb2ISGC5jb3J2by52MS5Ib2xkSm9iUmVxdWVzdBoZLmNvcnZvLnYxLkhvbGRKb2JSZXNwb25zZSJbkrUYEDIKSE9MRF9FUlJPUkABUAGitRgQCgRqb2JzEgRob2xkGAYgA6q1GAoIDBIEaG9sZCABgtPkkwIfOgEqIhovYXBpL3YxL2pvYnMve2pvYl9pZH0vaG9sZBKwAQoKQXBwcm92ZUpvYhIbLmNvcnZvLnYxLkFwcHJvdmVKb2JSZXF1ZXN0GhwuY29ydm8udjEuQXBwcm92ZUpvYlJlc3BvbnNlImeStRgTMg1BUFBST1ZFX0VSUk9SQAFQAaK1GBMKBGpvYnMSB2FwcHJvdmUYBiADqrUYDQgNEgdhcHByb3ZlIAGC0+STAiI6ASoiHS9hcGkvdjEvam9icy97am9iX2lkfS9hcHByb3ZlEqkBCglSZWplY3RKb2ISGi5jb3J2by52MS5SZWplY3RKb2JSZXF1ZXN0GhsuY29ydm8udjEuUmVqZWN0Sm9iUmVzcG9uc2UiY5K1GBIyDFJFSkVDVF9FUlJPUkABUAGitRgSCgRqb2JzEgZyZWplY3QYBiADqrUYDAgOEgZyZWplY3QgAYLT5JMCIToBKiIcL2FwaS92MS9qb2JzL3tqb2JfaWR9L3JlamVjdBKZAQoHTW92ZUpvYhIYLmNvcnZvLnYxLk1vdmVKb2JSZXF1ZXN0GhkuY29ydm8udjEuTW92ZUpvYlJlc3BvbnNlIlmStRgOMgpNT1ZFX0VSUk9SUAGitRgQCgRqb2JzEgRtb3ZlGAYgA6q1GAoIDxIEbW92ZSABgtPkkwIfOgEqIhovYXBpL3YxL2pvYnMve2pvYl9pZH0vbW92ZRKsAQoKUmVxdWV1ZUpvYhIbLmNvcnZvLnYxLlJlcXVldWVKb2JSZXF1ZXN0GhwuY29ydm8udjEuUmVxdWV1ZUpvYlJlc3BvbnNlImOStRgPMg1SRVFVRVVFX0VSUk9SorUYEwoEam9icxIHcmVxdWV1ZRgGIAOqtRgNCC0SB3JlcXVldWUgAYLT5JMCIjoBKiIdL2FwaS92MS9qb2JzL3tqb2JfaWR9L3JlcXVldWUSzgEKEUNoYW5nZUpvYlByaW9yaXR5EiIuY29ydm8udjEuQ2hhbmdlSm9iUHJpb3JpdHlSZXF1ZXN0GiMuY29ydm8udjEuQ2hhbmdlSm9iUHJpb3JpdHlSZXNwb25zZSJwkrUYEDIOUFJJT1JJVFlfRVJST1KitRgWCgRqb2JzEghwcmlvcml0eRgGIANAAaq1GBUILBIPY2hhbmdlX3ByaW9yaXR5IAGC0+STAiM6ASoiHi9hcGkvdjEvam9icy97am9iX2lkfS9wcmlvcml0eRKbAQoJRGVsZXRlSm9iEhouY29ydm8udjEuRGVsZXRlSm9iUmVxdWVzdBobLmNvcnZvLnYxLkRlbGV0ZUpvYlJlc3BvbnNlIlWStRgOMgxERUxFVEVfRVJST1KitRgSCgRqb2JzEgZkZWxldGUYBiADqrUYDAgQEgZkZWxldGUgAYLT5JMCFyoVL2FwaS92MS9qb2JzL3tqb2JfaWR9QilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_flow, file_corvo_v1_hold, file_corvo_v1_queue, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChJjb3J2by92MS9qb2IucHJvdG8SCGNvcnZvLnYxIqkCCghKb2JFcnJvchISCgJpZBgBIAEoA0IGirUYAhgBEhYKBmpvYl9pZBgCIAEoCUIGirUYAhgBEhcKB2F0dGVtcHQYAyABKAVCBoq1GAIYARIVCgVlcnJvchgEIAEoCUIGirUYAhgBEhEKCWJhY2t0cmFjZRgFIAEoCRIuCgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIRCgl3b3JrZXJfaWQYZCABKAkSLgoKc3RhcnRlZF9hdBhlIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFgoOd29ya2VyX3ZlcnNpb24YZiABKAkSIwoEa2luZBhnIAEoDjIVLmNvcnZvLnYxLkZhaWx1cmVLaW5kIqwPCgNKb2ISFAoCaWQYASABKAlCCIq1GAQYAUADEhUKBXF1ZXVlGAIgASgJQgaKtRgCGAESKQoFc3RhdGUYAyABKA4yEi5jb3J2by52MS5Kb2JTdGF0ZUIGirUYAhgBEh4KDHBheWxvYWRfanNvbhgEIAEoCUIIirUYBAgBGAESGAoIcHJpb3JpdHkYBSABKAVCBoq1GAIYARIXCgdhdHRlbXB0GAYgASgFQgaKtRgCGAESGwoLbWF4X3JldHJpZXMYByABKAVCBoq1GAIYARIdCg1yZXRyeV9iYWNrb2ZmGAggASgJQgaKtRgCGAESJwoTcmV0cnlfYmFzZV9kZWxheV9tcxgJIAEoA0IKirUYBhgBMgJtcxImChJyZXRyeV9tYXhfZGVsYXlfbXMYCiABKANCCoq1GAYYATICbXMSEgoKdW5pcXVlX2tleRgLIAEoCRIRCgl3b3JrZXJfaWQYDCABKAkSGAoIaG9zdG5hbWUYDSABKAlCBoq1GAJACRIZCgl0YWdzX2pzb24YDiABKAlCBoq1GAIIARIdCg1wcm9ncmVzc19qc29uGA8gASgJQgaKtRgCCAESHwoPY2hlY2twb2ludF9qc29uGBAgASgJQgaKtRgCCAESGwoLcmVzdWx0X2pzb24YESABKAlCBoq1GAIIARI0ChBsZWFzZV9leHBpcmVzX2F0GBIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgxzY2hlZHVsZWRfYXQYEyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi0KCWV4cGlyZV9hdBgUIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASGQoJcGFyZW50X2lkGBUgASgJQgaKtRgCQAgSLgoKY3JlYXRlZF9hdBgWIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLgoKc3RhcnRlZF9hdBgXIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMY29tcGxldGVkX2F0GBggASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBItCglmYWlsZWRfYXQYGSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiIKBmVycm9ycxgaIAMoCzISLmNvcnZvLnYxLkpvYkVycm9yEiMKBWFnZW50GBsgASgLMhQuY29ydm8udjEuQWdlbnRTdGF0ZRITCgtob2xkX3JlYXNvbhgcIAEoCRINCgVmZW5jZRgdIAEoBBIwCgxjYW5jZWxsZWRfYXQYHiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhUKDXJldmlzaW9uX25vdGUYeCABKAkSEQoJcmV2aXNpb25zGHkgASgFEhAKCGNvc3RfdXNkGHogASgBEhAKCHJlbGVhc2VzGHsgASgNEhYKDnJlbGVhc2VfcmVhc29uGHwgASgJEhgKCGNoYWluX2lkGHUgASgJQgaKtRgCQAcSFwoKY2hhaW5fc3RlcBh2IAEoBUgAiAEBEiMKEWNoYWluX2NvbmZpZ19qc29uGHcgASgJQgiKtRgECAFABRIsCgt3YWl0aW5nX2ZvchhzIAMoCzIXLmNvcnZvLnYxLkpvYkRlcGVuZGVuY3kSEAoIYmF0Y2hfaWQYdCABKAkSHAoLc2NoZWR1bGVfaWQYlgEgASgJQgaKtRgCQAESNQoQc2NoZWR1bGVfc2xvdF9hdBiXASABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhUKDGNhbGxiYWNrX3VybBiYASABKAkSEAoHY3JlYXRvchiRASABKAkSKQoJYXJ0aWZhY3RzGJkBIAMoCzIVLmNvcnZvLnYxLkpvYkFydGlmYWN0Eh0KBGZsb3cYhgEgASgLMg4uY29ydm8udjEuRmxvdxIgCg10aW1lX2xpbWl0X21zGIcBIAEoA0IIirUYBDICbXMSEwoKc3RlcF9jb3VudBigASABKA0SFAoLcGFyZW50X3N0ZXAYoQEgASgJEicKB2F3YWl0ZWQYogEgASgLMhUuY29ydm8udjEuQXdhaXRlZFN0ZXASHgoFaG9sZHMYowEgAygLMg4uY29ydm8udjEuSG9sZBIYCg9pZGVtcG90ZW5jeV9rZXkYqgEgASgJEigKC2NhbGxiYWNrX29mGKsBIAEoCzISLmNvcnZvLnYxLkpvYkJhdGNoEhUKDHJlc3VsdF9lcnJvchisASABKAkSLAoMY2FuY2VsX2NhdXNlGK0BIAEoDjIVLmNvcnZvLnYxLkNhbmNlbENhdXNlEiMKBmVuZGluZxikASABKA4yEi5jb3J2by52MS5Kb2JTdGF0ZRITCgp1bmRvX2NvdW50GKUBIAEoDRIVCgx1bmRvbmVfY291bnQYpgEgASgNEhsKEnBvaW50X29mX25vX3JldHVybhinASABKAkSIwoHdW5kb2luZxioASABKAsyES5jb3J2by52MS5VbmRvaW5nEhsKCnJldHJpZWRfYXMYqQEgASgJQgaKtRgCQANCDQoLX2NoYWluX3N0ZXAiZQoNSm9iRGVwZW5kZW5jeRIYCgZqb2JfaWQYASABKAlCCIq1GAQYAUADEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESEwoDbWV0GAMgASgIQgaKtRgCGAESDgoGcmVhc29uGAQgASgJIjMKDUdldEpvYlJlcXVlc3QSDgoGam9iX2lkGAEgASgJEhIKCW1pbl9pbmRleBi/ASABKAQiSAoOR2V0Sm9iUmVzcG9uc2USGgoDam9iGAEgASgLMg0uY29ydm8udjEuSm9iEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJgCg5GaW5kSm9iUmVxdWVzdBIXCg9pZGVtcG90ZW5jeV9rZXkYASABKAkSDQoFcXVldWUYAiABKAkSEgoKdW5pcXVlX2tleRgDIAEoCRISCgltaW5faW5kZXgYvwEgASgEIlEKD0ZpbmRKb2JSZXNwb25zZRIiCgNqb2IYASABKAsyDS5jb3J2by52MS5Kb2JCBoq1GAIYARIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiRAoSQnVsa0dldEpvYnNSZXF1ZXN0EhoKB2pvYl9pZHMYASADKAlCCYq1GAVYAWjoBxISCgltaW5faW5kZXgYvwEgASgEIncKE0J1bGtHZXRKb2JzUmVzcG9uc2USIwoEam9icxgBIAMoCzINLmNvcnZvLnYxLkpvYkIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgARIfCg9kYW1hZ2VkX2pvYl9pZHMYZiADKAlCBoq1GAJAAyK+AgoPUmV0cnlKb2JSZXF1ZXN0EhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSkwEKCGlmX3N0YXRlGH0gAygJQoABirUYfGgQogF0WAGKAQdwZW5kaW5nigEGYWN0aXZligEEaGVsZIoBCWNvbXBsZXRlZIoBCHJldHJ5aW5nigEEZGVhZIoBCWNhbmNlbGxlZIoBCXNjaGVkdWxlZIoBB3dhaXRpbmeKAQxyb2xsaW5nX2JhY2uKAQZwYXJrZWToAQESDgoGYXNfbmV3GHkgASgIEh0KCWZyb21fc3RlcBh4IAEoCUIKirUYBmD/AegBARIRCglza2lwX3VuZG8YeiABKAg6Bpq1GAIIASJjChBSZXRyeUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhMKC2hvbGRfcmVhc29uGAIgASgJEhoKCm5ld19qb2JfaWQYAyABKAlCBoq1GAJAAzoGmrUYAggBIrwCChBDYW5jZWxKb2JSZXF1ZXN0EhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSFwoEbm90ZRh7IAEoCUIJirUYBUABYIAgEg4KBWZvcmNlGJ8BIAEoCBIUCgt1bmRvX2FueXdheRigASABKAgSkwEKCGlmX3N0YXRlGH0gAygJQoABirUYfGgQogF0WAGKAQdwZW5kaW5nigEGYWN0aXZligEEaGVsZIoBCWNvbXBsZXRlZIoBCHJldHJ5aW5nigEEZGVhZIoBCWNhbmNlbGxlZIoBCXNjaGVkdWxlZIoBB3dhaXRpbmeKAQxyb2xsaW5nX2JhY2uKAQZwYXJrZWToAQE6Bpq1GAIIASIrChFDYW5jZWxKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASKMAgoOSG9sZEpvYlJlcXVlc3QSFgoGam9iX2lkGAEgASgJQgaKtRgCWAESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIXCgRub3RlGHsgASgJQgmKtRgFQAFggCASkwEKCGlmX3N0YXRlGH0gAygJQoABirUYfGgQogF0WAGKAQdwZW5kaW5nigEGYWN0aXZligEEaGVsZIoBCWNvbXBsZXRlZIoBCHJldHJ5aW5nigEEZGVhZIoBCWNhbmNlbGxlZIoBCXNjaGVkdWxlZIoBB3dhaXRpbmeKAQxyb2xsaW5nX2JhY2uKAQZwYXJrZWToAQEiKQoPSG9sZEpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIp8BChFBcHByb3ZlSm9iUmVxdWVzdBIWCgZqb2JfaWQYASABKAlCBoq1GAJYARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhcKBG5vdGUYeyABKAlCCYq1GAVAAWCAIBIcCgdob2xkX2lkGH0gASgJQguKtRgHQAFgQOgBAToGmrUYAggBIkYKEkFwcHJvdmVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIYCghkZWNpc2lvbhhkIAEoCUIGirUYAiABIvUBChBSZWplY3RKb2JSZXF1ZXN0EhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSDgoGcmV2aXNlGHggASgIEiEKDHBheWxvYWRfanNvbhh5IAEoCUILirUYBwgBOAHIAQESJAoPY2hlY2twb2ludF9qc29uGHogASgJQguKtRgHCAHAAYCAEBIVCgRub3RlGHsgASgJQgeKtRgDYIAgEhwKB2hvbGRfaWQYfSABKAlCC4q1GAdAAWBA6AEBOgaatRgCCAEiRQoRUmVqZWN0Sm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESGAoIZGVjaXNpb24YZCABKAlCBoq1GAIgASJ/Cg5Nb3ZlSm9iUmVxdWVzdBIWCgZqb2JfaWQYASABKAlCBoq1GAJYARIYCgVxdWV1ZRgCIAEoCUIJirUYBVgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIpCg9Nb3ZlSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEijQIKEERlbGV0ZUpvYlJlcXVlc3QSFgoGam9iX2lkGAEgASgJQgaKtRgCWAESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIOCgVmb3JjZRifASABKAgSkwEKCGlmX3N0YXRlGH0gAygJQoABirUYfGgQogF0WAGKAQdwZW5kaW5nigEGYWN0aXZligEEaGVsZIoBCWNvbXBsZXRlZIoBCHJldHJ5aW5nigEEZGVhZIoBCWNhbmNlbGxlZIoBCXNjaGVkdWxlZIoBB3dhaXRpbmeKAQxyb2xsaW5nX2JhY2uKAQZwYXJrZWToAQE6Bpq1GAIIASIrChFEZWxldGVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJgChFSZXF1ZXVlSm9iUmVxdWVzdBIWCgZqb2JfaWQYASABKAlCBoq1GAJYARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIiwKElJlcXVldWVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASKuAQoYQ2hhbmdlSm9iUHJpb3JpdHlSZXF1ZXN0EhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEj0KCHByaW9yaXR5GAIgASgJQiuKtRgnWAGyAiJjcml0aWNhbCBoaWdoIG5vcm1hbCAzIDQgNSA2IDcgOCA5EhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIzChlDaGFuZ2VKb2JQcmlvcml0eVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBKqYCCghKb2JTdGF0ZRIZChVKT0JfU1RBVEVfVU5TUEVDSUZJRUQQABIVChFKT0JfU1RBVEVfUEVORElORxABEhQKEEpPQl9TVEFURV9BQ1RJVkUQAhISCg5KT0JfU1RBVEVfSEVMRBADEhcKE0pPQl9TVEFURV9DT01QTEVURUQQBBIWChJKT0JfU1RBVEVfUkVUUllJTkcQBRISCg5KT0JfU1RBVEVfREVBRBAGEhcKE0pPQl9TVEFURV9DQU5DRUxMRUQQBxIXChNKT0JfU1RBVEVfU0NIRURVTEVEEAgSFQoRSk9CX1NUQVRFX1dBSVRJTkcQCRIaChZKT0JfU1RBVEVfUk9MTElOR19CQUNLEAoSFAoQSk9CX1NUQVRFX1BBUktFRBALKrgCCgtGYWlsdXJlS2luZBIcChhGQUlMVVJFX0tJTkRfVU5TUEVDSUZJRUQQABIYChRGQUlMVVJFX0tJTkRfSEFORExFUhABEh4KGkZBSUxVUkVfS0lORF9MRUFTRV9FWFBJUkVEEAISGwoXRkFJTFVSRV9LSU5EX1RJTUVfTElNSVQQAxIYChRGQUlMVVJFX0tJTkRfRVhQSVJFRBAEEhgKFEZBSUxVUkVfS0lORF9EQU1BR0VEEAUSIwofRkFJTFVSRV9LSU5EX0RFUEVOREVOQ1lfTUlTU0lORxAGEhkKFUZBSUxVUkVfS0lORF9SRUpFQ1RFRBAHEh0KGUZBSUxVUkVfS0lORF9TVEVQX01JU1RBS0UQCBIhCh1GQUlMVVJFX0tJTkRfUk9MTEJBQ0tfQkxPQ0tFRBAJKscBCgtDYW5jZWxDYXVzZRIcChhDQU5DRUxfQ0FVU0VfVU5TUEVDSUZJRUQQABIYChRDQU5DRUxfQ0FVU0VfUkVRVUVTVBABEhgKFENBTkNFTF9DQVVTRV9IQU5ETEVSEAISGQoVQ0FOQ0VMX0NBVVNFX1JFUExBQ0VEEAMSFwoTQ0FOQ0VMX0NBVVNFX0JVREdFVBAEEhcKE0NBTkNFTF9DQVVTRV9QQVJFTlQQBRIZChVDQU5DRUxfQ0FVU0VfREVBRExPQ0sQBjKoDwoKSm9iU2VydmljZRJ2CgZHZXRKb2ISFy5jb3J2by52MS5HZXRKb2JSZXF1ZXN0GhguY29ydm8udjEuR2V0Sm9iUmVzcG9uc2UiOZACAaK1GBAKBGpvYnMSBHJlYWQYBCADgtPkkwIcYgNqb2ISFS9hcGkvdjEvam9icy97am9iX2lkfRJ4CgdGaW5kSm9iEhguY29ydm8udjEuRmluZEpvYlJlcXVlc3QaGS5jb3J2by52MS5GaW5kSm9iUmVzcG9uc2UiOJACAaK1GBAKBGpvYnMSBHJlYWQYBCACgtPkkwIbOgEqYgNqb2IiES9hcGkvdjEvam9icy9maW5kEpsBCgtCdWxrR2V0Sm9icxIcLmNvcnZvLnYxLkJ1bGtHZXRKb2JzUmVxdWVzdBodLmNvcnZvLnYxLkJ1bGtHZXRKb2JzUmVzcG9uc2UiT5ACAZK1GBIyEFZBTElEQVRJT05fRVJST1KitRgSCgRqb2JzEgRyZWFkGAMgA0ABgtPkkwIaOgEqIhUvYXBpL3YxL2pvYnMvYnVsay1nZXQSpAEKCFJldHJ5Sm9iEhkuY29ydm8udjEuUmV0cnlKb2JSZXF1ZXN0GhouY29ydm8udjEuUmV0cnlKb2JSZXNwb25zZSJhkrUYETILUkVUUllfRVJST1JAAVABorUYEwoEam9icxIFcmV0cnkYBiADQAGqtRgLCAoSBXJldHJ5IAGC0+STAiA6ASoiGy9hcGkvdjEvam9icy97am9iX2lkfS9yZXRyeRKrAQoJQ2FuY2VsSm9iEhouY29ydm8udjEuQ2FuY2VsSm9iUmVxdWVzdBobLmNvcnZvLnYxLkNhbmNlbEpvYlJlc3BvbnNlImWStRgSMgxDQU5DRUxfRVJST1JAAVABorUYFAoEam9icxIGY2FuY2VsGAYgA0ABqrUYDAgLEgZjYW5jZWwgAYLT5JMCIToBKiIcL2FwaS92MS9qb2JzL3tqb2JfaWR9L2NhbmNlbBKbAQoHSG9sZEpvYhIYLmNvcnZvLnYxLkhvbGRKb2JSZXF1ZXN0GhkuY29ydm8udjEuSG9sZEpvYlJlc3BvbnNlIluStRgQMgpIT0xEX0VSUk9SQAFQAaK1GBAKBGpvYnMSBGhvbGQYBiADqrUYCggMEgRob2xkIAGC0+STAh86ASoiGi9hcGkvdjEvam9icy97am9iX2lkfS9ob2xkErABCgpBcHByb3ZlSm9iEhsuY29ydm8udjEuQXBwcm92ZUpvYlJlcXVlc3QaHC5jb3J2by52MS5BcHByb3ZlSm9iUmVzcG9uc2UiZ5K1GBMyDUFQUFJPVkVfRVJST1JAAVABorUYEwoEam9icxIHYXBwcm92ZRgGIAOqtRgNCA0SB2FwcHJvdmUgAYLT5JMCIjoBKiIdL2FwaS92MS9qb2JzL3tqb2JfaWR9L2FwcHJvdmUSqQEKCVJlamVjdEpvYhIaLmNvcnZvLnYxLlJlamVjdEpvYlJlcXVlc3QaGy5jb3J2by52MS5SZWplY3RKb2JSZXNwb25zZSJjkrUYEjIMUkVKRUNUX0VSUk9SQAFQAaK1GBIKBGpvYnMSBnJlamVjdBgGIAOqtRgMCA4SBnJlamVjdCABgtPkkwIhOgEqIhwvYXBpL3YxL2pvYnMve2pvYl9pZH0vcmVqZWN0EpkBCgdNb3ZlSm9iEhguY29ydm8udjEuTW92ZUpvYlJlcXVlc3QaGS5jb3J2by52MS5Nb3ZlSm9iUmVzcG9uc2UiWZK1GA4yCk1PVkVfRVJST1JQAaK1GBAKBGpvYnMSBG1vdmUYBiADqrUYCggPEgRtb3ZlIAGC0+STAh86ASoiGi9hcGkvdjEvam9icy97am9iX2lkfS9tb3ZlEqwBCgpSZXF1ZXVlSm9iEhsuY29ydm8udjEuUmVxdWV1ZUpvYlJlcXVlc3QaHC5jb3J2by52MS5SZXF1ZXVlSm9iUmVzcG9uc2UiY5K1GA8yDVJFUVVFVUVfRVJST1KitRgTCgRqb2JzEgdyZXF1ZXVlGAYgA6q1GA0ILRIHcmVxdWV1ZSABgtPkkwIiOgEqIh0vYXBpL3YxL2pvYnMve2pvYl9pZH0vcmVxdWV1ZRLOAQoRQ2hhbmdlSm9iUHJpb3JpdHkSIi5jb3J2by52MS5DaGFuZ2VKb2JQcmlvcml0eVJlcXVlc3QaIy5jb3J2by52MS5DaGFuZ2VKb2JQcmlvcml0eVJlc3BvbnNlInCStRgQMg5QUklPUklUWV9FUlJPUqK1GBYKBGpvYnMSCHByaW9yaXR5GAYgA0ABqrUYFQgsEg9jaGFuZ2VfcHJpb3JpdHkgAYLT5JMCIzoBKiIeL2FwaS92MS9qb2JzL3tqb2JfaWR9L3ByaW9yaXR5EpsBCglEZWxldGVKb2ISGi5jb3J2by52MS5EZWxldGVKb2JSZXF1ZXN0GhsuY29ydm8udjEuRGVsZXRlSm9iUmVzcG9uc2UiVZK1GA4yDERFTEVURV9FUlJPUqK1GBIKBGpvYnMSBmRlbGV0ZRgGIAOqtRgMCBASBmRlbGV0ZSABgtPkkwIXKhUvYXBpL3YxL2pvYnMve2pvYl9pZH1CKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_flow, file_corvo_v1_hold, file_corvo_v1_queue, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * The error from one failed attempt.
@@ -608,7 +608,6 @@ export const JobDependencySchema: GenMessage<JobDependency> = /*@__PURE__*/
 export type GetJobRequest = Message<"corvo.v1.GetJobRequest"> & {
   /**
    * The ID of the job.
-   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -660,6 +659,78 @@ export const GetJobResponseSchema: GenMessage<GetJobResponse> = /*@__PURE__*/
   messageDesc(file_corvo_v1_job, 4);
 
 /**
+ * The parameters of `FindJob`.
+ *
+ * @generated from message corvo.v1.FindJobRequest
+ */
+export type FindJobRequest = Message<"corvo.v1.FindJobRequest"> & {
+  /**
+   * The idempotency key with which the job was enqueued.
+   *
+   * @generated from field: string idempotency_key = 1;
+   */
+  idempotencyKey: string;
+
+  /**
+   * The queue in which the job was enqueued, even if it has been moved since. It is required with `unique_key`.
+   *
+   * @generated from field: string queue = 2;
+   */
+  queue: string;
+
+  /**
+   * The unique key with which the job was enqueued.
+   *
+   * @generated from field: string unique_key = 3;
+   */
+  uniqueKey: string;
+
+  /**
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
+   *
+   * @generated from field: uint64 min_index = 191;
+   */
+  minIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.FindJobRequest.
+ * Use `create(FindJobRequestSchema)` to create a new message.
+ */
+export const FindJobRequestSchema: GenMessage<FindJobRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_job, 5);
+
+/**
+ * The result of `FindJob`.
+ *
+ * @generated from message corvo.v1.FindJobResponse
+ */
+export type FindJobResponse = Message<"corvo.v1.FindJobResponse"> & {
+  /**
+   * The job that was found.
+   *
+   * @generated from field: corvo.v1.Job job = 1;
+   */
+  job?: Job | undefined;
+
+  /**
+   * The position in the replicated log that this response reflects.
+   *
+   * @generated from field: uint64 log_index = 192;
+   */
+  logIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.FindJobResponse.
+ * Use `create(FindJobResponseSchema)` to create a new message.
+ */
+export const FindJobResponseSchema: GenMessage<FindJobResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_job, 6);
+
+/**
  * The parameters of `BulkGetJobs`.
  *
  * @generated from message corvo.v1.BulkGetJobsRequest
@@ -687,7 +758,7 @@ export type BulkGetJobsRequest = Message<"corvo.v1.BulkGetJobsRequest"> & {
  * Use `create(BulkGetJobsRequestSchema)` to create a new message.
  */
 export const BulkGetJobsRequestSchema: GenMessage<BulkGetJobsRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 5);
+  messageDesc(file_corvo_v1_job, 7);
 
 /**
  * The result of `BulkGetJobs`.
@@ -722,7 +793,7 @@ export type BulkGetJobsResponse = Message<"corvo.v1.BulkGetJobsResponse"> & {
  * Use `create(BulkGetJobsResponseSchema)` to create a new message.
  */
 export const BulkGetJobsResponseSchema: GenMessage<BulkGetJobsResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 6);
+  messageDesc(file_corvo_v1_job, 8);
 
 /**
  * The parameters of `RetryJob`.
@@ -732,7 +803,6 @@ export const BulkGetJobsResponseSchema: GenMessage<BulkGetJobsResponse> = /*@__P
 export type RetryJobRequest = Message<"corvo.v1.RetryJobRequest"> & {
   /**
    * The ID of the job.
-   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -792,7 +862,7 @@ export type RetryJobRequest = Message<"corvo.v1.RetryJobRequest"> & {
  * Use `create(RetryJobRequestSchema)` to create a new message.
  */
 export const RetryJobRequestSchema: GenMessage<RetryJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 7);
+  messageDesc(file_corvo_v1_job, 9);
 
 /**
  * The result of `RetryJob`.
@@ -816,13 +886,6 @@ export type RetryJobResponse = Message<"corvo.v1.RetryJobResponse"> & {
   holdReason: string;
 
   /**
-   * The ID of the job, if the request identified it by a key.
-   *
-   * @generated from field: string resolved_job_id = 193;
-   */
-  resolvedJobId: string;
-
-  /**
    * The ID of the new job, if you set `as_new`.
    *
    * @generated from field: string new_job_id = 3;
@@ -835,7 +898,7 @@ export type RetryJobResponse = Message<"corvo.v1.RetryJobResponse"> & {
  * Use `create(RetryJobResponseSchema)` to create a new message.
  */
 export const RetryJobResponseSchema: GenMessage<RetryJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 8);
+  messageDesc(file_corvo_v1_job, 10);
 
 /**
  * The parameters of `CancelJob`.
@@ -845,7 +908,6 @@ export const RetryJobResponseSchema: GenMessage<RetryJobResponse> = /*@__PURE__*
 export type CancelJobRequest = Message<"corvo.v1.CancelJobRequest"> & {
   /**
    * The ID of the job.
-   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -903,7 +965,7 @@ export type CancelJobRequest = Message<"corvo.v1.CancelJobRequest"> & {
  * Use `create(CancelJobRequestSchema)` to create a new message.
  */
 export const CancelJobRequestSchema: GenMessage<CancelJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 9);
+  messageDesc(file_corvo_v1_job, 11);
 
 /**
  * The result of `CancelJob`.
@@ -919,13 +981,6 @@ export type CancelJobResponse = Message<"corvo.v1.CancelJobResponse"> & {
    * @generated from field: string status = 1;
    */
   status: string;
-
-  /**
-   * The ID of the job, if the request identified it by a key.
-   *
-   * @generated from field: string resolved_job_id = 193;
-   */
-  resolvedJobId: string;
 };
 
 /**
@@ -933,7 +988,7 @@ export type CancelJobResponse = Message<"corvo.v1.CancelJobResponse"> & {
  * Use `create(CancelJobResponseSchema)` to create a new message.
  */
 export const CancelJobResponseSchema: GenMessage<CancelJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 10);
+  messageDesc(file_corvo_v1_job, 12);
 
 /**
  * The parameters of `HoldJob`.
@@ -943,7 +998,6 @@ export const CancelJobResponseSchema: GenMessage<CancelJobResponse> = /*@__PURE_
 export type HoldJobRequest = Message<"corvo.v1.HoldJobRequest"> & {
   /**
    * The ID of the job.
-   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -986,7 +1040,7 @@ export type HoldJobRequest = Message<"corvo.v1.HoldJobRequest"> & {
  * Use `create(HoldJobRequestSchema)` to create a new message.
  */
 export const HoldJobRequestSchema: GenMessage<HoldJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 11);
+  messageDesc(file_corvo_v1_job, 13);
 
 /**
  * The result of `HoldJob`.
@@ -1000,13 +1054,6 @@ export type HoldJobResponse = Message<"corvo.v1.HoldJobResponse"> & {
    * @generated from field: string status = 1;
    */
   status: string;
-
-  /**
-   * The ID of the job, if the request identified it by a key.
-   *
-   * @generated from field: string resolved_job_id = 193;
-   */
-  resolvedJobId: string;
 };
 
 /**
@@ -1014,7 +1061,7 @@ export type HoldJobResponse = Message<"corvo.v1.HoldJobResponse"> & {
  * Use `create(HoldJobResponseSchema)` to create a new message.
  */
 export const HoldJobResponseSchema: GenMessage<HoldJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 12);
+  messageDesc(file_corvo_v1_job, 14);
 
 /**
  * The parameters of `ApproveJob`.
@@ -1024,7 +1071,6 @@ export const HoldJobResponseSchema: GenMessage<HoldJobResponse> = /*@__PURE__*/
 export type ApproveJobRequest = Message<"corvo.v1.ApproveJobRequest"> & {
   /**
    * The ID of the job.
-   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -1057,8 +1103,7 @@ export type ApproveJobRequest = Message<"corvo.v1.ApproveJobRequest"> & {
   /**
    * The ID of the hold or question that you are deciding on. The request fails with `STALE_HOLD` if the job no longer
    * has that hold. This field is required to answer a question that one of the job's steps has asked, or to let a step
-   * reserve more money than is available. It is also required if you identify the job by its key. In other cases, the
-   * default is the first of the job's `holds`.
+   * reserve more money than is available. In other cases, the default is the first of the job's `holds`.
    *
    * @generated from field: string hold_id = 125;
    */
@@ -1070,7 +1115,7 @@ export type ApproveJobRequest = Message<"corvo.v1.ApproveJobRequest"> & {
  * Use `create(ApproveJobRequestSchema)` to create a new message.
  */
 export const ApproveJobRequestSchema: GenMessage<ApproveJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 13);
+  messageDesc(file_corvo_v1_job, 15);
 
 /**
  * The result of `ApproveJob`.
@@ -1092,13 +1137,6 @@ export type ApproveJobResponse = Message<"corvo.v1.ApproveJobResponse"> & {
    * @generated from field: string decision = 100;
    */
   decision: string;
-
-  /**
-   * The ID of the job, if the request identified it by a key.
-   *
-   * @generated from field: string resolved_job_id = 193;
-   */
-  resolvedJobId: string;
 };
 
 /**
@@ -1106,7 +1144,7 @@ export type ApproveJobResponse = Message<"corvo.v1.ApproveJobResponse"> & {
  * Use `create(ApproveJobResponseSchema)` to create a new message.
  */
 export const ApproveJobResponseSchema: GenMessage<ApproveJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 14);
+  messageDesc(file_corvo_v1_job, 16);
 
 /**
  * The parameters of `RejectJob`.
@@ -1116,7 +1154,6 @@ export const ApproveJobResponseSchema: GenMessage<ApproveJobResponse> = /*@__PUR
 export type RejectJobRequest = Message<"corvo.v1.RejectJobRequest"> & {
   /**
    * The ID of the job.
-   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -1171,8 +1208,8 @@ export type RejectJobRequest = Message<"corvo.v1.RejectJobRequest"> & {
 
   /**
    * The ID of the hold or question that you are deciding on. The request fails with `STALE_HOLD` if the job no longer
-   * has that hold. This field is required to say no to a question that one of the job's steps has asked. It is also
-   * required if you identify the job by its key. In other cases, the default is the first of the job's `holds`.
+   * has that hold. This field is required to say no to a question that one of the job's steps has asked. In other
+   * cases, the default is the first of the job's `holds`.
    *
    * @generated from field: string hold_id = 125;
    */
@@ -1184,7 +1221,7 @@ export type RejectJobRequest = Message<"corvo.v1.RejectJobRequest"> & {
  * Use `create(RejectJobRequestSchema)` to create a new message.
  */
 export const RejectJobRequestSchema: GenMessage<RejectJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 15);
+  messageDesc(file_corvo_v1_job, 17);
 
 /**
  * The result of `RejectJob`.
@@ -1206,13 +1243,6 @@ export type RejectJobResponse = Message<"corvo.v1.RejectJobResponse"> & {
    * @generated from field: string decision = 100;
    */
   decision: string;
-
-  /**
-   * The ID of the job, if the request identified it by a key.
-   *
-   * @generated from field: string resolved_job_id = 193;
-   */
-  resolvedJobId: string;
 };
 
 /**
@@ -1220,7 +1250,7 @@ export type RejectJobResponse = Message<"corvo.v1.RejectJobResponse"> & {
  * Use `create(RejectJobResponseSchema)` to create a new message.
  */
 export const RejectJobResponseSchema: GenMessage<RejectJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 16);
+  messageDesc(file_corvo_v1_job, 18);
 
 /**
  * The parameters of `MoveJob`.
@@ -1230,7 +1260,6 @@ export const RejectJobResponseSchema: GenMessage<RejectJobResponse> = /*@__PURE_
 export type MoveJobRequest = Message<"corvo.v1.MoveJobRequest"> & {
   /**
    * The ID of the job.
-   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -1265,7 +1294,7 @@ export type MoveJobRequest = Message<"corvo.v1.MoveJobRequest"> & {
  * Use `create(MoveJobRequestSchema)` to create a new message.
  */
 export const MoveJobRequestSchema: GenMessage<MoveJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 17);
+  messageDesc(file_corvo_v1_job, 19);
 
 /**
  * The result of `MoveJob`.
@@ -1279,13 +1308,6 @@ export type MoveJobResponse = Message<"corvo.v1.MoveJobResponse"> & {
    * @generated from field: string status = 1;
    */
   status: string;
-
-  /**
-   * The ID of the job, if the request identified it by a key.
-   *
-   * @generated from field: string resolved_job_id = 193;
-   */
-  resolvedJobId: string;
 };
 
 /**
@@ -1293,7 +1315,7 @@ export type MoveJobResponse = Message<"corvo.v1.MoveJobResponse"> & {
  * Use `create(MoveJobResponseSchema)` to create a new message.
  */
 export const MoveJobResponseSchema: GenMessage<MoveJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 18);
+  messageDesc(file_corvo_v1_job, 20);
 
 /**
  * The parameters of `DeleteJob`.
@@ -1303,7 +1325,6 @@ export const MoveJobResponseSchema: GenMessage<MoveJobResponse> = /*@__PURE__*/
 export type DeleteJobRequest = Message<"corvo.v1.DeleteJobRequest"> & {
   /**
    * The ID of the job.
-   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -1345,7 +1366,7 @@ export type DeleteJobRequest = Message<"corvo.v1.DeleteJobRequest"> & {
  * Use `create(DeleteJobRequestSchema)` to create a new message.
  */
 export const DeleteJobRequestSchema: GenMessage<DeleteJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 19);
+  messageDesc(file_corvo_v1_job, 21);
 
 /**
  * The result of `DeleteJob`.
@@ -1359,13 +1380,6 @@ export type DeleteJobResponse = Message<"corvo.v1.DeleteJobResponse"> & {
    * @generated from field: string status = 1;
    */
   status: string;
-
-  /**
-   * The ID of the job, if the request identified it by a key.
-   *
-   * @generated from field: string resolved_job_id = 193;
-   */
-  resolvedJobId: string;
 };
 
 /**
@@ -1373,7 +1387,7 @@ export type DeleteJobResponse = Message<"corvo.v1.DeleteJobResponse"> & {
  * Use `create(DeleteJobResponseSchema)` to create a new message.
  */
 export const DeleteJobResponseSchema: GenMessage<DeleteJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 20);
+  messageDesc(file_corvo_v1_job, 22);
 
 /**
  * The parameters of `RequeueJob`.
@@ -1383,7 +1397,6 @@ export const DeleteJobResponseSchema: GenMessage<DeleteJobResponse> = /*@__PURE_
 export type RequeueJobRequest = Message<"corvo.v1.RequeueJobRequest"> & {
   /**
    * The ID of the job.
-   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -1411,7 +1424,7 @@ export type RequeueJobRequest = Message<"corvo.v1.RequeueJobRequest"> & {
  * Use `create(RequeueJobRequestSchema)` to create a new message.
  */
 export const RequeueJobRequestSchema: GenMessage<RequeueJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 21);
+  messageDesc(file_corvo_v1_job, 23);
 
 /**
  * The result of `RequeueJob`.
@@ -1425,13 +1438,6 @@ export type RequeueJobResponse = Message<"corvo.v1.RequeueJobResponse"> & {
    * @generated from field: string status = 1;
    */
   status: string;
-
-  /**
-   * The ID of the job, if the request identified it by a key.
-   *
-   * @generated from field: string resolved_job_id = 193;
-   */
-  resolvedJobId: string;
 };
 
 /**
@@ -1439,7 +1445,7 @@ export type RequeueJobResponse = Message<"corvo.v1.RequeueJobResponse"> & {
  * Use `create(RequeueJobResponseSchema)` to create a new message.
  */
 export const RequeueJobResponseSchema: GenMessage<RequeueJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 22);
+  messageDesc(file_corvo_v1_job, 24);
 
 /**
  * The parameters of `ChangeJobPriority`.
@@ -1449,7 +1455,6 @@ export const RequeueJobResponseSchema: GenMessage<RequeueJobResponse> = /*@__PUR
 export type ChangeJobPriorityRequest = Message<"corvo.v1.ChangeJobPriorityRequest"> & {
   /**
    * The ID of the job.
-   * You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
    *
    * @generated from field: string job_id = 1;
    */
@@ -1485,7 +1490,7 @@ export type ChangeJobPriorityRequest = Message<"corvo.v1.ChangeJobPriorityReques
  * Use `create(ChangeJobPriorityRequestSchema)` to create a new message.
  */
 export const ChangeJobPriorityRequestSchema: GenMessage<ChangeJobPriorityRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 23);
+  messageDesc(file_corvo_v1_job, 25);
 
 /**
  * The result of `ChangeJobPriority`.
@@ -1499,13 +1504,6 @@ export type ChangeJobPriorityResponse = Message<"corvo.v1.ChangeJobPriorityRespo
    * @generated from field: string status = 1;
    */
   status: string;
-
-  /**
-   * The ID of the job, if the request identified it by a key.
-   *
-   * @generated from field: string resolved_job_id = 193;
-   */
-  resolvedJobId: string;
 };
 
 /**
@@ -1513,7 +1511,7 @@ export type ChangeJobPriorityResponse = Message<"corvo.v1.ChangeJobPriorityRespo
  * Use `create(ChangeJobPriorityResponseSchema)` to create a new message.
  */
 export const ChangeJobPriorityResponseSchema: GenMessage<ChangeJobPriorityResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 24);
+  messageDesc(file_corvo_v1_job, 26);
 
 /**
  * The state of a job. REST returns states in lower case and without the prefix, for example `pending`.
@@ -1777,6 +1775,18 @@ export const JobService: GenService<{
     methodKind: "unary";
     input: typeof GetJobRequestSchema;
     output: typeof GetJobResponseSchema;
+  },
+  /**
+   * Returns the job that holds a key, or else the job that held it last. Pass either `idempotency_key`, or `queue` and
+   * `unique_key`. The request fails with `NOT_FOUND` if there is no such job. A released key is remembered for at most
+   * a day if its job has completed, and for at most a week otherwise.
+   *
+   * @generated from rpc corvo.v1.JobService.FindJob
+   */
+  findJob: {
+    methodKind: "unary";
+    input: typeof FindJobRequestSchema;
+    output: typeof FindJobResponseSchema;
   },
   /**
    * Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16

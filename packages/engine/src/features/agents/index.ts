@@ -25,7 +25,6 @@ import {
   asciiWord,
   durationMs,
   formatJobId,
-  isJobKey,
   isRefusal,
   parseJobId,
   quoted,
@@ -62,7 +61,7 @@ import {
 } from "../../core/owned-records.js";
 import { copyBytes, LazyValues, readValue, ValueUnreadable } from "../../core/read-values.js";
 import { type ExplainSubject, type Reason, ReasonCode } from "../../core/reasons.js";
-import { findSeq40, jobIdOfKey, liveJobRow, notFound, notLive } from "../../core/resolve.js";
+import { findSeq40, liveJobRow, notFound, notLive } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable } from "../../core/table.js";
 import type { ArchivePlace } from "../../core/tables/archive.js";
@@ -417,8 +416,7 @@ function valuesToReplay(
   let source: ReplaySource | Refusal;
   try {
     const { jobId, from } = decode(ReplayJobRequestSchema, body);
-    const resolved = isJobKey(jobId) ? jobIdOfKey(s, tenant, jobId) : jobId;
-    const id = isRefusal(resolved) ? undefined : parseJobId(resolved);
+    const id = parseJobId(jobId);
     const row = id === undefined ? notFound : findSeq40(s, tenant, id.createdMs, id.seq40);
     const isArchived = row === notLive && found !== undefined && archivedQueue(s, tenant, found.bytes, found.place);
     if (row < 0 && !isArchived) return [];

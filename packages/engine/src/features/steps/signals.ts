@@ -6,16 +6,14 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeUnreadSignal, UnreadSignalReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { type DeleteSignalsRequest, type SignalJobRequest, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
-import { formatJobId, isRefusal, limits, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { isRefusal, limits, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { newValueRefusal } from "../../core/document.js";
 import { dataRefusal } from "../../core/memory.js";
-import { findQueue, liveJobRow, queueRefusal, visibleJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { referencesOfOwnedRecord, releaseValues, storeValue } from "../../core/values.js";
 import { findTargetJob, jobNotFound } from "../../lifecycle/job-commands.js";
-import { holderOfKey } from "../unique-keys/index.js";
 import { isInTime, oldestWait } from "./listeners.js";
 import { finishStep } from "./outcomes.js";
 import { countedSize, hasRoom, nameOf, type StepFields, timestampMs, toTimestamp, valueLength } from "./records.js";
@@ -36,14 +34,18 @@ const w = new Writer(1024);
 const unread = new UnreadSignalReader();
 
 export function signalJob(s: State, request: SignalJobRequest): { jobId: string; step: string } | Refusal {
-  const row = request.jobId === "" ? findByUniqueKey(s, request) : findById(s);
-  if (isRefusal(row)) return row;
+  const job = findTargetJob(s, s.command);
+  if (isRefusal(job)) return job;
+  if (job.state === 0) return jobNotFound(job);
+  const { row } = job;
+  if (row < 0)
+    return refuse("WRONG_STATE", `Job "${job.id}" has finished, so it cannot receive signals.`, { field: "job_id" });
   const { name } = request;
   const value = encodeUtf8(request.valueJson || "true");
   const known = findRun(s, row);
   if (known !== undefined && endingOf(known) !== 0) {
     const message = `Job "${s.jobId(row)}" is rolling back or about to finish, so it cannot receive signals.`;
-    return refuse("WRONG_STATE", message, { field: request.jobId === "" ? "unique_key" : "job_id" });
+    return refuse("WRONG_STATE", message, { field: "job_id" });
   }
   const wait = known && oldestWait(known, `signal:${name}`, (one) => isInTime(known, one));
   if (wait !== undefined && !hasRoom(known, countedSize(value.length))) return journalFull(s, row, "value_json");
@@ -125,33 +127,6 @@ export function deleteSignals(s: State, { name }: DeleteSignalsRequest): { delet
     s.work.archivedBytes += workOfRow;
   }
   return { deleted: signals.length };
-}
-
-function findById(s: State): number | Refusal {
-  const job = findTargetJob(s, s.command);
-  if (isRefusal(job)) return job;
-  if (job.state === 0) return jobNotFound(job);
-  return job.row < 0 ? hasFinished(job.id, "job_id") : job.row;
-}
-
-function findByUniqueKey(s: State, { queue: queueName, uniqueKey }: SignalJobRequest): number | Refusal {
-  const name = encodeUtf8(queueName);
-  const refusal = queueRefusal(s, name, 0, name.length);
-  if (refusal !== undefined) return refusal;
-  const queue = findQueue(s, name, 0, name.length);
-  const holder = queue && holderOfKey(s, queue, encodeUtf8(uniqueKey));
-  if (holder !== undefined) {
-    const row = liveJobRow(s, holder.seq);
-    if (row === -1) return hasFinished(formatJobId(holder.createdMs, holder.seq), "unique_key");
-    // A job keeps its key when it is moved, even to a queue that the caller cannot access.
-    if (visibleJobRow(s, s.tenant, holder.seq) === row) return row;
-  }
-  const message = `No unfinished job in queue ${quoted(queueName)} has the unique key ${quoted(uniqueKey)}. Enqueue the job before you send it a signal.`;
-  return refuse("NOT_FOUND", message, { field: "unique_key" });
-}
-
-function hasFinished(id: string, field: string): Refusal {
-  return refuse("WRONG_STATE", `Job "${id}" has finished, so it cannot receive signals.`, { field });
 }
 
 export function journalFull(s: State, row: number, field: string): Refusal {

@@ -54,10 +54,13 @@ export function lockOfIdempotencyKey(s: State, tenant: Tenant, key: string): num
   const found = held.length > 0 ? held : all;
   if (found.length < 2) return found[0] ?? -1;
   const message = `Jobs in several queues have the idempotency key ${quoted(key)}. Use the job's ID, and give each job its own key.`;
-  return found.find((lock) => table.has(lock, Mark.allQueues)) ?? refuse("INVALID_VALUE", message, { field: "job_id" });
+  return (
+    found.find((lock) => table.has(lock, Mark.allQueues)) ??
+    refuse("INVALID_VALUE", message, { field: "idempotency_key" })
+  );
 }
 
-export function isHeld(s: State, lock: number): boolean {
+function isHeld(s: State, lock: number): boolean {
   const table = locks.of(s);
   const row = table.has(lock, Mark.followsJob) ? liveJobRow(s, table.seq(lock)) : -1;
   if (row === -1) return isInFirstDay(s, lock);

@@ -3,7 +3,7 @@
 // An unfinished job holds its unique key, and a completed one keeps it for its `unique_period`. The key belongs to the
 // queue to which the job was added, even if the job is moved later.
 //
-// `idempotency.ts` has the rules for idempotency keys. Both kinds of key can identify a job in a request.
+// `idempotency.ts` has the rules for idempotency keys. `FindJob` looks up both kinds of key.
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
@@ -11,20 +11,13 @@ import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { formatJobId, isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { defineFeature, jobFlag } from "../../core/feature.js";
 import type { JobRef } from "../../core/hooks.js";
-import {
-  canAccess,
-  findQueue,
-  findQueueByFullName,
-  findQueueNamed,
-  isVisible,
-  liveJobRow,
-} from "../../core/resolve.js";
+import { findQueue, findQueueByFullName, findQueueNamed, isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { ensure } from "../../core/tables/invariant.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
-import { tenantOf } from "../../core/tenant.js";
+import { type Tenant, tenantOf } from "../../core/tenant.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import {
   dropIdempotencyKey,
@@ -33,7 +26,6 @@ import {
   finishIdempotencyKey,
   hasIdempotencyKey,
   hasKeyInQueue,
-  isHeld,
   lockOfIdempotencyKey,
   retakeIdempotencyKey,
   returnIdempotencyKey,
@@ -49,23 +41,21 @@ export const uniqueKeys = defineFeature({
   pagedTables: [locks],
   jobOptions: [EnqueueRequestSchema.field.uniqueKey, EnqueueRequestSchema.field.idempotencyKey],
   jobFlags: [holdsKey, hasIdempotencyKey, hasKeyInQueue],
-  hooks: {
-    resolveKey(s, tenant, { queue: name, key }) {
-      const table = locks.of(s);
-      const queue = name === undefined ? undefined : findQueueNamed(s, tenant, name);
-      if (name !== undefined && queue === undefined) return undefined;
-      const lock = queue ? table.find(queue.serial, encodeUtf8(key)) : lockOfIdempotencyKey(s, tenant, key);
+  queries: {
+    /**
+     * Returns the ID of the job that holds a key or has held it last, or an empty string. Look the job up before you show
+     * the ID, because it may be gone, or may have moved to a queue that the tenant cannot access.
+     */
+    jobIdOfKey(s, tenant, key: { idempotencyKey: string } | { queue: string; uniqueKey: string }): string | Refusal {
+      const lock =
+        "queue" in key ? lockOfUniqueKey(s, tenant, key) : lockOfIdempotencyKey(s, tenant, key.idempotencyKey);
       if (isRefusal(lock)) return lock;
-      return lock === -1 ? undefined : table.job(lock);
+      if (lock === -1) return "";
+      const { createdMs, seq } = locks.of(s).job(lock);
+      return formatJobId(createdMs, seq);
     },
-    deletingByKey(s, { queue, key }) {
-      const lock = queue === undefined ? lockOfIdempotencyKey(s, s.tenant, key) : -1;
-      if (isRefusal(lock) || lock === -1 || !isHeld(s, lock)) return undefined;
-      const row = liveJobRow(s, locks.of(s).seq(lock));
-      if (row !== -1 && !canAccess(s.tenant, s.queueOfJob(row))) return undefined;
-      locks.of(s).remove(lock);
-      return true;
-    },
+  },
+  hooks: {
     findOriginal,
     admit: cancellingHolderRefusal,
     findDuplicate: (s, r, queue) => uniqueKeyHolder(s, queue, r),
@@ -143,6 +133,11 @@ export const uniqueKeys = defineFeature({
     },
   },
 });
+
+function lockOfUniqueKey(s: State, tenant: Tenant, key: { queue: string; uniqueKey: string }): number {
+  const queue = findQueueNamed(s, tenant, key.queue);
+  return queue === undefined ? -1 : locks.of(s).find(queue.serial, encodeUtf8(key.uniqueKey));
+}
 
 function isCancelling(s: State, job: JobRef): boolean {
   const row = liveJobRow(s, job.seq);

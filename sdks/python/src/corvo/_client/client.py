@@ -12,7 +12,6 @@ from typing_extensions import TypeVar
 
 from .._core.conversions import Duration, one_of, seconds, whole
 from .._core.foreign_errors import DEFAULT_URL
-from .._core.job_ref import JobRef
 from .._gen.types_gen import JobInfo
 from .._jobs.job import JobDefinition
 from .._jobs.job_options import EnqueueOptions
@@ -146,7 +145,7 @@ class Client(WorkCalls, JobCalls, StepCalls):
         return info.result
 
     async def finished(
-        self, job_id: JobRef, job: JobDefinition[Any, Result] | None = None, *, timeout: Duration | None = None
+        self, job_id: str, job: JobDefinition[Any, Result] | None = None, *, timeout: Duration | None = None
     ) -> JobInfo[Result]:
         """Waits until a job is completed, dead or cancelled, and returns it with its `state`, `result` and `errors`.
 

@@ -14,7 +14,6 @@ from contextlib import suppress
 from dataclasses import replace
 
 from .._core.errors import CorvoError, error_of, is_temporary
-from .._core.job_ref import JobRef, job_ref_text
 from .._core.threads import iterate, post, run
 from .._gen.types_gen import Event, JobInfo
 from .._gen.words_gen import EventType
@@ -79,7 +78,7 @@ class _Waiter:
                 await self.woken.wait()
 
 
-async def _read(connection: Connection, job_id: JobRef, until: float) -> JobInfo | None:
+async def _read(connection: Connection, job_id: str, until: float) -> JobInfo | None:
     """Reads the job. Returns None after a temporary error, and raises any other error."""
     longest = min(connection.timeout, max(1.0, until - time.monotonic()))
     try:
@@ -102,16 +101,15 @@ class JobWaiters:
         self._live: Cancellable | None = None
         """The stream's transport. It is set only while the stream is open, so that no finished job can be missed."""
 
-    async def finished(self, connection: Connection, ref: JobRef, timeout: float | None) -> JobInfo:
+    async def finished(self, connection: Connection, job_id: str, timeout: float | None) -> JobInfo:
         """See `Client.finished`. `connection` is the caller's, with its options."""
-        job_id = job_ref_text(ref)
         until = math.inf if timeout is None else time.monotonic() + timeout
         waiter = _Waiter(blocking=connection.wire.blocking() is connection.wire)
         with self._lock:  # before the first read, so that no end falls between the two
             self._waiters.setdefault(job_id, set()).add(waiter)
         try:
             while True:
-                job = await _read(connection, ref, until)
+                job = await _read(connection, job_id, until)
                 if job and job.state in FINAL:
                     return job
                 left = until - time.monotonic()
@@ -119,8 +117,6 @@ class JobWaiters:
                     message = "timed out while waiting for job " + job_id
                     message += f", which is still {job.state}" if job else ", because the server did not respond"
                     raise error_of(message, reason="TIMEOUT", code="deadline_exceeded")
-                if job and not isinstance(ref, str):  # A key can pass to another job, so the wait uses the ID.
-                    return await self.finished(connection, job.id, left)
                 if job:
                     waiter.queue = job.queue
                 self._start()

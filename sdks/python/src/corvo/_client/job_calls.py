@@ -10,7 +10,6 @@ from corvo.v1 import admin_pb2 as admin, job_pb2 as jobs, worker_pb2 as pb
 
 from .._core.conversions import items, not_empty, one_of
 from .._core.errors import CorvoError, error_of, is_temporary, report_damaged
-from .._core.job_ref import JobRef, job_ref_text
 from .._core.payload import MISSING, optional_json
 from .._gen.calls_gen import ClientBase
 from .._gen.types_gen import Event, JobInfo, Restored, decode_event, decode_job_info, decode_restored
@@ -27,22 +26,22 @@ class JobCalls(ClientBase):
 
     _connection: Connection
 
-    async def job(self, job_id: JobRef) -> JobInfo:
+    async def job(self, job_id: str) -> JobInfo:
         """Returns a job with its state, payload, result and errors. Raises `NotFoundError` if it does not exist."""
-        answer = await self._connection.call(jobs.GetJobRequest(job_id=job_ref_text(job_id)), jobs.GetJobResponse)
+        answer = await self._connection.call(jobs.GetJobRequest(job_id=job_id), jobs.GetJobResponse)
         if not answer.HasField("job"):
             raise error_of(f"job {job_id!r} not found", reason="NOT_FOUND", code="not_found")
         return decode_job_info(answer.job)
 
     async def jobs(
-        self, job_ids: Iterable[JobRef], *, on_damaged: Callable[[str], object] | None = None
+        self, job_ids: Iterable[str], *, on_damaged: Callable[[str], object] | None = None
     ) -> list[JobInfo]:
         """Returns several jobs in the order of their IDs. Jobs that do not exist are left out.
 
         So are jobs that are damaged on the server's disk if you pass `on_damaged`, which receives their IDs. Otherwise
         they cause a `DATA_LOST` error.
         """
-        names = [job_ref_text(one) for one in job_ids]
+        names = list(job_ids)
         found: list[JobInfo] = []
         for at in range(0, len(names), _JOBS_PER_CALL):
             request = jobs.BulkGetJobsRequest(job_ids=names[at : at + _JOBS_PER_CALL])
@@ -53,7 +52,7 @@ class JobCalls(ClientBase):
 
     async def revise(
         self,
-        job_id: JobRef,
+        job_id: str,
         *,
         payload: Any = MISSING,
         checkpoint: Any = MISSING,
@@ -71,7 +70,7 @@ class JobCalls(ClientBase):
                 first hold.
         """
         request = jobs.RejectJobRequest(
-            job_id=job_ref_text(job_id),
+            job_id=job_id,
             revise=True,
             payload_json=optional_json(payload, "payload"),
             checkpoint_json=optional_json(checkpoint, "checkpoint"),

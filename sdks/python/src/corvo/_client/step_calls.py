@@ -13,7 +13,6 @@ from corvo.v1 import job_pb2, output_pb2, step_pb2, worker_pb2
 from .._core.calls import Calls
 from .._core.conversions import enum_word
 from .._core.errors import CorvoError, is_temporary
-from .._core.job_ref import JobRef, job_ref_text
 from .._core.payload import json_text, parsed
 from .._jobs.outcome import Usage
 from .._jobs.requests import decode_usage
@@ -149,11 +148,10 @@ class StepCalls(Calls):
 
     _connection: Connection
 
-    async def signal(self, job: JobRef, name: str, value: Any = True, *, request_id: str | None = None) -> Signalled:
+    async def signal(self, job_id: str, name: str, value: Any = True, *, request_id: str | None = None) -> Signalled:
         """Sends a signal to an unfinished job. If the job is not waiting for it yet, Corvo keeps it until it does.
 
         Args:
-            job: The job's ID, `IdempotencyKey(key)` or `UniqueJob(queue, unique_key)`.
             value: What `job.wait_for` returns, at most 256 KiB as JSON.
             request_id: An ID of up to 128 bytes that makes it safe to retry this call within an hour.
 
@@ -162,27 +160,19 @@ class StepCalls(Calls):
             WrongStateError: The job has finished or is rolling back.
             QuotaExceededError: The job has too many unread signals.
         """
-        request = step_pb2.SignalJobRequest(job_id=job_ref_text(job), name=name, value_json=json_text(value, "value"))
+        request = step_pb2.SignalJobRequest(job_id=job_id, name=name, value_json=json_text(value, "value"))
         response = await self._change(request, step_pb2.SignalJobResponse, request_id)
         return Signalled(response.job_id, response.step or None)
 
-    async def _id_of(self, job: JobRef) -> str:
-        """Resolves a key once for a call that takes several requests, because the key could pass to another job."""
-        text = job_ref_text(job)
-        if isinstance(job, str):
-            return text
-        return (await self._connection.call(job_pb2.GetJobRequest(job_id=text), job_pb2.GetJobResponse)).job.id
-
-    async def steps(self, job_id: JobRef) -> JobSteps:
+    async def steps(self, job_id: str) -> JobSteps:
         """Returns a job's steps and unread signals, even after it has finished. Raises `NotFoundError`."""
-        job_id = await self._id_of(job_id)
         records = Records()
         while (page := await records.read_page(self._connection, job_id)).has_more:
             pass
         unread = [UnreadSignal(one.name, parsed(one.value_json), _time(one, "sent_at")) for one in page.unread_signals]
         return JobSteps([decode_step(record) for record in records.all()], unread)
 
-    async def output(self, job_id: JobRef, *, after: int = 0, follow: bool = True) -> AsyncIterator[OutputEntry]:
+    async def output(self, job_id: str, *, after: int = 0, follow: bool = True) -> AsyncIterator[OutputEntry]:
         """Streams a job's output until the job has finished. After a lost connection, it resumes where it left off.
 
         Args:
@@ -192,7 +182,6 @@ class StepCalls(Calls):
         Raises:
             NotFoundError: The job does not exist.
         """
-        job_id = await self._id_of(job_id)
         connection, failures = self._connection, 0
         while True:
             request = output_pb2.ReadOutputRequest(job_id=job_id, after=after, follow=follow)

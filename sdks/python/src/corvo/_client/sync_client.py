@@ -12,7 +12,6 @@ from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, Unpack, 
 from .._core.calls import SyncCalls
 from .._core.conversions import Duration
 from .._core.enqueued import Enqueued
-from .._core.job_ref import JobRef
 from .._core.threads import iterate, run
 from .._gen.calls_gen import (
     SyncAccessBase,
@@ -217,7 +216,7 @@ class SyncClient(SyncClientBase):
         return run(self._calls.call(job, payload, timeout=timeout, **options))
 
     def finished(
-        self, job_id: JobRef, job: JobDefinition[Any, Result] | None = None, *, timeout: Duration | None = None
+        self, job_id: str, job: JobDefinition[Any, Result] | None = None, *, timeout: Duration | None = None
     ) -> JobInfo[Result]:
         """Waits until a job is completed, dead or cancelled, and returns it with its `state`, `result` and `errors`.
 

@@ -22,24 +22,23 @@ from .words_gen import (
     WaitCode,
     WaitKind,
     JobState,
+    FailureKind,
     SequenceMode,
     HoldKind,
+    CancelCause,
     LimitKeyState,
-    FailureKind,
     Overlap,
     CatchUp,
     StepKind,
     StepState,
     Backoff,
     EventType,
-    CancelCause,
     CancelStatus,
     Priority,
     OnExceed,
     BulkAction,
 )
 from .._core.calls import Calls, SyncCalls
-from .._core.job_ref import JobRef, job_ref_text
 from .._core.threads import iterate, run
 from .types_gen import (
     Explanation,
@@ -79,6 +78,16 @@ from .types_gen import (
     AuditEntry,
     AuditMetadata,
     ServerInfo,
+    JobInfo,
+    JobError,
+    AgentPosition,
+    Dependency,
+    Artifact,
+    AwaitedStep,
+    HoldInfo,
+    JobBatch,
+    BatchCounts,
+    Undoing,
     RetryJobResult,
     JobFilter,
     JobCounts,
@@ -89,12 +98,8 @@ from .types_gen import (
     ChainInfo,
     ChainStepInfo,
     Dependencies,
-    Dependency,
     Children,
     FoundJob,
-    AgentPosition,
-    HoldInfo,
-    AwaitedStep,
     BudgetInfo,
     UsageSummary,
     UsageTotals,
@@ -132,12 +137,6 @@ from .types_gen import (
     SavedWebhook,
     WebhookDelivery,
     Restored,
-    Artifact,
-    Undoing,
-    JobBatch,
-    BatchCounts,
-    JobInfo,
-    JobError,
     FoundJobs,
     BulkResult,
     decode_explanation,
@@ -178,6 +177,16 @@ from .types_gen import (
     decode_audit_entry,
     decode_audit_metadata,
     decode_server_info,
+    decode_job_info,
+    decode_job_error,
+    decode_agent_position,
+    decode_dependency,
+    decode_artifact,
+    decode_awaited_step,
+    decode_hold_info,
+    decode_job_batch,
+    decode_batch_counts,
+    decode_undoing,
     decode_retry_job_result,
     encode_job_filter,
     decode_job_counts,
@@ -188,12 +197,8 @@ from .types_gen import (
     decode_chain_info,
     decode_chain_step_info,
     decode_dependencies,
-    decode_dependency,
     decode_children,
     decode_found_job,
-    decode_agent_position,
-    decode_hold_info,
-    decode_awaited_step,
     decode_budget_info,
     decode_usage_summary,
     decode_usage_totals,
@@ -231,12 +236,6 @@ from .types_gen import (
     decode_saved_webhook,
     decode_webhook_delivery,
     decode_restored,
-    decode_artifact,
-    decode_undoing,
-    decode_job_batch,
-    decode_batch_counts,
-    decode_job_info,
-    decode_job_error,
     decode_found_jobs,
     decode_bulk_result,
 )
@@ -245,30 +244,30 @@ from .types_gen import (
 class Agents(Calls):
     """Reads the history of agent jobs, replays them, and manages approval policies. Use it as `client.agents`."""
 
-    async def iterations(self, job_id: JobRef) -> builtins.list[IterationInfo]:
+    async def iterations(self, job_id: str) -> builtins.list[IterationInfo]:
         """Returns the iterations of an agent job, oldest first. They remain available after the job has finished.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
 
         Returns:
             The job's iterations, oldest first. Corvo keeps the most recent 1,000 iterations, up to a total
             of 4 MiB.
         """
         request = agent_pb2.ListIterationsRequest(
-            job_id=job_ref_text(job_id),
+            job_id=job_id,
         )
         response = await self._connection.call(request, agent_pb2.ListIterationsResponse)
         result: builtins.list[IterationInfo] = [decode_iteration_info(item) for item in response.iterations]
         return result
 
-    async def replay(self, job_id: JobRef, iteration: int, *, request_id: str | None = None) -> str:
+    async def replay(self, job_id: str, iteration: int, *, request_id: str | None = None) -> str:
         """Creates a new job that starts from the checkpoint of one of an agent job's iterations. The new job has
         the same queue, payload, priority, tags and limits, and starts at iteration 1 with no cost. The original
         job can be in any state and is not changed.
 
         Args:
-            job_id: The ID of the agent job to replay. You can also identify the job by its key.
+            job_id: The ID of the agent job to replay.
             iteration: The iteration whose checkpoint the new job starts from. If Corvo has no record of that
                 iteration, it uses the job's latest checkpoint.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -278,7 +277,7 @@ class Agents(Calls):
             The ID of the new job.
         """
         request = agent_pb2.ReplayJobRequest(
-            job_id=job_ref_text(job_id),
+            job_id=job_id,
             **convert.keyword("from", convert.whole("iteration", iteration, 0, 2147483647)),
         )
         response = await self._change(request, agent_pb2.ReplayJobResponse, request_id)
@@ -977,32 +976,31 @@ class BatchesBase(Calls):
         result: ChainInfo = decode_chain_info(response.chain)
         return result
 
-    async def dependencies(self, job_id: JobRef) -> Dependencies:
+    async def dependencies(self, job_id: str) -> Dependencies:
         """Returns the jobs that a job depends on, and the jobs that depend on it. The request fails with
         `NOT_FOUND` if the job does not exist.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
         """
         request = batch_pb2.GetDependenciesRequest(
-            job_id=job_ref_text(job_id),
+            job_id=job_id,
         )
         response = await self._connection.call(request, batch_pb2.GetDependenciesResponse)
         result: Dependencies = decode_dependencies(response)
         return result
 
-    async def children(self, job_id: JobRef, *, limit: int | None = 1000, cursor: str | None = None) -> Children:
+    async def children(self, job_id: str, *, limit: int | None = 1000, cursor: str | None = None) -> Children:
         """Counts and lists a job's children, which are the jobs that have its ID as their `parent_id`.
 
         Args:
-            job_id: The ID of the parent job. The parent itself does not have to exist. You can also identify
-                the job by its key.
+            job_id: The ID of the parent job. The parent itself does not have to exist.
             limit: The maximum number of children per page, from 1 to 1,000. The default is 1,000.
             cursor: The `cursor` from the previous response, to get the next page. Omit it to get the first
                 page.
         """
         request = batch_pb2.GetChildrenRequest(
-            job_id=job_ref_text(job_id),
+            job_id=job_id,
             limit=None if limit is None else convert.whole("limit", limit, 1, 1000),
             cursor=cursor,
         )
@@ -1566,15 +1564,15 @@ class Webhooks(Calls):
 class ClientBase(Calls):
     """The administrative calls of the client."""
 
-    async def explain(self, job_id: JobRef) -> Explanation:
+    async def explain(self, job_id: str) -> Explanation:
         """Returns every reason why a job is not running, along with its position in the queue and its estimated
         start time. If the job is running or has finished, the response says so.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
         """
         request = explain_pb2.ExplainJobRequest(
-            job_id=job_ref_text(job_id),
+            job_id=job_id,
         )
         response = await self._connection.call(request, explain_pb2.ExplainJobResponse)
         result: Explanation = decode_explanation(response)
@@ -1949,7 +1947,30 @@ class ClientBase(Calls):
         result: ServerInfo = decode_server_info(response)
         return result
 
-    async def retry(self, job_id: JobRef, *, if_state: Sequence[JobState] | None = None, as_new: bool | None = None, from_step: str | None = None, skip_undo: bool | None = None, request_id: str | None = None) -> RetryJobResult:
+    async def find_job(self, *, idempotency_key: str | None = None, queue: str | None = None, unique_key: str | None = None) -> JobInfo:
+        """Returns the job that holds a key, or else the job that held it last. Pass either `idempotency_key`, or
+        `queue` and `unique_key`. The request fails with `NOT_FOUND` if there is no such job. A released key is
+        remembered for at most a day if its job has completed, and for at most a week otherwise.
+
+        Args:
+            idempotency_key: The idempotency key with which the job was enqueued.
+            queue: The queue in which the job was enqueued, even if it has been moved since. It is required
+                with `unique_key`.
+            unique_key: The unique key with which the job was enqueued.
+
+        Returns:
+            The job that was found.
+        """
+        request = job_pb2.FindJobRequest(
+            idempotency_key=idempotency_key,
+            queue=queue,
+            unique_key=unique_key,
+        )
+        response = await self._connection.call(request, job_pb2.FindJobResponse)
+        result: JobInfo = decode_job_info(response.job)
+        return result
+
+    async def retry(self, job_id: str, *, if_state: Sequence[JobState] | None = None, as_new: bool | None = None, from_step: str | None = None, skip_undo: bool | None = None, request_id: str | None = None) -> RetryJobResult:
         """Makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its
         attempts back, and a scheduled or retrying job skips its delay. Use `if_state` to say which state you
         expect. The request fails with `WRONG_STATE` if the job is pending, active or held, and with
@@ -1961,7 +1982,7 @@ class ClientBase(Calls):
         undo job continues when you retry its parent.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             if_state: Retries the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. For example, `scheduled` prevents a second click on "Send now" from repeating a job
                 that has just completed. If you list `active`, a running job's worker is asked to stop, and the
@@ -1978,7 +1999,7 @@ class ClientBase(Calls):
                 within an hour.
         """
         request = job_pb2.RetryJobRequest(
-            job_id=job_ref_text(job_id),
+            job_id=job_id,
             if_state=None if if_state is None else [convert.one_of("if_state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]) for item in convert.items("if_state", convert.not_empty("if_state", if_state))],
             as_new=as_new,
             from_step=None if from_step is None else convert.not_empty("from_step", from_step),
@@ -1988,7 +2009,7 @@ class ClientBase(Calls):
         result: RetryJobResult = decode_retry_job_result(response)
         return result
 
-    async def cancel(self, job_id: JobRef, *, note: str | None = None, force: bool | None = None, undo_anyway: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> CancelStatus:
+    async def cancel(self, job_id: str, *, note: str | None = None, force: bool | None = None, undo_anyway: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels an unfinished job. If it is running, its worker is asked to stop the handler. A job that is held
         for review has to be rejected instead, unless it is a workflow.
 
@@ -1997,7 +2018,7 @@ class ClientBase(Calls):
         no return.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
             force: Stops a workflow and its children immediately, and leaves their work in place. No undo
@@ -2016,7 +2037,7 @@ class ClientBase(Calls):
             find out. Without `force`, a job with steps stays unfinished until it has rolled back.
         """
         request = job_pb2.CancelJobRequest(
-            job_id=job_ref_text(job_id),
+            job_id=job_id,
             note=note,
             force=force,
             undo_anyway=undo_anyway,
@@ -2026,13 +2047,13 @@ class ClientBase(Calls):
         result: CancelStatus = convert.word(response.status)
         return result
 
-    async def hold(self, job_id: JobRef, *, note: str | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> None:
+    async def hold(self, job_id: str, *, note: str | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> None:
         """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
         is already held for review, for example by another operator or an approval policy. You can still hold a
         job that is held only by a budget, by a step's question, or because it failed in a sequence.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
             if_state: Holds the job only if it is in one of these states, and fails with `WRONG_STATE`
@@ -2041,109 +2062,108 @@ class ClientBase(Calls):
                 within an hour.
         """
         request = job_pb2.HoldJobRequest(
-            job_id=job_ref_text(job_id),
+            job_id=job_id,
             note=note,
             if_state=None if if_state is None else [convert.one_of("if_state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]) for item in convert.items("if_state", convert.not_empty("if_state", if_state))],
         )
         await self._change(request, job_pb2.HoldJobResponse, request_id)
 
-    async def approve(self, job_id: JobRef, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
+    async def approve(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
         """Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds
         left.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
             hold_id: The ID of the hold or question that you are deciding on. The request fails with
                 `STALE_HOLD` if the job no longer has that hold. This field is required to answer a question that
-                one of the job's steps has asked, or to let a step reserve more money than is available. It is
-                also required if you identify the job by its key. In other cases, the default is the first of the
-                job's `holds`.
+                one of the job's steps has asked, or to let a step reserve more money than is available. In other
+                cases, the default is the first of the job's `holds`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.ApproveJobRequest(
-            job_id=job_ref_text(job_id),
+            job_id=job_id,
             note=note,
             hold_id=None if hold_id is None else convert.not_empty("hold_id", hold_id),
         )
         await self._change(request, job_pb2.ApproveJobResponse, request_id)
 
-    async def reject(self, job_id: JobRef, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
+    async def reject(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
         """Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
         revise it instead.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             note: Why you are rejecting the job. Corvo stores the note on the job. The maximum length is
                 4,096 characters.
             hold_id: The ID of the hold or question that you are deciding on. The request fails with
                 `STALE_HOLD` if the job no longer has that hold. This field is required to say no to a question
-                that one of the job's steps has asked. It is also required if you identify the job by its key. In
-                other cases, the default is the first of the job's `holds`.
+                that one of the job's steps has asked. In other cases, the default is the first of the job's
+                `holds`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.RejectJobRequest(
-            job_id=job_ref_text(job_id),
+            job_id=job_id,
             note=note,
             hold_id=None if hold_id is None else convert.not_empty("hold_id", hold_id),
         )
         await self._change(request, job_pb2.RejectJobResponse, request_id)
 
-    async def move(self, job_id: JobRef, queue: str, *, request_id: str | None = None) -> None:
+    async def move(self, job_id: str, queue: str, *, request_id: str | None = None) -> None:
         """Moves a job to the back of another queue, without changing its state.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             queue: The queue to move the job to. Corvo creates the queue if it does not exist.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.MoveJobRequest(
-            job_id=job_ref_text(job_id),
+            job_id=job_id,
             queue=convert.queue_name(queue),
         )
         await self._change(request, job_pb2.MoveJobResponse, request_id)
 
-    async def requeue(self, job_id: JobRef, *, request_id: str | None = None) -> None:
+    async def requeue(self, job_id: str, *, request_id: str | None = None) -> None:
         """Runs a dead job once more without resetting its attempts, so the job is dead again if it fails. The
         request fails if another job now holds the job's unique key.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.RequeueJobRequest(
-            job_id=job_ref_text(job_id),
+            job_id=job_id,
         )
         await self._change(request, job_pb2.RequeueJobResponse, request_id)
 
-    async def set_priority(self, job_id: JobRef, priority: Priority, *, request_id: str | None = None) -> None:
+    async def set_priority(self, job_id: str, priority: Priority, *, request_id: str | None = None) -> None:
         """Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority
         level.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             priority: A job's priority. From highest to lowest, the priorities are `critical`, `high`,
-                `normal`, and `3` to `9`. `low` means `5`.
+                `normal`, and `3` to `9`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.ChangeJobPriorityRequest(
-            job_id=job_ref_text(job_id),
-            priority=convert.one_of("priority", priority, ["critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"]),
+            job_id=job_id,
+            priority=convert.one_of("priority", priority, ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]),
         )
         await self._change(request, job_pb2.ChangeJobPriorityResponse, request_id)
 
-    async def delete(self, job_id: JobRef, *, force: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> None:
+    async def delete(self, job_id: str, *, force: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> None:
         """Permanently deletes a job in any state. Its data is erased from the server's files within the time of
         `--erase-within`, which is one hour by default.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             force: Deletes an unfinished workflow although it has undos, which then never run.
             if_state: Deletes the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. The list can have at most 16 items.
@@ -2151,7 +2171,7 @@ class ClientBase(Calls):
                 within an hour.
         """
         request = job_pb2.DeleteJobRequest(
-            job_id=job_ref_text(job_id),
+            job_id=job_id,
             force=force,
             if_state=None if if_state is None else [convert.one_of("if_state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]) for item in convert.items("if_state", convert.not_empty("if_state", if_state))],
         )
@@ -2182,12 +2202,12 @@ class ClientBase(Calls):
         result: EventPage = decode_event_page(response)
         return result
 
-    async def create_job_token(self, job_id: JobRef, *, ttl: Duration | None = None, logs: bool | None = None, questions: bool | None = None, signals: Sequence[str] | None = None) -> JobToken:
+    async def create_job_token(self, job_id: str, *, ttl: Duration | None = None, logs: bool | None = None, questions: bool | None = None, signals: Sequence[str] | None = None) -> JobToken:
         """Creates a short-lived token with which a browser can follow one job's output. The token never allows more
         than the API key that created it, and stops working when that key is revoked.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             ttl: How long the token is valid. The default is 15 minutes, and the maximum is 24 hours.
             logs: Lets the token read the job's log lines too. By default it reads only text, data, progress
                 and the job's end.
@@ -2197,7 +2217,7 @@ class ClientBase(Calls):
                 none. The list can have at most 16 items.
         """
         request = output_pb2.CreateJobTokenRequest(
-            job_id=job_ref_text(job_id),
+            job_id=job_id,
             ttl_ms=None if ttl is None else convert.duration_in("ttl", ttl, 1000),
             logs=logs,
             questions=questions,
@@ -2299,17 +2319,17 @@ class ClientBase(Calls):
         result: Demand = decode_demand(response)
         return result
 
-    async def preview_retry(self, job_id: JobRef, *, as_new: bool | None = None, from_step: str | None = None) -> PreviewRetryResult:
+    async def preview_retry(self, job_id: str, *, as_new: bool | None = None, from_step: str | None = None) -> PreviewRetryResult:
         """Lists the steps that `retry` would run again with the same options, and the steps that it would keep. It
         changes nothing. If the job's steps do not allow that retry, you get the error that `retry` would return.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             as_new: Previews a retry as a new job.
             from_step: Previews a new job that starts at this step. It requires `as_new`.
         """
         request = step_pb2.PreviewRetryRequest(
-            job_id=job_ref_text(job_id),
+            job_id=job_id,
             as_new=as_new,
             from_step=from_step,
         )
@@ -2317,13 +2337,13 @@ class ClientBase(Calls):
         result: PreviewRetryResult = decode_preview_retry_result(response)
         return result
 
-    async def delete_signals(self, job_id: JobRef, name: str, *, request_id: str | None = None) -> int:
+    async def delete_signals(self, job_id: str, name: str, *, request_id: str | None = None) -> int:
         """Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's
         record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job
         has finished.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             name: The name of the signals to delete.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
@@ -2332,7 +2352,7 @@ class ClientBase(Calls):
             The number of signals that were deleted.
         """
         request = step_pb2.DeleteSignalsRequest(
-            job_id=job_ref_text(job_id),
+            job_id=job_id,
             name=name,
         )
         response = await self._change(request, step_pb2.DeleteSignalsResponse, request_id)
@@ -2420,11 +2440,11 @@ class SyncAgents(SyncCalls):
 
     _calls: Agents
 
-    def iterations(self, job_id: JobRef) -> builtins.list[IterationInfo]:
+    def iterations(self, job_id: str) -> builtins.list[IterationInfo]:
         """Returns the iterations of an agent job, oldest first. They remain available after the job has finished.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
 
         Returns:
             The job's iterations, oldest first. Corvo keeps the most recent 1,000 iterations, up to a total
@@ -2432,13 +2452,13 @@ class SyncAgents(SyncCalls):
         """
         return run(self._calls.iterations(job_id))
 
-    def replay(self, job_id: JobRef, iteration: int, *, request_id: str | None = None) -> str:
+    def replay(self, job_id: str, iteration: int, *, request_id: str | None = None) -> str:
         """Creates a new job that starts from the checkpoint of one of an agent job's iterations. The new job has
         the same queue, payload, priority, tags and limits, and starts at iteration 1 with no cost. The original
         job can be in any state and is not changed.
 
         Args:
-            job_id: The ID of the agent job to replay. You can also identify the job by its key.
+            job_id: The ID of the agent job to replay.
             iteration: The iteration whose checkpoint the new job starts from. If Corvo has no record of that
                 iteration, it uses the job's latest checkpoint.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -2929,21 +2949,20 @@ class SyncBatchesBase(SyncCalls):
         """
         return run(self._calls.chain(chain_id))
 
-    def dependencies(self, job_id: JobRef) -> Dependencies:
+    def dependencies(self, job_id: str) -> Dependencies:
         """Returns the jobs that a job depends on, and the jobs that depend on it. The request fails with
         `NOT_FOUND` if the job does not exist.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
         """
         return run(self._calls.dependencies(job_id))
 
-    def children(self, job_id: JobRef, *, limit: int | None = 1000, cursor: str | None = None) -> Children:
+    def children(self, job_id: str, *, limit: int | None = 1000, cursor: str | None = None) -> Children:
         """Counts and lists a job's children, which are the jobs that have its ID as their `parent_id`.
 
         Args:
-            job_id: The ID of the parent job. The parent itself does not have to exist. You can also identify
-                the job by its key.
+            job_id: The ID of the parent job. The parent itself does not have to exist.
             limit: The maximum number of children per page, from 1 to 1,000. The default is 1,000.
             cursor: The `cursor` from the previous response, to get the next page. Omit it to get the first
                 page.
@@ -3360,12 +3379,12 @@ class SyncClientBase(SyncCalls):
 
     _calls: ClientBase
 
-    def explain(self, job_id: JobRef) -> Explanation:
+    def explain(self, job_id: str) -> Explanation:
         """Returns every reason why a job is not running, along with its position in the queue and its estimated
         start time. If the job is running or has finished, the response says so.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
         """
         return run(self._calls.explain(job_id))
 
@@ -3636,7 +3655,23 @@ class SyncClientBase(SyncCalls):
         """Returns the server's version and limits. You do not need credentials to call this method."""
         return run(self._calls.server_info())
 
-    def retry(self, job_id: JobRef, *, if_state: Sequence[JobState] | None = None, as_new: bool | None = None, from_step: str | None = None, skip_undo: bool | None = None, request_id: str | None = None) -> RetryJobResult:
+    def find_job(self, *, idempotency_key: str | None = None, queue: str | None = None, unique_key: str | None = None) -> JobInfo:
+        """Returns the job that holds a key, or else the job that held it last. Pass either `idempotency_key`, or
+        `queue` and `unique_key`. The request fails with `NOT_FOUND` if there is no such job. A released key is
+        remembered for at most a day if its job has completed, and for at most a week otherwise.
+
+        Args:
+            idempotency_key: The idempotency key with which the job was enqueued.
+            queue: The queue in which the job was enqueued, even if it has been moved since. It is required
+                with `unique_key`.
+            unique_key: The unique key with which the job was enqueued.
+
+        Returns:
+            The job that was found.
+        """
+        return run(self._calls.find_job(idempotency_key=idempotency_key, queue=queue, unique_key=unique_key))
+
+    def retry(self, job_id: str, *, if_state: Sequence[JobState] | None = None, as_new: bool | None = None, from_step: str | None = None, skip_undo: bool | None = None, request_id: str | None = None) -> RetryJobResult:
         """Makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its
         attempts back, and a scheduled or retrying job skips its delay. Use `if_state` to say which state you
         expect. The request fails with `WRONG_STATE` if the job is pending, active or held, and with
@@ -3648,7 +3683,7 @@ class SyncClientBase(SyncCalls):
         undo job continues when you retry its parent.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             if_state: Retries the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. For example, `scheduled` prevents a second click on "Send now" from repeating a job
                 that has just completed. If you list `active`, a running job's worker is asked to stop, and the
@@ -3666,7 +3701,7 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.retry(job_id, if_state=if_state, as_new=as_new, from_step=from_step, skip_undo=skip_undo, request_id=request_id))
 
-    def cancel(self, job_id: JobRef, *, note: str | None = None, force: bool | None = None, undo_anyway: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> CancelStatus:
+    def cancel(self, job_id: str, *, note: str | None = None, force: bool | None = None, undo_anyway: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels an unfinished job. If it is running, its worker is asked to stop the handler. A job that is held
         for review has to be rejected instead, unless it is a workflow.
 
@@ -3675,7 +3710,7 @@ class SyncClientBase(SyncCalls):
         no return.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
             force: Stops a workflow and its children immediately, and leaves their work in place. No undo
@@ -3695,13 +3730,13 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.cancel(job_id, note=note, force=force, undo_anyway=undo_anyway, if_state=if_state, request_id=request_id))
 
-    def hold(self, job_id: JobRef, *, note: str | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> None:
+    def hold(self, job_id: str, *, note: str | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> None:
         """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
         is already held for review, for example by another operator or an approval policy. You can still hold a
         job that is held only by a budget, by a step's question, or because it failed in a sequence.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
             if_state: Holds the job only if it is in one of these states, and fails with `WRONG_STATE`
@@ -3711,82 +3746,81 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.hold(job_id, note=note, if_state=if_state, request_id=request_id))
 
-    def approve(self, job_id: JobRef, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
+    def approve(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
         """Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds
         left.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
             hold_id: The ID of the hold or question that you are deciding on. The request fails with
                 `STALE_HOLD` if the job no longer has that hold. This field is required to answer a question that
-                one of the job's steps has asked, or to let a step reserve more money than is available. It is
-                also required if you identify the job by its key. In other cases, the default is the first of the
-                job's `holds`.
+                one of the job's steps has asked, or to let a step reserve more money than is available. In other
+                cases, the default is the first of the job's `holds`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         return run(self._calls.approve(job_id, note=note, hold_id=hold_id, request_id=request_id))
 
-    def reject(self, job_id: JobRef, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
+    def reject(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
         """Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
         revise it instead.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             note: Why you are rejecting the job. Corvo stores the note on the job. The maximum length is
                 4,096 characters.
             hold_id: The ID of the hold or question that you are deciding on. The request fails with
                 `STALE_HOLD` if the job no longer has that hold. This field is required to say no to a question
-                that one of the job's steps has asked. It is also required if you identify the job by its key. In
-                other cases, the default is the first of the job's `holds`.
+                that one of the job's steps has asked. In other cases, the default is the first of the job's
+                `holds`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         return run(self._calls.reject(job_id, note=note, hold_id=hold_id, request_id=request_id))
 
-    def move(self, job_id: JobRef, queue: str, *, request_id: str | None = None) -> None:
+    def move(self, job_id: str, queue: str, *, request_id: str | None = None) -> None:
         """Moves a job to the back of another queue, without changing its state.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             queue: The queue to move the job to. Corvo creates the queue if it does not exist.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         return run(self._calls.move(job_id, queue, request_id=request_id))
 
-    def requeue(self, job_id: JobRef, *, request_id: str | None = None) -> None:
+    def requeue(self, job_id: str, *, request_id: str | None = None) -> None:
         """Runs a dead job once more without resetting its attempts, so the job is dead again if it fails. The
         request fails if another job now holds the job's unique key.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         return run(self._calls.requeue(job_id, request_id=request_id))
 
-    def set_priority(self, job_id: JobRef, priority: Priority, *, request_id: str | None = None) -> None:
+    def set_priority(self, job_id: str, priority: Priority, *, request_id: str | None = None) -> None:
         """Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority
         level.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             priority: A job's priority. From highest to lowest, the priorities are `critical`, `high`,
-                `normal`, and `3` to `9`. `low` means `5`.
+                `normal`, and `3` to `9`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         return run(self._calls.set_priority(job_id, priority, request_id=request_id))
 
-    def delete(self, job_id: JobRef, *, force: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> None:
+    def delete(self, job_id: str, *, force: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> None:
         """Permanently deletes a job in any state. Its data is erased from the server's files within the time of
         `--erase-within`, which is one hour by default.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             force: Deletes an unfinished workflow although it has undos, which then never run.
             if_state: Deletes the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. The list can have at most 16 items.
@@ -3811,12 +3845,12 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.events(after=after, limit=limit, queues=queues, job_ids=job_ids, types=types))
 
-    def create_job_token(self, job_id: JobRef, *, ttl: Duration | None = None, logs: bool | None = None, questions: bool | None = None, signals: Sequence[str] | None = None) -> JobToken:
+    def create_job_token(self, job_id: str, *, ttl: Duration | None = None, logs: bool | None = None, questions: bool | None = None, signals: Sequence[str] | None = None) -> JobToken:
         """Creates a short-lived token with which a browser can follow one job's output. The token never allows more
         than the API key that created it, and stops working when that key is revoked.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             ttl: How long the token is valid. The default is 15 minutes, and the maximum is 24 hours.
             logs: Lets the token read the job's log lines too. By default it reads only text, data, progress
                 and the job's end.
@@ -3893,24 +3927,24 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.demand(queues, max=max))
 
-    def preview_retry(self, job_id: JobRef, *, as_new: bool | None = None, from_step: str | None = None) -> PreviewRetryResult:
+    def preview_retry(self, job_id: str, *, as_new: bool | None = None, from_step: str | None = None) -> PreviewRetryResult:
         """Lists the steps that `retry` would run again with the same options, and the steps that it would keep. It
         changes nothing. If the job's steps do not allow that retry, you get the error that `retry` would return.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             as_new: Previews a retry as a new job.
             from_step: Previews a new job that starts at this step. It requires `as_new`.
         """
         return run(self._calls.preview_retry(job_id, as_new=as_new, from_step=from_step))
 
-    def delete_signals(self, job_id: JobRef, name: str, *, request_id: str | None = None) -> int:
+    def delete_signals(self, job_id: str, name: str, *, request_id: str | None = None) -> int:
         """Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's
         record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job
         has finished.
 
         Args:
-            job_id: The ID of the job. You can also identify the job by its key.
+            job_id: The ID of the job.
             name: The name of the signals to delete.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.

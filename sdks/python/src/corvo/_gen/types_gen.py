@@ -22,17 +22,17 @@ from .words_gen import (
     WaitCode,
     WaitKind,
     JobState,
+    FailureKind,
     SequenceMode,
     HoldKind,
+    CancelCause,
     LimitKeyState,
-    FailureKind,
     Overlap,
     CatchUp,
     StepKind,
     StepState,
     Backoff,
     EventType,
-    CancelCause,
     CancelStatus,
     Priority,
     OnExceed,
@@ -1643,6 +1643,505 @@ def decode_server_info(message: worker_pb2.GetServerInfoResponse) -> ServerInfo:
 
 
 @dataclass(frozen=True, slots=True)
+class JobInfo(Generic[Result]):
+    """A job with all its details.
+
+    Attributes:
+        id: The job's ID, which starts with `job_`.
+        queue: The queue that the job belongs to.
+        state: The job's current state.
+        priority: The job's priority.
+        attempt: The number of attempts that the job has used so far. Each fetch counts as one attempt.
+        max_attempts: The maximum number of attempts, including the first attempt.
+        backoff: How the delay between attempts grows, for example `exponential` or `fixed`.
+        backoff_base: The delay before the first retry in seconds, from which later delays are calculated.
+        backoff_max: The longest delay between two attempts in seconds, or 0 for no limit.
+        unique_key: The job's unique key, if it has one.
+        worker_id: The ID of the worker that is running the job, or that was running it when it was
+            cancelled.
+        hostname: The host name of the worker that is running the job.
+        result: The result that the worker reported when it acknowledged the job.
+        lease_expires_at: When the current lease expires. It is set only while the job is active.
+        scheduled_at: When the job is due to run, which is either its scheduled time or the time of its next
+            retry.
+        expire_at: When the job expires if no worker has fetched it by then.
+        parent_id: The ID of the job's parent, if it has one.
+        created_at: When the job was enqueued.
+        started_at: When the job's latest attempt started.
+        completed_at: When the job was completed.
+        failed_at: When the job last failed or moved to the `dead` state.
+        errors: The errors from the job's failed attempts, oldest first. Corvo keeps up to the last 100.
+        agent: The limits, current iteration and cost of an agent job. This field is not set for other jobs.
+        hold_reason: The reason for the first hold in `holds`. It is empty unless the job is held.
+        fence: The fencing token of the current lease, or None if the job is not leased.
+        cancelled_at: When the job was cancelled.
+        revision_note: The note from the reviewer who last rejected the job or sent it back for revision. For
+            an agent job, the note is cleared when the next iteration starts.
+        revisions: How many times reviewers have sent the job back for revision.
+        cost_usd: The total cost that workers have reported for the job, in US dollars.
+        releases: How many times workers have released the job back to its queue, for example to snooze it.
+            Releases do not count as attempts.
+        release_reason: The reason that a worker gave when it last released or cancelled the job.
+        chain_id: The ID of the chain that the job belongs to, if any.
+        chain_step: The job's position in its chain, starting at 0. The `on_exit` job has -1, and the
+            `on_failure` job has -2.
+        waiting_for: The job's dependencies that have not been completed. The job cannot run until this list
+            is empty.
+        batch_id: The ID of the batch that the job belongs to, if any.
+        schedule_id: The ID of the schedule that created the job, if any.
+        schedule_slot_at: The time of the scheduled run that created the job.
+        callback_url: The URL that receives a POST request when the job is completed, dead or cancelled.
+        creator: The `caller_id` of whoever enqueued the job, if they asked Corvo to record it. The server
+            has verified it.
+        artifacts: Links to the files that the job produced. The list is empty until the job has finished.
+        flow: The job's limits, group and sequence, if it has any.
+        time_limit: The longest time in seconds that one attempt may run, or 0 for no limit.
+        step_count: The number of steps that the job has recorded.
+        parent_step: The name of the parent's step that enqueued this job and receives its result, if there
+            is one.
+        awaited: The step at which the workflow has been waiting longest. It is set only while the job waits
+            without a worker.
+        holds: The job's holds, newest first, except that a question comes last. A finished job keeps the
+            holds that still need a reviewer's approval, so that they apply again if you retry the job.
+        idempotency_key: The job's idempotency key, if it has one.
+        callback_of: If the job is a batch's callback, that batch and its job counts.
+        result_error: Why the result of this completed job could not be stored, if it has none for that
+            reason.
+        cancel_cause: Who or what has cancelled the job, if it is cancelled or is rolling back for that
+            reason.
+        ending: The state that a workflow will have once its functions, children and undos have ended. It is
+            set only from the moment that the workflow has begun to end.
+        undo_count: How many undos the workflow has, including those that its completed children have handed
+            over.
+        undone_count: How many of those undos have completed or were skipped.
+        point_of_no_return: The name of the irreversible step, in this job or a descendant, that keeps the
+            workflow from rolling back.
+        undoing: The step that this job reverses, if it is an undo job.
+        retried_as: The ID of the job that a retry with `as_new` has enqueued in place of this one.
+    """
+
+    id: str
+    queue: str
+    state: JobState
+    payload_json: str
+    priority: Priority
+    attempt: int
+    max_attempts: int
+    backoff: Backoff
+    backoff_base: float
+    backoff_max: float
+    unique_key: str | None
+    worker_id: str | None
+    hostname: str | None
+    tags_json: str
+    progress_json: str
+    checkpoint_json: str
+    result: Result | None
+    result_json: str
+    lease_expires_at: datetime | None
+    scheduled_at: datetime | None
+    expire_at: datetime | None
+    parent_id: str | None
+    created_at: datetime | None
+    started_at: datetime | None
+    completed_at: datetime | None
+    failed_at: datetime | None
+    errors: list[JobError]
+    agent: AgentPosition | None
+    hold_reason: str | None
+    fence: int | None
+    cancelled_at: datetime | None
+    revision_note: str | None
+    revisions: int
+    cost_usd: float
+    releases: int
+    release_reason: str | None
+    chain_id: str | None
+    chain_step: int | None
+    waiting_for: list[Dependency]
+    batch_id: str | None
+    schedule_id: str | None
+    schedule_slot_at: datetime | None
+    callback_url: str | None
+    creator: str | None
+    artifacts: list[Artifact]
+    flow: Flow | None
+    time_limit: float
+    step_count: int
+    parent_step: str | None
+    awaited: AwaitedStep | None
+    holds: list[HoldInfo]
+    idempotency_key: str | None
+    callback_of: JobBatch | None
+    result_error: str | None
+    cancel_cause: CancelCause
+    ending: JobState
+    undo_count: int
+    undone_count: int
+    point_of_no_return: str | None
+    undoing: Undoing | None
+    retried_as: str | None
+
+    @property
+    def payload(self) -> Any:
+        """The job's payload, exactly as the producer sent it."""
+        value: Any = convert.parsed(self.payload_json, {})
+        return value
+
+    @property
+    def tags(self) -> dict[str, Any]:
+        """The job's tags, if it has any."""
+        value: dict[str, Any] = convert.parsed(self.tags_json, {})
+        return value
+
+    @property
+    def progress(self) -> Any:
+        """The progress that the worker most recently reported."""
+        value: Any = convert.parsed(self.progress_json)
+        return value
+
+    @property
+    def checkpoint(self) -> Any:
+        """The job's most recent checkpoint, if it has one. A worker can use the checkpoint to resume where an
+        earlier attempt stopped.
+        """
+        value: Any = convert.parsed(self.checkpoint_json)
+        return value
+
+
+def decode_job_info(message: job_pb2.Job) -> JobInfo:
+    return JobInfo(
+        id=message.id,
+        queue=message.queue,
+        state=convert.enum_word(job_pb2.JobState, "JOB_STATE_", message.state),
+        payload_json=message.payload_json,
+        priority=convert.priority_name(message.priority),
+        attempt=message.attempt,
+        max_attempts=message.max_retries,
+        backoff=convert.word(message.retry_backoff),
+        backoff_base=message.retry_base_delay_ms / 1000,
+        backoff_max=message.retry_max_delay_ms / 1000,
+        unique_key=message.unique_key or None,
+        worker_id=message.worker_id or None,
+        hostname=message.hostname or None,
+        tags_json=message.tags_json,
+        progress_json=message.progress_json,
+        checkpoint_json=message.checkpoint_json,
+        result=convert.parsed(message.result_json),
+        result_json=message.result_json,
+        lease_expires_at=message.lease_expires_at.ToDatetime(UTC) if message.HasField("lease_expires_at") else None,
+        scheduled_at=message.scheduled_at.ToDatetime(UTC) if message.HasField("scheduled_at") else None,
+        expire_at=message.expire_at.ToDatetime(UTC) if message.HasField("expire_at") else None,
+        parent_id=message.parent_id or None,
+        created_at=message.created_at.ToDatetime(UTC) if message.HasField("created_at") else None,
+        started_at=message.started_at.ToDatetime(UTC) if message.HasField("started_at") else None,
+        completed_at=message.completed_at.ToDatetime(UTC) if message.HasField("completed_at") else None,
+        failed_at=message.failed_at.ToDatetime(UTC) if message.HasField("failed_at") else None,
+        errors=[decode_job_error(item) for item in message.errors],
+        agent=decode_agent_position(message.agent) if message.HasField("agent") else None,
+        hold_reason=message.hold_reason or None,
+        fence=message.fence or None,
+        cancelled_at=message.cancelled_at.ToDatetime(UTC) if message.HasField("cancelled_at") else None,
+        revision_note=message.revision_note or None,
+        revisions=message.revisions,
+        cost_usd=message.cost_usd,
+        releases=message.releases,
+        release_reason=message.release_reason or None,
+        chain_id=message.chain_id or None,
+        chain_step=message.chain_step if message.HasField("chain_step") else None,
+        waiting_for=[decode_dependency(item) for item in message.waiting_for],
+        batch_id=message.batch_id or None,
+        schedule_id=message.schedule_id or None,
+        schedule_slot_at=message.schedule_slot_at.ToDatetime(UTC) if message.HasField("schedule_slot_at") else None,
+        callback_url=message.callback_url or None,
+        creator=message.creator or None,
+        artifacts=[decode_artifact(item) for item in message.artifacts],
+        flow=decode_flow(message.flow) if message.HasField("flow") else None,
+        time_limit=message.time_limit_ms / 1000,
+        step_count=message.step_count,
+        parent_step=message.parent_step or None,
+        awaited=decode_awaited_step(message.awaited) if message.HasField("awaited") else None,
+        holds=[decode_hold_info(item) for item in message.holds],
+        idempotency_key=message.idempotency_key or None,
+        callback_of=decode_job_batch(message.callback_of) if message.HasField("callback_of") else None,
+        result_error=message.result_error or None,
+        cancel_cause=convert.enum_word(job_pb2.CancelCause, "CANCEL_CAUSE_", message.cancel_cause),
+        ending=convert.enum_word(job_pb2.JobState, "JOB_STATE_", message.ending),
+        undo_count=message.undo_count,
+        undone_count=message.undone_count,
+        point_of_no_return=message.point_of_no_return or None,
+        undoing=decode_undoing(message.undoing) if message.HasField("undoing") else None,
+        retried_as=message.retried_as or None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class JobError:
+    """The error from one failed attempt.
+
+    Attributes:
+        id: The position of this error among all of the job's errors, starting at 1.
+        job_id: The ID of the job.
+        attempt: The number of the attempt that failed.
+        error: The error message.
+        backtrace: The error's stack trace, if the worker sent one.
+        at: When the attempt failed.
+        worker_id: The ID of the worker that ran the attempt, if known.
+        started_at: When the attempt started. It is not set if the job was not running when it failed.
+        worker_version: The version of the application that ran the attempt, if its worker reported one.
+        kind: What has caused the failure.
+    """
+
+    id: int
+    job_id: str
+    attempt: int
+    error: str
+    backtrace: str | None
+    at: datetime | None
+    worker_id: str | None
+    started_at: datetime | None
+    worker_version: str | None
+    kind: FailureKind
+
+
+def decode_job_error(message: job_pb2.JobError) -> JobError:
+    return JobError(
+        id=message.id,
+        job_id=message.job_id,
+        attempt=message.attempt,
+        error=message.error,
+        backtrace=message.backtrace or None,
+        at=message.created_at.ToDatetime(UTC) if message.HasField("created_at") else None,
+        worker_id=message.worker_id or None,
+        started_at=message.started_at.ToDatetime(UTC) if message.HasField("started_at") else None,
+        worker_version=message.worker_version or None,
+        kind=convert.enum_word(job_pb2.FailureKind, "FAILURE_KIND_", message.kind),
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class AgentPosition:
+    """The limits of an agent job, and how much of them the job has used.
+
+    Attributes:
+        max_iterations: The maximum number of iterations. When the job reaches this limit, it is held until a
+            person approves it. None means no limit.
+        max_cost_usd: The maximum total cost in US dollars. When the job exceeds this limit, it is held until
+            a person approves it. None means no limit.
+        iteration_timeout: How long one iteration may run after it was fetched, for example `90s` or `2m`. It
+            works like the job's `time_limit_ms`. By default there is no time limit.
+        iteration: The number of the agent job's current iteration, starting at 1. It is not set for other
+            jobs.
+        total_cost_usd: The job's total cost so far, in US dollars.
+    """
+
+    max_iterations: int | None
+    max_cost_usd: float | None
+    iteration_timeout: str | None
+    iteration: int
+    total_cost_usd: float
+
+
+def decode_agent_position(message: worker_pb2.AgentState) -> AgentPosition:
+    return AgentPosition(
+        max_iterations=message.max_iterations or None,
+        max_cost_usd=message.max_cost_usd or None,
+        iteration_timeout=message.iteration_timeout or None,
+        iteration=message.iteration,
+        total_cost_usd=message.total_cost_usd,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class Dependency:
+    """A job that another job depends on.
+
+    Attributes:
+        job_id: The ID of the dependency.
+        state: The dependency's state, for example `active`. It is `missing` if the dependency does not exist
+            or has been deleted.
+        met: True if the dependency has been completed. Once a dependency is met, it stays met even if that
+            job is later retried or deleted.
+        reason: A human-readable explanation of why the dependency is not met, and what you can do about it.
+    """
+
+    job_id: str
+    state: JobState | Literal["missing"]
+    met: bool
+    reason: str | None
+
+
+def decode_dependency(message: job_pb2.JobDependency) -> Dependency:
+    return Dependency(
+        job_id=message.job_id,
+        state=convert.word(message.state),
+        met=message.met,
+        reason=message.reason or None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class Artifact:
+    """A link to a file that a job produced.
+
+    Attributes:
+        name: The file's name, as chosen by the worker.
+        url: The URL of the file, or a `data:` URL that contains the file. Corvo stores the URL but never
+            checks or downloads it.
+    """
+
+    name: str
+    url: str
+
+
+def decode_artifact(message: worker_pb2.JobArtifact) -> Artifact:
+    return Artifact(
+        name=message.name,
+        url=message.url,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class AwaitedStep:
+    """A step at which a workflow is waiting.
+
+    Attributes:
+        name: The step's full name.
+        waiting_for: What the step is waiting for.
+    """
+
+    name: str
+    waiting_for: WaitKind
+
+
+def decode_awaited_step(message: queue_pb2.AwaitedStep) -> AwaitedStep:
+    return AwaitedStep(
+        name=message.name,
+        waiting_for=convert.enum_word(queue_pb2.WaitKind, "WAIT_KIND_", message.waiting_for),
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class HoldInfo:
+    """A reason why a job is in the state `held`, in which no worker can fetch it. A job can have several holds, and
+    runs when all of them have ended.
+
+    Attributes:
+        id: The hold's ID, which starts with `hold_`. Pass it when you approve or reject the hold. A hold
+            never changes: if the job is revised, runs again after it has finished, or asks another question, the
+            job gets a hold with a new ID.
+        kind: What has put the job on hold.
+        reason: The question, or the reason for the hold. It can be empty.
+        step: The name of the step, for the kinds `question` and `reservation`.
+        policy: The name of the approval policy, for the kind `policy`.
+        amount_usd: How many US dollars the step wants to set aside for its cost. Approving the hold allows
+            this amount. It is set only if `kind` is `reservation`.
+        created_at: When the hold began.
+    """
+
+    id: str
+    kind: HoldKind
+    reason: str | None
+    step: str | None
+    policy: str | None
+    amount_usd: float
+    created_at: datetime | None
+
+
+def decode_hold_info(message: hold_pb2.Hold) -> HoldInfo:
+    return HoldInfo(
+        id=message.id,
+        kind=convert.enum_word(hold_pb2.HoldKind, "HOLD_KIND_", message.kind),
+        reason=message.reason or None,
+        step=message.step or None,
+        policy=message.policy or None,
+        amount_usd=message.amount_usd,
+        created_at=message.created_at.ToDatetime(UTC) if message.HasField("created_at") else None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class JobBatch:
+    """The batch that contains a job, or that enqueued it as a callback.
+
+    Attributes:
+        id: The ID of the batch.
+        counts: How the batch's jobs ended. This field is set only for the batch's callback job.
+    """
+
+    id: str
+    counts: BatchCounts | None
+
+
+def decode_job_batch(message: worker_pb2.JobBatch) -> JobBatch:
+    return JobBatch(
+        id=message.id,
+        counts=decode_batch_counts(message.counts) if message.HasField("counts") else None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class BatchCounts:
+    """The number of a batch's jobs with each outcome, counted when the batch completed.
+
+    Attributes:
+        total: The number of jobs in the batch.
+        succeeded: The number of jobs that completed.
+        failed: The number of jobs that are dead.
+        cancelled: The number of jobs that were cancelled.
+        deleted: The number of jobs that were deleted before they finished.
+    """
+
+    total: int
+    succeeded: int
+    failed: int
+    cancelled: int
+    deleted: int
+
+
+def decode_batch_counts(message: worker_pb2.BatchCounts) -> BatchCounts:
+    return BatchCounts(
+        total=message.total,
+        succeeded=message.succeeded,
+        failed=message.failed,
+        cancelled=message.cancelled,
+        deleted=message.deleted,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class Undoing(Generic[Result]):
+    """The step that an undo job reverses.
+
+    Attributes:
+        job_id: The ID of the job that is rolling back.
+        name: The step's full name.
+        key: The idempotency key with which the step's function ran.
+        completed: False if the step failed or was interrupted, in which case its action may or may not have
+            happened.
+        result: The step's result, if it completed.
+    """
+
+    job_id: str
+    name: str
+    key: str
+    completed: bool
+    result: Result | None
+    result_json: str
+
+
+def decode_undoing(message: worker_pb2.Undoing) -> Undoing:
+    return Undoing(
+        job_id=message.job_id,
+        name=message.name,
+        key=message.key,
+        completed=message.completed,
+        result=convert.parsed(message.result_json),
+        result_json=message.result_json,
+    )
+
+
+@dataclass(frozen=True, slots=True)
 class RetryJobResult:
     """The result of `retry`.
 
@@ -2072,34 +2571,6 @@ def decode_dependencies(message: batch_pb2.GetDependenciesResponse) -> Dependenc
 
 
 @dataclass(frozen=True, slots=True)
-class Dependency:
-    """A job that another job depends on.
-
-    Attributes:
-        job_id: The ID of the dependency.
-        state: The dependency's state, for example `active`. It is `missing` if the dependency does not exist
-            or has been deleted.
-        met: True if the dependency has been completed. Once a dependency is met, it stays met even if that
-            job is later retried or deleted.
-        reason: A human-readable explanation of why the dependency is not met, and what you can do about it.
-    """
-
-    job_id: str
-    state: JobState | Literal["missing"]
-    met: bool
-    reason: str | None
-
-
-def decode_dependency(message: job_pb2.JobDependency) -> Dependency:
-    return Dependency(
-        job_id=message.job_id,
-        state=convert.word(message.state),
-        met=message.met,
-        reason=message.reason or None,
-    )
-
-
-@dataclass(frozen=True, slots=True)
 class Children:
     """A job's children and their outcomes. `total` is always the sum of `pending`, `succeeded`, `failed`,
     `cancelled` and `deleted`. The counts cover all queues, so they are 0 if your API key is limited to certain
@@ -2262,98 +2733,6 @@ def decode_found_job(message: search_pb2.JobSummary) -> FoundJob:
         awaited=decode_awaited_step(message.awaited) if message.HasField("awaited") else None,
         undo_count=message.undo_count,
         undone_count=message.undone_count,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class AgentPosition:
-    """The limits of an agent job, and how much of them the job has used.
-
-    Attributes:
-        max_iterations: The maximum number of iterations. When the job reaches this limit, it is held until a
-            person approves it. None means no limit.
-        max_cost_usd: The maximum total cost in US dollars. When the job exceeds this limit, it is held until
-            a person approves it. None means no limit.
-        iteration_timeout: How long one iteration may run after it was fetched, for example `90s` or `2m`. It
-            works like the job's `time_limit_ms`. By default there is no time limit.
-        iteration: The number of the agent job's current iteration, starting at 1. It is not set for other
-            jobs.
-        total_cost_usd: The job's total cost so far, in US dollars.
-    """
-
-    max_iterations: int | None
-    max_cost_usd: float | None
-    iteration_timeout: str | None
-    iteration: int
-    total_cost_usd: float
-
-
-def decode_agent_position(message: worker_pb2.AgentState) -> AgentPosition:
-    return AgentPosition(
-        max_iterations=message.max_iterations or None,
-        max_cost_usd=message.max_cost_usd or None,
-        iteration_timeout=message.iteration_timeout or None,
-        iteration=message.iteration,
-        total_cost_usd=message.total_cost_usd,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class HoldInfo:
-    """A reason why a job is in the state `held`, in which no worker can fetch it. A job can have several holds, and
-    runs when all of them have ended.
-
-    Attributes:
-        id: The hold's ID, which starts with `hold_`. Pass it when you approve or reject the hold. A hold
-            never changes: if the job is revised, runs again after it has finished, or asks another question, the
-            job gets a hold with a new ID.
-        kind: What has put the job on hold.
-        reason: The question, or the reason for the hold. It can be empty.
-        step: The name of the step, for the kinds `question` and `reservation`.
-        policy: The name of the approval policy, for the kind `policy`.
-        amount_usd: How many US dollars the step wants to set aside for its cost. Approving the hold allows
-            this amount. It is set only if `kind` is `reservation`.
-        created_at: When the hold began.
-    """
-
-    id: str
-    kind: HoldKind
-    reason: str | None
-    step: str | None
-    policy: str | None
-    amount_usd: float
-    created_at: datetime | None
-
-
-def decode_hold_info(message: hold_pb2.Hold) -> HoldInfo:
-    return HoldInfo(
-        id=message.id,
-        kind=convert.enum_word(hold_pb2.HoldKind, "HOLD_KIND_", message.kind),
-        reason=message.reason or None,
-        step=message.step or None,
-        policy=message.policy or None,
-        amount_usd=message.amount_usd,
-        created_at=message.created_at.ToDatetime(UTC) if message.HasField("created_at") else None,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class AwaitedStep:
-    """A step at which a workflow is waiting.
-
-    Attributes:
-        name: The step's full name.
-        waiting_for: What the step is waiting for.
-    """
-
-    name: str
-    waiting_for: WaitKind
-
-
-def decode_awaited_step(message: queue_pb2.AwaitedStep) -> AwaitedStep:
-    return AwaitedStep(
-        name=message.name,
-        waiting_for=convert.enum_word(queue_pb2.WaitKind, "WAIT_KIND_", message.waiting_for),
     )
 
 
@@ -3760,388 +4139,6 @@ def decode_restored(message: admin_pb2.RestoreResponse) -> Restored:
         queues=message.queues,
         cluster_id=message.cluster_id,
         warnings=[item for item in message.warnings],
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class Artifact:
-    """A link to a file that a job produced.
-
-    Attributes:
-        name: The file's name, as chosen by the worker.
-        url: The URL of the file, or a `data:` URL that contains the file. Corvo stores the URL but never
-            checks or downloads it.
-    """
-
-    name: str
-    url: str
-
-
-def decode_artifact(message: worker_pb2.JobArtifact) -> Artifact:
-    return Artifact(
-        name=message.name,
-        url=message.url,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class Undoing(Generic[Result]):
-    """The step that an undo job reverses.
-
-    Attributes:
-        job_id: The ID of the job that is rolling back.
-        name: The step's full name.
-        key: The idempotency key with which the step's function ran.
-        completed: False if the step failed or was interrupted, in which case its action may or may not have
-            happened.
-        result: The step's result, if it completed.
-    """
-
-    job_id: str
-    name: str
-    key: str
-    completed: bool
-    result: Result | None
-    result_json: str
-
-
-def decode_undoing(message: worker_pb2.Undoing) -> Undoing:
-    return Undoing(
-        job_id=message.job_id,
-        name=message.name,
-        key=message.key,
-        completed=message.completed,
-        result=convert.parsed(message.result_json),
-        result_json=message.result_json,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class JobBatch:
-    """The batch that contains a job, or that enqueued it as a callback.
-
-    Attributes:
-        id: The ID of the batch.
-        counts: How the batch's jobs ended. This field is set only for the batch's callback job.
-    """
-
-    id: str
-    counts: BatchCounts | None
-
-
-def decode_job_batch(message: worker_pb2.JobBatch) -> JobBatch:
-    return JobBatch(
-        id=message.id,
-        counts=decode_batch_counts(message.counts) if message.HasField("counts") else None,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class BatchCounts:
-    """The number of a batch's jobs with each outcome, counted when the batch completed.
-
-    Attributes:
-        total: The number of jobs in the batch.
-        succeeded: The number of jobs that completed.
-        failed: The number of jobs that are dead.
-        cancelled: The number of jobs that were cancelled.
-        deleted: The number of jobs that were deleted before they finished.
-    """
-
-    total: int
-    succeeded: int
-    failed: int
-    cancelled: int
-    deleted: int
-
-
-def decode_batch_counts(message: worker_pb2.BatchCounts) -> BatchCounts:
-    return BatchCounts(
-        total=message.total,
-        succeeded=message.succeeded,
-        failed=message.failed,
-        cancelled=message.cancelled,
-        deleted=message.deleted,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class JobInfo(Generic[Result]):
-    """A job with all its details.
-
-    Attributes:
-        id: The job's ID, which starts with `job_`.
-        queue: The queue that the job belongs to.
-        state: The job's current state.
-        priority: The job's priority.
-        attempt: The number of attempts that the job has used so far. Each fetch counts as one attempt.
-        max_attempts: The maximum number of attempts, including the first attempt.
-        backoff: How the delay between attempts grows, for example `exponential` or `fixed`.
-        backoff_base: The delay before the first retry in seconds, from which later delays are calculated.
-        backoff_max: The longest delay between two attempts in seconds, or 0 for no limit.
-        unique_key: The job's unique key, if it has one.
-        worker_id: The ID of the worker that is running the job, or that was running it when it was
-            cancelled.
-        hostname: The host name of the worker that is running the job.
-        result: The result that the worker reported when it acknowledged the job.
-        lease_expires_at: When the current lease expires. It is set only while the job is active.
-        scheduled_at: When the job is due to run, which is either its scheduled time or the time of its next
-            retry.
-        expire_at: When the job expires if no worker has fetched it by then.
-        parent_id: The ID of the job's parent, if it has one.
-        created_at: When the job was enqueued.
-        started_at: When the job's latest attempt started.
-        completed_at: When the job was completed.
-        failed_at: When the job last failed or moved to the `dead` state.
-        errors: The errors from the job's failed attempts, oldest first. Corvo keeps up to the last 100.
-        agent: The limits, current iteration and cost of an agent job. This field is not set for other jobs.
-        hold_reason: The reason for the first hold in `holds`. It is empty unless the job is held.
-        fence: The fencing token of the current lease, or None if the job is not leased.
-        cancelled_at: When the job was cancelled.
-        revision_note: The note from the reviewer who last rejected the job or sent it back for revision. For
-            an agent job, the note is cleared when the next iteration starts.
-        revisions: How many times reviewers have sent the job back for revision.
-        cost_usd: The total cost that workers have reported for the job, in US dollars.
-        releases: How many times workers have released the job back to its queue, for example to snooze it.
-            Releases do not count as attempts.
-        release_reason: The reason that a worker gave when it last released or cancelled the job.
-        chain_id: The ID of the chain that the job belongs to, if any.
-        chain_step: The job's position in its chain, starting at 0. The `on_exit` job has -1, and the
-            `on_failure` job has -2.
-        waiting_for: The job's dependencies that have not been completed. The job cannot run until this list
-            is empty.
-        batch_id: The ID of the batch that the job belongs to, if any.
-        schedule_id: The ID of the schedule that created the job, if any.
-        schedule_slot_at: The time of the scheduled run that created the job.
-        callback_url: The URL that receives a POST request when the job is completed, dead or cancelled.
-        creator: The `caller_id` of whoever enqueued the job, if they asked Corvo to record it. The server
-            has verified it.
-        artifacts: Links to the files that the job produced. The list is empty until the job has finished.
-        flow: The job's limits, group and sequence, if it has any.
-        time_limit: The longest time in seconds that one attempt may run, or 0 for no limit.
-        step_count: The number of steps that the job has recorded.
-        parent_step: The name of the parent's step that enqueued this job and receives its result, if there
-            is one.
-        awaited: The step at which the workflow has been waiting longest. It is set only while the job waits
-            without a worker.
-        holds: The job's holds, newest first, except that a question comes last. A finished job keeps the
-            holds that still need a reviewer's approval, so that they apply again if you retry the job.
-        idempotency_key: The job's idempotency key, if it has one.
-        callback_of: If the job is a batch's callback, that batch and its job counts.
-        result_error: Why the result of this completed job could not be stored, if it has none for that
-            reason.
-        cancel_cause: Who or what has cancelled the job, if it is cancelled or is rolling back for that
-            reason.
-        ending: The state that a workflow will have once its functions, children and undos have ended. It is
-            set only from the moment that the workflow has begun to end.
-        undo_count: How many undos the workflow has, including those that its completed children have handed
-            over.
-        undone_count: How many of those undos have completed or were skipped.
-        point_of_no_return: The name of the irreversible step, in this job or a descendant, that keeps the
-            workflow from rolling back.
-        undoing: The step that this job reverses, if it is an undo job.
-        retried_as: The ID of the job that a retry with `as_new` has enqueued in place of this one.
-    """
-
-    id: str
-    queue: str
-    state: JobState
-    payload_json: str
-    priority: Priority
-    attempt: int
-    max_attempts: int
-    backoff: Backoff
-    backoff_base: float
-    backoff_max: float
-    unique_key: str | None
-    worker_id: str | None
-    hostname: str | None
-    tags_json: str
-    progress_json: str
-    checkpoint_json: str
-    result: Result | None
-    result_json: str
-    lease_expires_at: datetime | None
-    scheduled_at: datetime | None
-    expire_at: datetime | None
-    parent_id: str | None
-    created_at: datetime | None
-    started_at: datetime | None
-    completed_at: datetime | None
-    failed_at: datetime | None
-    errors: list[JobError]
-    agent: AgentPosition | None
-    hold_reason: str | None
-    fence: int | None
-    cancelled_at: datetime | None
-    revision_note: str | None
-    revisions: int
-    cost_usd: float
-    releases: int
-    release_reason: str | None
-    chain_id: str | None
-    chain_step: int | None
-    waiting_for: list[Dependency]
-    batch_id: str | None
-    schedule_id: str | None
-    schedule_slot_at: datetime | None
-    callback_url: str | None
-    creator: str | None
-    artifacts: list[Artifact]
-    flow: Flow | None
-    time_limit: float
-    step_count: int
-    parent_step: str | None
-    awaited: AwaitedStep | None
-    holds: list[HoldInfo]
-    idempotency_key: str | None
-    callback_of: JobBatch | None
-    result_error: str | None
-    cancel_cause: CancelCause
-    ending: JobState
-    undo_count: int
-    undone_count: int
-    point_of_no_return: str | None
-    undoing: Undoing | None
-    retried_as: str | None
-
-    @property
-    def payload(self) -> Any:
-        """The job's payload, exactly as the producer sent it."""
-        value: Any = convert.parsed(self.payload_json, {})
-        return value
-
-    @property
-    def tags(self) -> dict[str, Any]:
-        """The job's tags, if it has any."""
-        value: dict[str, Any] = convert.parsed(self.tags_json, {})
-        return value
-
-    @property
-    def progress(self) -> Any:
-        """The progress that the worker most recently reported."""
-        value: Any = convert.parsed(self.progress_json)
-        return value
-
-    @property
-    def checkpoint(self) -> Any:
-        """The job's most recent checkpoint, if it has one. A worker can use the checkpoint to resume where an
-        earlier attempt stopped.
-        """
-        value: Any = convert.parsed(self.checkpoint_json)
-        return value
-
-
-def decode_job_info(message: job_pb2.Job) -> JobInfo:
-    return JobInfo(
-        id=message.id,
-        queue=message.queue,
-        state=convert.enum_word(job_pb2.JobState, "JOB_STATE_", message.state),
-        payload_json=message.payload_json,
-        priority=convert.priority_name(message.priority),
-        attempt=message.attempt,
-        max_attempts=message.max_retries,
-        backoff=convert.word(message.retry_backoff),
-        backoff_base=message.retry_base_delay_ms / 1000,
-        backoff_max=message.retry_max_delay_ms / 1000,
-        unique_key=message.unique_key or None,
-        worker_id=message.worker_id or None,
-        hostname=message.hostname or None,
-        tags_json=message.tags_json,
-        progress_json=message.progress_json,
-        checkpoint_json=message.checkpoint_json,
-        result=convert.parsed(message.result_json),
-        result_json=message.result_json,
-        lease_expires_at=message.lease_expires_at.ToDatetime(UTC) if message.HasField("lease_expires_at") else None,
-        scheduled_at=message.scheduled_at.ToDatetime(UTC) if message.HasField("scheduled_at") else None,
-        expire_at=message.expire_at.ToDatetime(UTC) if message.HasField("expire_at") else None,
-        parent_id=message.parent_id or None,
-        created_at=message.created_at.ToDatetime(UTC) if message.HasField("created_at") else None,
-        started_at=message.started_at.ToDatetime(UTC) if message.HasField("started_at") else None,
-        completed_at=message.completed_at.ToDatetime(UTC) if message.HasField("completed_at") else None,
-        failed_at=message.failed_at.ToDatetime(UTC) if message.HasField("failed_at") else None,
-        errors=[decode_job_error(item) for item in message.errors],
-        agent=decode_agent_position(message.agent) if message.HasField("agent") else None,
-        hold_reason=message.hold_reason or None,
-        fence=message.fence or None,
-        cancelled_at=message.cancelled_at.ToDatetime(UTC) if message.HasField("cancelled_at") else None,
-        revision_note=message.revision_note or None,
-        revisions=message.revisions,
-        cost_usd=message.cost_usd,
-        releases=message.releases,
-        release_reason=message.release_reason or None,
-        chain_id=message.chain_id or None,
-        chain_step=message.chain_step if message.HasField("chain_step") else None,
-        waiting_for=[decode_dependency(item) for item in message.waiting_for],
-        batch_id=message.batch_id or None,
-        schedule_id=message.schedule_id or None,
-        schedule_slot_at=message.schedule_slot_at.ToDatetime(UTC) if message.HasField("schedule_slot_at") else None,
-        callback_url=message.callback_url or None,
-        creator=message.creator or None,
-        artifacts=[decode_artifact(item) for item in message.artifacts],
-        flow=decode_flow(message.flow) if message.HasField("flow") else None,
-        time_limit=message.time_limit_ms / 1000,
-        step_count=message.step_count,
-        parent_step=message.parent_step or None,
-        awaited=decode_awaited_step(message.awaited) if message.HasField("awaited") else None,
-        holds=[decode_hold_info(item) for item in message.holds],
-        idempotency_key=message.idempotency_key or None,
-        callback_of=decode_job_batch(message.callback_of) if message.HasField("callback_of") else None,
-        result_error=message.result_error or None,
-        cancel_cause=convert.enum_word(job_pb2.CancelCause, "CANCEL_CAUSE_", message.cancel_cause),
-        ending=convert.enum_word(job_pb2.JobState, "JOB_STATE_", message.ending),
-        undo_count=message.undo_count,
-        undone_count=message.undone_count,
-        point_of_no_return=message.point_of_no_return or None,
-        undoing=decode_undoing(message.undoing) if message.HasField("undoing") else None,
-        retried_as=message.retried_as or None,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class JobError:
-    """The error from one failed attempt.
-
-    Attributes:
-        id: The position of this error among all of the job's errors, starting at 1.
-        job_id: The ID of the job.
-        attempt: The number of the attempt that failed.
-        error: The error message.
-        backtrace: The error's stack trace, if the worker sent one.
-        at: When the attempt failed.
-        worker_id: The ID of the worker that ran the attempt, if known.
-        started_at: When the attempt started. It is not set if the job was not running when it failed.
-        worker_version: The version of the application that ran the attempt, if its worker reported one.
-        kind: What has caused the failure.
-        error_type: The name of the error's class, if the worker sent one. Django's workers do.
-    """
-
-    id: int
-    job_id: str
-    attempt: int
-    error: str
-    backtrace: str | None
-    at: datetime | None
-    worker_id: str | None
-    started_at: datetime | None
-    worker_version: str | None
-    kind: FailureKind
-    error_type: str | None
-
-
-def decode_job_error(message: job_pb2.JobError) -> JobError:
-    return JobError(
-        id=message.id,
-        job_id=message.job_id,
-        attempt=message.attempt,
-        error=message.error,
-        backtrace=message.backtrace or None,
-        at=message.created_at.ToDatetime(UTC) if message.HasField("created_at") else None,
-        worker_id=message.worker_id or None,
-        started_at=message.started_at.ToDatetime(UTC) if message.HasField("started_at") else None,
-        worker_version=message.worker_version or None,
-        kind=convert.enum_word(job_pb2.FailureKind, "FAILURE_KIND_", message.kind),
-        error_type=message.error_type or None,
     )
 
 

@@ -30,16 +30,18 @@ WaitKind = Literal["signal", "sleep", "question", "child", "race", "attempt"]
 """What a workflow is waiting for at one step."""
 JobState = Literal["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]
 """The state of a job."""
+FailureKind = Literal["handler", "lease_expired", "time_limit", "expired", "damaged", "dependency_missing", "rejected", "step_mistake", "rollback_blocked"]
+"""What has caused a failure. Decide by this kind, because the error's text is for people and can change."""
 SequenceMode = Literal["append", "replace", "collect", "cancel"]
 """What a new job does to the latest job of its sequence. A mode takes effect only if the latest job was enqueued
 with the same mode. Otherwise the new job is appended.
 """
 HoldKind = Literal["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "undeleted"]
 """What has put a job on hold."""
+CancelCause = Literal["request", "handler", "replaced", "budget", "parent", "deadlock"]
+"""Who or what has cancelled a job."""
 LimitKeyState = Literal["open", "full", "rate_limited", "paused"]
 """Whether a limit currently allows the jobs with a given key, such as a customer ID, to start."""
-FailureKind = Literal["handler", "lease_expired", "time_limit", "expired", "damaged", "dependency_missing", "rejected", "step_mistake", "rollback_blocked"]
-"""What has caused a failure. Decide by this kind, because the error's text is for people and can change."""
 Overlap = Literal["skip", "allow", "buffer_one", "cancel_previous"]
 """What a schedule does when a run is due but the job from its previous run has not finished."""
 CatchUp = Literal["last", "none", "all"]
@@ -60,8 +62,6 @@ EventType = Literal["enqueued", "started", "completed", "failed", "retried", "ca
 """The types of events. Events, filters and webhooks name a type in lower case and without the prefix, for example
 `queue_paused`.
 """
-CancelCause = Literal["request", "handler", "replaced", "budget", "parent", "deadlock"]
-"""Who or what has cancelled a job."""
 CancelStatus = Literal["cancelled", "cancelling"]
 """`cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without steps,
 `cancelling` means that the job is already cancelled and its worker has yet to find out. Without `force`, a job
