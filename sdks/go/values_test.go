@@ -158,20 +158,18 @@ func TestANoteReachesTheEventOrIsRejected(t *testing.T) {
 	}
 }
 
-func TestBulkWithAnEmptyConditionOrAWrongCountChangesNothing(t *testing.T) {
+func TestBulkWithoutTheRightCountChangesNothing(t *testing.T) {
 	client, queue := Connect(t)
 	added, err := client.Enqueue(Within(t), corvo.To(queue, 1))
 	Must(t, err)
-	search, filter, none := admin.New(client).Search, admin.JobFilter{Queue: corvo.Ptr(queue)}, corvo.Ptr[int64](0)
+	search, filter, none := admin.New(client).Search, admin.JobFilter{Queue: queue}, corvo.Ptr[int64](0)
 	for reason, targets := range map[corvo.Reason][]admin.BulkTarget{
 		corvo.InvalidArgument: {
-			{Jobs: admin.JobFilter{Queue: corvo.Ptr(queue), States: []corvo.JobState{}}},
-			{Jobs: admin.JobFilter{Queue: corvo.Ptr(queue), Tags: map[string]string{}}},
-			{Jobs: admin.JobFilter{Queue: corvo.Ptr(queue), Group: corvo.Ptr("")}},
 			{Jobs: filter, ExpectedCount: corvo.Ptr[int64](-1)},
 			{Jobs: admin.BulkPreview{}},
 			{},
 		},
+		corvo.Required:     {{Jobs: filter}},
 		corvo.ScopeChanged: {{Jobs: filter, ExpectedCount: none}, {Jobs: admin.JobIDs{added.ID}, ExpectedCount: none}},
 	} {
 		for _, target := range targets {
@@ -185,7 +183,7 @@ func TestBulkWithAnEmptyConditionOrAWrongCountChangesNothing(t *testing.T) {
 		t.Errorf("an empty list of IDs: %+v, %v", done, err)
 	}
 	for name, count := range map[string]int64{queue + ".unused": 0, queue: 1} {
-		target := admin.BulkTarget{Jobs: admin.JobFilter{Queue: corvo.Ptr(name)}, ExpectedCount: &count}
+		target := admin.BulkTarget{Jobs: admin.JobFilter{Queue: name}, ExpectedCount: &count}
 		if done, err := search.Bulk(Within(t), admin.BulkCancel, target); err != nil || done.Affected != count {
 			t.Errorf("%s: %+v, %v", name, done, err)
 		}

@@ -88,7 +88,10 @@ describe("POST /jobs/bulk with ids", () => {
     await rest.take("half-done");
     await rest.post(`fail/${failed}`, { error: "x" });
     await rest.take("half-done");
-    const { json } = await rest.post("jobs/bulk", { action: "retry", filter: { queue: "half-done" } });
+    const { json } = await rest.post("jobs/bulk", {
+      action: "retry",
+      filter: { queue: "half-done", state: ["pending", "active", "completed", "dead", "cancelled"] },
+    });
     expect([json.affected, json.skipped]).toEqual([1, { wrong_state: 1 }]);
     expect([(await rest.job(failed)).state, (await rest.job(runs)).state]).toEqual(["pending", "active"]);
   });

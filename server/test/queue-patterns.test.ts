@@ -46,7 +46,9 @@ it("rejects a pattern as a filter's queue unless that queue exists, and only war
   await fill(server, ["t.a"]);
   const filter = { queue: "t.*" };
   await expect(corvo.search.page(filter)).rejects.toThrow("queuePrefix");
-  await expect(corvo.search.bulk("cancel", filter)).rejects.toMatchObject({ field: "filter.queue" });
+  await expect(corvo.search.bulk("cancel", filter, { expectedCount: 1 })).rejects.toMatchObject({
+    field: "filter.queue",
+  });
   const overRest = async (path: string, body?: object) => {
     const post = { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) };
     const response = await fetch(`${server.url}/api/v1/${path}`, body && post);

@@ -1,5 +1,7 @@
 // An empty or unknown input must never make a request apply to more than its sender meant.
+import { create, toBinary } from "@bufbuild/protobuf";
 import { services } from "@corvo/gen/corvo/services.js";
+import { BulkRequestSchema } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { accessOf, restBindings, restExtensions } from "@corvo/transport";
 import { beforeAll, expect, test } from "vitest";
 import { serve } from "./harness.js";
@@ -64,7 +66,7 @@ test("only allow_empty lets a request empty a schedule set, in every protocol", 
 test.each<[string, unknown]>([
   ["job_ids", []],
   ["token", ""],
-  ["expected_count", 0],
+  ["expected_count", null],
 ])("a bulk action with %s: %j does not apply to its whole filter", async (field, value) => {
   const id = await rest.add("kept");
   const request = { action: "delete", [field]: value, filter: { queue: "kept" } };
@@ -74,11 +76,54 @@ test.each<[string, unknown]>([
   expect(await stateOf(id)).toBe("pending");
 });
 
-test("a negative expected_count does not turn off the check", async () => {
+test.each([-1, 0])("an expected_count of %d does not turn off the check", async (expected_count) => {
   const id = await rest.add("counted");
-  const { text } = await rest.post("jobs/bulk", { action: "delete", expected_count: -1, filter: { queue: "counted" } });
+  const { text } = await rest.post("jobs/bulk", { action: "delete", expected_count, filter: { queue: "counted" } });
   expect(text).toContain("expected_count");
   expect(await stateOf(id)).toBe("pending");
+});
+
+test("over RPC, where an empty condition cannot be seen, a filter needs an expected count", async () => {
+  const [mine, other] = [await rest.add("mine"), await rest.add("other")];
+  const send = (queue: string, expectedCount?: bigint) => {
+    const request = { action: "delete", filter: { queue, state: ["pending"] }, expectedCount };
+    return rpc("BulkService/Bulk", toBinary(BulkRequestSchema, create(BulkRequestSchema, request)));
+  };
+  expect(await send("")).toMatchObject(rejection("expected_count"));
+  for (const count of [0n, 1n]) expect((await send("", count)).text).toContain("Nothing was changed");
+  expect(await stateOf(mine)).toBe("pending");
+  expect((await send("mine", 1n)).status).toBe(200);
+  expect([await stateOf(mine), await stateOf(other)]).toEqual([undefined, "pending"]);
+});
+
+test("a retry by filter repeats no completed job unless the filter names that state", async () => {
+  const id = await rest.completed("receipts");
+  const request = { action: "retry", filter: { queue: "receipts" } };
+  for (const path of ["jobs/bulk", "jobs/bulk/preview"])
+    expect(await rest.post(path, request)).toMatchObject({ status: 400, json: { field: "filter.state" } });
+  const { token } = (await rest.post("jobs/bulk/preview", { ...request, action: "cancel" })).json;
+  expect(await rest.post("jobs/bulk", { action: "retry", token })).toMatchObject({ json: { field: "token" } });
+  expect(await stateOf(id)).toBe("completed");
+  const filter = { queue: "receipts", state: ["completed"] };
+  expect((await rest.post("jobs/bulk", { action: "retry", filter })).json.affected).toBe(1);
+});
+
+test("a bulk filter with a misspelled state is rejected", async () => {
+  const response = await rest.post("jobs/bulk", { action: "cancel", filter: { state: ["pending", "retyring"] } });
+  expect(response).toMatchObject(rejection("retyring"));
+});
+
+test.each<[string, string, object?]>([
+  ["POST", "queues/typo1/pause"],
+  ["POST", "queues/typo2/resume"],
+  ["POST", "queues/typo3/clear"],
+  ["DELETE", "queues/typo4?confirm=true"],
+  ["POST", "queues/typo5/concurrency", { max: 1 }],
+  ["POST", "queues/typo6/retention", { completed_ms: 1 }],
+  ["POST", "jobs/bulk", { action: "cancel", filter: { queue: "typo7" } }],
+])("%s %s says that it has named no existing queue", async (verb, path, body) => {
+  const { status, headers } = await rest.call(verb, path, body);
+  expect([status, headers["corvo-warning"]]).toEqual([200, expect.stringMatching(/no queue "typo\d"/i)]);
 });
 
 test("as in Corvo 0.3, a bulk action may have null for the selection that it does not use", async () => {
@@ -184,14 +229,20 @@ test.each([
   expect(await stateOf(id)).toBe(state);
 });
 
-test("a retry with an empty or misspelled if_state does not run the job", async () => {
-  const id = await rest.add("steps");
-  await rest.post(`jobs/${id}/cancel`);
-  for (const if_state of [[], null, [""], ["cancelled", "failed"]]) {
+test.each(["retry", "cancel", "hold"])("%s rejects an empty or misspelled if_state", async (route) => {
+  const id = await rest.add("steps", { delay_ms: 60_000 });
+  for (const if_state of [[], null, [""], ["scheduled", "failed"]]) {
     const json = { field: expect.stringContaining("if_state") };
-    expect(await rest.post(`jobs/${id}/retry`, { if_state })).toMatchObject({ status: 400, json });
+    expect(await rest.post(`jobs/${id}/${route}`, { if_state })).toMatchObject({ status: 400, json });
   }
-  expect(await stateOf(id)).toBe("cancelled");
+  expect(await stateOf(id)).toBe("scheduled");
+});
+
+test("a delete takes if_state from its query, where it cannot be empty either", async () => {
+  const id = await rest.add("steps");
+  for (const state of ["", "failed", "held"])
+    expect((await rest.delete(`jobs/${id}?if_state=${state}`)).json.field).toContain("if_state");
+  expect((await rest.delete(`jobs/${id}?if_state=held&if_state=pending`)).status).toBe(200);
 });
 
 test("an update of a key keeps the scope and the expiry that it does not mention", async () => {

@@ -11,10 +11,18 @@
       as: one
     - enqueue: { queue: =q, payload: $two }
     - do: { verb: search, filter: $filter }
-    - bulk: { action: cancel, filter: { queue: =q, payloadContains: $filter.payloadContains, payloadJq: $filter.payloadJq } }
+    - bulk: { action: cancel, expectedCount: 1, filter: { queue: =q, payloadContains: $filter.payloadContains, payloadJq: $filter.payloadJq } }
       gives: { affected: 1 }
     - job: { id: $one.id }
       gives: { state: cancelled }
+
+- name: an SDK does not count the jobs of a filter by itself
+  tags: [sdk]
+  steps:
+    - { enqueue: { queue: =q, payload: 1 }, as: job }
+    - { bulk: { action: delete, filter: { queue: =q } }, fails: REQUIRED }
+    - { bulk: { action: delete, filter: { queue: =q }, expectedCount: 0 }, fails: SCOPE_CHANGED }
+    - { job: { id: $job.id }, gives: { state: pending } }
 
 - name: "search finds jobs that are {is}"
   each: [{ is: pending }, { is: active }, { is: held }, { is: scheduled }, { is: retrying }, { is: completed }, { is: dead }, { is: cancelled }]

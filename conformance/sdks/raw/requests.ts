@@ -262,11 +262,12 @@ export const rawVerbs: Readonly<Record<string, RawVerb>> = {
   "schedules.get": generated(calls["schedules.get"], (schedule) => ({ ...schedule, queue: schedule.job?.queue })),
   bulk: {
     method: BulkService.method.bulk,
-    request: ({ action, ids, filter, moveToQueue, priority }) => ({
+    request: ({ action, ids, filter, moveToQueue, priority, expectedCount }) => ({
       action,
       job_ids: ids,
       filter: filter && snakeKeys(filter),
       move_to_queue: moveToQueue,
+      expected_count: expectedCount,
       priority,
     }),
   },

@@ -158,7 +158,9 @@ test("an order is charged once and shipped, unless it is refused or cancelled, a
   await Promise.all(cancellations.values());
   const parked = await count(corvo, ["parked"]);
   const deadUndos = await count(corvo, ["dead"], ["refund", "recall"]);
-  expect(await corvo.search.bulk("retry", { state: ["parked"] })).toMatchObject({ affected: parked });
+  expect(await corvo.search.bulk("retry", { state: ["parked"] }, { expectedCount: parked })).toMatchObject({
+    affected: parked,
+  });
   await kill();
   await untilOrStalled(corvo, async () => (await count(corvo, finished, ["orders"])) === orders);
 

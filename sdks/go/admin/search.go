@@ -4,7 +4,6 @@ package admin
 
 import (
 	"context"
-	"fmt"
 	"iter"
 	"math"
 	"time"
@@ -122,8 +121,8 @@ func (preview BulkPreview) addTo(check *convert.Check, request *corvov1.BulkRequ
 type BulkTarget struct {
 	// Jobs selects the jobs, and is required.
 	Jobs Selection
-	// ExpectedCount is a safety check: the call fails with [corvo.ScopeChanged] if a different number of jobs matches. Set
-	// it with [corvo.Ptr]. With 0, the call fails if any job matches. If it is nil, the number is not checked.
+	// ExpectedCount is the number of jobs that you expect to select, and is required with a [JobFilter]. Set it with
+	// [corvo.Ptr]. The call fails with [corvo.ScopeChanged] if the number differs.
 	ExpectedCount *int64
 	// MoveTo is the new queue of [BulkMove].
 	MoveTo string
@@ -159,32 +158,8 @@ func (s *Search) Bulk(
 	target.Jobs.addTo(check, request)
 	check.Report(core.CheckPriority(request.Priority))
 	if target.ExpectedCount != nil {
-		request.ExpectedCount = check.Between("expected_count", *target.ExpectedCount, 0, math.MaxInt32)
-		if request.ExpectedCount == 0 && check.Err == nil {
-			check.Report(s.expectNoJobs(ctx, request))
-		}
+		request.ExpectedCount = corvo.Ptr(check.Between("expected_count", *target.ExpectedCount, 0, math.MaxInt32))
 	}
 	response, err := checkedCall(ctx, s.c, check, s.c.rpc.bulk.Bulk, request, options...)
 	return decodeBulkResult(response), err
-}
-
-// expectNoJobs checks an expected count of 0, which the server takes for no check. It replaces the request's filter
-// with a preview, so that jobs that start to match after the check stay unchanged.
-func (s *Search) expectNoJobs(ctx context.Context, request *corvov1.BulkRequest) error {
-	count := int64(len(request.JobIds))
-	if request.Filter != nil {
-		preview, err := checkedCall(ctx, s.c, new(convert.Check), s.c.rpc.bulk.PreviewBulk,
-			&corvov1.PreviewBulkRequest{Action: request.Action, Filter: request.Filter})
-		if err != nil {
-			return err
-		}
-		count, request.Token, request.Filter = preview.Count, preview.Token, nil
-	} else if request.Token != "" {
-		return core.Invalid("expected_count", "cannot be 0 with a token; check the Count of the preview instead")
-	}
-	if count == 0 {
-		return nil
-	}
-	message := fmt.Sprintf("The number of selected jobs is %d, but ExpectedCount is 0. Nothing was changed.", count)
-	return &corvo.Error{Reason: corvo.ScopeChanged, Code: "failed_precondition", Message: message}
 }

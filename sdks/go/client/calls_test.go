@@ -191,6 +191,11 @@ func TestEachCall(t *testing.T) {
 			t.Fatalf("%+v", bulk)
 		}
 		request := client.BulkRequest{Action: "cancel", Filter: &client.SearchFilter{Queue: "bulk"}, Async: true}
+		if _, err := c.Bulk(request); err == nil {
+			t.Fatal("a filter without an expected count was accepted")
+		}
+		count := int64(2)
+		request.ExpectedCount = &count
 		id := must[*client.BulkResult](t)(c.Bulk(request)).BulkOperationID
 		awaitEnd(t, second)
 		if task, err := c.BulkStatus(id); err != nil || task.Status != "completed" {

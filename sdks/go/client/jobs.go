@@ -90,21 +90,11 @@ type SearchFilter struct {
 }
 
 func (f SearchFilter) filter() admin.JobFilter {
-	filter := admin.JobFilter{
-		Queue: nilIfEmpty(f.Queue), Priority: nilIfEmpty(corvo.Priority(f.Priority)), Tags: f.Tags,
-		PayloadContains: nilIfEmpty(f.PayloadContains),
-	}
+	filter := admin.JobFilter{Queue: f.Queue, Priority: corvo.Priority(f.Priority), Tags: f.Tags, PayloadContains: f.PayloadContains}
 	for _, state := range f.State {
 		filter.States = append(filter.States, corvo.JobState(state))
 	}
 	return filter
-}
-
-func nilIfEmpty[Text ~string](text Text) *Text {
-	if text == "" {
-		return nil
-	}
-	return &text
 }
 
 // SearchResult is the result of [Client.Search].
@@ -209,6 +199,8 @@ type BulkRequest struct {
 	MoveToQueue string        `json:"move_to_queue,omitempty"`
 	Priority    string        `json:"priority,omitempty"`
 	Async       bool          `json:"async,omitempty"`
+	// ExpectedCount is required with Filter. Nothing changes unless the filter matches exactly this many jobs.
+	ExpectedCount *int64 `json:"expected_count,omitempty"`
 }
 
 // BulkResult is what was done. BulkOperationID names an action in the background.
@@ -222,7 +214,7 @@ func (c *Client) Bulk(request BulkRequest) (*BulkResult, error) {
 	return do(c, func(ctx context.Context) (*BulkResult, error) {
 		target := admin.BulkTarget{
 			Jobs: admin.JobIDs(request.JobIDs), MoveTo: request.MoveToQueue, Priority: corvo.Priority(request.Priority),
-			Background: request.Async,
+			Background: request.Async, ExpectedCount: request.ExpectedCount,
 		}
 		if request.Filter != nil && len(request.JobIDs) == 0 {
 			target.Jobs = request.Filter.filter() // Corvo 0.3 uses the filter if there are no IDs.

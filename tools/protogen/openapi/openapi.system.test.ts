@@ -173,7 +173,11 @@ describe("the document refuses what the server refuses", () => {
     ["RejectJobRequest", { revise: true, payload: null }, { payload: null }],
     ["RejectJobRequest", { revise: true, note: "n" }, { revise: true }],
     ["RetryJobRequest", { as_new: true, from_step: "a" }, { from_step: "a" }],
-    ["BulkRequest", { action: "retry", filter: { priority: "high" } }, { action: "retry", filter: { priority: "hi" } }],
+    [
+      "BulkRequest",
+      { action: "cancel", filter: { priority: "high" } },
+      { action: "cancel", filter: { priority: "hi" } },
+    ],
     ["BulkRequest", { action: "retry", unchanged: true, token: "t" }, { action: "retry", unchanged: true }],
   ])("%s %j", (name, valid, invalid) => {
     const schema = { $ref: `#/components/schemas/${name}` };

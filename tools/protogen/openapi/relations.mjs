@@ -83,6 +83,7 @@ const bulkFilter = {
   properties: { priority: { enum: ["critical", "high", "normal", "low", ..."23456789"] } },
 };
 const noEmptyCondition = { properties: { filter: { properties: conditions } } };
+const retryNamesStates = when("action", "retry", { properties: { filter: { required: ["state"] } } });
 const jobsAreNamed = { properties: { job_ids: { type: "array", minItems: 1 } }, required: ["job_ids"] };
 const filterLimits = { properties: { filter: { anyOf: [{ type: "null" }, bulkFilter] } } };
 
@@ -151,13 +152,12 @@ export const relations = {
     when("unchanged", true, given("token")),
     when("force", true, { required: ["action"], properties: { action: { enum: ["cancel", "delete"] } } }),
     noEmptyCondition,
-    { properties: { expected_count: { not: { enum: [0, "0"] } } } },
     implies(oneOf({ token: someText, filter: { type: "object" } }), {
       properties: { job_ids: { not: { const: [] } } },
     }),
-    { anyOf: [jobsAreNamed, given("token"), filterLimits] },
+    { anyOf: [jobsAreNamed, given("token"), { allOf: [filterLimits, retryNamesStates] }] },
   ],
-  PreviewBulkRequest: [noEmptyCondition, { properties: { filter: bulkFilter } }],
+  PreviewBulkRequest: [noEmptyCondition, retryNamesStates, { properties: { filter: bulkFilter } }],
   FindJobRequest: [
     { anyOf: [given("idempotency_key"), { allOf: [given("queue"), given("unique_key")] }] },
     implies(given("idempotency_key"), { properties: every("queue unique_key", noText) }),

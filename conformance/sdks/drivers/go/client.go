@@ -65,6 +65,7 @@ type args struct {
 	Paused           *bool
 	Filter           json.RawMessage
 	MoveToQueue      string
+	ExpectedCount    *int64
 	Priority         corvo.Priority
 	DailyUsd         *float64
 	PerJobUsd        *float64
@@ -298,7 +299,7 @@ var clientVerbs = map[string]clientVerb{
 		return object{"ids": ids}, nil
 	},
 	"bulk": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
-		target := admin.BulkTarget{Jobs: a.filter(), MoveTo: a.MoveToQueue, Priority: a.Priority}
+		target := admin.BulkTarget{Jobs: a.filter(), MoveTo: a.MoveToQueue, Priority: a.Priority, ExpectedCount: a.ExpectedCount}
 		if a.IDs != nil {
 			target.Jobs = admin.JobIDs(a.IDs)
 		}

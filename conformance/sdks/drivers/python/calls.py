@@ -131,7 +131,7 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
 
     async def bulk(args: Args) -> Args:
         which = args["ids"] if "ids" in args else job_filter(args["filter"])
-        words = given(args, "priority")
+        words = given(args, "priority", "expectedCount")
         done = await client(args).search.bulk(args["action"], which, move_to=args.get("moveToQueue", ""), **words)
         return {"affected": done.affected, "skipped": done.skipped}
 

@@ -125,8 +125,8 @@ const verbs: Record<string, Verb> = {
     for await (const { id } of c.search.jobs(withDates(filter))) ids.push(id);
     return { ids };
   },
-  bulk: (c, { action, filter, ids, moveToQueue, priority }) =>
-    c.search.bulk(action, ids ?? filter, { moveToQueue, priority }),
+  bulk: (c, { action, filter, ids, moveToQueue, priority, expectedCount }) =>
+    c.search.bulk(action, ids ?? filter, { moveToQueue, priority, expectedCount }),
   "budgets.set": (c, { queue, ...limits }) => c.budgets.set({ queue }, limits),
   "budgets.delete": (c, { queue }) => c.budgets.delete({ queue }),
   async subscribe(c, { count, ...filter }) {

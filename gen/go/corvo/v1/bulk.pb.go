@@ -37,8 +37,8 @@ type BulkRequest struct {
 	// The IDs of the jobs to act on. If you list any IDs, `token` and `filter` are ignored. A JSON request is rejected if
 	// it has an empty list together with `token` or `filter`.
 	JobIds []string `protobuf:"bytes,2,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
-	// Selects all jobs that match a search. The filter needs at least one condition, and unknown or empty conditions
-	// are rejected. To select every job, set `attempt_min` to 0.
+	// Selects all jobs that match a search, as in `PreviewBulk`. Over Connect and gRPC, a filter also requires
+	// `expected_count`, because protobuf cannot tell an empty condition from an omitted one.
 	Filter *SearchFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
 	// The queue to move the jobs to. It is required for the `move` action.
 	MoveToQueue string `protobuf:"bytes,4,opt,name=move_to_queue,json=moveToQueue,proto3" json:"move_to_queue,omitempty"`
@@ -47,12 +47,11 @@ type BulkRequest struct {
 	Priority string `protobuf:"bytes,5,opt,name=priority,proto3" json:"priority,omitempty"`
 	// Runs the action as a background task, even if it affects only a few jobs.
 	Async bool `protobuf:"varint,6,opt,name=async,proto3" json:"async,omitempty"`
-	// A token from `PreviewBulk`, which selects the jobs that the preview found. It takes precedence over `filter`. If
-	// the token has expired, the request fails with `SCOPE_CHANGED`.
+	// A token from `PreviewBulk`, which selects the jobs that the preview found. It takes precedence over `filter`. It is
+	// valid only for the action that you have previewed. If it has expired, the request fails with `SCOPE_CHANGED`.
 	Token string `protobuf:"bytes,100,opt,name=token,proto3" json:"token,omitempty"`
 	// The number of jobs that you expect to select. If the actual number differs, the request fails with `SCOPE_CHANGED`.
-	// It cannot be 0. By default the number is not checked.
-	ExpectedCount int64 `protobuf:"varint,101,opt,name=expected_count,json=expectedCount,proto3" json:"expected_count,omitempty"`
+	ExpectedCount *int64 `protobuf:"varint,101,opt,name=expected_count,json=expectedCount,proto3,oneof" json:"expected_count,omitempty"`
 	// Skips jobs that have changed state, started or finished since the preview, so that no job runs twice by accident.
 	// They are counted as `wrong_state`. This option requires `token`.
 	Unchanged bool `protobuf:"varint,102,opt,name=unchanged,proto3" json:"unchanged,omitempty"`
@@ -155,8 +154,8 @@ func (x *BulkRequest) GetToken() string {
 }
 
 func (x *BulkRequest) GetExpectedCount() int64 {
-	if x != nil {
-		return x.ExpectedCount
+	if x != nil && x.ExpectedCount != nil {
+		return *x.ExpectedCount
 	}
 	return 0
 }
@@ -347,8 +346,8 @@ type PreviewBulkRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The action to preview, such as `retry` or `delete`. It determines which of the matching jobs are eligible.
 	Action string `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
-	// Selects all jobs that match a search. The filter needs at least one condition, and unknown or empty conditions
-	// are rejected. To select every job, set `attempt_min` to 0.
+	// Selects all jobs that match a search. The filter needs at least one condition, and a retry needs `state`. To
+	// select every job, set `attempt_min` to 0.
 	Filter *SearchFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
 	// Previews the action as `Bulk` performs it with `force`.
 	Force bool `protobuf:"varint,165,opt,name=force,proto3" json:"force,omitempty"`
@@ -1441,23 +1440,24 @@ var File_corvo_v1_bulk_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/bulk.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/search.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd5\x04\n" +
+	"\x13corvo/v1/bulk.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/search.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe9\x04\n" +
 	"\vBulkRequest\x12!\n" +
 	"\x06action\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\x98\x01\tR\x06action\x12.\n" +
 	"\ajob_ids\x18\x02 \x03(\tB\x15\x8a\xb5\x18\x11\xfa\x01\x05token\xfa\x01\x06filterR\x06jobIds\x129\n" +
 	"\x06filter\x18\x03 \x01(\v2\x16.corvo.v1.SearchFilterB\t\x8a\xb5\x18\x05P\x01\xe8\x01\x01R\x06filter\x12+\n" +
-	"\rmove_to_queue\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\vmoveToQueue\x12K\n" +
-	"\bpriority\x18\x05 \x01(\tB/\x8a\xb5\x18+`@\xb2\x02&critical high normal low 3 4 5 6 7 8 9R\bpriority\x12\x14\n" +
+	"\rmove_to_queue\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\vmoveToQueue\x12G\n" +
+	"\bpriority\x18\x05 \x01(\tB+\x8a\xb5\x18'`@\xb2\x02\"critical high normal 3 4 5 6 7 8 9R\bpriority\x12\x14\n" +
 	"\x05async\x18\x06 \x01(\bR\x05async\x12\x1d\n" +
-	"\x05token\x18d \x01(\tB\a\x8a\xb5\x18\x03\xe8\x01\x01R\x05token\x12.\n" +
-	"\x0eexpected_count\x18e \x01(\x03B\a\x8a\xb5\x18\x03\xe8\x01\x01R\rexpectedCount\x12\x1c\n" +
+	"\x05token\x18d \x01(\tB\a\x8a\xb5\x18\x03\xe8\x01\x01R\x05token\x123\n" +
+	"\x0eexpected_count\x18e \x01(\x03B\a\x8a\xb5\x18\x03\xe8\x01\x01H\x00R\rexpectedCount\x88\x01\x01\x12\x1c\n" +
 	"\tunchanged\x18f \x01(\bR\tunchanged\x127\n" +
 	"\tspread_ms\x18g \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94AR\bspreadMs\x12\x1d\n" +
 	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12\x15\n" +
 	"\x05force\x18\xa5\x01 \x01(\bR\x05force\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\x80\x04\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnlyB\x11\n" +
+	"\x0f_expected_count\"\x80\x04\n" +
 	"\fBulkResponse\x12\"\n" +
 	"\baffected\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\baffected\x12\x1e\n" +
 	"\x06errors\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x06errors\x12+\n" +
@@ -1655,6 +1655,7 @@ func file_corvo_v1_bulk_proto_init() {
 		return
 	}
 	file_corvo_v1_search_proto_init()
+	file_corvo_v1_bulk_proto_msgTypes[0].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

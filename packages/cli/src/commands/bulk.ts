@@ -63,7 +63,7 @@ export const bulk: CommandSpec = {
     requestIdFlag,
   ],
   notes: [
-    "The action is retry, delete, cancel, move, requeue, change_priority, hold, approve or reject. Jobs whose state does not allow the action are skipped.",
+    "The action is retry, delete, cancel, move, requeue, change_priority, hold, approve or reject. Jobs whose state does not allow the action are skipped. The filter of a retry must name the states.",
     "If you select jobs with a filter, Corvo first shows how many match. It then changes exactly those jobs, even if more start to match in the meantime. Use --dry-run to see the matches without changing them.",
     "On a terminal, you are asked to confirm before the matching jobs are changed, unless you pass --yes. A script must pass --yes to delete jobs by filter, or to cancel or reject jobs by a filter that names no queue. If you saved this server with corvo context set --production, a script needs --yes for every filter.",
     "Without a filter, the jobs are read from standard input: either one ID per line, or the output of corvo search.",
@@ -107,7 +107,7 @@ export const bulk: CommandSpec = {
       const inScripts = !destructiveActions.has(action) || (action !== "delete" && namesQueue(filter));
       if (!(await session.confirm(`${action} ${jobs(plan.count)}?`, { inScripts }))) return exitCodes.failed;
     }
-    return await execute(session, { ...change, token: plan.token, expected_count: plan.count || undefined }, flags);
+    return await execute(session, { ...change, token: plan.token, expected_count: plan.count }, flags);
   },
 };
 

@@ -14,7 +14,7 @@ const listErrors = rpcCommand("listErrorGroups", {
     "corvo error list",
     "corvo error list --parked",
     "corvo error list --queue emails.send -o json",
-    "corvo search --error-group v1:0123456789abcdef -o name | corvo bulk retry",
+    "corvo bulk retry --error-group v1:0123456789abcdef --state dead",
   ],
   notes: [
     "Errors in the same queue are grouped together if they differ only in IDs, addresses, paths, quoted text or long numbers. CAUSE is the latest message.",

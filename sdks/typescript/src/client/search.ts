@@ -2,7 +2,7 @@
 import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { type CallOptions, type ChangeOptions, callOptionNames, changeOptionNames } from "../core/calls.js";
-import { CorvoError, reportDamaged } from "../core/errors.js";
+import { reportDamaged } from "../core/errors.js";
 import { checkOptions, type OptionNames } from "../core/option-names.js";
 import { SearchBase } from "../gen/calls.gen.js";
 import {
@@ -12,7 +12,6 @@ import {
   checkedPriority,
   checkedType,
   checkedWord,
-  withoutUndefined,
 } from "../gen/conversions.js";
 import { decodeBulkResult, decodeFoundJobs, encodeJobFilter } from "../gen/converters.gen.js";
 import type { BulkAction, BulkResult, FoundJob, FoundJobs, JobFilter, Priority } from "../gen/types.gen.js";
@@ -46,8 +45,8 @@ export interface BulkOptions extends ChangeOptions {
   /** The new priority for the action `change_priority`. */
   priority?: Priority;
   /**
-   * A safety check: the call rejects with the reason `SCOPE_CHANGED` if a different number of jobs matches. With 0, it
-   * rejects if any job matches. By default the number is not checked.
+   * The number of jobs that you expect to select, which is required with a filter. The call rejects with the reason
+   * `SCOPE_CHANGED` if the number differs.
    */
   expectedCount?: number;
   /** Runs the action in the background even if only a few jobs match. */
@@ -57,7 +56,7 @@ export interface BulkOptions extends ChangeOptions {
 }
 
 /** The jobs of a bulk action: a filter, a list of IDs, or the result of `preview`. */
-type Selection = JobFilter | readonly string[] | { token: string; count?: number };
+type Selection = JobFilter | readonly string[] | { token: string };
 
 const pageNames: OptionNames<PageOptions> = {
   ...callOptionNames,
@@ -122,10 +121,8 @@ export class Search extends SearchBase {
   }
 
   /**
-   * Applies an action to the jobs that are selected by a filter, a list of IDs, or a token from `preview`. More than
+   * Applies an action to the jobs of a `preview`, to a list of IDs, or to a filter with `expectedCount`. More than
    * 10,000 jobs are processed in the background, and `task` reports the progress.
-   *
-   * A condition that is `undefined`, or an empty string, list or object, throws a `RangeError`.
    *
    * With `validateOnly()`, the request is only checked, and `affected` is always 0. Use `preview` to count the jobs.
    */
@@ -137,36 +134,20 @@ export class Search extends SearchBase {
       action,
       moveToQueue,
       priority: priority && checkedPriority(priority),
-      expectedCount: BigInt(expectedCount === undefined ? 0 : checkedInteger("expectedCount", expectedCount, 0)),
+      expectedCount:
+        expectedCount === undefined ? undefined : BigInt(checkedInteger("expectedCount", expectedCount, 0)),
       async: checkedType("async", async, "boolean"),
       force: checkedType("force", force, "boolean"),
-      ...selection(expectedCount === 0 ? await this.expectNoJobs(action, which, options) : which),
+      ...selection(which),
     };
     const response = await this.caller.change(options, (call, requestId) =>
       this.caller.stub(BulkService).bulk({ ...request, requestId }, call),
     );
     return decodeBulkResult(response);
   }
-
-  /**
-   * Checks an expected count of 0, which the server takes for no check. A filter is replaced with its preview, so that
-   * jobs that start to match after the check stay unchanged.
-   */
-  private async expectNoJobs(action: BulkAction, which: Selection, { signal, requestTimeoutMs }: CallOptions) {
-    const isFilter = !Array.isArray(which) && !("token" in which);
-    const fixed = isFilter ? await this.preview(action, which as JobFilter, { signal, requestTimeoutMs }) : which;
-    const count = Array.isArray(fixed) ? fixed.length : (fixed as { count?: number }).count;
-    if (count === undefined)
-      throw new TypeError("An expectedCount of 0 cannot be checked with a token alone. Pass the whole preview.");
-    if (count === 0) return fixed;
-    throw new CorvoError(`The number of selected jobs is ${count}, but expectedCount is 0. Nothing was changed.`, {
-      code: "failed_precondition",
-      reason: "SCOPE_CHANGED",
-    });
-  }
 }
 
 function selection(which: Selection) {
   if (Array.isArray(which)) return { jobIds: [...which] };
-  return "token" in which ? { token: which.token } : { filter: encodeJobFilter(withoutUndefined(which as JobFilter)) };
+  return "token" in which ? { token: which.token } : { filter: encodeJobFilter(which as JobFilter) };
 }

@@ -459,14 +459,14 @@ export class SearchBase {
    * @param action The action to preview, such as `retry` or `delete`. It determines which of the matching jobs
    * are eligible.
    *
-   * @param filter Selects all jobs that match a search. The filter needs at least one condition, and unknown or
-   * empty conditions are rejected. To select every job, set `attempt_min` to 0.
+   * @param filter Selects all jobs that match a search. The filter needs at least one condition, and a retry
+   * needs `state`. To select every job, set `attempt_min` to 0.
    */
   async preview(action: BulkAction, filter: JobFilter, options: PreviewBulkOptions = {}): Promise<BulkPreview> {
     checkOptions("search.preview", options, { ...callOptionNames, force: true });
     const request = {
       action: convert.checkedWord("action", action, ["retry", "delete", "cancel", "move", "requeue", "change_priority", "hold", "approve", "reject"]),
-      filter: encodeJobFilter(convert.checkedObject("filter", convert.withoutUndefined(filter))),
+      filter: encodeJobFilter(convert.checkedObject("filter", filter)),
       force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(bulkPb.BulkService).previewBulk(request, call));

@@ -135,9 +135,9 @@ async function bulk(deps: BulkContext, call: Call, request: pb.BulkRequest): Pro
   const chosen = await choose(deps, call, request);
   deps.guard.checkUnchanged(call);
   const total = chosen.seqs.length + chosen.unknown;
-  if (request.expectedCount !== 0n && Number(request.expectedCount) !== total)
+  if (request.expectedCount !== undefined && Number(request.expectedCount) !== total)
     throw scopeChanged(
-      `The filter matches ${total} jobs, but expected_count is ${request.expectedCount}. Nothing was changed.`,
+      `The request selects ${total} jobs, but expected_count is ${request.expectedCount}. Nothing was changed.`,
     );
   if (request.validateOnly) {
     call.addHeader("corvo-validate-only", "true");
@@ -278,7 +278,7 @@ async function preview(
 ): Promise<MessageInitShape<typeof pb.PreviewBulkResponseSchema>> {
   if (!Object.hasOwn(bulkActions, action)) throw unknownAction(action);
   const { lastFence } = deps.replica.engine;
-  const selection = await select(deps, call, filter ?? create(SearchFilterSchema), Number(minIndex));
+  const selection = await select(deps, call, action, filter ?? create(SearchFilterSchema), Number(minIndex));
   const eligible = await countEligible(deps, call, selection, { action, force });
   const nowMs = deps.clock.nowMs();
   setLogIndex(call, selection.index);
@@ -286,7 +286,7 @@ async function preview(
     count: BigInt(selection.seqs.length),
     eligible: BigInt(eligible),
     damagedJobIds: selection.damagedJobIds,
-    token: deps.previews.keep({ ...selection, lastFence }, whoSeesThis(call), nowMs),
+    token: deps.previews.keep({ ...selection, action, lastFence }, whoSeesThis(call), nowMs),
     expiresAt: timestamp(nowMs + previewMs),
     groups: selection.groups.map(([queue, state, count, holdKind]) => ({
       queue: ownName(principalOf(call), queue),

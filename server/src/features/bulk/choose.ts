@@ -1,10 +1,10 @@
 // Validates a bulk request and selects its jobs, which are given as IDs, as the token of a preview, or as a search
 // filter.
 
-import { JobState } from "@corvo/engine";
+import { JobState, jobStateNames } from "@corvo/engine";
 import type { BulkRequest } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import type { SearchFilter } from "@corvo/gen/corvo/v1/search_pb.js";
-import { bulkActions } from "@corvo/protocol";
+import { bulkActions, quoted } from "@corvo/protocol";
 import { type Call, type RpcError, rejected } from "@corvo/transport";
 import { jqCondition } from "@corvo/view";
 import { principalOf } from "../../auth/principal.js";
@@ -63,6 +63,10 @@ async function chooseJobs(deps: BulkContext, call: Call, request: BulkRequest): 
   if (request.token !== "") {
     const selection = deps.previews.find(request.token, whoSeesThis(call), deps.clock.nowMs());
     if (selection === undefined) throw scopeChanged("The preview has expired. Create a new preview.");
+    if (selection.action !== request.action) {
+      const message = `This token is from a preview of "${selection.action}". Preview "${request.action}" instead.`;
+      throw rejected("INVALID_VALUE", message, { field: "token" });
+    }
     const { seqs, created: times, states, lastFence, index, filter } = selection;
     return {
       seqs,
@@ -73,7 +77,13 @@ async function chooseJobs(deps: BulkContext, call: Call, request: BulkRequest): 
     };
   }
   if (request.filter === undefined) return { seqs: [], times: [], unknown: 0 };
-  const selection = await select(deps, call, request.filter);
+  // Protobuf drops an empty condition, which widens the filter. Only REST, whose JSON is checked, can do without a count.
+  if (request.expectedCount === undefined && call.protocol !== "rest")
+    throw required(
+      'A bulk action with a filter needs "expected_count", so that a missing condition cannot select too many jobs. Set it, or preview the action and pass the preview instead of the filter.',
+      "expected_count",
+    );
+  const selection = await select(deps, call, request.action, request.filter);
   return {
     seqs: selection.seqs,
     times: selection.created,
@@ -83,7 +93,8 @@ async function chooseJobs(deps: BulkContext, call: Call, request: BulkRequest): 
   };
 }
 
-export async function select(deps: BulkContext, call: Call, given: SearchFilter, minIndex = 0) {
+export async function select(deps: BulkContext, call: Call, action: string, given: SearchFilter, minIndex = 0) {
+  checkStates(action, given.state);
   // A search treats an unknown priority as `normal`. A bulk action rejects it, because a typo would change the wrong
   // jobs.
   if (!/^(critical|high|normal|low|[2-9])?$/.test(given.priority))
@@ -113,6 +124,19 @@ export async function select(deps: BulkContext, call: Call, given: SearchFilter,
       field: "filter",
     });
   return { ...selection, filter: describeFilter(given) };
+}
+
+function checkStates(action: string, states: readonly string[]): void {
+  if (action === "retry" && states.length === 0)
+    throw required(
+      'A retry by filter must name the states, such as "dead", because it would otherwise run completed jobs again.',
+      "filter.state",
+    );
+  const known = jobStateNames.slice(1);
+  const unknown = states.find((state) => !known.includes(state));
+  if (unknown === undefined) return;
+  const message = `Invalid state ${quoted(unknown)} in the filter: use one of ${known.join(", ")}.`;
+  throw rejected("INVALID_VALUE", message, { field: "filter.state", restCode: "VALIDATION_ERROR" });
 }
 
 export function checkAction(action: string, queue: string, priority: string): void {

@@ -14,6 +14,8 @@ const previewsMax = 100;
 
 /** The jobs that matched when a bulk action was previewed. */
 export interface Previewed extends Selection {
+  /** The action for which the filter was checked. */
+  action: string;
   /**
    * The newest fencing token that had been issued when the preview was made. A job with a higher token has been fetched
    * since then.

@@ -75,7 +75,7 @@ function Matching({ query, nowMs, ...props }: MatchingProps) {
       {...props}
       jobs={left}
       request={{ token: data?.token, unchanged: true }}
-      again={{ filter }}
+      again={{ filter, expectedCount: data?.count }}
       where={query}
       minutes={minutes}
       steps={

@@ -7,8 +7,8 @@ from typing import Literal, get_args
 
 from corvo.v1 import bulk_pb2, search_pb2 as pb
 
-from .._core.conversions import items, one_of, whole, without_none
-from .._core.errors import WrongStateError, report_damaged
+from .._core.conversions import items, one_of, whole
+from .._core.errors import report_damaged
 from .._gen.calls_gen import SearchBase
 from .._gen.types_gen import (
     BulkPreview,
@@ -92,31 +92,24 @@ class Search(SearchBase):
         With `validate_only()`, the request is only checked, and `affected` is always 0. Use `preview` to count jobs.
 
         Args:
-            which: A filter, a list of job IDs, or the result of `preview`. A condition that you have set to None, or
-                to an empty string, list or dict, raises `ValueError`.
+            which: The result of `preview`, a list of job IDs, or a filter.
             move_to: The target queue for the action `move`.
             priority: The new priority for the action `change_priority`.
-            expected_count: A safety check. The call fails with `SCOPE_CHANGED` if a different number of jobs matches.
-                With 0, it fails if any job matches. By default the number is not checked.
+            expected_count: The number of jobs that you expect to select, which is required with a filter. The call
+                fails with `SCOPE_CHANGED` if the number differs.
             background: True runs the action in the background even if only a few jobs match.
             force: True makes the action `cancel` stop jobs with steps at once. By default their handlers can undo
                 their steps first.
         """
         if isinstance(which, Mapping):
             raise TypeError('which must not be a dict; write a filter as corvo.admin.JobFilter(queue="emails")')
-        if expected_count is not None and whole("expected_count", expected_count, 0, 2**31 - 1) == 0:
-            # The server takes 0 for no check. The preview also keeps jobs that start to match later unchanged.
-            which = await self.preview(action, which) if isinstance(which, JobFilter) else which
-            if count := which.count if isinstance(which, BulkPreview) else len(items("which", which)):
-                message = f"The number of selected jobs is {count}, but expected_count is 0. Nothing was changed."
-                raise WrongStateError(message, reason="SCOPE_CHANGED", code="failed_precondition")
         request = bulk_pb2.BulkRequest(
             action=action,
             move_to_queue=move_to,
             force=force,
             priority=None if priority is None else one_of("priority", priority, get_args(Priority)),
-            expected_count=expected_count,
-            filter=encode_job_filter(without_none(which)) if isinstance(which, JobFilter) else None,
+            expected_count=None if expected_count is None else whole("expected_count", expected_count, 0, 2**31 - 1),
+            filter=encode_job_filter(which) if isinstance(which, JobFilter) else None,
             token=which.token if isinstance(which, BulkPreview) else "",
             job_ids=() if isinstance(which, (JobFilter, BulkPreview)) else items("which", which),
         )

@@ -120,36 +120,6 @@ def not_empty(name: str, value: T) -> T:
     return value
 
 
-class _Omitted(enum.Enum):
-    OMITTED = enum.auto()
-
-    def __bool__(self) -> Literal[False]:
-        return False
-
-    def __repr__(self) -> str:
-        return "OMITTED"
-
-
-OMITTED: Any = _Omitted.OMITTED
-"""The default of a filter's conditions. It tells a condition that was left out from one that was set to None."""
-
-
-def _fields_with(value: object, conditions: Any) -> list[str]:
-    return [field.name for field in dataclasses.fields(conditions) if getattr(conditions, field.name) is value]
-
-
-def without_none(conditions: T) -> T:
-    """Rejects a filter with a condition that is None, which usually comes from a variable that was never set."""
-    for name in _fields_with(None, conditions):
-        raise ValueError(f"{name} is None, which would match everything; pass a value, or leave {name} out")
-    return conditions
-
-
-def omitted_as_none(conditions: Any) -> Any:
-    """Returns a copy of a filter in which the omitted conditions are None."""
-    return dataclasses.replace(conditions, **dict.fromkeys(_fields_with(OMITTED, conditions)))
-
-
 def word(text: str) -> Any:
     """Returns a string from the server in a form that type checkers accept for a `Literal`."""
     return text

@@ -742,13 +742,13 @@ class SearchBase(Calls):
         Args:
             action: The action to preview, such as `retry` or `delete`. It determines which of the matching
                 jobs are eligible.
-            filter: Selects all jobs that match a search. The filter needs at least one condition, and
-                unknown or empty conditions are rejected. To select every job, set `attempt_min` to 0.
+            filter: Selects all jobs that match a search. The filter needs at least one condition, and a
+                retry needs `state`. To select every job, set `attempt_min` to 0.
             force: Previews the action as `Bulk` performs it with `force`.
         """
         request = bulk_pb2.PreviewBulkRequest(
             action=convert.one_of("action", action, ["retry", "delete", "cancel", "move", "requeue", "change_priority", "hold", "approve", "reject"]),
-            filter=encode_job_filter(convert.without_none(filter)),
+            filter=encode_job_filter(filter),
             force=force,
         )
         response = await self._connection.call(request, bulk_pb2.PreviewBulkResponse)
@@ -2797,8 +2797,8 @@ class SyncSearchBase(SyncCalls):
         Args:
             action: The action to preview, such as `retry` or `delete`. It determines which of the matching
                 jobs are eligible.
-            filter: Selects all jobs that match a search. The filter needs at least one condition, and
-                unknown or empty conditions are rejected. To select every job, set `attempt_min` to 0.
+            filter: Selects all jobs that match a search. The filter needs at least one condition, and a
+                retry needs `state`. To select every job, set `attempt_min` to 0.
             force: Previews the action as `Bulk` performs it with `force`.
         """
         return run(self._calls.preview(action, filter, force=force))

@@ -2225,56 +2225,55 @@ class JobFilter:
         waiting_since_before: Matches workflows that are waiting at a step that started before this time.
     """
 
-    queue: str | None = convert.OMITTED
-    state: Sequence[JobState] | None = convert.OMITTED
-    priority: Priority | None = convert.OMITTED
-    tags: Mapping[str, str] | None = convert.OMITTED
-    payload_contains: str | None = convert.OMITTED
-    payload_jq: str | None = convert.OMITTED
-    created_after: datetime | None = convert.OMITTED
-    created_before: datetime | None = convert.OMITTED
-    scheduled_after: datetime | None = convert.OMITTED
-    scheduled_before: datetime | None = convert.OMITTED
-    started_after: datetime | None = convert.OMITTED
-    started_before: datetime | None = convert.OMITTED
-    completed_after: datetime | None = convert.OMITTED
-    completed_before: datetime | None = convert.OMITTED
-    expire_after: datetime | None = convert.OMITTED
-    expire_before: datetime | None = convert.OMITTED
-    attempt_min: int | None = convert.OMITTED
-    attempt_max: int | None = convert.OMITTED
-    unique_key: str | None = convert.OMITTED
-    idempotency_key: str | None = convert.OMITTED
-    batch_id: str | None = convert.OMITTED
-    worker_id: str | None = convert.OMITTED
-    parent_id: str | None = convert.OMITTED
-    chain_id: str | None = convert.OMITTED
-    has_errors: bool | None = convert.OMITTED
-    error_contains: str | None = convert.OMITTED
-    job_id_prefix: str | None = convert.OMITTED
-    error_group: str | None = convert.OMITTED
-    queue_prefix: str | None = convert.OMITTED
-    agent: bool | None = convert.OMITTED
-    group: str | None = convert.OMITTED
-    sequence: str | None = convert.OMITTED
-    limit_name: str | None = convert.OMITTED
-    limit_key: str | None = convert.OMITTED
-    hold_kind: Sequence[HoldKind] | None = convert.OMITTED
-    waiting_step: str | None = convert.OMITTED
-    waiting_for: Sequence[WaitKind] | None = convert.OMITTED
-    waiting_since_after: datetime | None = convert.OMITTED
-    waiting_since_before: datetime | None = convert.OMITTED
+    queue: str | None = None
+    state: Sequence[JobState] | None = None
+    priority: Priority | None = None
+    tags: Mapping[str, str] | None = None
+    payload_contains: str | None = None
+    payload_jq: str | None = None
+    created_after: datetime | None = None
+    created_before: datetime | None = None
+    scheduled_after: datetime | None = None
+    scheduled_before: datetime | None = None
+    started_after: datetime | None = None
+    started_before: datetime | None = None
+    completed_after: datetime | None = None
+    completed_before: datetime | None = None
+    expire_after: datetime | None = None
+    expire_before: datetime | None = None
+    attempt_min: int | None = None
+    attempt_max: int | None = None
+    unique_key: str | None = None
+    idempotency_key: str | None = None
+    batch_id: str | None = None
+    worker_id: str | None = None
+    parent_id: str | None = None
+    chain_id: str | None = None
+    has_errors: bool | None = None
+    error_contains: str | None = None
+    job_id_prefix: str | None = None
+    error_group: str | None = None
+    queue_prefix: str | None = None
+    agent: bool | None = None
+    group: str | None = None
+    sequence: str | None = None
+    limit_name: str | None = None
+    limit_key: str | None = None
+    hold_kind: Sequence[HoldKind] | None = None
+    waiting_step: str | None = None
+    waiting_for: Sequence[WaitKind] | None = None
+    waiting_since_after: datetime | None = None
+    waiting_since_before: datetime | None = None
 
 
 def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
-    value = convert.omitted_as_none(value)
     return search_pb2.SearchFilter(
-        queue=None if value.queue is None else convert.not_empty("queue", value.queue),
-        state=None if value.state is None else [convert.one_of("state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]) for item in convert.items("state", convert.not_empty("state", value.state))],
-        priority=None if value.priority is None else convert.one_of("priority", convert.not_empty("priority", value.priority), ["critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"]),
-        tags=None if value.tags is None else {key: item for key, item in convert.not_empty("tags", value.tags).items()},
-        payload_contains=None if value.payload_contains is None else convert.not_empty("payload_contains", value.payload_contains),
-        payload_jq=None if value.payload_jq is None else convert.not_empty("payload_jq", value.payload_jq),
+        queue=value.queue,
+        state=None if value.state is None else [convert.one_of("state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]) for item in convert.items("state", value.state)],
+        priority=None if value.priority is None else convert.one_of("priority", value.priority, ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]),
+        tags=None if value.tags is None else {key: item for key, item in value.tags.items()},
+        payload_contains=value.payload_contains,
+        payload_jq=value.payload_jq,
         created_after=None if value.created_after is None else convert.timestamp("created_after", value.created_after),
         created_before=None if value.created_before is None else convert.timestamp("created_before", value.created_before),
         scheduled_after=None if value.scheduled_after is None else convert.timestamp("scheduled_after", value.scheduled_after),
@@ -2287,25 +2286,25 @@ def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
         expire_before=None if value.expire_before is None else convert.timestamp("expire_before", value.expire_before),
         attempt_min=None if value.attempt_min is None else convert.whole("attempt_min", value.attempt_min, 0, 2147483647),
         attempt_max=None if value.attempt_max is None else convert.whole("attempt_max", value.attempt_max, 0, 2147483647),
-        unique_key=None if value.unique_key is None else convert.not_empty("unique_key", value.unique_key),
-        idempotency_key=None if value.idempotency_key is None else convert.not_empty("idempotency_key", value.idempotency_key),
-        batch_id=None if value.batch_id is None else convert.not_empty("batch_id", value.batch_id),
-        worker_id=None if value.worker_id is None else convert.not_empty("worker_id", value.worker_id),
-        parent_id=None if value.parent_id is None else convert.not_empty("parent_id", value.parent_id),
-        chain_id=None if value.chain_id is None else convert.not_empty("chain_id", value.chain_id),
-        has_errors=None if value.has_errors is None else convert.not_empty("has_errors", value.has_errors),
-        error_contains=None if value.error_contains is None else convert.not_empty("error_contains", value.error_contains),
-        job_id_prefix=None if value.job_id_prefix is None else convert.not_empty("job_id_prefix", value.job_id_prefix),
-        error_group=None if value.error_group is None else convert.not_empty("error_group", value.error_group),
-        queue_prefix=None if value.queue_prefix is None else convert.not_empty("queue_prefix", value.queue_prefix),
-        agent=None if value.agent is None else convert.not_empty("agent", value.agent),
-        group=None if value.group is None else convert.not_empty("group", value.group),
-        sequence=None if value.sequence is None else convert.not_empty("sequence", value.sequence),
-        limit_name=None if value.limit_name is None else convert.not_empty("limit_name", value.limit_name),
+        unique_key=value.unique_key,
+        idempotency_key=value.idempotency_key,
+        batch_id=value.batch_id,
+        worker_id=value.worker_id,
+        parent_id=value.parent_id,
+        chain_id=value.chain_id,
+        has_errors=value.has_errors,
+        error_contains=value.error_contains,
+        job_id_prefix=value.job_id_prefix,
+        error_group=value.error_group,
+        queue_prefix=value.queue_prefix,
+        agent=value.agent,
+        group=value.group,
+        sequence=value.sequence,
+        limit_name=value.limit_name,
         limit_key=value.limit_key,
-        hold_kind=None if value.hold_kind is None else [convert.one_of("hold_kind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "undeleted"]) for item in convert.items("hold_kind", convert.not_empty("hold_kind", value.hold_kind))],
-        waiting_step=None if value.waiting_step is None else convert.not_empty("waiting_step", value.waiting_step),
-        waiting_for=None if value.waiting_for is None else [convert.one_of("waiting_for", item, ["signal", "sleep", "question", "child", "race", "attempt"]) for item in convert.items("waiting_for", convert.not_empty("waiting_for", value.waiting_for))],
+        hold_kind=None if value.hold_kind is None else [convert.one_of("hold_kind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "undeleted"]) for item in convert.items("hold_kind", value.hold_kind)],
+        waiting_step=value.waiting_step,
+        waiting_for=None if value.waiting_for is None else [convert.one_of("waiting_for", item, ["signal", "sleep", "question", "child", "race", "attempt"]) for item in convert.items("waiting_for", value.waiting_for)],
         waiting_since_after=None if value.waiting_since_after is None else convert.timestamp("waiting_since_after", value.waiting_since_after),
         waiting_since_before=None if value.waiting_since_before is None else convert.timestamp("waiting_since_before", value.waiting_since_before),
     )
@@ -3727,7 +3726,7 @@ class ScheduleInfo:
         timezone: The time zone of the cron expression, for example `UTC` or `Europe/Madrid`.
         queue: The name of the queue. Corvo creates the queue when you first use it.
         overlap: What to do when a run is due but the previous run's job has not finished. The default is
-            `allow`.
+            `skip`.
         catch_up: What to do about runs that were missed while the server was down. The default is `last`.
         jitter: Delays each run by a random amount up to this duration, so that schedules do not all start at
             once. For example, `30s` delays runs by up to 30 seconds. The maximum is `1h`, and the default is no
