@@ -63,6 +63,14 @@ export const more: readonly CliRow[] = [
         out: /^JOB +QUEUE +STATE +ATTEMPT +CREATED +DETAILS\n\{id\} /,
       },
       { line: "list --where 'stat:dead'", code: 2, err: /did you mean state\?/ },
+      { line: "list --queue {queue} --tag plan:vip -o name", given: aJob, code: 2, err: /must be key=value/ },
+      { line: "list --queue emials -o name", err: /no queue "emials"/i },
+    ],
+  },
+  {
+    command: "queue pause <queue>",
+    cases: [
+      { line: "queue pause new-{queue}", given: aJob, out: "Queue new-{queue} paused\n", err: /no queue "new-/i },
     ],
   },
   {

@@ -81,6 +81,13 @@ const searching: readonly CliRow[] = [
         out: /^Affected: 2 jobs/,
         ours: "works, where Corvo touches nothing",
       },
+      {
+        line: "list --queue {queue} -o name | corvo bulk delete --max 1",
+        given: two,
+        code: 8,
+        err: /more than 1/,
+        ours: "new",
+      },
       { line: 'bulk hold --filter \'{"queue":"{queue}"}\' --yes', given: two, out: /^Affected: 2 jobs/ },
       {
         line: 'bulk hold --filter \'{"queue":"{queue}"}\'',

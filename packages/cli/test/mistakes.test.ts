@@ -56,13 +56,7 @@ test("words that the server passes over are told", async () => {
   server.onCall("POST /api/v1/jobs/search", (_, response) => {
     response.writeHead(200, { "Corvo-Warning": 'unknown value "age" in "sort"' }).end('{"jobs":[],"total":0}');
   });
-  expect((await corvo("search --sort age --tag acme -o json")).err).toBe(
-    [
-      'note: --tag "acme" is ignored because it is not in the form key=value',
-      'warning: unknown value "age" in "sort"',
-      "",
-    ].join("\n"),
-  );
+  expect((await corvo("search --sort age -o json")).err).toBe('warning: unknown value "age" in "sort"\n');
   server.reset();
   expect((await corvo("list --fields id,stat")).err).toBe("note: none of the results has the field stat\n");
 });

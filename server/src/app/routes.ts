@@ -35,6 +35,7 @@ import { logIndex } from "../api/interceptors/log-index.js";
 import { oneChange } from "../api/interceptors/one-change.js";
 import { readTurns } from "../api/interceptors/read-turns.js";
 import { tokenSignals } from "../api/interceptors/token-signals.js";
+import { unknownQueues } from "../api/interceptors/unknown-queues.js";
 import { liveService } from "../api/live/service.js";
 import type { NativeDeps } from "../api/native/deps.js";
 import { nativeHandlers } from "../api/native/methods.js";
@@ -121,6 +122,7 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
     tokenSignals,
     logIndex(rpc),
     readTurns(rpc),
+    unknownQueues(rpc),
   ];
   const ofAccess = [...interceptors, oneChange(rpc)];
   const ofCodeq = [shortFields, ...interceptors];

@@ -47,8 +47,8 @@ export const bulk: CommandSpec = {
       flags: "--force",
       description: "cancel or delete workflows at once, and leave their work in place instead of undoing it",
     },
-    { flags: "--expect <n>", description: "change nothing unless the filter matches exactly this many jobs" },
-    { flags: "--max <n>", description: "change nothing if the filter matches more than this many jobs" },
+    { flags: "--expect <n>", description: "change nothing unless exactly this many jobs are selected" },
+    { flags: "--max <n>", description: "change nothing if more than this many jobs are selected" },
     {
       flags: "--spread <duration>",
       description: "spread the changes evenly over this period, up to 24h (default: as fast as possible)",
@@ -90,6 +90,7 @@ export const bulk: CommandSpec = {
     if (filter === undefined) {
       const ids = await jobIdsOnStdin(session);
       if (ids === undefined) throw usageFailure("no job IDs provided (pipe from search or use --filter)");
+      checkCount(ids.length, [], flags);
       if (ids.length === 0) session.note("the search found no jobs: nothing to do");
       for (let at = 0; at < ids.length; at += idsPerCall) {
         const request = { ...change, job_ids: ids.slice(at, at + idsPerCall) };
@@ -100,7 +101,7 @@ export const bulk: CommandSpec = {
     }
     const preview = await session.client.call("previewBulk", { action, filter, force: flags.force }, waitFor(filter));
     const plan = preview.body;
-    checkCount(plan, flags);
+    checkCount(plan.count, groupLines(plan), flags);
     if (session.dryRun) return printDryRun(session, action, preview);
     if (plan.count > 0) {
       session.note([planLine(action, plan), ...groupLines(plan)].join("\n"));
@@ -147,20 +148,20 @@ function newPriority(action: string, flags: Flags): string | undefined {
 }
 
 /** Throws if the number of matching jobs violates `--expect` or `--max`. */
-function checkCount(plan: PreviewBulkResponse, flags: Flags): void {
+function checkCount(count: number, detail: string[], flags: Flags): void {
   const expect = flagValue(flags, "expect");
   const max = flagValue(flags, "max");
-  if (expect !== undefined && plan.count !== integerFlag("--expect", expect))
+  if (expect !== undefined && count !== integerFlag("--expect", expect))
     throw new Failure(
       exitCodes.wrongState,
-      `the filter matches ${jobs(plan.count)}, not ${expect}; nothing was changed`,
-      { detail: groupLines(plan) },
+      `the selection has ${jobs(count)}, not ${expect}; nothing was changed`,
+      { detail },
     );
-  if (max !== undefined && plan.count > integerFlag("--max", max))
+  if (max !== undefined && count > integerFlag("--max", max))
     throw new Failure(
       exitCodes.limit,
-      `the filter matches ${jobs(plan.count)}, more than ${max}; nothing was changed`,
-      { detail: groupLines(plan) },
+      `the selection has ${jobs(count)}, more than ${max}; nothing was changed`,
+      { detail },
     );
 }
 

@@ -2,7 +2,7 @@
 
 import type { JobSummary } from "@corvo/gen/corvo/rest-types.js";
 import type { ApiRequest } from "../core/client.js";
-import { type CommandSpec, type FlagSpec, type Flags, flagValues } from "../core/command.js";
+import { type CommandSpec, type FlagSpec, type Flags } from "../core/command.js";
 import { Session } from "../core/session.js";
 import { filterFlags, readFilter } from "../input/filters.js";
 import { limitFlag, type PagedListing, printPages, stringField } from "../output/pages.js";
@@ -38,11 +38,7 @@ export function searchPages(session: Session, conditions: ApiRequest<"searchJobs
 }
 
 async function matchingJobs(session: Session, flags: Flags): Promise<PagedListing<JobSummary>> {
-  // Corvo 0.3 ignores a malformed tag in a search.
-  const isPair = (tag: string) => /^[^=]+=/.test(tag);
-  for (const tag of flagValues(flags, "tag"))
-    if (!isPair(tag)) session.note(`note: --tag "${tag}" is ignored because it is not in the form key=value`);
-  const filter = await readFilter(session, { ...flags, tag: flagValues(flags, "tag").filter(isPair) });
+  const filter = await readFilter(session, flags);
   const request = { ...filter, sort: flags.sort || undefined, order: flags.order || undefined };
   return { ...searchPages(session, request), columns: jobColumns(session), empty: "No jobs found" };
 }

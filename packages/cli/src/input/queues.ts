@@ -40,15 +40,12 @@ export function rejectWildcard(queue: string): void {
 
 /**
  * A queue is created when it is first named, so a typing error would create one. On a terminal, a name similar to an
- * existing queue needs confirmation, and other new names are reported. Scripts and `-y` skip this.
+ * existing queue needs confirmation. Scripts and `-y` skip this, and get only the server's warning.
  */
 export async function guardQueueName(session: Session, name: string, again: string): Promise<void> {
   if (!session.canAsk) return;
-  const names = await queueNames(session);
-  if (names === undefined || names.includes(name)) return;
-  const suggestion = closest(name, names);
-  if (suggestion === undefined)
-    return session.note(`note: there is no queue “${name}” on ${session.client.server} yet`);
+  const suggestion = await closestQueue(session, name);
+  if (suggestion === undefined) return;
   throw new Failure(exitCodes.notFound, `no queue “${name}” on ${session.client.server}`, {
     hint: `did you mean “${suggestion}”?   ·   list queues: corvo queue list   ·   use the new name anyway: ${again} -y`,
   });

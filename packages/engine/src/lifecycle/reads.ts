@@ -726,6 +726,10 @@ export class JobReads {
     return writtenNameFor(this.state, this.tenant, namespace, queue);
   }
 
+  hasQueue(name: string): boolean {
+    return findQueueNamed(this.state, this.tenant, name) !== undefined;
+  }
+
   /** Returns the full names of all queues in all namespaces. */
   queueNames(): Iterable<string> {
     return this.state.queues.byName.keys();

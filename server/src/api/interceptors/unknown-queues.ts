@@ -1,0 +1,44 @@
+// The interceptor that warns when a request names a queue that does not exist. Such a request succeeds, because you can
+// configure a queue before its first job, so a typing error would otherwise go unnoticed.
+import { type DescMethod, getOption } from "@bufbuild/protobuf";
+import type { Interceptor } from "@connectrpc/connect";
+import { field as fieldRules, Names } from "@corvo/gen/corvo/options/v1/options_pb.js";
+import { quoted } from "@corvo/protocol";
+import { readsOf } from "../../rpc/context.js";
+import type { RpcDeps } from "../../rpc/deps.js";
+import { callIn } from "../../util/call-context.js";
+
+export const unknownQueues =
+  (deps: RpcDeps): Interceptor =>
+  (next) =>
+  async (request) => {
+    const call = callIn(request.contextValues);
+    const names = request.stream ? [] : queuesNamed(request.method, request.message as QueueFields);
+    const unknown = names.find((name) => !readsOf(deps, call).hasQueue(name));
+    const response = await next(request);
+    if (unknown !== undefined) {
+      const shown = quoted(unknown).replace(/[^ -~]/g, "?"); // A header can contain only ASCII.
+      call.addHeader("corvo-warning", `No queue ${shown} existed in this namespace. Check the name.`);
+    }
+    return response;
+  };
+
+interface QueueFields {
+  name?: string;
+  queue?: string;
+  queues?: string[];
+  moveToQueue?: string;
+  filter?: { queue?: string };
+  /** A budget's `target` is a queue if this is `queue`. */
+  scope?: string;
+  target?: string;
+}
+
+/** Leaves out names with `*`, which are patterns or get a warning of their own. */
+function queuesNamed({ input: { field } }: DescMethod, request: QueueFields): string[] {
+  const { name, queue, queues = [], moveToQueue, filter, scope, target } = request;
+  const isOfQueue = "name" in field && getOption(field.name, fieldRules).names === Names.QUEUE;
+  return [isOfQueue && name, queue, ...queues, moveToQueue, filter?.queue, scope === "queue" && target].filter(
+    (one): one is string => typeof one === "string" && one !== "" && !one.includes("*"),
+  );
+}
