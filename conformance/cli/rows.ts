@@ -86,7 +86,6 @@ const searching: readonly CliRow[] = [
         given: two,
         code: 8,
         err: /more than 1/,
-        ours: "new",
       },
       { line: 'bulk hold --filter \'{"queue":"{queue}"}\' --yes', given: two, out: /^Affected: 2 jobs/ },
       {
@@ -101,7 +100,7 @@ const searching: readonly CliRow[] = [
         given: two,
         out: /^Affected: 2 jobs/,
       },
-      { line: "bulk cancel --queue {queue} --max 1 --yes", given: two, code: 8, err: /matches 2 jobs, more than 1/ },
+      { line: "bulk cancel --queue {queue} --max 1 --yes", given: two, code: 8, err: /has 2 jobs, more than 1/ },
       {
         line: "bulk cancel",
         around: { stdin: "" },

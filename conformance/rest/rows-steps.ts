@@ -83,7 +83,7 @@ export const stepRows: Row[] = [
         answers: { job_id: "{id}", step: "paid" },
       },
       { what: "a finished job", given: aDeadJob, body: signal, status: 409, error: /has finished/ },
-      { what: "no job", body: { name: "paid" }, status: 400, error: /Identify the job/ },
+      { what: "no job", body: { name: "paid" }, status: 400, error: /job_id is required/ },
     ],
   },
   {

@@ -235,11 +235,11 @@ func (c *Client) Requeue(ctx context.Context, jobID string, options ...CallOptio
 // jobID: The ID of the job.
 //
 // priority: A job's priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and `3`
-// to `9`.
+// to `9`. `low` means `5`.
 func (c *Client) SetPriority(ctx context.Context, jobID string, priority Priority, options ...CallOption) error {
 	check, request := new(convert.Check), new(corvov1.ChangeJobPriorityRequest)
 	request.JobId = jobID
-	request.Priority = string(convert.CheckedWord(check, "priority", priority, "critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"))
+	request.Priority = string(convert.CheckedWord(check, "priority", priority, "critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"))
 	_, err := checkedCall(ctx, c, check, c.rpc.job.ChangeJobPriority, request, options...)
 	return err
 }
@@ -928,7 +928,7 @@ type ScheduleInfo struct {
 	// `{}`. The size limit is 256 KiB, unless the server was started with a different `--max-payload-size`.
 	Payload json.RawMessage
 
-	// Overlap is what to do when a run is due but the previous run's job has not finished. The default is `skip`.
+	// Overlap is what to do when a run is due but the previous run's job has not finished. The default is `allow`.
 	Overlap Overlap
 
 	// CatchUp is what to do about runs that were missed while the server was down. The default is `last`.

@@ -90,7 +90,7 @@ describe("POST /jobs/bulk with ids", () => {
     await rest.take("half-done");
     const { json } = await rest.post("jobs/bulk", {
       action: "retry",
-      filter: { queue: "half-done", state: ["pending", "active", "completed", "dead", "cancelled"] },
+      filter: { queue: "half-done", state: ["retrying", "active"] },
     });
     expect([json.affected, json.skipped]).toEqual([1, { wrong_state: 1 }]);
     expect([(await rest.job(failed)).state, (await rest.job(runs)).state]).toEqual(["pending", "active"]);
@@ -190,7 +190,10 @@ describe("by filter", () => {
     const newer = create(SearchFilterSchema, { queue: "safe.rpc" });
     newer.$unknown = [{ no: 199, wireType: 2, data: Uint8Array.of(1, 120) }];
     for (const filter of [{}, { state: [] }, newer]) {
-      for (const call of [bulk.bulk({ action: "delete", filter }), bulk.previewBulk({ action: "delete", filter })]) {
+      for (const call of [
+        bulk.bulk({ action: "delete", filter, expectedCount: 1n }),
+        bulk.previewBulk({ action: "delete", filter }),
+      ]) {
         const thrown = await call.then(() => undefined, ConnectError.from);
         expect([thrown?.code, thrown?.findDetails(ErrorDetailSchema)[0]?.field]).toEqual([
           Code.InvalidArgument,

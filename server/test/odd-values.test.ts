@@ -47,8 +47,9 @@ test("the tag __proto__ is a condition of a filter like any other", async () => 
   for (const deleteTagged of [
     () => rest.post("jobs/bulk", body),
     () => rest.post("jobs/bulk", JSON.stringify(body).padEnd(70_000)), // A long body is read in steps.
-    () => rest.post("/corvo.v1.BulkService/Bulk", body, { "content-type": "application/json" }),
-    () => createClient(BulkService, transport).bulk(body),
+    () =>
+      rest.post("/corvo.v1.BulkService/Bulk", { ...body, expectedCount: 1 }, { "content-type": "application/json" }),
+    () => createClient(BulkService, transport).bulk({ ...body, expectedCount: 1n }),
   ]) {
     const id = (await rest.post("enqueue", { queue, tags })).json.job_id;
     await server.idle();

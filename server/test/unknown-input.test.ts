@@ -96,7 +96,7 @@ test("a strict server rejects and counts such requests, and changes nothing", as
   const read = await rest.post("jobs/bulk-get", { job_ids: [await rest.add("q")], validate_only: true });
   expect(read.json.jobs).toHaveLength(1);
   const preview = await rest.post("jobs/bulk/preview", {
-    action: "retry",
+    action: "cancel",
     filter: { queue: "q" },
     validate_only: true,
   });

@@ -92,7 +92,7 @@ describe.each(Object.entries(ways))("%s", (name, send) => {
       attempt_max: 9,
       ...(name === "REST" ? {} : { attemptMin: 0, queuePrefix: queue }),
     };
-    const said = await send("BulkService/Bulk", { action: "cancel", filter });
+    const said = await send("BulkService/Bulk", { action: "cancel", filter, expected_count: 1 });
     expect(said).toMatch(/"affected": ?"?1"?/);
     expect((await server.rest.job(id)).state).toBe("cancelled");
   });

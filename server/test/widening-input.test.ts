@@ -97,7 +97,9 @@ test("over RPC, where an empty condition cannot be seen, a filter needs an expec
 });
 
 test("a retry by filter repeats no completed job unless the filter names that state", async () => {
-  const id = await rest.completed("receipts");
+  const id = await rest.add("receipts");
+  await rest.take("receipts");
+  await rest.post(`ack/${id}`, {});
   const request = { action: "retry", filter: { queue: "receipts" } };
   for (const path of ["jobs/bulk", "jobs/bulk/preview"])
     expect(await rest.post(path, request)).toMatchObject({ status: 400, json: { field: "filter.state" } });
@@ -117,7 +119,7 @@ test.each<[string, string, object?]>([
   ["POST", "queues/typo1/pause"],
   ["POST", "queues/typo2/resume"],
   ["POST", "queues/typo3/clear"],
-  ["DELETE", "queues/typo4?confirm=true"],
+  ["DELETE", "queues/typo4"],
   ["POST", "queues/typo5/concurrency", { max: 1 }],
   ["POST", "queues/typo6/retention", { completed_ms: 1 }],
   ["POST", "jobs/bulk", { action: "cancel", filter: { queue: "typo7" } }],

@@ -8,7 +8,7 @@ const sent = () => JSON.parse(server.seen.at(-1)?.body ?? "{}");
 
 test("search sends every filter, and prints JSON, ids or a table", async () => {
   const flags =
-    "--queue q --state dead,held --priority high --payload-contains x --error-contains y --tag a=b --tag odd --batch-id b --chain-id c --parent-id p --limit 5 --sort attempt --order asc";
+    "--queue q --state dead,held --priority high --payload-contains x --error-contains y --tag a=b --batch-id b --chain-id c --parent-id p --limit 5 --sort attempt --order asc";
   expect(JSON.parse((await corvo(`search ${flags} --created-after 2026-01-01T00:00:00Z`)).out)).toMatchObject({
     total: 2,
   });
@@ -91,11 +91,11 @@ test("bulk by filter looks first, asks, and touches exactly what was looked at",
   expect(acts().at(-1)).toEqual(["bulk/preview", { action: "retry", filter: { queue: "q" } }]);
   expect(await corvo("bulk retry --queue q --yes --max 13")).toMatchObject({
     code: 8,
-    err: expect.stringContaining("matches 14 jobs, more than 13"),
+    err: expect.stringContaining("has 14 jobs, more than 13"),
   });
   expect(await corvo("bulk retry --queue q --yes --expect 13")).toMatchObject({
     code: 5,
-    err: expect.stringContaining("matches 14 jobs, not 13"),
+    err: expect.stringContaining("has 14 jobs, not 13"),
   });
   expect(acts().filter(([path]) => path === "bulk")).toEqual([]);
   expect(await corvo("bulk retry --queue q --yes --expect 14 -q")).toMatchObject({ code: 0, err: "" });

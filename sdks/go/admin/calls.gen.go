@@ -4908,7 +4908,7 @@ func encodeJobFilter(check *convert.Check, value JobFilter) *corvov1.SearchFilte
 	message := new(corvov1.SearchFilter)
 	message.Queue = value.Queue
 	message.State = convert.MapList(convert.CheckedWords(check, "state", value.States, "pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"), func(item corvo.JobState) string { return string(item) })
-	message.Priority = string(convert.CheckedWord(check, "priority", value.Priority, "critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"))
+	message.Priority = string(convert.CheckedWord(check, "priority", value.Priority, "critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"))
 	message.Tags = value.Tags
 	message.PayloadContains = value.PayloadContains
 	message.PayloadJq = value.PayloadJQ

@@ -152,17 +152,13 @@ function checkCount(count: number, detail: string[], flags: Flags): void {
   const expect = flagValue(flags, "expect");
   const max = flagValue(flags, "max");
   if (expect !== undefined && count !== integerFlag("--expect", expect))
-    throw new Failure(
-      exitCodes.wrongState,
-      `the selection has ${jobs(count)}, not ${expect}; nothing was changed`,
-      { detail },
-    );
+    throw new Failure(exitCodes.wrongState, `the selection has ${jobs(count)}, not ${expect}; nothing was changed`, {
+      detail,
+    });
   if (max !== undefined && count > integerFlag("--max", max))
-    throw new Failure(
-      exitCodes.limit,
-      `the selection has ${jobs(count)}, more than ${max}; nothing was changed`,
-      { detail },
-    );
+    throw new Failure(exitCodes.limit, `the selection has ${jobs(count)}, more than ${max}; nothing was changed`, {
+      detail,
+    });
 }
 
 function groupLines(plan: PreviewBulkResponse): string[] {

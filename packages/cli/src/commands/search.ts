@@ -2,7 +2,7 @@
 
 import type { JobSummary } from "@corvo/gen/corvo/rest-types.js";
 import type { ApiRequest } from "../core/client.js";
-import { type CommandSpec, type FlagSpec, type Flags } from "../core/command.js";
+import type { CommandSpec, FlagSpec, Flags } from "../core/command.js";
 import { Session } from "../core/session.js";
 import { filterFlags, readFilter } from "../input/filters.js";
 import { limitFlag, type PagedListing, printPages, stringField } from "../output/pages.js";

@@ -546,13 +546,13 @@ export class ClientBase extends WorkCalls {
    * @param jobId The ID of the job.
    *
    * @param priority A job's priority. From highest to lowest, the priorities are `critical`, `high`, `normal`,
-   * and `3` to `9`.
+   * and `3` to `9`. `low` means `5`.
    */
   async setPriority(jobId: string, priority: Priority, options: ChangeOptions = {}): Promise<void> {
     checkOptions("setPriority", options, { ...changeOptionNames });
     const request = {
       jobId: convert.checkedType("jobId", jobId, "string"),
-      priority: convert.checkedWord("priority", priority, ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]),
+      priority: convert.checkedWord("priority", priority, ["critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"]),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).changeJobPriority({ ...request, requestId }, call));
   }

@@ -611,6 +611,7 @@ export function decodeJobError(message: jobPb.JobError): JobError {
     startedAt: message.startedAt === undefined ? undefined : timestampDate(message.startedAt),
     workerVersion: message.workerVersion,
     kind: convert.enumWord(jobPb.FailureKindSchema, message.kind) as FailureKind,
+    errorType: message.errorType,
   };
 }
 
@@ -725,7 +726,7 @@ export function encodeJobFilter(value: JobFilter): MessageInitShape<typeof searc
   return {
     queue: value.queue === undefined ? undefined : convert.checkedType("queue", value.queue, "string"),
     state: value.state === undefined ? undefined : convert.checkedList("state", value.state).map((item) => convert.checkedWord("state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"])),
-    priority: value.priority === undefined ? undefined : convert.checkedWord("priority", value.priority, ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]),
+    priority: value.priority === undefined ? undefined : convert.checkedWord("priority", value.priority, ["critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"]),
     tags: value.tags === undefined ? undefined : convert.mapValues(convert.checkedObject("tags", value.tags), (item) => convert.checkedType("tags", item, "string")),
     payloadContains: value.payloadContains === undefined ? undefined : convert.checkedType("payloadContains", value.payloadContains, "string"),
     payloadJq: value.payloadJq === undefined ? undefined : convert.checkedType("payloadJq", value.payloadJq, "string"),

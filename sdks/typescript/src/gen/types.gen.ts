@@ -1258,6 +1258,8 @@ export interface JobError {
   workerVersion: string;
   /** What has caused the failure. */
   kind: FailureKind;
+  /** The name of the error's class, if the worker sent one. Django's workers do. */
+  errorType: string;
 }
 
 /** The limits of an agent job, and how much of them the job has used. */

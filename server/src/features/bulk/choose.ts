@@ -132,7 +132,7 @@ function checkStates(action: string, states: readonly string[]): void {
       'A retry by filter must name the states, such as "dead", because it would otherwise run completed jobs again.',
       "filter.state",
     );
-  const known = jobStateNames.slice(1);
+  const known: string[] = jobStateNames.slice(1);
   const unknown = states.find((state) => !known.includes(state));
   if (unknown === undefined) return;
   const message = `Invalid state ${quoted(unknown)} in the filter: use one of ${known.join(", ")}.`;

@@ -6,12 +6,10 @@ function that takes an option's name raises `ValueError` with that name if the v
 
 from __future__ import annotations
 
-import dataclasses
-import enum
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
-from typing import Any, Literal, TypeVar
+from typing import Any, TypeVar
 
 from google.protobuf.timestamp_pb2 import Timestamp
 

@@ -2148,13 +2148,13 @@ class ClientBase(Calls):
         Args:
             job_id: The ID of the job.
             priority: A job's priority. From highest to lowest, the priorities are `critical`, `high`,
-                `normal`, and `3` to `9`.
+                `normal`, and `3` to `9`. `low` means `5`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.ChangeJobPriorityRequest(
             job_id=job_id,
-            priority=convert.one_of("priority", priority, ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]),
+            priority=convert.one_of("priority", priority, ["critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"]),
         )
         await self._change(request, job_pb2.ChangeJobPriorityResponse, request_id)
 
@@ -3809,7 +3809,7 @@ class SyncClientBase(SyncCalls):
         Args:
             job_id: The ID of the job.
             priority: A job's priority. From highest to lowest, the priorities are `critical`, `high`,
-                `normal`, and `3` to `9`.
+                `normal`, and `3` to `9`. `low` means `5`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """

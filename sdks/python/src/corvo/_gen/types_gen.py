@@ -1890,6 +1890,7 @@ class JobError:
         started_at: When the attempt started. It is not set if the job was not running when it failed.
         worker_version: The version of the application that ran the attempt, if its worker reported one.
         kind: What has caused the failure.
+        error_type: The name of the error's class, if the worker sent one. Django's workers do.
     """
 
     id: int
@@ -1902,6 +1903,7 @@ class JobError:
     started_at: datetime | None
     worker_version: str | None
     kind: FailureKind
+    error_type: str | None
 
 
 def decode_job_error(message: job_pb2.JobError) -> JobError:
@@ -1916,6 +1918,7 @@ def decode_job_error(message: job_pb2.JobError) -> JobError:
         started_at=message.started_at.ToDatetime(UTC) if message.HasField("started_at") else None,
         worker_version=message.worker_version or None,
         kind=convert.enum_word(job_pb2.FailureKind, "FAILURE_KIND_", message.kind),
+        error_type=message.error_type or None,
     )
 
 
@@ -2270,7 +2273,7 @@ def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
     return search_pb2.SearchFilter(
         queue=value.queue,
         state=None if value.state is None else [convert.one_of("state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]) for item in convert.items("state", value.state)],
-        priority=None if value.priority is None else convert.one_of("priority", value.priority, ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]),
+        priority=None if value.priority is None else convert.one_of("priority", value.priority, ["critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"]),
         tags=None if value.tags is None else {key: item for key, item in value.tags.items()},
         payload_contains=value.payload_contains,
         payload_jq=value.payload_jq,
@@ -3726,7 +3729,7 @@ class ScheduleInfo:
         timezone: The time zone of the cron expression, for example `UTC` or `Europe/Madrid`.
         queue: The name of the queue. Corvo creates the queue when you first use it.
         overlap: What to do when a run is due but the previous run's job has not finished. The default is
-            `skip`.
+            `allow`.
         catch_up: What to do about runs that were missed while the server was down. The default is `last`.
         jitter: Delays each run by a random amount up to this duration, so that schedules do not all start at
             once. For example, `30s` delays runs by up to 30 seconds. The maximum is `1h`, and the default is no
