@@ -69,7 +69,7 @@ export default function WorkflowsPage() {
             label: `${actionWords[action].verb} jobs`,
             icon: actionWords[action].icon,
             method: BulkService.method.bulk,
-            act: () => setPlan({ action, query: queryOf(row) }),
+            act: () => setPlan({ action, query: `${queryOf(row)}${action === "retry" ? " state:waiting" : ""}` }),
           }))}
         />
       ),
