@@ -22,11 +22,6 @@ export const workerRows: readonly Row[] = [
         status: 200,
         answers: { job_id: "{id}", max_retries: 1, time_limit_ms: 9000 },
       },
-      invalid(
-        "defaults that do not match the queues",
-        { queues: ["q"], job_defaults: [{}, {}] },
-        '"job_defaults" must have a single entry, or one for each of "queues".',
-      ),
       {
         what: "nothing within the wait",
         given: aQueue,

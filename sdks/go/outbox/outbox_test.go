@@ -17,7 +17,7 @@ func TestRowIsARESTBodyThatKeepsTheBytesOfThePayload(t *testing.T) {
 	key, job, err := outbox.Row(corvo.To("mail", json.RawMessage(`{"id": 9007199254740993, "text":"<\u0000>"}`)),
 		corvo.WithDelay(time.Minute), corvo.WithMaxAttempts(0), corvo.WithTags(map[string]any{"a_json": "b"}))
 	want := `{"delay_ms":"60000","max_retries":0,` +
-		`"payload":{"id": 9007199254740993, "text":"<\u0000>"},"queue":"mail","retry_backoff":"equal_jitter",` +
+		`"payload":{"id": 9007199254740993, "text":"<\u0000>"},"queue":"mail","retry_backoff":"auto",` +
 		`"tags":{"a_json":"b"}}`
 	if err != nil || job != want {
 		t.Fatalf("got %s, %v", job, err)

@@ -1826,8 +1826,8 @@ type FetchRequest struct {
 	// How many milliseconds a handler gets to end after the server has asked it to stop, for example at its time limit.
 	// The server then ends the lease, even if the worker renews it. It requires `worker_id`. The default is 30,000.
 	StopGraceMs *uint32 `protobuf:"varint,115,opt,name=stop_grace_ms,json=stopGraceMs,proto3,oneof" json:"stop_grace_ms,omitempty"`
-	// The options that a fetched job gets if its producer has left them unset. Send one entry for all queues, or one for
-	// each of `queues`, in the same order.
+	// The options that a fetched job gets if its producer has left them unset. The entries belong to `queues` in the same
+	// order, and the last entry also applies to all remaining queues. A single entry is therefore enough for all of them.
 	JobDefaults   []*JobDefaults `protobuf:"bytes,116,rep,name=job_defaults,json=jobDefaults,proto3" json:"job_defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2210,8 +2210,8 @@ type FetchBatchRequest struct {
 	// How many milliseconds a handler gets to end after the server has asked it to stop, for example at its time limit.
 	// The server then ends the lease, even if the worker renews it. It requires `worker_id`. The default is 30,000.
 	StopGraceMs *uint32 `protobuf:"varint,115,opt,name=stop_grace_ms,json=stopGraceMs,proto3,oneof" json:"stop_grace_ms,omitempty"`
-	// The options that a fetched job gets if its producer has left them unset. Send one entry for all queues, or one for
-	// each of `queues`, in the same order.
+	// The options that a fetched job gets if its producer has left them unset. The entries belong to `queues` in the same
+	// order, and the last entry also applies to all remaining queues. A single entry is therefore enough for all of them.
 	JobDefaults   []*JobDefaults `protobuf:"bytes,116,rep,name=job_defaults,json=jobDefaults,proto3" json:"job_defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3394,8 +3394,8 @@ type LifecycleStreamRequest struct {
 	// How many milliseconds a handler gets to end after the server has asked it to stop, for example at its time limit.
 	// The server then ends the lease, even if the worker renews it. It requires `worker_id`. The default is 30,000.
 	StopGraceMs *uint32 `protobuf:"varint,115,opt,name=stop_grace_ms,json=stopGraceMs,proto3,oneof" json:"stop_grace_ms,omitempty"`
-	// The options that a fetched job gets if its producer has left them unset. Send one entry for all queues, or one for
-	// each of `queues`, in the same order.
+	// The options that a fetched job gets if its producer has left them unset. The entries belong to `queues` in the same
+	// order, and the last entry also applies to all remaining queues. A single entry is therefore enough for all of them.
 	JobDefaults   []*JobDefaults `protobuf:"bytes,116,rep,name=job_defaults,json=jobDefaults,proto3" json:"job_defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6461,7 +6461,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1e\n" +
 	"\x06status\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12/\n" +
 	"\x0funique_existing\x18\x03 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x0euniqueExisting\x12#\n" +
-	"\tlog_index\x18d \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xbb\x04\n" +
+	"\tlog_index\x18d \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xc3\x04\n" +
 	"\fFetchRequest\x12&\n" +
 	"\x06queues\x18\x01 \x03(\tB\x0e\x8a\xb5\x18\n" +
 	"hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
@@ -6472,8 +6472,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x95\x01\n" +
 	"\apattern\x18q \x01(\tB{\x8a\xb5\x18w`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12:\n" +
-	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x00R\vstopGraceMs\x88\x01\x01\x128\n" +
-	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01B\x10\n" +
+	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x00R\vstopGraceMs\x88\x01\x01\x12@\n" +
+	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsB\x06\x8a\xb5\x18\x02hdR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01B\x10\n" +
 	"\x0e_stop_grace_ms\"\x95\a\n" +
 	"\rFetchResponse\x12\x1c\n" +
 	"\x05found\x18\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x05found\x12\x1d\n" +
@@ -6501,7 +6501,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"unique_key\x18\x97\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\tuniqueKey\x121\n" +
 	"\x05batch\x18\x98\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\x05batch\x12\x1e\n" +
 	"\x06due_ms\x18\x99\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\x05dueMs\x12,\n" +
-	"\aundoing\x18\x8f\x01 \x01(\v2\x11.corvo.v1.UndoingR\aundoing:\x06\x9a\xb5\x18\x02\b\x01\"\x89\x05\n" +
+	"\aundoing\x18\x8f\x01 \x01(\v2\x11.corvo.v1.UndoingR\aundoing:\x06\x9a\xb5\x18\x02\b\x01\"\x91\x05\n" +
 	"\x11FetchBatchRequest\x12&\n" +
 	"\x06queues\x18\x01 \x03(\tB\x0e\x8a\xb5\x18\n" +
 	"hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
@@ -6515,8 +6515,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x95\x01\n" +
 	"\apattern\x18q \x01(\tB{\x8a\xb5\x18w`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12:\n" +
-	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x01R\vstopGraceMs\x88\x01\x01\x128\n" +
-	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
+	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x01R\vstopGraceMs\x88\x01\x01\x12@\n" +
+	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsB\x06\x8a\xb5\x18\x02hdR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
 	"\v_free_slotsB\x10\n" +
 	"\x0e_stop_grace_ms\"\x95\a\n" +
 	"\rFetchBatchJob\x12\x1d\n" +
@@ -6614,7 +6614,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"r\n" +
 	"\x10AckBatchResponse\x12\x1c\n" +
 	"\x05acked\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05acked\x128\n" +
-	"\boutcomes\x18e \x03(\x0e2\x14.corvo.v1.AckOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\x93\x06\n" +
+	"\boutcomes\x18e \x03(\x0e2\x14.corvo.v1.AckOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\x9b\x06\n" +
 	"\x16LifecycleStreamRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\x04R\trequestId\x12\x16\n" +
@@ -6635,8 +6635,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\tqueue_set\x18q \x01(\v2\x12.corvo.v1.QueueSetR\bqueueSet\x12(\n" +
 	"\fqueue_set_id\x18r \x01(\tB\x06\x8a\xb5\x18\x02`@R\n" +
 	"queueSetId\x12:\n" +
-	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x02R\vstopGraceMs\x88\x01\x01\x128\n" +
-	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
+	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x02R\vstopGraceMs\x88\x01\x01\x12@\n" +
+	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsB\x06\x8a\xb5\x18\x02hdR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
 	"\v_free_slotsB\x0f\n" +
 	"\r_watch_leasesB\x10\n" +
 	"\x0e_stop_grace_ms\"a\n" +

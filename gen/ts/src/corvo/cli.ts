@@ -261,7 +261,7 @@ export const methods = {
     {"name":"timeout","kind":"seconds","max":86400,"help":["How many seconds the worker may hold a job before it must acknowledge the job or send a heartbeat.","The default is 60.","The value also sets how long this request waits for a job, up to 60 seconds.","If you omit it, the request waits for 30 seconds."]},
     {"name":"pattern","kind":"text","help":["Fetches from all queues that match this pattern, for example thumbnails.*.","The queues take turns."]},
     {"name":"stop_grace_ms","kind":"milliseconds","optional":true,"max":86400000,"help":["How long a handler gets to end after the server has asked it to stop, for example at its time limit.","The server then ends the lease, even if the worker renews it.","It requires {worker_id}.","The default is 30,000."]},
-    {"name":"job_defaults","kind":"object","repeated":true,"help":["The options that a fetched job gets if its producer has left them unset.","Send one entry for all queues, or one for each of {queues}, in the same order."]},
+    {"name":"job_defaults","kind":"object","repeated":true,"help":["The options that a fetched job gets if its producer has left them unset.","The entries belong to {queues} in the same order, and the last entry also applies to all remaining queues.","A single entry is therefore enough for all of them."]},
   ]},
   fetchBatch: {"routes":[{"verb":"POST","path":"/api/v1/fetch/batch","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"rowsField":"jobs","fields":[
     {"name":"queues","kind":"text","repeated":true,"help":["The queues to fetch from, in order of preference.","Corvo takes jobs from the first queue that has any available.","You must send either this flag or {pattern}."]},
@@ -272,7 +272,7 @@ export const methods = {
     {"name":"free_slots","kind":"integer","optional":true,"help":["How many of the requested jobs the worker can start immediately.","The remaining jobs are prefetched and wait inside the worker.","Corvo never prefetches a job that is on its last attempt or is suspected of crashing workers.","Nor does it prefetch a job that has limits, a group or a time limit, or whose queue has a rate limit.","If you pass 0, the request does not wait for jobs.","By default, Corvo assumes that the worker can start all requested jobs."]},
     {"name":"pattern","kind":"text","help":["Fetches from all queues that match this pattern, for example thumbnails.*.","The queues take turns."]},
     {"name":"stop_grace_ms","kind":"milliseconds","optional":true,"max":86400000,"help":["How long a handler gets to end after the server has asked it to stop, for example at its time limit.","The server then ends the lease, even if the worker renews it.","It requires {worker_id}.","The default is 30,000."]},
-    {"name":"job_defaults","kind":"object","repeated":true,"help":["The options that a fetched job gets if its producer has left them unset.","Send one entry for all queues, or one for each of {queues}, in the same order."]},
+    {"name":"job_defaults","kind":"object","repeated":true,"help":["The options that a fetched job gets if its producer has left them unset.","The entries belong to {queues} in the same order, and the last entry also applies to all remaining queues.","A single entry is therefore enough for all of them."]},
   ]},
   ack: {"routes":[{"verb":"POST","path":"/api/v1/ack/{job_id}","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},

@@ -86,7 +86,7 @@ export function checkFetchRequest<O, V>(r: FetchRequestReader, c: FieldChecker<O
   if (r.requestIdEnd > r.requestIdStart && (v = c.text(buf, r.requestIdStart, r.requestIdEnd, "request_id", FetchRequestRules.requestId, o)) !== undefined) return v;
   if (r.patternEnd > r.patternStart && (v = c.text(buf, r.patternStart, r.patternEnd, "pattern", FetchRequestRules.pattern, o)) !== undefined) return v;
   if (r.hasStopGraceMs && (v = c.number(r.stopGraceMs, "stop_grace_ms", FetchRequestRules.stopGraceMs)) !== undefined) return v;
-  if (r.jobDefaultsCount > 0 && (v = c.list(r.jobDefaultsCount, 0, "job_defaults", noRules)) !== undefined) return v;
+  if (r.jobDefaultsCount > 0 && (v = c.list(r.jobDefaultsCount, 0, "job_defaults", FetchRequestRules.jobDefaults)) !== undefined) return v;
   return undefined;
 }
 
@@ -103,7 +103,7 @@ export function checkFetchBatchRequest<O, V>(r: FetchBatchRequestReader, c: Fiel
   if (r.requestIdEnd > r.requestIdStart && (v = c.text(buf, r.requestIdStart, r.requestIdEnd, "request_id", FetchBatchRequestRules.requestId, o)) !== undefined) return v;
   if (r.patternEnd > r.patternStart && (v = c.text(buf, r.patternStart, r.patternEnd, "pattern", FetchBatchRequestRules.pattern, o)) !== undefined) return v;
   if (r.hasStopGraceMs && (v = c.number(r.stopGraceMs, "stop_grace_ms", FetchBatchRequestRules.stopGraceMs)) !== undefined) return v;
-  if (r.jobDefaultsCount > 0 && (v = c.list(r.jobDefaultsCount, 0, "job_defaults", noRules)) !== undefined) return v;
+  if (r.jobDefaultsCount > 0 && (v = c.list(r.jobDefaultsCount, 0, "job_defaults", FetchBatchRequestRules.jobDefaults)) !== undefined) return v;
   return undefined;
 }
 
@@ -217,7 +217,7 @@ export function checkLifecycleStreamRequest<O, V>(r: LifecycleStreamRequestReade
   if (r.hasQueueSet && (v = checkQueueSet(sharedQueueSet.read(buf, r.queueSetStart, r.queueSetEnd), c, o)) !== undefined) return c.within("queue_set", v);
   if (r.queueSetIdEnd > r.queueSetIdStart && (v = c.text(buf, r.queueSetIdStart, r.queueSetIdEnd, "queue_set_id", LifecycleStreamRequestRules.queueSetId, o)) !== undefined) return v;
   if (r.hasStopGraceMs && (v = c.number(r.stopGraceMs, "stop_grace_ms", LifecycleStreamRequestRules.stopGraceMs)) !== undefined) return v;
-  if (r.jobDefaultsCount > 0 && (v = c.list(r.jobDefaultsCount, 0, "job_defaults", noRules)) !== undefined) return v;
+  if (r.jobDefaultsCount > 0 && (v = c.list(r.jobDefaultsCount, 0, "job_defaults", LifecycleStreamRequestRules.jobDefaults)) !== undefined) return v;
   return undefined;
 }
 

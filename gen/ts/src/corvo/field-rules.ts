@@ -281,6 +281,7 @@ export const FetchRequestRules = /*@__PURE__*/ (() => ({
   requestId: { ...noRules, maxLength: 128 },
   pattern: { ...noRules, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*" },
   stopGraceMs: { ...noRules, max: 86400000 },
+  jobDefaults: { ...noRules, maxItems: 100 },
 }))();
 
 export const FetchBatchRequestRules = /*@__PURE__*/ (() => ({
@@ -291,6 +292,7 @@ export const FetchBatchRequestRules = /*@__PURE__*/ (() => ({
   requestId: { ...noRules, maxLength: 128 },
   pattern: { ...noRules, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*" },
   stopGraceMs: { ...noRules, max: 86400000 },
+  jobDefaults: { ...noRules, maxItems: 100 },
 }))();
 
 export const AckRequestRules = /*@__PURE__*/ (() => ({
@@ -355,6 +357,7 @@ export const LifecycleStreamRequestRules = /*@__PURE__*/ (() => ({
   cancelFetch: { ...noRules, maxLength: 128 },
   queueSetId: { ...noRules, maxLength: 64 },
   stopGraceMs: { ...noRules, max: 86400000 },
+  jobDefaults: { ...noRules, maxItems: 100 },
 }))();
 
 export const BulkGetJobsRequestRules = /*@__PURE__*/ (() => ({

@@ -19,8 +19,8 @@ const completed = new Writer(4096);
 
 /** Returns the defaults for the queue at an index of a fetch, if it has any. They are valid until the next call. */
 export function defaultsOf(r: FetchFields, index: number): JobDefaultsReader | undefined {
-  const at = r.jobDefaultsCount === 1 ? 0 : index;
-  if (at >= r.jobDefaultsCount || r.jobDefaultsEnd[at] === r.jobDefaultsStart[at]) return undefined;
+  const at = Math.min(index, r.jobDefaultsCount - 1);
+  if (at < 0 || r.jobDefaultsEnd[at] === r.jobDefaultsStart[at]) return undefined;
   return defaults.read(r.buf, r.jobDefaultsStart[at], r.jobDefaultsEnd[at]);
 }
 

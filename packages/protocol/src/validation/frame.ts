@@ -261,6 +261,7 @@ function fetchViolation(r: LifecycleStreamRequestReader, options: ValidationOpti
     numberViolation(r.leaseDuration, "lease_duration", leaseDuration) ??
     numberViolation(r.stopGraceMs, "stop_grace_ms", stopGraceMs) ??
     numberViolation(r.fetchCount, "fetch_count", fetchCountRules) ??
+    listViolation(r.jobDefaultsCount, 0, "job_defaults", FetchRequestRules.jobDefaults) ??
     fetchDefaultsViolation(r, options)
   );
 }

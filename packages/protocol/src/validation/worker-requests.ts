@@ -48,8 +48,6 @@ export function fetchDefaultsViolation(
   r: readers.FetchRequestReader | readers.FetchBatchRequestReader | readers.LifecycleStreamRequestReader,
   options: ValidationOptions,
 ): Violation | undefined {
-  if (r.jobDefaultsCount > 1 && r.jobDefaultsCount !== r.queuesCount)
-    return aboutField("INVALID_VALUE", "job_defaults", 'must have a single entry, or one for each of "queues".');
   for (let i = 0; i < r.jobDefaultsCount; i++) {
     const found = defaultsViolation(r.buf, r.jobDefaultsStart[i], r.jobDefaultsEnd[i], options);
     if (found !== undefined) return within(`job_defaults[${i}]`, found);
