@@ -69,6 +69,7 @@ test("job options and filters are flags because the protos have them", async () 
 });
 
 test("schedule set sends its description", async () => {
+  server.on("GET /api/v1/schedules/n", 404, { error: "not found", code: "NOT_FOUND", reason: "NOT_FOUND" });
   server.on("PUT /api/v1/schedules/n", 201, { replaced: false });
   await corvo("schedule set n @daily q --description 'the daily report' --catch-up none");
   const sent = server.seen.find(({ method }) => method !== "GET")!;

@@ -65,12 +65,7 @@ test.each<[string, string, Answer, CallOptions?]>([
   ["a connection lost before the response", "UNAVAILABLE", (_, __, socket) => socket.destroy()],
   ["a reset within the response", "UNAVAILABLE", breaks((stream) => stream.destroy(new Error("broken")))],
   ["a reset without an error within the response", "UNAVAILABLE", breaks((stream) => stream.destroy())],
-  [
-    "a reset without an error before the response",
-    "UNAVAILABLE",
-    (stream) => stream.destroy(),
-    { timeoutMs: 5000 },
-  ],
+  ["a reset without an error before the response", "UNAVAILABLE", (stream) => stream.destroy(), { timeoutMs: 5000 }],
   ["a reset without an error after the headers", "UNAVAILABLE", breaks((stream) => stream.destroy(), [])],
   ["a connection lost within the response", "UNAVAILABLE", breaks((_, __, socket) => socket.destroy())],
   ["silence", "TIMEOUT", () => {}, { timeoutMs: 50 }],
