@@ -13,6 +13,7 @@ from watching import stopped, until
 
 import corvo
 from corvo._core.errors import error_of, unavailable
+from corvo.steps.context import StepContext
 from corvo.v1 import step_pb2
 
 
@@ -47,6 +48,29 @@ async def test_every_kind_of_handler_has_steps(client: corvo.Client, definition:
         entries = [(one.step, one.text or one.state) async for one in client.output(added.id)]
     assert entries == [(None, "starting"), ("draft", "text"), (None, "paid 7"), (None, "completed")]
     assert [(one.name, one.result) for one in (await client.steps(added.id)).steps] == [("draft", None), ("paid", 7)]
+
+
+@pytest.mark.parametrize("outcome", [corvo.Discard, corvo.Done])
+@pytest.mark.parametrize("definition", [handlers.steps_in_thread, handlers.steps_in_process])
+async def test_middleware_cannot_end_a_job_before_its_replay(
+    client: corvo.Client, definition: Any, outcome: type[corvo.Outcome]
+) -> None:
+    fences: list[int] = []
+
+    async def middleware(job: corvo.Job, call_next: Any) -> None:
+        fences.append(job.fence)
+        if len(fences) > 1:
+            raise outcome
+        await call_next()
+
+    suspended = asyncio.Event()
+    worker = corvo.Worker(client, [definition], on_event=lambda event: event.type == "suspended" and suspended.set())
+    async with asyncio.timeout(80), worker.use(middleware):
+        added = await client.enqueue(definition, None, max_attempts=1)
+        await suspended.wait()
+        await client.signal(added.id, "paid", 7)
+        job = await stopped(client, added.id)
+    assert (job.state, job.errors[-1].error.partition(":")[0]) == ("parked", "HISTORY_CHANGED")
 
 
 async def test_jobs_share_requests_and_reuse_cached_records(
@@ -123,15 +147,16 @@ async def test_a_write_outlasts_faults_and_another_jobs_bad_step(
 @pytest.mark.parametrize("is_async", [True, False])
 @pytest.mark.parametrize("reason", ["SHUTDOWN", "LEASE_LOST", "TIMEOUT"])
 async def test_a_stopped_handler_gets_no_failure_of_its_step(
-    client: corvo.Client, queue: str, is_async: bool, reason: str
+    client: corvo.Client, queue: str, monkeypatch: pytest.MonkeyPatch, is_async: bool, reason: str
 ) -> None:
     loop, started, ends = asyncio.get_running_loop(), asyncio.Event(), asyncio.Queue()
+    asked_to_stop, cancel = asyncio.Event(), StepContext.cancel
+    monkeypatch.setattr(StepContext, "cancel", lambda *arguments: (cancel(*arguments), asked_to_stop.set()))
 
     async def hang(job: Any) -> None:
         job.write("partial")
         started.set()
-        while not job.cancelled:
-            await asyncio.sleep(0.01)
+        await asked_to_stop.wait()
         job.raise_if_cancelled()
 
     async def handler(_: None, job: corvo.Job) -> None:
@@ -184,10 +209,9 @@ async def test_a_job_is_suspended_although_its_handler_catches_everything(client
 
     @corvo.job(queue)
     async def handler(_: None, job: corvo.Job) -> None:
-        while not suspended.is_set():
-            with suppress(BaseException):
-                await job.wait_for("paid")
-            await asyncio.sleep(0.01)
+        with suppress(BaseException):
+            await job.wait_for("paid")
+        await suspended.wait()
 
     def on_event(event: corvo.WorkerEvent) -> None:
         if event.type == "suspended":

@@ -9,11 +9,11 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager, supp
 from functools import partial
 from typing import Any
 
-from .._core.errors import Interrupted, JobCancelledError
-from .._core.threads import is_collected, running_task
+from .._core.errors import CorvoError, Interrupted, JobCancelledError
+from .._core.threads import is_collected, running_loop, running_task
 from .._jobs.failures import outcome_in
 from .._jobs.job import JobDefinition, OnError
-from .._jobs.outcome import Continue, Done, Failed, Hold, Outcome
+from .._jobs.outcome import Cancel, Continue, Discard, Done, Failed, Hold, Outcome
 from .._jobs.trace import in_trace
 from ..steps.context import StepContext, current_job
 from .delivery import Job, SyncJob
@@ -27,6 +27,7 @@ AroundJob = Callable[
 """Makes a context manager that is entered around a handler, on the handler's own thread. See `Worker`."""
 Execute = Callable[[JobDefinition[Any, Any], Job[Any, Any]], Awaitable[Any]]
 """Calls a handler: on the loop, in a thread or in a process."""
+_FINAL = (Done, Continue, Hold, Discard, Cancel)
 
 
 async def attempt(
@@ -47,6 +48,8 @@ async def attempt(
         outcome = await _outcome_of(job, step)
         if context.is_cut_off and not isinstance(outcome, Failed):  # Middleware sees that error, but cannot replace it.
             outcome = Failed(JobCancelledError("SHUTDOWN"))
+        if context.job.steps_cursor and not (context.has_begun or context.execution) and isinstance(outcome, _FINAL):
+            await _replay_nothing(context, outcome)
         if context.lease.is_ours:
             with suppress(asyncio.CancelledError):  # A request to stop can cross the handler's end.
                 await context.flush()
@@ -55,6 +58,16 @@ async def attempt(
         context.close()
         with suppress(ValueError):  # The garbage collector closes a stuck handler in another context.
             current_job.reset(token)
+
+
+async def _replay_nothing(context: StepContext, outcome: Outcome) -> None:
+    """Middleware and hooks can decide without the handler, but must not end a job that has unreached records."""
+    context.is_in_handler, blocking = True, not running_loop()
+    with suppress(Interrupted, CorvoError, asyncio.CancelledError):  # The verdict says what has happened.
+        try:
+            await context.load(blocking=blocking)
+        finally:
+            await context.end_steps(outcome, blocking=blocking)
 
 
 async def _outcome_of(job: Job[Any, Any], step: Next) -> Outcome:
