@@ -14,7 +14,10 @@
     - { retry: { id: $job.id }, fails: WRONG_STATE }
 
 - name: "a retry reopens the failed steps of all branches, if the handler ends with {what}"
-  each: [{ what: their group's error, rethrow: true }, { what: an error that it has caused, rethrow: wrapped }]
+  each:
+    - { what: their group's error, rethrow: true }
+    - { what: an error that it has caused, rethrow: wrapped }
+    - { what: a retry that it has caused, rethrow: retry }
   steps:
     - deploy:
         =q:

@@ -171,6 +171,7 @@
     - signalJob: { id: $job.id, name: amount, value: 12 }
     - { reaches: completed, gives: { attempt: 1, result: [12] } }
     - { steps: { id: $job.id }, gives: { steps: [{ name: amount }, { name: "amount#2" }, { name: "amount#3" }] } }
+    - { output: { id: $job.id }, gives: { entries: { 0: { level: warn, text: /skipped .* "amount"/ } } } }
 
 - name: a wait that has skipped a signal keeps its deadline
   steps:
@@ -225,6 +226,14 @@
       gives:
         result: [$child.job.id, { kind: timeout }, { kind: signal, name: skip, value: { by: ada } }, { kind: child, name: quote, value: 42 }, 42]
     - { steps: { id: $job.id }, gives: { steps: { 4: { name: "quote:result", kind: wait } } } }
+
+- name: in a branch, first calls a child by the name that was given to start
+  steps:
+    - deploy:
+        =child: [{ return: 42 }]
+        =q: [{ all: quotes, branches: { a: [{ start: by/air, queue: =child, payload: 1 }, { first: race, children: [by/air] }] } }]
+    - *enqueue
+    - { reaches: completed, gives: { result: [{ a: { 1: { kind: child, name: by/air, value: 42 } } }] } }
 
 - name: "a child {does}"
   each:

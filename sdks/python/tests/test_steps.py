@@ -6,9 +6,10 @@ import asyncio
 import functools
 import gc
 import logging
+import sqlite3
 import threading
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
@@ -70,6 +71,18 @@ async def test_the_test_server_exposes_side_effects_outside_of_steps(play: Play,
 
     assert (await play(handler)).state == "completed"
     assert (len(outside) > 1, inside) == (is_replayed, [1])
+
+
+async def test_the_test_server_exposes_a_transaction_around_steps(play: Play) -> None:
+    async def handler(_: None, job: corvo.Job) -> int:
+        with db:
+            for name in ("order", "invoice"):
+                await job.step(name, lambda: db.execute("INSERT INTO rows VALUES (1)").rowcount)
+        return len(db.execute("SELECT * FROM rows").fetchall())
+
+    with closing(sqlite3.connect(":memory:")) as db:
+        db.execute("CREATE TABLE rows (n)")
+        assert (await play(handler)).result == 1
 
 
 async def test_work_rejects_a_step() -> None:
@@ -230,6 +243,17 @@ async def test_a_branch_that_waits_for_another_fails_the_attempt(play: Play, mon
         await job.map("each", [1, 2], locked)
 
     assert 'BRANCH_BLOCKED: The branch "each/1/"' in (await play(handler)).errors[-1].error
+
+
+async def test_a_branch_can_raise_a_cancellation_of_its_own(play: Play) -> None:
+    async def cancelled(_: corvo.Job) -> None:
+        raise asyncio.CancelledError
+
+    async def handler(_: None, job: corvo.Job) -> None:
+        with suppress(asyncio.CancelledError):
+            await job.all("both", {"a": cancelled})
+
+    assert (await play(handler)).state == "completed"
 
 
 async def test_an_async_handler_behind_a_plain_decorator_is_awaited(play: Play) -> None:

@@ -399,6 +399,8 @@ func (p interpreter) try(ctx context.Context, i instruction) (result any, err er
 		return nil, caught
 	case i.Rethrow == "wrapped":
 		return nil, fmt.Errorf("wrapped: %w", caught)
+	case i.Rethrow == "retry":
+		return nil, corvo.RetryAfter(0, caught)
 	}
 	if i.Details {
 		return object{"failed": failed.Step, "value": result, "reason": string(failed.Reason), "key": failed.Key}, nil

@@ -162,6 +162,8 @@ class Interpreter:
             value = await self.run(instruction.get("catch", []))
             if instruction.get("rethrow") == "wrapped":
                 raise RuntimeError(f"wrapped: {failure}") from failure
+            if instruction.get("rethrow") == "retry":
+                raise corvo.Retry(0) from failure
             if instruction.get("rethrow"):
                 raise
             details = clean({"reason": failure.reason, "key": failure.key}) if instruction.get("details") else {}

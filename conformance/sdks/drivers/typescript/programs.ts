@@ -1,7 +1,7 @@
 // Executes the programs of DRIVER.md with the SDK's durable steps.
 import { randomUUID } from "node:crypto";
 import { setTimeout } from "node:timers/promises";
-import { type Child, type JobContext, type StandardSchema, StepFailed, type StepRun } from "@corvo/sdk";
+import { type Child, type JobContext, outcome, type StandardSchema, StepFailed, type StepRun } from "@corvo/sdk";
 import { type Args, newJob, optionsOf } from "./client-verbs.js";
 
 interface Environment {
@@ -106,6 +106,7 @@ const instructions: Record<string, (args: Args, env: Environment) => unknown> = 
       if (!(thrown instanceof StepFailed) || thrown.reason === args.except) throw thrown;
       const value = await execute(args.catch, env);
       if (args.rethrow === "wrapped") throw new Error(`wrapped: ${thrown.message}`, { cause: thrown });
+      if (args.rethrow === "retry") outcome.retry({ afterMs: 0, cause: thrown });
       if (args.rethrow) throw thrown;
       return { failed: thrown.step, value, ...(args.details && { reason: thrown.reason, key: thrown.key }) };
     } finally {

@@ -26,6 +26,7 @@ from django.test import override_settings
 from programs import EXAMPLES, python, request
 from real_server import RealServer
 from scale import scaled
+from watching import stopped
 
 import corvo
 from corvo.django import add_to_outbox, framework
@@ -142,6 +143,12 @@ def test_a_suspended_task_has_not_failed(tasks, finish, log: Path) -> None:
     result = finish(tasks.remind.enqueue())
     assert (result.return_value, result.errors) == (True, [])
     assert [line.split()[1] for line in signals_of(log, result)] == ["RUNNING", "READY", "RUNNING", "SUCCESSFUL"]
+
+
+async def test_a_step_is_rejected_inside_a_transaction(tasks, log: Path, client: corvo.Client) -> None:
+    job = await stopped(client, (await tasks.steps_and_transactions.aenqueue()).id)
+    assert (job.state, [step.name for step in (await client.steps(job.id)).steps]) == ("parked", ["inside"])
+    assert 'INVALID_STEP: "around": it was called inside transaction.atomic()' in job.errors[-1].error
 
 
 def test_retries(tasks, finish, log: Path) -> None:

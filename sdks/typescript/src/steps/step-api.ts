@@ -217,8 +217,10 @@ export interface ChildOptions
 /** A child job that `job.start` has enqueued. */
 export interface Child<Result = unknown> {
   readonly id: JobId<Result>;
-  /** The full name of the step that enqueued the child. */
+  /** The name that you passed to `start`. */
   readonly name: string;
+  /** @internal */
+  readonly fullName: string;
   /**
    * Waits for the child's result. Call it once, in the branch that started the child. Rejects with `StepFailed` if the
    * child is dead, cancelled or deleted.

@@ -109,7 +109,7 @@ export async function waitFor(call: Call, options: WaitForOptions & { default?: 
 export async function first(call: Call, options: FirstOptions = {}): Promise<Winner> {
   checkOptions("first", options, { children: true, signals: true, timeoutMs: true });
   const signals = checkedList("signals", options.signals ?? []).map((signal) => checkedText(signal, "signal"));
-  const children = checkedList("children", options.children ?? []).map((child) => child?.name);
+  const children = checkedList("children", options.children ?? []).map((child) => child?.fullName);
   if (children.some((name) => typeof name !== "string"))
     throw new TypeError("Invalid children: pass the values that `await job.start()` returns.");
   if (children.length + signals.length === 0 && options.timeoutMs === undefined)
@@ -117,7 +117,7 @@ export async function first(call: Call, options: FirstOptions = {}): Promise<Win
   const { record, value } = await wait(call, { signals, children }, options);
   if (record.signal !== "") return { kind: "signal", name: record.signal, value };
   if (hasTimedOut(record)) return { kind: "timeout" };
-  return { kind: "child", name: record.child, value: resultOf(record) };
+  return { kind: "child", name: options.children![children.indexOf(record.child)].name, value: resultOf(record) };
 }
 
 /** Waits for signals or children. `value` is that of a signal. After one that does not fit, it waits again as `NAME#2`. */

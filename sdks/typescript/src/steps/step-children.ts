@@ -20,7 +20,7 @@ export async function start(call: Call, job: AnyJob, payload: unknown, options?:
   resultOf(record);
   const waitForChild = async (call: Call) => resultOf((await wait(call, { signals: [], children: [name] })).record);
   const result = () => makeCall(new Call(execution, branch, `${shortName}:result`), waitForChild);
-  return { id: record.childJobId, name, result };
+  return { id: record.childJobId, name: shortName, fullName: name, result };
 }
 
 export async function callOne(call: Call, job: AnyJob, payload: unknown, options?: ChildOptions): Promise<unknown> {

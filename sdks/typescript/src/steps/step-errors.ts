@@ -75,14 +75,19 @@ export function replayError(reason: "HISTORY_CHANGED" | "STEP_CHANGED" | "BRANCH
   return new CorvoError(`${reason}: ${message}`, { code: "failed_precondition", reason });
 }
 
-/** Returns the first `StepFailed` or outcome among an error and its causes. The error counts as that. */
+/**
+ * Returns the first `StepFailed` or outcome among an error and its causes. The error counts as that. A retry counts as
+ * its own cause, because no further attempt can change a `StepFailed`.
+ */
 export function meaningOf(thrown: unknown): StepFailed | Outcome | undefined {
   const seen = new Set<unknown>();
+  let retry: Outcome | undefined;
   for (let error = thrown; error instanceof Object && !seen.has(error); error = (error as Error).cause) {
-    if (error instanceof StepFailed || error instanceof Outcome) return error;
+    if (error instanceof Outcome && error.ending.kind === "retry") retry ??= error;
+    else if (error instanceof StepFailed || error instanceof Outcome) return error;
     seen.add(error);
   }
-  return undefined;
+  return retry;
 }
 
 /** The failed steps of all branches, by the error that their group has thrown. */

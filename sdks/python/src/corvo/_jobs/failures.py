@@ -43,8 +43,11 @@ def _rank(meaning: Outcome | StepFailed | None) -> int:
 
 def meaning_of(error: BaseException) -> Outcome | StepFailed | None:
     """Returns what an error counts as, which is the first outcome or `StepFailed` among itself and its causes."""
-    if isinstance(error, (Retry, Discard)) and isinstance(error.__cause__, Outcome):
-        error = error.__cause__  # Code that catches every exception must not override an outcome.
+    # Code that catches every exception must not override an outcome, and no further attempt can change a `StepFailed`.
+    if isinstance(error, Retry):
+        return next(_signals(error.__cause__), error)
+    if isinstance(error, Discard) and isinstance(error.__cause__, Outcome):
+        return error.__cause__
     return next(_signals(error), None)
 
 

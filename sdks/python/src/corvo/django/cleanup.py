@@ -23,7 +23,7 @@ from corvo import AroundJob, Job, SyncJob
 class DatabaseCleanup:
     """A hook for a worker that you start yourself: `Worker(client, jobs, around_job=DatabaseCleanup())`.
 
-    `manage.py corvo_worker` uses it for all tasks and jobs.
+    `manage.py corvo_worker` uses it for all tasks and jobs. It also parks a job that calls a step in a transaction.
 
     Args:
         inner: Another `around_job` hook, which runs inside this one and may use the database.
@@ -44,6 +44,7 @@ class DatabaseCleanup:
 
     @contextmanager
     def _around_function(self, job: SyncJob[Any, Any]) -> Iterator[None]:
+        job._context.check_call = _reject_transaction
         close_old_connections()
         for connection in connections.all(initialized_only=True):
             # Without CONN_HEALTH_CHECKS, Django would find a dead connection only by failing this job.
@@ -69,6 +70,14 @@ class DatabaseCleanup:
             else:
                 stack.enter_context(inner)
             yield
+
+
+def _reject_transaction() -> None:
+    if any(connection.in_atomic_block for connection in connections.all(initialized_only=True)):
+        raise ValueError(
+            "it was called inside transaction.atomic(), which a wait or a crash would roll back while its steps stay "
+            "completed; open the transaction inside a step's function instead"
+        )
 
 
 def _close_all() -> None:

@@ -6,7 +6,7 @@ import asyncio
 import inspect
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping, Sequence
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from copy import copy
 from datetime import datetime, timedelta
 from functools import partial, wraps
@@ -29,6 +29,7 @@ from .._jobs.outcome import Outcome
 from . import problems
 from .callers import Caller
 from .context import StepContext, branch_job
+from .output import log_entry
 from .results import Approval, Undo, Winner, codec_for, fingerprint, return_type
 from .step_run import StepFunction, StepRun
 from .turns import Branch, Call, Group
@@ -273,7 +274,7 @@ class Steps:
         """Returns the value of the next signal, even if it was sent before this call.
 
         Args:
-            returns: The value's type. A signal of another type is skipped, and the wait goes on. Default: any value.
+            returns: The value's type. A signal of another type is skipped with a warning. Default: any value.
             signal: The signal's name. Default: the call's name.
             timeout: How long to wait. With 0, the call only takes a signal that has already arrived. Default: 366 days.
             default: What to return after the timeout, instead of raising.
@@ -287,8 +288,11 @@ class Steps:
         numbers = count(2)
         while default is MISSING or not _has_timed_out(record):
             text = _completed(record).result_json or "null"
-            with suppress(Exception):  # A validator can raise anything.
+            try:
                 return codec.decode(text)
+            except Exception as error:  # noqa: BLE001 - a validator can raise anything
+                warning = f'The step "{record.name}" skipped a signal "{record.signal}": {error}'
+                self._context.emit([log_entry(warning, "warn", {})])
             record = await self._wait(f"{name}#{next(numbers)}", None, signals=signals, deadline=first.deadline)
         return default
 
@@ -416,7 +420,7 @@ class Steps:
         """Returns False if the job had passed this point before you added the call, so that it can skip new code."""
         async with self._checking(name):
             start = self._start(name, pb.STEP_KIND_PATCH)
-        return bool(await self._ask(self._context.steps().patched, start))
+        return bool(await self._ask(start.name, self._context.steps().patched, start))
 
     @_must_be_awaited
     async def _result_of(self, name: str, child: Child[T]) -> T:
@@ -429,6 +433,8 @@ class Steps:
     def _start(self, name: str, kind: pb.StepKind, **fields: Any) -> pb.StepStart:
         if not isinstance(name, str):
             raise TypeError("the first argument must be the call's name")
+        if self._context.check_call:
+            self._context.check_call()
         path = self._branch.path
         full_name = short("its full name", path + _escaped(short("its name", name, 255, 1)))
         return pb.StepStart(name=full_name, branch=path, kind=kind, **fields)
@@ -442,16 +448,20 @@ class Steps:
             await self._refuse(problems.invalid(self._branch.path + str(name), error))
 
     async def _refuse(self, problem: Outcome) -> NoReturn:
-        await self._ask(self._context.steps().refuse, problem)
+        await self._ask("", self._context.steps().refuse, problem)
         raise Interrupted
 
-    async def _ask(self, method: Callable[..., None], *arguments: Any) -> Any:
+    async def _ask(self, name: str, method: Callable[..., None], *arguments: Any) -> Any:
         """Calls a method of the execution with a caller, and returns or raises the answer that the caller gets."""
         execution, caller = self._context.steps(), self._context.caller(blocking=self._blocking)
         if execution.loop.is_closed():
             raise Interrupted
         execution.tell(method, caller, *arguments)
-        answer = await caller.wait()
+        try:
+            answer = await caller.wait()
+        except asyncio.CancelledError:
+            execution.tell(execution.drop, name)
+            raise
         if isinstance(answer, BaseException):
             raise answer
         return answer
@@ -459,11 +469,7 @@ class Steps:
     async def _enter(self, start: pb.StepStart, make: Callable[[Branch, Caller, pb.StepStart], Call | Group]) -> Any:
         """Makes a call, and blocks until its branch has the turn again."""
         execution, branch = self._context.steps(), self._branch
-        try:
-            return await self._ask(lambda caller: execution.enter(make(branch, caller, start)))
-        except asyncio.CancelledError:
-            execution.tell(execution.drop, start.name)
-            raise
+        return await self._ask(start.name, lambda caller: execution.enter(make(branch, caller, start)))
 
     async def _record(self, start: pb.StepStart, function: StepFunction | None = None) -> pb.StepRecord:
         records: list[pb.StepRecord] = await self._enter(start, partial(Call, parts=[start], function=function))

@@ -39,6 +39,7 @@ class StepContext:
         task: The task that a request to stop cancels, unless the handler has made a call.
         get_job: Returns the job for `current_job`, from the start of the handler until the attempt is over.
         on_error: The functions that turn an exception into an outcome.
+        check_call: Runs on the caller's thread before each call, and raises `ValueError` if it must not be made there.
         give_up: Is told how many seconds the handler has left after its steps have interrupted it.
         is_in_handler: The handler is running in this process, so it can make calls.
         has_begun: The handler has been called, in this process or in the pool.
@@ -53,6 +54,7 @@ class StepContext:
     task: asyncio.Task[Any] | None = None
     get_job: Callable[[], Any] | None = None
     on_error: Sequence[OnError | None] = ()
+    check_call: Callable[[], None] | None = None
     give_up: Callable[[float], object] | None = None
     has_begun = is_in_handler = is_closed = is_cut_off = False
     worker_span = ""

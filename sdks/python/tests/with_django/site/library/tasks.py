@@ -4,7 +4,7 @@ import time
 
 from asgiref.sync import sync_to_async
 from django.contrib.contenttypes.models import ContentType  # noqa: F401 - a model needs `django.setup`
-from django.db import connection
+from django.db import connection, transaction
 from django.dispatch import receiver
 
 import corvo
@@ -59,6 +59,14 @@ def remind():
     first_fence = job.step("fence", lambda: job.fence)
     job.sleep("pause", 0.001)
     return job.fence > first_fence
+
+
+@task
+def steps_and_transactions():
+    job = current_job()
+    job.step("inside", transaction.atomic(session))
+    with transaction.atomic():
+        job.step("around", session)
 
 
 def session(statement="SELECT 1"):
