@@ -75,6 +75,12 @@ function end(ending: Ending): never {
   throw new Outcome(ending);
 }
 
+/** Spreading an error or a number would silently drop it, and the characters of a text would become options. */
+function checked<Options>(caller: string, example: string, options: Options): Options {
+  if (options === undefined || (typeof options === "object" && !(options instanceof Error))) return options;
+  throw new TypeError(`${caller} takes an object of options, such as { ${example} }.`);
+}
+
 /** Without a pause, a rate-limited job would call its API in a tight loop. */
 const briefPauseMs = 1000;
 
@@ -110,12 +116,17 @@ export interface Outcomes {
 /** Ends a handler in another way than with a result or an error. Each function throws an `Outcome`, and never returns. */
 export const outcome: Outcomes = {
   complete: (result, options) => end({ kind: "done", result, ...options }),
-  retry: (options = {}) =>
-    unlessDecided({ kind: "retry", ...options, afterMs: options.afterMs && remainingMs("afterMs", options.afterMs) }),
-  snooze: (options) => end({ kind: "snooze", ...options, delayMs: remainingMs("delayMs", options.delayMs) }),
-  discard: (options) => unlessDecided({ kind: "discard", ...options }),
-  cancel: (options) => end({ kind: "cancel", ...options }),
-  release: (options) => end({ kind: "release", ...options }),
+  retry(options = {}) {
+    const { afterMs } = checked("outcome.retry", "afterMs: 5000", options);
+    return unlessDecided({ kind: "retry", ...options, afterMs: afterMs && remainingMs("afterMs", afterMs) });
+  },
+  snooze(options) {
+    const { delayMs } = checked("outcome.snooze", "delayMs: 5000", options);
+    return end({ kind: "snooze", ...options, delayMs: remainingMs("delayMs", delayMs) });
+  },
+  discard: (options) => unlessDecided({ kind: "discard", ...checked("outcome.discard", "cause: error", options) }),
+  cancel: (options) => end({ kind: "cancel", ...checked("outcome.cancel", 'reason: "obsolete"', options) }),
+  release: (options) => end({ kind: "release", ...checked("outcome.release", "checkpoint", options) }),
   rateLimited(options) {
     const pauseMs = checkedPauseMs("pauseMs", options.pauseMs <= 0 ? briefPauseMs : options.pauseMs);
     return end({ kind: "rateLimited", ...options, pauseMs });
@@ -137,7 +148,7 @@ export interface AgentOutcomes {
 
 /** Finishes one iteration of an agent job. Each function throws an `Outcome`, and never returns. */
 export const agent: AgentOutcomes = {
-  continue: (options) => end({ kind: "continue", ...options }),
+  continue: (options) => end({ kind: "continue", ...checked("agent.continue", "checkpoint", options) }),
   hold: (reason, options) => end({ kind: "hold", reason, ...options }),
   done: outcome.complete,
 };
