@@ -14,16 +14,16 @@ worker.handle("runs", async (n, job) => {
       writeSync(journal, `started ${n}/${name} ${job.fence}\n`);
       return { value: value + 1, fence: job.fence };
     });
+    // The handler can get a result before it is stored, but its next call returns only afterwards.
+    await job.sleep(`after-${name}`, n % 200);
     writeSync(journal, `recorded ${n}/${name} ${result.fence}\n`);
     return result.value;
   }
   const a = await increment(job, "a", n);
-  await job.sleep("short-sleep", n % 200);
   const first = await job.waitFor("first", { signal: "message" });
   const { b, child } = await job.all("middle", {
     b: (job) => increment(job, "b", a),
     child: (job) => job.call("child", double, a),
-    sleep: (job) => job.sleep("sleep", 50),
   });
   const second = await job.waitFor("second", { signal: "message" });
   const [x, y] = await job.callAll("children", double, [b, child]);

@@ -1,4 +1,4 @@
-// Runs workflows of twelve steps, with groups, sleeps, signals and children, while workers and leaders are killed. It adds one
+// Runs workflows of 13 steps, with groups, sleeps, signals and children, while workers and leaders are killed. It adds one
 // round of workflows after another to the same cluster until its time is up.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -71,7 +71,7 @@ test("every result is right, no recorded step runs again, and no signal or wake-
   } while (hasTime());
 
   await forEachRun(0, runs, async (n) => {
-    expect(await corvo.job(ids[n])).toMatchObject({ result: [`first ${n}`, `second ${n}`, 6 * n + 9], stepCount: 12 });
+    expect(await corvo.job(ids[n])).toMatchObject({ result: [`first ${n}`, `second ${n}`, 6 * n + 9], stepCount: 13 });
     expect((await corvo.steps(ids[n])).unreadSignals).toEqual([]);
   });
   expect(await corvo.queue("double")).toMatchObject({ completed: 3 * runs, pending: 0, active: 0, cancelled: 0 });
