@@ -8,7 +8,9 @@ import { expect, onTestFinished, test } from "vitest";
 import { cleanUpFromHere } from "../../server/test/clean-up.js";
 import { serveInRealTime, temporaryDirectory } from "../../server/test/harness.js";
 import { longProof } from "../../tools/scale.js";
+import { available } from "../../tools/testing/available.js";
 import { installCorvo } from "../corvo-command.js";
+import { works } from "../deploy/programs.js";
 import { documentedWithoutSearch, leaderOf, threeVoters, until } from "../test/cluster/nodes.js";
 import { signIn, withAuthentication } from "./keys.js";
 import { type Block, readPage, root } from "./pages.js";
@@ -170,6 +172,14 @@ test.each(["agent", "orders"])("the example %s works as its README says", async 
   const terminal = await openTerminal(`examples/${name}/README.md`, example(name));
   await terminal.followPage();
 });
+
+test.runIf(longProof && available("a JDK", await works("javac", "-version")))(
+  "the Java handler works as its README says",
+  async () => {
+    const terminal = await openTerminal("examples/java/README.md", example("java"));
+    await terminal.followPage();
+  },
+);
 
 const multiTenantPage = "examples/multi-tenant/README.md";
 

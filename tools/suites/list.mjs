@@ -202,7 +202,7 @@ export const suites = {
     longScript: "tools/build.mjs",
   },
   cli: {
-    about: "the command line",
+    about: "the command line; in a proof, HTTP handlers through a long outage and the loss of a leader",
     files: /^(packages|conformance)\/cli\//,
     stage: 3,
   },

@@ -1,4 +1,4 @@
-// `corvo run` turns any program into a worker. This file parses the flags. The worker in ../run is loaded on demand,
+// `corvo run` turns any program or web application into a worker. This file parses the flags. The worker in ../run is loaded on demand,
 // because it contains the SDK.
 
 import { type CommandSpec, durationFlagMs, type Flags, flagValue, flagValues } from "../core/command.js";
@@ -6,19 +6,21 @@ import { usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { rejectWildcard } from "../input/queues.js";
 import { integerFlag } from "../input/values.js";
+import { httpTargetOf } from "../run/http-target.js";
 import type { RunPlan } from "../run/work.js";
 
 export const run: CommandSpec = {
   name: "run",
-  args: "<program...>",
+  args: "[program...]",
   argsMayBeEmpty: ["program"],
-  usage: "[options] -q <queue> -- <program> [argument...]",
-  summary: "run any program as a worker, once for each job",
+  usage: "[options] -q <queue> (--url <url> | -- <program> [argument...])",
+  summary: "run a program or call a URL for each job",
   mutatesWithoutDryRun: true,
   examples: [
     "corvo run -q emails.send -- ./send.sh",
     "corvo run -q emails.send -q emails.bulk -c 4 --lease 5m -- python3 send.py",
     "corvo run -q hello --limit 1 -- cat",
+    "corvo run -q orders -c 50 --url https://shop.example.com/jobs --handler-timeout 60s",
   ],
   flags: [
     {
@@ -41,10 +43,17 @@ export const run: CommandSpec = {
     },
     {
       flags: "--shutdown-timeout <duration>",
-      description: "how long running jobs get to finish after SIGTERM or Ctrl-C (default: 30s)",
+      description:
+        "how long running jobs get to finish after SIGTERM or Ctrl-C (default: 30s, or the handler timeout with --url)",
     },
     { flags: "--limit <n>", description: "exit after this many jobs (default: no limit)" },
     { flags: "--worker <id>", description: "worker ID to report to the server (default: run@HOSTNAME:PID)" },
+    { flags: "--url <url>", description: "send each job to this URL instead of starting a program" },
+    {
+      flags: "--handler-timeout <duration>",
+      description: "the longest time for which the handler at --url can run, from 1s to 1h (default: 60s)",
+    },
+    { flags: "--headers <file>", description: "file with extra request headers for --url, one on each line" },
   ],
   notes: [
     "Your program runs in the current directory and receives the job's payload on standard input. Its environment contains CORVO_JOB_ID, CORVO_QUEUE, CORVO_ATTEMPT, CORVO_MAX_ATTEMPTS (also as CORVO_MAX_RETRIES), CORVO_FENCE, CORVO_TAGS and CORVO_CHECKPOINT.",
@@ -55,15 +64,34 @@ export const run: CommandSpec = {
 
     "On SIGTERM, Ctrl-C or corvo worker stop, the worker stops fetching and waits for running jobs. After --shutdown-timeout, it terminates the remaining programs and releases their jobs without using up an attempt. A job with a single attempt and no checkpoint becomes dead instead. The exit code is 0 if all jobs finished, and 1 otherwise.",
     "If corvo run itself is killed, its programs are terminated too, and their attempts fail when the leases expire.",
+
+    "With --url, each job is a POST request that is signed with the secret in CORVO_PUSH_SECRET, as Standard Webhooks describes. A 2xx response with an empty or JSON body completes the job, and other responses fail the attempt. If no connection can be established, the job is released without using up an attempt.",
+    "After a broken connection or status 502 or 504, the attempt fails only when --handler-timeout has passed, because the handler may still be running. For the same reason, a shutdown leaves open jobs to expire with their leases.",
   ],
   async run(session, program, flags) {
     const plan = planOf(session.io.hostname(), program, flags);
+    if (flagValue(flags, "url") !== undefined) return await runWithUrl(session, plan, program, flags);
+    if (program.length === 0)
+      throw usageFailure('missing required argument "program"', "add a program after --, or pass --url");
+    if (flagValue(flags, "handlerTimeout") !== undefined || flagValue(flags, "headers") !== undefined)
+      throw usageFailure("--handler-timeout and --headers need --url");
     await requireProgram(session, program[0]);
     const { programHandler } = await import("../run/program-handler.js");
     const { work } = await import("../run/work.js");
     return await work(session, plan, programHandler(session, program));
   },
 };
+
+async function runWithUrl(session: Session, plan: RunPlan, program: readonly string[], flags: Flags): Promise<number> {
+  if (program.length > 0) throw usageFailure("--url cannot be combined with a program");
+  if (flagValue(flags, "lease") !== undefined)
+    throw usageFailure("--url cannot be combined with --lease", "the lease follows from --handler-timeout");
+  const target = await httpTargetOf(session.io, flags);
+  const shutdownMs = flagValue(flags, "shutdownTimeout") === undefined ? target.timeoutMs : plan.shutdownMs;
+  const { httpHandler } = await import("../run/http-handler.js");
+  const { work } = await import("../run/work.js");
+  return await work(session, { ...plan, shutdownMs }, httpHandler(target));
+}
 
 /** Checks the program before fetching any job, so that jobs do not fail because of a mistyped path. */
 async function requireProgram({ io }: Session, file: string): Promise<void> {
@@ -80,7 +108,7 @@ function planOf(host: string, program: readonly string[], flags: Flags): RunPlan
   const queues = flagValues(flags, "queue");
   const pattern = flagValue(flags, "pattern");
   if (queues.length === 0 && pattern === undefined)
-    throw usageFailure("--queue is required", `corvo run -q emails.send -- ${program.join(" ")}`);
+    throw usageFailure("--queue is required", `corvo run -q emails.send -- ${program.join(" ") || "./send.sh"}`);
   if (queues.length > 0 && pattern !== undefined) throw usageFailure("--queue cannot be combined with --pattern");
   queues.forEach(rejectWildcard);
   const limit = flagValue(flags, "limit");

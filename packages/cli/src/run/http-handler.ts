@@ -1,0 +1,168 @@
+// The handler of `corvo run` that sends each job to a URL. Nothing can stop a remote handler, so a job whose request may
+// have arrived is never given back before a response has come or the handler timeout has passed. It uses `node:http`,
+// because `fetch` does not say whether a connection was established.
+
+import http, { type ClientRequest, type IncomingMessage } from "node:http";
+import https from "node:https";
+import { setTimeout as sleep } from "node:timers/promises";
+import { standardHeaders } from "@corvo/protocol/webhook-signature";
+import { type JobContext, outcome } from "@corvo/sdk";
+import { shortDuration } from "../text/format.js";
+import { encodeObject, isJson, RawJson } from "../text/json.js";
+import type { HttpTarget } from "./http-target.js";
+import type { Pace } from "./pace.js";
+import type { JobHandler } from "./work.js";
+
+/** The lease is this much longer than the handler timeout, so that it outlasts the handler even if this process is killed. */
+const leaseMarginMs = 15_000;
+const connectMsMax = 5_000;
+/** Covers a job's wait for a free slot, and its request's way to the handler. */
+const startMsMax = 2_000;
+const responseBytesMax = 256 * 1024;
+const errorBytesMax = 1024;
+/** The server's limit for the delay before a retry. */
+const retryAfterSecondsMax = 366 * 86_400;
+
+export function httpHandler(target: HttpTarget): JobHandler {
+  const { timeoutMs } = target;
+  async function handle(job: JobContext, pace: Pace): Promise<void> {
+    const request = await connect(target, job).catch((error: NodeJS.ErrnoException) =>
+      pace.notStarted(`cannot connect to ${target.url.host}: ${error.message || error.code}`),
+    );
+    pace.started(job);
+    const deadlineMs = performance.now() + timeoutMs;
+    const response = await exchange(request, timeoutMs).catch(async (error: Error) => {
+      await sleep(Math.max(0, deadlineMs - performance.now()), undefined, { ref: false });
+      return outcome.retry({ cause: `The handler's outcome is unknown: ${error.message}` });
+    });
+    report(response);
+  }
+  const options = {
+    leaseSeconds: Math.ceil((timeoutMs + leaseMarginMs) / 1000),
+    minLeaseMs: timeoutMs + connectMsMax + startMsMax,
+    stuckGraceMs: timeoutMs + leaseMarginMs,
+    shutdownGraceMs: 0,
+    releaseOnShutdown: false,
+  };
+  return { handle, options };
+}
+
+/** A request on an established connection, of which nothing has been sent yet. */
+interface OpenRequest {
+  request: ClientRequest;
+  body: Buffer;
+}
+
+/** Opens a connection for this job alone. If a reused one broke, nobody could tell whether the request had arrived. */
+function connect({ url, secret, headers }: HttpTarget, job: JobContext): Promise<OpenRequest> {
+  const body = Buffer.from(bodyOf(job));
+  const isSecure = url.protocol === "https:";
+  const request = (isSecure ? https : http).request(url, {
+    method: "POST",
+    agent: false,
+    headers: {
+      ...headers,
+      ...standardHeaders(secret, `${job.id}_${job.fence}`, body, Date.now()),
+      "content-type": "application/json",
+      "content-length": body.length,
+    },
+  });
+  const timer = setTimeout(() => request.destroy(new Error("the connection timed out")), connectMsMax).unref();
+  return new Promise<OpenRequest>((resolve, reject) => {
+    request.on("error", reject).on("socket", (socket) => {
+      socket.unref(); // An open request must not delay the exit after the shutdown timeout.
+      socket.once(isSecure ? "secureConnect" : "connect", () => resolve({ request, body }));
+    });
+  }).finally(() => clearTimeout(timer));
+}
+
+/** Writes a job as a REST fetch does, apart from the fields for durable steps, which a handler cannot use. */
+function bodyOf(job: JobContext): string {
+  const json = (text = "") => (text === "" ? undefined : new RawJson(text));
+  const { undoing } = job;
+  return encodeObject({
+    job_id: job.id,
+    queue: job.queue,
+    payload: json(job.payloadJson),
+    attempt: job.attempt,
+    max_retries: job.maxAttempts,
+    lease_duration: job.leaseSeconds,
+    checkpoint: json(job.checkpointJson),
+    tags: json(job.tagsJson),
+    agent: restValue(job.agent),
+    fence: job.fence,
+    revision_note: restValue(job.revisionNote),
+    releases: restValue(job.releases),
+    traceparent: restValue(job.traceparent),
+    flow: restValue(job.flow),
+    time_limit_ms: restValue(job.timeLimitMs),
+    undoing: undoing && {
+      job_id: undoing.jobId,
+      name: undoing.name,
+      key: undoing.key,
+      completed: undoing.completed,
+      result: json(undoing.resultJson),
+    },
+  });
+}
+
+/** REST writes names in snake case, and leaves out empty values. */
+function restValue(value: unknown): unknown {
+  if (Array.isArray(value)) return value.length > 0 ? value.map(restValue) : undefined;
+  if (typeof value !== "object" || value === null) return value || undefined;
+  const snakeCase = (name: string) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+  return Object.fromEntries(Object.entries(value).map(([name, field]) => [snakeCase(name), restValue(field)]));
+}
+
+interface HandlerResponse {
+  status: number;
+  headers: IncomingMessage["headers"];
+  /** Reading has stopped if this is longer than `responseBytesMax`. */
+  body: Buffer;
+}
+
+/** Sends the request and reads the response. Rejects if nobody knows whether the handler is still running. */
+function exchange({ request, body }: OpenRequest, timeoutMs: number): Promise<HandlerResponse> {
+  let timer: NodeJS.Timeout;
+  return new Promise<HandlerResponse>((resolve, reject) => {
+    const timeOut = () =>
+      reject(new Error(`no complete response within ${shortDuration(timeoutMs)} (--handler-timeout)`));
+    timer = setTimeout(timeOut, timeoutMs).unref();
+    request.on("error", reject).on("response", (response) => read(response).then(resolve, reject));
+    request.end(body);
+  }).finally(() => {
+    clearTimeout(timer);
+    request.destroy();
+  });
+}
+
+async function read(response: IncomingMessage): Promise<HandlerResponse> {
+  const { statusCode: status = 0, headers } = response;
+  if (status === 502 || status === 504) throw new Error(`a gateway responded with HTTP ${status}`);
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of response) {
+    chunks.push(chunk);
+    bytes += chunk.length;
+    if (bytes > responseBytesMax) break;
+  }
+  return { status, headers, body: Buffer.concat(chunks) };
+}
+
+/** Ends the attempt as the handler's response says. */
+function report({ status, headers, body }: HandlerResponse): never {
+  const text = body.toString().trim();
+  let problem = status >= 300 && status < 400 ? " (redirects are not followed)" : "";
+  if (status >= 200 && status < 300) {
+    // Of a long body, only the beginning is known. That is enough to tell it from a web page.
+    if (body.length > responseBytesMax && /^[{["]/.test(text))
+      outcome.complete(undefined, { resultError: "The handler's response exceeds 256 KiB." });
+    if (text === "" || isJson(text)) outcome.complete(undefined, { resultJson: text });
+    problem = " (the body is not JSON)";
+  }
+  const cause = `HTTP ${status}${problem}${text && `: ${body.toString("utf8", 0, errorBytesMax)}`}`;
+  if (String(headers["corvo-retry"]).toLowerCase() === "never") outcome.discard({ cause });
+  const seconds = /^\d+$/.exec(headers["retry-after"] ?? "")?.[0];
+  const afterMs = seconds === undefined ? undefined : Math.min(Number(seconds), retryAfterSecondsMax) * 1000;
+  return outcome.retry({ cause, afterMs });
+}
