@@ -123,7 +123,7 @@ def job(
         ValueError: An option is out of range.
     """
     if not isinstance(queue, str | Pattern | JobDefinition):
-        name = getattr(queue, "__name__", "emails")  # type: ignore[unreachable]
+        name = getattr(queue, "__name__", "emails")
         raise TypeError(f'corvo.job needs the name of a queue; write @corvo.job("{name}")')
 
     def handles(handler: Callable[..., Any]) -> JobDefinition[Any, Any]:
