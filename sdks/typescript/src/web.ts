@@ -38,7 +38,7 @@ export function connectWeb(options: ConnectWebOptions): CorvoClient {
     baseUrl: baseUrlOf(options.url),
     fetch: withoutRedirects(options.fetch),
     useBinaryFormat: true, // in JSON a message may be twice as large, and has a smaller limit
-    interceptors: [identify(identity), explainFailures({ url: options.url })],
+    interceptors: [identify(identity), explainFailures(options.url)],
   });
   const { requestTimeoutMs, tries, backoff } = options;
   return new CorvoClient({ requestTimeoutMs, tries, backoff, transport, onClose: identity.cancel });

@@ -29,7 +29,7 @@ test.each([
 
 test("fetch finds no server", async () => {
   await expect(connectWeb({ url: "http://127.0.0.1:2", tries: 1 }).serverInfo()).rejects.toThrow(
-    ":2: no server is listening",
+    ":2: the connection failed (connect ECONNREFUSED",
   );
 });
 

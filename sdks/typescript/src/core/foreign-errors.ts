@@ -23,16 +23,8 @@ export const isUnencodable = ({ message }: Error): boolean => message.startsWith
 /** Whether `JSON.stringify` has met a bigint. */
 export const isAboutBigInt = ({ message }: TypeError): boolean => message.includes("BigInt");
 
-/** Where a client looks for its server. */
-interface Address {
-  readonly url: string;
-  /** True if no URL was configured. Only then does a refused connection suggest that no server was started yet. */
-  readonly isDefaultUrl?: boolean | undefined;
-  readonly proxy?: URL | undefined;
-}
-
 /** Turns each failure to reach the server into one message with the address, what was found there, and what to check. */
-export function explainFailures(address: Address): Interceptor {
+export function explainFailures(url: string, explain: (root: Error) => string = connectionProblem): Interceptor {
   return (next) => (request) =>
     next(request).catch((thrown) => {
       const error = ConnectError.from(thrown, Code.Unavailable);
@@ -41,28 +33,33 @@ export function explainFailures(address: Address): Interceptor {
       if (request.signal.aborted || (status === undefined && !hasNoResponse)) throw thrown;
       const found =
         status === undefined
-          ? networkProblem(error, address)
+          ? explain(rootOf(error))
           : `the response (HTTP ${status}) does not come from Corvo's API. ${checkAddress}`;
-      const message = `Cannot reach Corvo at ${address.url}: ${found}`;
+      const message = `Cannot reach Corvo at ${url}: ${found}`;
       throw new ConnectError(message, error.code, error.metadata, undefined, error);
     });
 }
 
 const checkAddress = "Check that the server is running, and that the option url or CORVO_SERVER has its address.";
 
-function networkProblem(error: ConnectError, { isDefaultUrl, proxy }: Address): string {
-  let root: Error = error;
-  while (root.cause instanceof Error) root = root.cause;
-  // OpenSSL's errors have a short `reason` beside their long message.
-  const { code, reason } = root as { code?: unknown; reason?: string };
-  const detail = reason ?? (root instanceof ConnectError ? root.rawMessage : root.message || code);
+const rootOf = (error: Error): Error => (error.cause instanceof Error ? rootOf(error.cause) : error);
+
+/** OpenSSL's errors have a short `reason` beside their long message. A name with several addresses has only a `code`. */
+const detailOf = (root: Error & { reason?: string; rawMessage?: string; code?: unknown }) =>
+  root.reason ?? (root.rawMessage || root.message || root.code);
+
+const connectionProblem = (root: Error): string => `the connection failed (${detailOf(root)}). ${checkAddress}`;
+
+/** Explains an error of Node's sockets. Only without a configured URL does it suggest that no server was started yet. */
+export function socketProblem(root: Error & { code?: unknown }, proxy: URL | undefined, isDefaultUrl = false): string {
+  const { code } = root;
   if (code === "ERR_SSL_WRONG_VERSION_NUMBER" || code === "ERR_SSL_PACKET_LENGTH_TOO_LONG")
     return "the TLS handshake failed, because the server does not use TLS. Write http:// in the option url or CORVO_SERVER.";
   if (/^ERR_SSL|CERT|SIGNATURE/.test(String(code)))
-    return `the TLS handshake failed (${detail}). Check the option tls, or CORVO_CA_CERT and CORVO_CLIENT_CERT.`;
+    return `the TLS handshake failed (${detailOf(root)}). Check the option tls, or CORVO_CA_CERT and CORVO_CLIENT_CERT.`;
   if (proxy)
-    return `the connection through the proxy ${proxy.origin} failed (${detail}). Check HTTP_PROXY and HTTPS_PROXY.`;
-  if (code !== "ECONNREFUSED") return `the connection failed (${detail}). ${checkAddress}`;
+    return `the connection through the proxy ${proxy.origin} failed (${detailOf(root)}). Check HTTP_PROXY and HTTPS_PROXY.`;
+  if (code !== "ECONNREFUSED") return connectionProblem(root);
   const start = "Start one with `corvo dev`, or set CORVO_SERVER to your server's URL.";
   return `no server is listening. ${isDefaultUrl ? start : checkAddress}`;
 }

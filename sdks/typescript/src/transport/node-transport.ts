@@ -2,7 +2,7 @@
 import { Code, ConnectError, type Interceptor, type Transport } from "@connectrpc/connect";
 import { createTransport } from "@connectrpc/connect/protocol-connect";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { explainFailures } from "../core/foreign-errors.js";
+import { explainFailures, socketProblem } from "../core/foreign-errors.js";
 import { Endpoint, type EndpointOptions } from "./endpoint.js";
 import { FrameStreams } from "./frame-streams.js";
 import type { FrameRoutes } from "./frames.js";
@@ -46,7 +46,7 @@ export function openTransport(connecting: Connecting, { impatient, probeLeader }
   const open: OpenServer = (url, { onSilence, onHeaders }) => {
     const endpoint = openEndpoint(url, onSilence);
     const streams = new FrameStreams(endpoint, url, identity, onHeaders);
-    const explain = explainFailures({ url, isDefaultUrl: connecting.isDefaultUrl, proxy: endpoint.proxy });
+    const explain = explainFailures(url, (root) => socketProblem(root, endpoint.proxy, connecting.isDefaultUrl));
     return {
       transport: transportOf(url, endpoint, [identify(identity), explain]),
       sendOnStream: (frame) => streams.send(frame),
