@@ -31,7 +31,7 @@ class _Drain:
     """The signal handler that all workers of a process share."""
 
     def __init__(self) -> None:
-        self.stops: list[Callable[[], None]] = []
+        self.stops: list[Callable[[], object]] = []
         self.received: int | None = None
         self._received_at = 0.0
         self._installed = ExitStack()
