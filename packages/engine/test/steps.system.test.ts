@@ -177,6 +177,24 @@ test("a child whose result does not fit does not run again when its parent is re
   expect(bench.allSteps(job.jobId).at(-1)?.reason).toBe(FailureReason.EXHAUSTED);
 });
 
+test("a retried job gets the large result of a child that has completed in the meantime", () => {
+  const bench = new StepBench();
+  const [job] = bench.start();
+  const large = json(limits.payloadBytesMax);
+  bench.write(job, ["detach:c:child", "first:w:c"]);
+  bench.kill(job);
+  // The result of a job with iterations is stored apart from its record, so the leader has to attach it.
+  const items = bench.fetch("child").map((lease) => ({ ...lease, agentStatus: "continue" }));
+  bench.apply(commandOf(Verb.ACK_BATCH, encodeAckBatchRequest, { items }));
+  bench.ack(bench.fetch("child"), large);
+  bench.retry(job);
+  const [lease] = bench.fetch("q");
+  bench.write(lease, ["first:w:c"]);
+  expect(bench.continueCalls()).toEqual([undefined]);
+  expect(bench.allSteps(job.jobId).at(-1)?.resultJson === large).toBe(true);
+  bench.engine.checkInvariants();
+});
+
 test("steps, received signals and the results of children share one size limit, and large ones stay on disk", () => {
   const bench = new StepBench();
   const [job] = bench.start();
