@@ -148,10 +148,20 @@ export class Transcript {
         return "done";
       case "expire-finished": {
         const ms = Number(args.get("after"));
-        const retention = { completedMs: ms, deadMs: ms, cancelledMs: ms };
+        const retention = {
+          completedMs: ms,
+          deadMs: ms,
+          cancelledMs: ms,
+          shardMaxBytes: Number(args.get("bytes") ?? 0),
+        };
         given(Verb.PURGE, (w) => encodePurgeCommand(w, { retention }));
         return "done";
       }
+      case "errors":
+        return bench.engine
+          .errorGroups()
+          .map(({ sample, failures, dead }) => `${JSON.stringify(sample)} failures=${failures} dead=${dead}`)
+          .join(" | ");
       case "show":
         return this.show(words[0]);
       case "state":

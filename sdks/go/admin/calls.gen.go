@@ -266,8 +266,8 @@ func (c *Client) ClearQueue(ctx context.Context, queue string, o ClearQueueOptio
 }
 
 // DestroyQueue deletes a queue together with all of its jobs, settings and unique keys. The request succeeds
-// even if the queue does not exist. It is rejected while the queue has an unfinished job with undos, so cancel
-// or delete such jobs first.
+// even if the queue does not exist. It is rejected while the queue has jobs of unfinished workflows, so cancel
+// or delete those first.
 //
 // queue: The name of the queue.
 func (c *Client) DestroyQueue(ctx context.Context, queue string, options ...corvo.CallOption) error {

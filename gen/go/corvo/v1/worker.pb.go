@@ -4989,7 +4989,8 @@ type CommitResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The job's new state. It is `completed` by default, `pending` if an agent job continues, or `held` if the job needs
 	// approval. If the request set `keep`, the state is `active`, or `cancelled` if the job exceeded its budget.
-	// Without `keep`, `cancelled` means that the job is a workflow that was cancelled, and that no jobs were added.
+	// A workflow is `waiting` until its children have ended. If it was cancelled, no jobs are added, and it is
+	// `rolling_back` or `cancelled`.
 	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
 	// The IDs of the new jobs, in the order of the request. For a duplicate, the list has the ID of the existing job that
 	// holds the unique key.

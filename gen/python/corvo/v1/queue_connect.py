@@ -94,7 +94,7 @@ class QueueService(Protocol):
     async def destroy_queue(self, request: DestroyQueueRequest, ctx: RequestContext[DestroyQueueRequest, DestroyQueueResponse], /) -> DestroyQueueResponse:
         """
         Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the queue
-        does not exist. It is rejected while the queue has an unfinished job with undos, so cancel or delete such jobs first.
+        does not exist. It is rejected while the queue has jobs of unfinished workflows, so cancel or delete those first.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -582,7 +582,7 @@ class QueueServiceClient(ConnectClient):
     ) -> DestroyQueueResponse:
         """
         Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the queue
-        does not exist. It is rejected while the queue has an unfinished job with undos, so cancel or delete such jobs first.
+        does not exist. It is rejected while the queue has jobs of unfinished workflows, so cancel or delete those first.
         """
         return await self.execute_unary(
             request=request,
@@ -868,7 +868,7 @@ class QueueServiceSync(Protocol):
     def destroy_queue(self, request: DestroyQueueRequest, ctx: RequestContext[DestroyQueueRequest, DestroyQueueResponse], /) -> DestroyQueueResponse:
         """
         Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the queue
-        does not exist. It is rejected while the queue has an unfinished job with undos, so cancel or delete such jobs first.
+        does not exist. It is rejected while the queue has jobs of unfinished workflows, so cancel or delete those first.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1354,7 +1354,7 @@ class QueueServiceClientSync(ConnectClientSync):
     ) -> DestroyQueueResponse:
         """
         Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the queue
-        does not exist. It is rejected while the queue has an unfinished job with undos, so cancel or delete such jobs first.
+        does not exist. It is rejected while the queue has jobs of unfinished workflows, so cancel or delete those first.
         """
         return self.execute_unary(
             request=request,

@@ -186,7 +186,7 @@ class QueueServiceServicer:
 
     def DestroyQueue(self, request, context):
         """Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the queue
-        does not exist. It is rejected while the queue has an unfinished job with undos, so cancel or delete such jobs first.
+        does not exist. It is rejected while the queue has jobs of unfinished workflows, so cancel or delete those first.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -89,7 +89,7 @@ export const deleteJobs = rpcCommand("deleteJob", {
   summary: "delete jobs in any state",
   examples: [`corvo job delete ${exampleId}`, "corvo job delete - < ids.txt"],
   notes: [
-    "An unfinished workflow that has undos needs --force, because they never run. Cancel it instead to roll it back.",
+    "An unfinished workflow and its child jobs need --force, because their undos never run. Cancel the workflow instead to roll it back.",
     "On a terminal, you are asked to confirm before several jobs are deleted. Pass --yes to skip the prompt.",
   ],
   confirm: ({ session, jobs }) =>

@@ -141,6 +141,8 @@ export class DocumentEdit {
   reason = 0;
   /** Whether to record a failure, which the following fields describe. */
   failure = false;
+  /** Whether to remove the newest failure, because it described a condition that is over. */
+  dropsFailure = false;
   /** The number of failures to keep, including the new one. */
   failuresKeptMax: number = limits.failuresKeptMax;
   kind = FailureKind.HANDLER;
@@ -160,7 +162,7 @@ export class DocumentEdit {
   clear(source: Uint8Array): this {
     this.source = source;
     this.checkpointEnd = this.progressEnd = this.resultEnd = 0;
-    this.dropsCheckpoint = this.resultObject = this.failure = false;
+    this.dropsCheckpoint = this.dropsFailure = this.resultObject = this.failure = false;
     this.errorStart = this.errorEnd = this.backtraceStart = this.backtraceEnd = 0;
     this.error = this.errorType = this.worker = undefined;
     this.startedMs = this.reason = 0;
@@ -174,7 +176,8 @@ export class DocumentEdit {
   /** Whether this edit changes anything. */
   get any(): boolean {
     const texts = this.checkpointEnd !== 0 || this.progressEnd !== 0 || this.resultEnd !== 0 || this.resultObject;
-    return texts || this.dropsCheckpoint || this.failure || this.facts !== undefined || this.artifacts !== undefined;
+    const drops = this.dropsCheckpoint || this.dropsFailure;
+    return texts || drops || this.failure || this.facts !== undefined || this.artifacts !== undefined;
   }
 }
 
@@ -241,10 +244,10 @@ export function writeEdited(
   if (change.resultEnd !== 0 || change.resultObject) writeResult(w, s, row, change, to);
   else if (d.resultJsonEnd !== 0 && !change.facts?.resultError.length)
     putOldText(w, JobDocumentTag.resultJson, s, row, old, d.resultJsonStart, d.resultJsonEnd, to);
-  for (let i = firstKept(d, change); i < d.failuresCount; i++)
+  for (let i = firstKept(d, change); i < d.failuresCount - Number(change.dropsFailure); i++)
     putOldFailure(w, s, row, old, d.failuresStart[i], d.failuresEnd[i], to);
   if (change.failure) writeFailure(w, s, row, change, to);
-  const total = d.failuresTotal + (change.failure ? 1 : 0);
+  const total = d.failuresTotal + Number(change.failure) - Number(change.dropsFailure);
   if (total > 0) putUint32(w, JobDocumentTag.failuresTotal, total);
   if (change.artifacts !== undefined) writeArtifacts(w, source, change.artifacts);
   encodeJobDocument(w, change.facts ?? factsIn(d));

@@ -58,15 +58,13 @@ export interface Acknowledgement extends Reports, Partial<ArtifactRanges> {
   stepStatusEnd?: number;
 }
 
-/** How a handler or a reviewer has ended a job. */
+/** How a job is to end, other than by a cancellation from outside. */
 export interface End {
   readonly state: FinishedState;
-  /** The `FailureReason` of a job that would be dead. It is 0 for an ordinary error. */
-  readonly reason?: number;
+  /** What the end adds to the job's document, such as its result or its failure. It has not been stored. */
+  readonly change: DocumentEdit;
   /** The failed steps whose errors ended the handler. */
   readonly failedSteps?: readonly string[];
-  /** The changes of the ack that would complete the job. They have not been stored. */
-  readonly change?: DocumentEdit;
 }
 
 /** Why and how a job is to be cancelled. */
@@ -165,8 +163,8 @@ export interface JobHooks {
   leaseEnded(s: State, row: number, change?: DocumentEdit): void;
   /** Returns true if a feature takes over a cancellation, or the error with which it rejects it. Otherwise the job finishes at once. */
   deferCancellation(s: State, row: number, request: CancelRequest): true | Refusal | undefined;
-  /** Takes over the end of a job, and returns the state that the job then has. Otherwise the job finishes at once. */
-  deferEnd(s: State, row: number, end: End): number | undefined;
+  /** Returns true if a feature takes over the end of a job. Otherwise the job finishes at once. Only `endJob` calls it. */
+  deferEnd(s: State, row: number, end: End): true | undefined;
   /** A job's last hold has ended. Returns true if a feature has given the job its next state. */
   holdsEnded(s: State, row: number): true | undefined;
   /** An ack has asked for another iteration. Returns true if the feature has removed records of the previous one. */
@@ -238,7 +236,9 @@ export interface EngineHooks {
   progressReported(s: State, row: number, progress: Uint8Array): void;
   /** A heartbeat has brought a `stream_delta` for a running job. */
   textStreamed(s: State, row: number, text: Uint8Array): void;
-  attemptFailed(s: State, job: JobRef, queue: Queue, error: Uint8Array, isDead: boolean, kind: FailureKind): void;
+  attemptFailed(s: State, job: JobRef, queue: Queue, error: Uint8Array, kind: FailureKind): void;
+  /** A job has become dead through a failure that `attemptFailed` has reported, perhaps long ago. */
+  jobDied(s: State, queue: Queue, error: Uint8Array, kind: FailureKind): void;
   /** Returns why a finished or deleted job cannot run again. `action` is "retried", "requeued" or "undeleted". */
   admitRetry(
     s: State,
@@ -263,7 +263,7 @@ export interface EngineHooks {
   queueDestroyed(s: State, queue: Queue): void;
   /** The feature should forget what ended before this time, because the server's retention has passed. */
   purged(s: State, endedBeforeMs: number): void;
-  /** Lists the archive records that the feature still has to read. They stay on disk beyond their retention. */
+  /** Lists the archive records that the feature still has to read. No purge deletes them. */
   listNeededRecords(s: State, needed: NeededRecord[]): void;
 
   /** Adds the reasons why this particular job cannot start. */
@@ -386,6 +386,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   progressReported: "engine",
   textStreamed: "engine",
   attemptFailed: "engine",
+  jobDied: "engine",
   admitRetry: "engine",
   handleRetry: "engine",
   revived: "engine",
@@ -457,4 +458,6 @@ export interface NeededRecord extends ArchivePlace {
   seq: number;
   queue: Queue | undefined;
   state: number;
+  /** The unfinished workflow that would resume the job, if that is why it is needed. */
+  ownerSeq?: number;
 }

@@ -10,16 +10,15 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, isRefusal, limits, type Refusal, refuse, rejectAsInvalid } from "@corvo/protocol";
 import { type Command, isWorkSpent, listTooLong } from "../core/command.js";
-import { type ArtifactRanges, type DocumentEdit, edit, readDocument, updateFacts } from "../core/document.js";
+import { type ArtifactRanges, type DocumentEdit, edit, updateFacts } from "../core/document.js";
 import { type Acknowledged, type Acknowledgement, always } from "../core/hooks.js";
 import { noteBytesMax } from "../core/limits.js";
 import { findClaimedJob, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { cutText, noBytes, textOf } from "../core/tables/bytes.js";
-import { EventType } from "../core/tables/event-types.js";
 import { JobState } from "../core/tables/job-table.js";
 import { cancellingFlag } from "./cancellation.js";
-import { finish } from "./finish.js";
+import { endJob, settledState } from "./finish.js";
 import { applyReports, isStaleLease, staleFence } from "./leases.js";
 import { endReportedLease } from "./stopping.js";
 
@@ -45,11 +44,6 @@ export function outcomeOf(refusal: Refusal): number {
   return refusal.reason === "BUDGET_EXCEEDED" ? AckOutcome.budgetExceeded : AckOutcome.refused;
 }
 
-/** Returns the job's state after an ack, as responses name it. */
-export function stateOf({ outcome }: Acknowledged): string {
-  return outcome === AckOutcome.acked ? "completed" : outcome === AckOutcome.continued ? "pending" : "held";
-}
-
 const reader = new AckRequestReader();
 
 /** Completes a job, or finishes one iteration of an agent job. The job must be active and the lease must be current. */
@@ -72,7 +66,7 @@ export function ack(s: State, c: Command): Refusal | undefined {
   if (isRefusal(acknowledged)) return acknowledged;
   const { holdReason, iteration } = acknowledged;
   if (!s.needsResponse || iteration === 0) return undefined;
-  putText(s.out, AckResponseTag.state, stateOf(acknowledged));
+  putText(s.out, AckResponseTag.state, settledState(s, row, JobState.completed));
   if (holdReason.length > 0) putBytes(s.out, AckResponseTag.holdReason, holdReason);
   putInt32(s.out, AckResponseTag.iteration, iteration);
   return undefined;
@@ -151,7 +145,7 @@ export function acknowledge(s: State, row: number, r: Acknowledgement, flags: nu
     const handled = isCancelled ? undefined : hooks.handleAck.first(mask, s, row, r, change);
     if (handled !== undefined) return handled;
   }
-  complete(s, row, change);
+  endJob(s, row, { state: JobState.completed, change });
   return completed;
 }
 
@@ -169,27 +163,4 @@ export function documentEdit(r: Acknowledgement, flags: number): DocumentEdit {
   }
   if (r.artifactsCount) change.artifacts = r as ArtifactRanges;
   return change;
-}
-
-/** Returns why the ack that is completing a job has no result, or an empty string. */
-export function resultErrorOf(s: State, row: number): string {
-  if (s.jobs.document(row) === 0) return "";
-  const { buf, resultErrorStart, resultErrorEnd } = readDocument(s, row);
-  return textOf(buf, resultErrorStart, resultErrorEnd);
-}
-
-/** Completes an active job, unless it is a workflow that was cancelled or has to wait for its children. */
-export function complete(s: State, row: number, change: DocumentEdit): void {
-  const flags = s.jobs.flags(row);
-  if (flags !== 0 && s.hooks.deferEnd.first(flags, s, row, { state: JobState.completed, change })) return;
-  const seq = s.jobs.seq(row);
-  const createdMs = s.jobs.createdMs(row);
-
-  const attempt = s.jobs.attempt(row);
-  const resultError = resultErrorOf(s, row);
-  const worker = s.workers.byNumber[s.jobs.worker(row)];
-  const queue = finish(s, row, JobState.completed, change);
-  s.events.add(EventType.completed, seq, createdMs, queue, s.logTimeMs);
-  s.events.setAttempt(attempt, worker);
-  if (resultError !== "") s.setEventData({ result_error: resultError });
 }

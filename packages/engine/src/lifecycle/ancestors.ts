@@ -7,6 +7,7 @@
 // row comes back as unknown, and whoever reads it must assume the worst. Any other missing row had nothing to remember.
 
 import { create } from "@bufbuild/protobuf";
+import type { JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { CoveringBudgetsSchema, type Lineage, LineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { AgentConfigReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { namespaceIn } from "@corvo/protocol";
@@ -70,27 +71,13 @@ const lineages = perCommand(() => new Map<number, Lineage>());
 export function lineageOf(s: State, row: number): Lineage {
   let lineage = lineages(s).get(s.jobs.seq(row));
   if (lineage !== undefined) return lineage;
-  const { buf, lineageStart, lineageEnd } = readDocument(s, row);
-  if (lineageEnd === lineageStart) return noLineage;
-  lineage = decode(LineageSchema, buf.subarray(lineageStart, lineageEnd));
-  lineages(s).set(s.jobs.seq(row), lineage);
+  lineage = lineageIn(readDocument(s, row));
+  if (lineage !== noLineage) lineages(s).set(s.jobs.seq(row), lineage);
   return lineage;
 }
 
-/**
- * Reports whether a job is an undo job, or a descendant that one waits for. Budgets count what such a job costs but do not
- * stop it, because a spent budget must not keep a refund from being paid.
- */
-export function isPartOfUndo(s: State, row: number): boolean {
-  if (readDocument(s, row).parentStepEnd === 0) return false;
-  for (const seq of [s.jobs.seq(row), ...lineageOf(s, row).ancestors.toReversed()]) {
-    const one = liveJobRow(s, seq);
-    if (one === -1) break;
-    const { undoingEnd, parentStepEnd, detached } = readDocument(s, one);
-    if (undoingEnd > 0) return true;
-    if (parentStepEnd === 0 || detached) break;
-  }
-  return false;
+export function lineageIn({ buf, lineageStart, lineageEnd }: JobDocumentReader): Lineage {
+  return lineageEnd === lineageStart ? noLineage : decode(LineageSchema, buf.subarray(lineageStart, lineageEnd));
 }
 
 /** Gives a new job its encoded lineage. `endedMs` is set if the lineage is from a job that finished at that time. */

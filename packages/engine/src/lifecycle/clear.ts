@@ -1,7 +1,6 @@
 // Clears a queue. Its lists are unlinked as a whole, and `sweepGarbage` frees the rows later. The jobs that it
 // keeps are taken out of the lists first and put back afterwards, so the cost depends on them and not on the backlog.
 
-import { jobFlag, perEngine } from "../core/feature.js";
 import { always } from "../core/hooks.js";
 import { link, rowsInList, unlink } from "../core/lists.js";
 import { findQueueNamed, isVisible, queuesMatching } from "../core/resolve.js";
@@ -10,12 +9,7 @@ import { EventType } from "../core/tables/event-types.js";
 import { List, listOf, parkedList, priorities, type Queue, schedulerList } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import type { Tenant } from "../core/tenant.js";
-
-/** Marks a job that has recorded a step, or that a step has enqueued, until the job finishes. */
-export const inStartedWorkflow = jobFlag(24);
-
-/** Has a bit for each row that may have `inStartedWorkflow`. A freed row keeps its bit until the next clear. */
-const markedRows = perEngine((): number[] => []);
+import { workflowJobsIn } from "./workflow-jobs.js";
 
 const clearedLists = [
   ...Array(priorities).keys(),
@@ -26,24 +20,6 @@ const clearedLists = [
   List.rollingBack,
   List.parked,
 ];
-
-export function markStartedWorkflow(s: State, row: number): void {
-  s.jobs.setFlag(row, inStartedWorkflow);
-  addMarkedRow(markedRows(s), row);
-}
-
-function addMarkedRow(words: number[], row: number): void {
-  while (words.length <= row >>> 5) words.push(0);
-  words[row >>> 5] |= 1 << (row & 31);
-}
-
-function isMarked({ jobs }: State, row: number): boolean {
-  return jobs.state(row) !== 0 && jobs.hasFlag(row, inStartedWorkflow);
-}
-
-export function restoreMarkedRows(s: State): void {
-  for (let row = 0; row < s.jobs.rows; row++) if (isMarked(s, row)) addMarkedRow(markedRows(s), row);
-}
 
 /** Deletes the jobs of queues that have one of the `clearedStates`, and returns how many of them it has kept. */
 export function clear(s: State, queues: readonly Queue[], includeWorkflows: boolean, keepDelayed: boolean): number {
@@ -70,17 +46,13 @@ export function previewClear(s: State, tenant: Tenant, request: ClearRequest) {
   return counts;
 }
 
-/** Returns the rows of the jobs in these queues that belong to started workflows, in no particular order. */
-export function workflowJobsIn(s: State, queues: readonly Queue[]): number[] {
-  return [...keptJobs(s, queues, false, false).values()].flat().flatMap((rows) => rows ?? []);
-}
-
 type JobsByList = (number[] | undefined)[];
 
 /** Returns the jobs to keep, by the number of their queue. */
 function keptJobs(s: State, queues: readonly Queue[], includeWorkflows: boolean, keepDelayed: boolean) {
   const byQueue = new Map<number, JobsByList>(queues.map(({ number }) => [number, []]));
-  if (!includeWorkflows) findWorkflowJobs(s, byQueue);
+  for (const row of includeWorkflows ? [] : workflowJobsIn(s, queues))
+    (byQueue.get(s.jobs.queue(row))![listOf(s.jobs, row, s.jobs.state(row))] ??= []).push(row);
   for (const queue of keepDelayed ? queues : [])
     byQueue.get(queue.number)![List.scheduled] = [...rowsInList(s, queue, List.scheduled)];
   return byQueue;
@@ -109,20 +81,6 @@ function clearQueue(s: State, queue: Queue, byList: JobsByList, includeWorkflows
   s.hash.mix(Hashed.cleared, queue.serial, queue.epoch);
   if (queue.pending > 0) s.wake(queue);
   return kept.length;
-}
-
-/** Adds the jobs of started workflows to the entries of their queues. */
-function findWorkflowJobs(s: State, byQueue: ReadonlyMap<number, JobsByList>): void {
-  const { jobs } = s;
-  const words = markedRows(s);
-  for (let word = 0; word < words.length; word++)
-    for (let left = words[word]; left !== 0; left &= left - 1) {
-      const lowestBit = left & -left;
-      const row = word * 32 + 31 - Math.clz32(lowestBit);
-      const byList = byQueue.get(jobs.queue(row));
-      if (!isMarked(s, row)) words[word] &= ~lowestBit;
-      else if (byList !== undefined && isVisible(s, row)) (byList[listOf(jobs, row, jobs.state(row))] ??= []).push(row);
-    }
 }
 
 /** Returns the sort key of a list's jobs. Jobs that are not in line only need an order that all nodes agree on. */

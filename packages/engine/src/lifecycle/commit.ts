@@ -19,15 +19,16 @@ import {
   EnqueueRequestReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, limits, type Refusal, refuse } from "@corvo/protocol";
-import { type Command, dryRun, listTooLong, runDeferred } from "../core/command.js";
+import { type Command, dryRun, listTooLong } from "../core/command.js";
 import type { Acknowledged } from "../core/hooks.js";
 import { findClaimedJob, liveJobRow, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { textOf } from "../core/tables/bytes.js";
-import { JobState, jobStateNames } from "../core/tables/job-table.js";
-import { acknowledge, stateOf } from "./ack.js";
+import { JobState } from "../core/tables/job-table.js";
+import { acknowledge } from "./ack.js";
 import { cancellingFlag } from "./cancellation.js";
 import { addJobs, type CheckedJobs, checkJobs } from "./enqueue-list.js";
+import { settledState } from "./finish.js";
 import { checkpointRefusal, type ProgressReport, recordHeartbeat, recordUsage, renewLease } from "./heartbeat.js";
 import { Inheritance } from "./inheritance.js";
 import { applyReports, isStaleLease, staleFence } from "./leases.js";
@@ -78,10 +79,14 @@ export function commit(s: State, c: Command): Refusal | undefined {
   // Add the children first, while their parent still exists.
   const outcomes = jobs && addChildren(s, jobs, inheritance!);
   const acknowledged = r.keep ? undefined : acknowledgeCommit(s, row, r, c.flags);
-  const state = r.keep ? keep(s, row, r) : acknowledged ? stateOf(acknowledged) : "active";
+  if (r.keep) keep(s, row, r);
   if (!s.needsResponse) return undefined;
   const { out } = s;
-  putText(out, CommitResponseTag.state, isCancelled ? "cancelled" : state);
+  putText(
+    out,
+    CommitResponseTag.state,
+    settledState(s, row, r.keep || isCancelled ? JobState.cancelled : JobState.completed),
+  );
   if (acknowledged && acknowledged.iteration > 0) {
     const { holdReason, iteration } = acknowledged;
     if (holdReason.length > 0) putBytes(out, CommitResponseTag.holdReason, holdReason);
@@ -142,19 +147,12 @@ function acknowledgeCommit(s: State, row: number, r: CommitRequestReader, flags:
   return isRefusal(acknowledged) ? undefined : acknowledged;
 }
 
-/**
- * Renews the lease of a commit with `keep`, and returns the job's state. A budget may have held or cancelled the job, and
- * a new job of its sequence may have cancelled it.
- */
-function keep(s: State, row: number, r: CommitRequestReader): string {
+/** Renews the lease of a commit with `keep`. A budget may hold or cancel the job. */
+function keep(s: State, row: number, r: CommitRequestReader): void {
   const news = progressIn(r);
   renewLease(s, row, r.buf, news, s.jobs.leaseMs(row));
   recordHeartbeat(s, row);
-  const seq = s.jobs.seq(row);
   if (r.hasUsage) recordUsage(s, row, r.buf, news);
-  runDeferred(s);
-  const now = liveJobRow(s, seq);
-  return now === -1 ? "cancelled" : jobStateNames[s.jobs.state(now)];
 }
 
 function progressIn({

@@ -16,7 +16,7 @@ import type { State } from "../core/state.js";
 import { cutText, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState, jobStateNames } from "../core/tables/job-table.js";
-import { finish } from "./finish.js";
+import { endJob } from "./finish.js";
 import { addHold, continueAfterHold, eventDataOf, holdJob, holdsOf, removeHold, renewHolds, rulesOf } from "./holds.js";
 import { explainEvent, findExpectedJob, findTargetJob, jobNotFound, type TargetJob } from "./job-commands.js";
 import { revokeLease } from "./stopping.js";
@@ -137,8 +137,6 @@ function approve(s: State, row: number, hold: Hold, note: Uint8Array): Refusal |
 
 /** Makes a job dead. The rejection stays with it as a hold, so that a retry cannot undo it. */
 function reject(s: State, row: number, hold: Hold, note: Uint8Array): void {
-  const seq = s.jobs.seq(row);
-  const createdMs = s.jobs.createdMs(row);
   if (hold.kind !== HoldKind.REJECTED) {
     removeHold(s, row, hold, "rejected");
     const reason = `a reviewer has rejected the job${hold.reason && ` (${hold.reason})`}`;
@@ -150,11 +148,7 @@ function reject(s: State, row: number, hold: Hold, note: Uint8Array): void {
   change.reason = FailureReason.REJECTED;
   s.jobs.touch(row);
   s.jobs.setFailedMs(row, s.logTimeMs);
-  if (isWorkflow(s, row)) {
-    changeDocument(s, row, change);
-    return void s.hooks.deferEnd.first(s.jobs.flags(row), s, row, { state: JobState.dead, reason: change.reason });
-  }
-  s.events.add(EventType.dead, seq, createdMs, finish(s, row, JobState.dead, change), s.logTimeMs);
+  endJob(s, row, { state: JobState.dead, change });
 }
 
 /** Ends a hold by changing its job, and gives the job all its attempts back. */

@@ -2,6 +2,7 @@
 // Explaining changes nothing and takes less than a millisecond.
 
 import { JobFailureReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import type { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { formatJobId } from "@corvo/protocol";
 import { readDocument } from "../core/document.js";
 import { always } from "../core/hooks.js";
@@ -17,7 +18,7 @@ import {
   type SlotsOf,
 } from "../core/reasons.js";
 import type { State } from "../core/state.js";
-import { textOf } from "../core/tables/bytes.js";
+import { noBytes, textOf } from "../core/tables/bytes.js";
 import { JobState, jobStateNames, Suspicion } from "../core/tables/job-table.js";
 import { nextJobIn, type Queue, resumesAttempt } from "../core/tables/queues.js";
 import type { Worker } from "../core/tables/workers.js";
@@ -228,11 +229,14 @@ function expires({ s, row, state }: ExplainSubject, found: Reason[]): void {
 
 /** Returns the beginning of a job's latest error, or an empty string. */
 export function lastError(s: State, row: number): string {
-  const document = readDocument(s, row);
-  if (document.failuresCount === 0) return "";
-  const last = document.failuresCount - 1;
-  failure.read(document.buf, document.failuresStart[last], document.failuresEnd[last]);
-  return textOf(failure.buf, failure.errorStart, Math.min(failure.errorEnd, failure.errorStart + 1024));
+  return textOf(lastFailure(s, row)?.error.subarray(0, 1024) ?? noBytes);
+}
+
+export function lastFailure(s: State, row: number): { error: Uint8Array; kind: FailureKind } | undefined {
+  const { buf, failuresCount: count, failuresStart, failuresEnd } = readDocument(s, row);
+  if (count === 0) return undefined;
+  const { errorStart, errorEnd, kind } = failure.read(buf, failuresStart[count - 1], failuresEnd[count - 1]);
+  return { error: buf.subarray(errorStart, errorEnd), kind };
 }
 
 /** Workers repeat their long polls at least once a minute, so a queue without a fetch for this long has no worker. */

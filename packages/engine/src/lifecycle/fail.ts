@@ -16,7 +16,7 @@ import {
   shortenFailure,
   updateFacts,
 } from "../core/document.js";
-import { always, type JobRef } from "../core/hooks.js";
+import { always } from "../core/hooks.js";
 import { assign, enter, leave } from "../core/lists.js";
 import { findJob, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
@@ -24,10 +24,9 @@ import { cutText, putTimestampField, textOf, textsOf } from "../core/tables/byte
 import { EventType } from "../core/tables/event-types.js";
 import { hashNumber } from "../core/tables/hash-index.js";
 import { JobState, jobStateNames, Suspicion } from "../core/tables/job-table.js";
-import type { Queue } from "../core/tables/queues.js";
 import { cancellingFlag } from "./cancellation.js";
 import { suspicionAfterExpiry } from "./crash-isolation.js";
-import { finish } from "./finish.js";
+import { endJob, settledState } from "./finish.js";
 import { archivedState } from "./finished-jobs.js";
 import { addHold, announceHold } from "./holds.js";
 import { applyReports, isStaleLease, staleFence } from "./leases.js";
@@ -71,9 +70,10 @@ export function fail(s: State, c: Command): Refusal | undefined {
   change.backtraceEnd = cutText(c.buf, r.backtraceStart, r.backtraceEnd, limits.errorBytesMax);
   const afterMs = r.hasRetryAfterMs ? Math.min(Math.max(r.retryAfterMs, 0), limits.delayMsMax) : undefined;
   const failedSteps = textsOf(c.buf, r.failedStepsCount, r.failedStepsStart, r.failedStepsEnd);
-  const { state, remaining, nextMs } = failAttempt(s, row, change, { afterMs, final, failedSteps });
+  const ifFinished = jobs.hasFlag(row, cancellingFlag) ? JobState.cancelled : JobState.dead;
+  const { remaining, nextMs } = failAttempt(s, row, change, { afterMs, final, failedSteps });
   if (!s.needsResponse) return undefined;
-  putText(s.out, FailResponseTag.status, jobStateNames[state]);
+  putText(s.out, FailResponseTag.status, settledState(s, row, ifFinished));
   if (remaining === 0) return undefined;
   putTimestampField(s.out, FailResponseTag.nextAttemptAt, nextMs);
   putUint32(s.out, FailResponseTag.attemptsRemaining, remaining);
@@ -82,8 +82,6 @@ export function fail(s: State, c: Command): Refusal | undefined {
 
 /** The result of a failed attempt. */
 interface Failed {
-  /** The job's new state, which is retrying, dead or held unless the job is a workflow. */
-  readonly state: number;
   /** The number of attempts that are left. It is 0 unless the job is retrying. */
   readonly remaining: number;
   /** The time of the next attempt, in Unix milliseconds. */
@@ -117,8 +115,6 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   change.failure = true;
   change.attempt = attempt;
   change.atMs = s.logTimeMs;
-  const seq = jobs.seq(row);
-  const createdMs = jobs.createdMs(row);
   change.worker = s.workers.byNumber[jobs.worker(row)];
   change.startedMs = jobs.startedMs(row);
   const counted = attempt - readDocument(s, row).attemptsBefore;
@@ -126,20 +122,19 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   const nextMs = s.logTimeMs + (remaining > 0 && counted > 0 ? (afterMs ?? backoffMs(s, row, counted)) : 0);
   jobs.touch(row);
   jobs.setFailedMs(row, s.logTimeMs);
-  s.touchQueue(s.queues.of(jobs.queue(row)));
-  s.queues.of(jobs.queue(row)).failed++;
-  const end = { state: JobState.dead, reason: change.reason, failedSteps: options.failedSteps };
-  const endsWorkflow = remaining === 0 && isWorkflow(s, row);
-  if (endsWorkflow) change.error = s.hooks.extendFinalError.first(flags, s, row, errorOf(change), end) ?? change.error;
-  const newHold = remaining > 0 || endsWorkflow ? undefined : s.hooks.holdFailedJob.first(flags, s, row);
-  if (remaining === 0 && !endsWorkflow && newHold === undefined) {
-    assign(s, row, 0);
-    const queue = finish(s, row, JobState.dead, change);
-    recordFailure(s, { seq, createdMs }, queue, change, true);
-    s.events.add(EventType.dead, seq, createdMs, queue, s.logTimeMs);
-    return { state: JobState.dead, remaining, nextMs };
-  }
   const queue = s.queueOfJob(row);
+  s.touchQueue(queue);
+  queue.failed++;
+  const end = { state: JobState.dead, change, failedSteps: options.failedSteps };
+  if (remaining === 0)
+    change.error = s.hooks.extendFinalError.first(flags, s, row, errorOf(change), end) ?? change.error;
+  // A workflow is held only after its rollback.
+  const newHold = remaining > 0 || isWorkflow(s, row) ? undefined : s.hooks.holdFailedJob.first(flags, s, row);
+  if (remaining === 0 && newHold === undefined) {
+    recordFailure(s, row, change);
+    if (endJob(s, row, end)) s.hooks.jobDied.each(always, s, queue, errorOf(change), change.kind);
+    return { remaining, nextMs };
+  }
   countRun(s, row, queue);
   shortenFailure(s, row, change);
   changeDocument(s, row, change);
@@ -152,17 +147,10 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
     jobs.setDueMs(row, nextMs);
     enter(s, row, queue, JobState.retrying);
   }
-  if (endsWorkflow) {
-    announceFailure(s, { seq, createdMs }, queue, change);
-    const error = errorOf(change).slice();
-    const state = s.hooks.deferEnd.first(flags, s, row, end)!;
-    s.hooks.attemptFailed.each(always, s, { seq, createdMs }, queue, error, state !== JobState.parked, change.kind);
-    return { state, remaining, nextMs };
-  }
-  recordFailure(s, { seq, createdMs }, queue, change, false);
+  recordFailure(s, row, change);
   if (hold === undefined) s.emitJobEvent(EventType.retrying, row, queue);
   else announceHold(s, row, hold);
-  return { state: jobs.state(row), remaining, nextMs };
+  return { remaining, nextMs };
 }
 
 function errorOf(change: DocumentEdit): Uint8Array {
@@ -170,16 +158,13 @@ function errorOf(change: DocumentEdit): Uint8Array {
 }
 
 /** Announces and counts the failure in `change`, and adds it to its error group. */
-export function recordFailure(s: State, job: JobRef, queue: Queue, change: DocumentEdit, isDead: boolean): void {
-  announceFailure(s, job, queue, change);
-  s.hooks.attemptFailed.each(always, s, job, queue, errorOf(change), isDead, change.kind);
-}
-
-function announceFailure(s: State, job: JobRef, queue: Queue, change: DocumentEdit): void {
-  s.events.add(EventType.failed, job.seq, job.createdMs, queue, s.logTimeMs);
+export function recordFailure(s: State, row: number, change: DocumentEdit): void {
+  const [job, queue] = [{ seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) }, s.queueOfJob(row)];
+  s.emitJobEvent(EventType.failed, row, queue);
   s.events.setAttempt(change.attempt, change.worker);
   s.events.setReason(errorOf(change));
   countFailure(s, queue);
+  s.hooks.attemptFailed.each(always, s, job, queue, errorOf(change), change.kind);
 }
 
 function notActive(id: string, state: number): Refusal {

@@ -40,7 +40,6 @@ import { isReference } from "../core/tables/value-reference.js";
 import type { Worker } from "../core/tables/workers.js";
 import { nameBytesFor } from "../core/tenant.js";
 import { bytesOfValues, referencesOfTexts } from "../core/values.js";
-import { isPartOfUndo } from "./ancestors.js";
 import { mayShareWorker, postpone } from "./crash-isolation.js";
 import { dueOf } from "./enqueue.js";
 import { applyDefaults, defaultsOf } from "./job-defaults.js";
@@ -308,15 +307,12 @@ export function leaseJobs(s: State, r: FetchFields, countMax: number, write: (ro
     const check = leaseCheckFor(s, queue);
     const defaults = defaultsOf(r, i);
     queue.askedMs = s.logTimeMs;
-    let mayBeBlocked = true;
+    if (queue.pending === 0 || s.hooks.blocksQueue.first(always, s, queue, s.logTimeMs)) continue;
     while (s.granted < countMax && work.leasedBytes < fetchBytesMax && queue.grantable(s.logTimeMs) > 0) {
-      if (mayBeBlocked && s.hooks.blocksQueue.first(always, s, queue, s.logTimeMs)) break;
       // A fetch that stops early wakes the waiting fetches, which continue from here.
       if (check !== undefined && (isTagWorkSpent(s) || isSchedulerWorkSpent(s))) return s.wake(queue);
       const row = nextJobIn(queue, s.logTimeMs);
       if (defaults !== undefined) applyDefaults(s, row, defaults);
-      // A queue may have been open only for an undo job.
-      mayBeBlocked = check !== undefined && isPartOfUndo(s, row);
       if (s.granted >= freeSlots && !mayWaitInWorker(s, row, queue)) break;
       const takeOutOfLine = check?.(row);
       const suspicion = s.jobs.suspicion(row);

@@ -1,41 +1,51 @@
-// The end of a job. A finished job is written to the archive as an `ArchivedJob`, and its memory is freed.
+// The end of a job. A finished job is written to the archive as an `ArchivedJob`, and its memory is freed. A workflow may
+// stay unfinished for long after it was told to end, so call `endJob` or `requestCancellation`, and then `settledState`.
 
 import { beginMessage, endMessage, putBytes, putRange, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ArchivedJobTag, encodeArchivedJob } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import type { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
-import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { DocumentEdit, readFacts, writeDocument } from "../core/document.js";
+import { runDeferred } from "../core/command.js";
+import { type DocumentEdit, readDocument, writeDocument } from "../core/document.js";
+import type { End } from "../core/hooks.js";
 import { assign, leave } from "../core/lists.js";
 import { countJobMemory } from "../core/memory.js";
 import { detachRecords } from "../core/owned-records.js";
+import { liveJobRow } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import type { ArchivePlace } from "../core/tables/archive.js";
-import { encodeUtf8, putNumber } from "../core/tables/bytes.js";
+import { putNumber, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
-import { type FinishedState, JobState } from "../core/tables/job-table.js";
+import { type FinishedState, JobState, jobStateNames } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import type { ValueReference } from "../core/tables/value-reference.js";
 import { bytesOfValues, referencesOfJob, referencesOfRecord, releaseValues } from "../core/values.js";
 import { countEnded } from "./statistics.js";
-import { hasLease, revokeLease } from "./stopping.js";
+import { hasLease } from "./stopping.js";
 
 const w = new Writer(64 * 1024);
 
-/** Cancels an unfinished job. `reason` is stored with the job and in the event. */
-export function cancelJob(s: State, row: number, cause: CancelCause, reason?: string): void {
-  const seq = s.jobs.seq(row);
-  const createdMs = s.jobs.createdMs(row);
-  revokeLease(s, row, StopCause.CANCELLED);
-  const change = new DocumentEdit();
-  change.facts = { ...readFacts(s, row), cancelCause: cause };
-  if (reason !== undefined) change.facts.releaseReason = encodeUtf8(reason);
-  s.events.add(EventType.cancelled, seq, createdMs, finish(s, row, JobState.cancelled, change), s.logTimeMs);
-  if (reason !== undefined) s.events.setReason(change.facts.releaseReason);
+/** Ends a job now or, if it is a workflow, when it is ready. Returns true if that was now, and its event is the newest. */
+export function endJob(s: State, row: number, end: End): boolean {
+  const flags = s.jobs.flags(row);
+  if (flags !== 0 && s.hooks.deferEnd.first(flags, s, row, end)) return false;
+  finish(s, row, end.state, end.change);
+  return true;
 }
 
-/** Finishes a job: writes it to the archive with `change` applied to its document, and frees its row. */
-export function finish(s: State, row: number, state: FinishedState, change: DocumentEdit | undefined): Queue {
+/**
+ * Runs the command's deferred work, and returns the name of the state that a job then has. `ifFinished` is that state if the
+ * job has finished already.
+ */
+export function settledState(s: State, row: number, ifFinished: FinishedState): string {
+  if (s.jobs.state(row) === 0) return jobStateNames[ifFinished];
+  const [seq, ending] = [s.jobs.seq(row), readDocument(s, row).ending];
+  runDeferred(s);
+  // A job that had not begun to end can only have been cancelled, for example by the next job of its sequence.
+  return jobStateNames[liveJobRow(s, seq) === -1 ? ending || JobState.cancelled : s.jobs.state(row)];
+}
+
+/** Finishes a job: writes it to the archive with `change` applied to its document, frees its row, and adds its event. */
+export function finish(s: State, row: number, state: FinishedState, change: DocumentEdit): void {
   const { jobs } = s;
   announceEnd(s, row, state, change);
   const flags = jobs.flags(row);
@@ -58,8 +68,23 @@ export function finish(s: State, row: number, state: FinishedState, change: Docu
   s.hash.mix(state, seq, s.logTimeMs);
   s.hash.mix(Hashed.archived, place.segment, place.offset);
   if (flags !== 0) s.hooks.jobArchived.each(flags, s, row, state, place);
+  const event =
+    state === JobState.completed ? EventType.completed : state === JobState.dead ? EventType.dead : EventType.cancelled;
+  const createdMs = jobs.createdMs(row);
+  const attempt = jobs.attempt(row);
+  const worker = s.workers.byNumber[jobs.worker(row)];
+  const resultError = state === JobState.completed ? resultErrorOf(s, row) : "";
   freeJob(s, row);
-  return queue;
+  s.events.add(event, seq, createdMs, queue, s.logTimeMs);
+  if (state === JobState.completed) s.events.setAttempt(attempt, worker);
+  if (resultError !== "") s.setEventData({ result_error: resultError });
+}
+
+/** Returns why the ack that is completing a job has no result, or an empty string. */
+export function resultErrorOf(s: State, row: number): string {
+  if (s.jobs.document(row) === 0) return "";
+  const { buf, resultErrorStart, resultErrorEnd } = readDocument(s, row);
+  return textOf(buf, resultErrorStart, resultErrorEnd);
 }
 
 /** Returns the values that pass from a job's row to its archive record, and releases those that its last edit replaced. */

@@ -7,7 +7,7 @@ import { hasRecordsFlag } from "../core/owned-records.js";
 import { namespaceNumbers } from "../core/tenant.js";
 import { ack, ackBatch } from "./ack.js";
 import { cancellingFlag } from "./cancellation.js";
-import { inStartedWorkflow, previewClear, restoreMarkedRows } from "./clear.js";
+import { previewClear } from "./clear.js";
 import { commit } from "./commit.js";
 import { decisionCommands, lifecycleHolds } from "./decisions.js";
 import { enqueue } from "./enqueue.js";
@@ -22,10 +22,11 @@ import { queueCommands } from "./queue-commands.js";
 import { release } from "./release.js";
 import { previewPurge, retentionCommands } from "./retention.js";
 import { parkedFlag, suspendedFlag } from "./suspension.js";
+import { inStartedWorkflow, partOfUndo, restoreMarkedRows } from "./workflow-jobs.js";
 
 export const lifecycle = defineFeature({
   tables: [namespaceNumbers],
-  jobFlags: [hasRecordsFlag, suspendedFlag, parkedFlag, inStartedWorkflow, cancellingFlag],
+  jobFlags: [hasRecordsFlag, suspendedFlag, parkedFlag, inStartedWorkflow, partOfUndo, cancellingFlag],
   holds: lifecycleHolds,
   hooks: { check: checkHolds, restored: restoreMarkedRows },
   queries: { previewClear, previewPurge },

@@ -15,7 +15,6 @@ import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/wor
 import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { type Command, respondWithStatus, runDeferred, staleLookup } from "../core/command.js";
-import { readDocument } from "../core/document.js";
 import { rawCommand } from "../core/feature.js";
 import { always, type RetryOptions } from "../core/hooks.js";
 import { assign, enter, leave } from "../core/lists.js";
@@ -55,6 +54,7 @@ import { holdsOf, isHeldForReview } from "./holds.js";
 import { countRun } from "./statistics.js";
 import { revokeLease } from "./stopping.js";
 import { endSuspension } from "./suspension.js";
+import { needsForce } from "./workflow-jobs.js";
 
 export const jobCommands = [
   rawCommand(Verb.RETRY, retry),
@@ -293,13 +293,6 @@ function changePriority(s: State, c: Command): Refusal | undefined {
 
 const deleteRequest = new DeleteJobRequestReader();
 
-function undosRefusal(s: State, c: Command, { id, row }: TargetJob): Refusal | undefined {
-  const { undoCount, undoneCount } = readDocument(s, row);
-  if (undoCount === undoneCount || deleteRequest.read(c.buf, c.start, c.end).force) return undefined;
-  const message = `Job "${id}" has undos, which would never run. Cancel the job to run them, or delete it with "force" (corvo job delete --force) to leave its work in place.`;
-  return refuse("WRONG_STATE", message, { field: "force" });
-}
-
 /** Deletes a job in any state. */
 function deleteJob(s: State, c: Command): Refusal | undefined {
   const job = findExpectedJob(s, c, "deleted");
@@ -310,8 +303,10 @@ function deleteJob(s: State, c: Command): Refusal | undefined {
   }
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
-  const refusal = row < 0 ? undefined : undosRefusal(s, c, job);
-  if (refusal !== undefined) return refusal;
+  if (needsForce(s, row < 0 ? archivedJob : row) && !deleteRequest.read(c.buf, c.start, c.end).force) {
+    const message = `Job "${job.id}" is part of an unfinished workflow. Cancel the workflow so that it rolls back, or delete the job with "force" (corvo job delete --force), which runs none of its undos.`;
+    return refuse("WRONG_STATE", message, { field: "force" });
+  }
   if (row < 0) {
     const { queue, values } = voidRecord(s, c);
     for (const value of values) s.archive.releaseValue(queue, value);

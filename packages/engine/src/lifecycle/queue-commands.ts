@@ -4,22 +4,23 @@
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { runDeferred } from "../core/command.js";
-import { readDocument } from "../core/document.js";
 import { command } from "../core/feature.js";
 import { always } from "../core/hooks.js";
 import { sweepJobsMax } from "../core/limits.js";
 import { rowsInList } from "../core/lists.js";
-import { existingQueue, findQueueNamed, getOrCreateQueue } from "../core/resolve.js";
+import { existingQueue, findQueueNamed, getOrCreateQueue, liveJobRow } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { encodeUtf8 } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState } from "../core/tables/job-table.js";
 import { listsPerQueue, type Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
-import { clear, workflowJobsIn } from "./clear.js";
+import { clear } from "./clear.js";
 import { clearActiveSuspects } from "./crash-isolation.js";
 import { addTombstone, announceEnd, freeJob } from "./finish.js";
 import { interruptWorker } from "./leases.js";
+import { neededRecords } from "./retention.js";
+import { workflowJobsIn } from "./workflow-jobs.js";
 
 const { method } = QueueService;
 
@@ -90,15 +91,15 @@ function resume(s: State, queue: Queue): undefined {
   s.emitQueueEvent(EventType.queueResumed, queue);
 }
 
-/** Deletes queues with their settings and all their jobs, unless that would lose the undos of an unfinished job. */
+/** Deletes queues with their settings and all their jobs, unless one of those is part of an unfinished workflow. */
 export function destroy(s: State, queues: readonly Queue[]): Refusal | undefined {
-  const withUndos = workflowJobsIn(s, queues).filter((row) => {
-    const { undoCount, undoneCount } = readDocument(s, row);
-    return undoCount > undoneCount;
-  });
-  if (withUndos.length > 0) {
-    const oldest = withUndos.reduce((a, b) => (s.jobs.seq(a) < s.jobs.seq(b) ? a : b));
-    const message = `No queue was deleted, because unfinished jobs such as "${s.jobId(oldest)}" have undos, which would never run. Cancel those jobs to run them, or delete the jobs with "force" (corvo bulk delete --force) to leave their work in place.`;
+  const owners = neededRecords(s).flatMap(({ queue, ownerSeq }) =>
+    ownerSeq && queues.includes(queue!) ? ownerSeq : [],
+  );
+  const rows = [...workflowJobsIn(s, queues), ...owners.map((seq) => liveJobRow(s, seq))];
+  if (rows.length > 0) {
+    const oldest = rows.reduce((a, b) => (s.jobs.seq(a) < s.jobs.seq(b) ? a : b));
+    const message = `No queue was deleted, because that would delete parts of unfinished workflows, such as that of job "${s.jobId(oldest)}". Cancel the workflows, or delete their jobs with "force" (corvo bulk delete --force).`;
     return refuse("WRONG_STATE", message);
   }
   for (const queue of queues) destroyQueue(s, queue);

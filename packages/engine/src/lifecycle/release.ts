@@ -15,10 +15,9 @@ import { EventType } from "../core/tables/event-types.js";
 import { JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { failAttempt } from "./fail.js";
-import { finish } from "./finish.js";
+import { endJob, settledState } from "./finish.js";
 import { applyReports, isStaleLease, staleFence, timeLimitOf } from "./leases.js";
 import { endReportedLease, stopCauseOf } from "./stopping.js";
-import { isWorkflow } from "./suspension.js";
 
 const reader = new ReleaseRequestReader();
 
@@ -45,20 +44,13 @@ export function release(s: State, c: Command): Refusal | undefined {
     if (s.needsResponse) respondWithStatus(s.out, "released");
     return undefined;
   }
-  const seq = jobs.seq(row);
-  const createdMs = jobs.createdMs(row);
   const change = changeOf(s, row, r);
-  if (r.cancel && isWorkflow(s, row)) {
-    jobs.touch(row);
-    changeDocument(s, row, change);
-    const state = s.hooks.deferEnd.first(jobs.flags(row), s, row, { state: JobState.cancelled });
-    if (s.needsResponse) respondWithStatus(s.out, state === JobState.cancelled ? "cancelled" : "released");
-    return undefined;
-  }
-  const queue = r.cancel ? finish(s, row, JobState.cancelled, change) : returnToQueue(s, row, change, r);
-  s.events.add(r.cancel ? EventType.cancelled : EventType.released, seq, createdMs, queue, s.logTimeMs);
-  s.events.setReason(change.facts!.releaseReason);
-  if (s.needsResponse) respondWithStatus(s.out, r.cancel ? "cancelled" : "released");
+  if (!r.cancel) s.emitJobEvent(EventType.released, row, returnToQueue(s, row, change, r));
+  if (!r.cancel || endJob(s, row, { state: JobState.cancelled, change }))
+    s.events.setReason(change.facts!.releaseReason);
+  if (!s.needsResponse) return undefined;
+  const isCancelled = r.cancel && settledState(s, row, JobState.cancelled) === "cancelled";
+  respondWithStatus(s.out, isCancelled ? "cancelled" : "released");
   return undefined;
 }
 

@@ -91,13 +91,8 @@ const nothingToDo = refuse("WRONG_STATE", "There is nothing to purge.");
 export function previewPurge(s: State, _tenant: Tenant, nowMs: number, endedBeforeMs?: number): number[] {
   const isDeleted = endedBeforeMs === undefined ? expiredAt(s, nowMs) : endedBefore(endedBeforeMs);
   const counts = [0, 0, 0];
-  for (const queue of s.queues.bySerial.values())
-    for (const rows of queue.cohorts)
-      for (const row of rows) {
-        const cohort = s.archive.cohorts.at(row);
-        if (!isDeleted(cohort, queue)) break;
-        counts[finishedIndex(cohort.state)] += cohort.jobs;
-      }
+  for (const [, cohort] of new Deletion(s).oldest(s.queues.bySerial.values(), isDeleted))
+    counts[finishedIndex(cohort.state)] += cohort.jobs;
   return counts;
 }
 
@@ -112,8 +107,7 @@ function purge(s: State, request: PurgeCommand): number[] {
     const keepMs = [completedMs, deadMs, cancelledMs].map(Number);
     setDefaults(s, { generalMs: Number(generalMs), keepMs, maxBytes: Number(maxBytes) });
     deletion.removeOldest(archive.purgeIndex.dueQueues(s.logTimeMs), expiredAt(s, s.logTimeMs));
-    for (const queue of archive.purgeIndex.queuesAboveLimit())
-      while (queue.finishedBytes > queue.retention.maxBytes) deletion.remove(queue, archive.oldestCohort(queue)!);
+    for (const queue of archive.purgeIndex.queuesAboveLimit()) deletion.shrinkQueue(queue);
     if (shardMaxBytes > 0) enforceShardLimit(s, deletion, Number(shardMaxBytes));
   }
   forgetBefore(s, Math.max(endedBeforeMs, Number(request.forgetBeforeMs)));
@@ -182,24 +176,14 @@ function endedBefore(ms: number): CohortFilter {
   return (cohort) => cohort.newestMs < ms;
 }
 
-/** Matches the cohorts whose retention has passed, unless a feature still needs one of their records. */
 function expiredAt(s: State, nowMs: number): CohortFilter {
-  let needed: Set<number | undefined> | undefined;
-  return (cohort, queue) => {
-    if (s.archive.expiryMs(queue, cohort) >= nowMs) return false;
-    needed ??= neededCohortIds(s);
-    return !needed.has(cohort.id);
-  };
+  return (cohort, queue) => s.archive.expiryMs(queue, cohort) < nowMs;
 }
 
-function neededRecords(s: State): NeededRecord[] {
+export function neededRecords(s: State): NeededRecord[] {
   const needed: NeededRecord[] = [];
   s.hooks.listNeededRecords.each(always, s, needed);
   return needed;
-}
-
-function neededCohortIds(s: State): Set<number | undefined> {
-  return new Set(neededRecords(s).map((r) => s.archive.cohorts.find(r.queue, r.state, r.segment, r.offset)?.id));
 }
 
 /** Returns the segments with garbage that a feature still has to read. They must not be dropped or compacted yet. */
@@ -221,12 +205,21 @@ function forgetBefore(s: State, ms: number): void {
   s.deleted.forgetBefore(ms);
 }
 
-/** Deletes cohorts, and counts their jobs. */
+/** Chooses cohorts and deletes them, and counts their jobs. It never chooses one with a record that a feature needs. */
 class Deletion {
   readonly counts = [0, 0, 0];
   private newestMs = 0;
+  private neededIds: Set<number | undefined> | undefined;
 
   constructor(private readonly s: State) {}
+
+  private readonly mayRemove = ({ id }: Cohort): boolean => {
+    const { cohorts } = this.s.archive;
+    this.neededIds ??= new Set(
+      neededRecords(this.s).map((r) => cohorts.find(r.queue, r.state, r.segment, r.offset)?.id),
+    );
+    return !this.neededIds.has(id);
+  };
 
   remove(queue: Queue, cohort: Cohort): void {
     const { s } = this;
@@ -236,12 +229,28 @@ class Deletion {
     s.archive.noteDeletion(s.logTimeMs);
   }
 
-  /** Deletes the oldest cohorts of these queues in each state, for as long as `isExpired` agrees. */
-  removeOldest(queues: Iterable<Queue>, isExpired: CohortFilter): void {
-    const { cohorts } = this.s.archive;
+  /** Returns the oldest cohorts of these queues in each state, for as long as `isExpired` agrees. */
+  *oldest(queues: Iterable<Queue>, isExpired: CohortFilter): Iterable<[Queue, Cohort]> {
     for (const queue of queues)
       for (const rows of queue.cohorts)
-        while (rows.length > 0 && isExpired(cohorts.at(rows[0]), queue)) this.remove(queue, cohorts.at(rows[0]));
+        for (const row of [...rows]) {
+          const cohort = this.s.archive.cohorts.at(row);
+          if (!isExpired(cohort, queue)) break;
+          if (this.mayRemove(cohort)) yield [queue, cohort];
+        }
+  }
+
+  removeOldest(queues: Iterable<Queue>, isExpired: CohortFilter): void {
+    for (const [queue, cohort] of this.oldest(queues, isExpired)) this.remove(queue, cohort);
+  }
+
+  /** Deletes a queue's oldest cohorts until it is within its own limit. */
+  shrinkQueue(queue: Queue): void {
+    while (queue.finishedBytes > queue.retention.maxBytes) {
+      const cohort = this.s.archive.oldestCohort(queue, this.mayRemove);
+      if (cohort === undefined) return;
+      this.remove(queue, cohort);
+    }
   }
 
   /**
@@ -253,8 +262,9 @@ class Deletion {
     const bytesMin = maxBytes - maxBytes / cohortsPerLimit;
     let last: Ledger | undefined;
     for (let left = bytes; left > 0; ) {
-      const queue = archive.purgeIndex.oldestQueue(namespace)!;
-      const cohort = archive.oldestCohort(queue)!;
+      const queue = archive.purgeIndex.oldestQueue(namespace, this.mayRemove);
+      if (queue === undefined) return;
+      const cohort = archive.oldestCohort(queue, this.mayRemove)!;
       const ledger = archive.ledgerOf(cohort);
       if (left <= maxBytes && (ledger !== last || left - ledger.liveBytes < bytesMin)) return;
       last = ledger;

@@ -15,7 +15,7 @@ import { EventType } from "../core/tables/event-types.js";
 import { JobState, Suspicion } from "../core/tables/job-table.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import { failAttempt } from "./fail.js";
-import { finish } from "./finish.js";
+import { endJob } from "./finish.js";
 import { interruptWorker, timeLimitOf } from "./leases.js";
 import { graceEndsMs } from "./stopping.js";
 import { isInParkedWorkflow } from "./suspension.js";
@@ -97,11 +97,12 @@ function expire(s: State, row: number): void {
     s.expiries.remove(row);
     return jobs.setExpireMs(row, -jobs.expireMs(row));
   }
-  failWaitingJob(s, row, FailureKind.EXPIRED, expiredText, EventType.expired);
+  s.emitJobEvent(EventType.expired, row);
+  failWaitingJob(s, row, FailureKind.EXPIRED, expiredText);
 }
 
-/** Makes a job dead while it is not running. If there is a `causeEvent`, it comes before the event `dead`. */
-export function failWaitingJob(s: State, row: number, kind: FailureKind, error: Uint8Array, causeEvent?: number): void {
+/** Makes a job dead while it is not running. */
+export function failWaitingJob(s: State, row: number, kind: FailureKind, error: Uint8Array): void {
   const { jobs } = s;
   jobs.keep(row);
   const change = edit.clear(error);
@@ -110,12 +111,8 @@ export function failWaitingJob(s: State, row: number, kind: FailureKind, error: 
   change.attempt = jobs.attempt(row);
   change.atMs = s.logTimeMs;
   change.error = error;
-  const seq = jobs.seq(row);
-  const createdMs = jobs.createdMs(row);
   jobs.setFailedMs(row, s.logTimeMs);
-  const queue = finish(s, row, JobState.dead, change);
-  if (causeEvent !== undefined) s.events.add(causeEvent, seq, createdMs, queue, s.logTimeMs);
-  s.events.add(EventType.dead, seq, createdMs, queue, s.logTimeMs);
+  endJob(s, row, { state: JobState.dead, change });
 }
 
 /** Returns the log time at which the next tick is needed, or Infinity. */

@@ -169,7 +169,6 @@ export class Promises {
     assert(!this.#pinOf(job), `pins: ${undo} after ${this.#pinOf(job)?.key}`);
     // The children of a deleted child are cancelled, but nobody is left to wait for them.
     for (const member of this.history.familyOf(job, ({ isGone }) => !isGone)) {
-      if (member.isGone && !member.events.has("deleted")) continue; // Deleting a queue ends its leases at once.
       assert(!this.#isLeased(member.id), `leases: ${undo} while a worker has ${member.id}`);
       assert(member === job || isFinished(member), `children: ${undo} while ${member.id} is ${member.state}`);
     }

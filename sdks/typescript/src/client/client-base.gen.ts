@@ -150,8 +150,8 @@ export class ClientBase extends WorkCalls {
 
   /**
    * Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the
-   * queue does not exist. It is rejected while the queue has an unfinished job with undos, so cancel or delete
-   * such jobs first.
+   * queue does not exist. It is rejected while the queue has jobs of unfinished workflows, so cancel or delete
+   * those first.
    *
    * @param queue The name of the queue.
    */

@@ -2886,7 +2886,10 @@ export interface RejectJobOptions extends ChangeOptions {
 
 /** The options of `client.delete`. */
 export interface DeleteJobOptions extends ChangeOptions {
-  /** Deletes an unfinished workflow although it has undos, which then never run. */
+  /**
+   * Deletes the job although it is an unfinished workflow, or a child job or undo job of one. Its undos never
+   * run.
+   */
   force?: boolean;
   /**
    * Deletes the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. The list can

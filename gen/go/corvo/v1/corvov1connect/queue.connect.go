@@ -107,7 +107,7 @@ type QueueServiceClient interface {
 	// These are the jobs that have recorded a step, and the child jobs that a step has enqueued.
 	ClearQueue(context.Context, *connect.Request[v1.ClearQueueRequest]) (*connect.Response[v1.ClearQueueResponse], error)
 	// Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the queue
-	// does not exist. It is rejected while the queue has an unfinished job with undos, so cancel or delete such jobs first.
+	// does not exist. It is rejected while the queue has jobs of unfinished workflows, so cancel or delete those first.
 	DestroyQueue(context.Context, *connect.Request[v1.DestroyQueueRequest]) (*connect.Response[v1.DestroyQueueResponse], error)
 	// Sets a queue's concurrency limit, which caps how many of its jobs can run at once across all workers.
 	SetConcurrency(context.Context, *connect.Request[v1.SetConcurrencyRequest]) (*connect.Response[v1.SetConcurrencyResponse], error)
@@ -383,7 +383,7 @@ type QueueServiceHandler interface {
 	// These are the jobs that have recorded a step, and the child jobs that a step has enqueued.
 	ClearQueue(context.Context, *connect.Request[v1.ClearQueueRequest]) (*connect.Response[v1.ClearQueueResponse], error)
 	// Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the queue
-	// does not exist. It is rejected while the queue has an unfinished job with undos, so cancel or delete such jobs first.
+	// does not exist. It is rejected while the queue has jobs of unfinished workflows, so cancel or delete those first.
 	DestroyQueue(context.Context, *connect.Request[v1.DestroyQueueRequest]) (*connect.Response[v1.DestroyQueueResponse], error)
 	// Sets a queue's concurrency limit, which caps how many of its jobs can run at once across all workers.
 	SetConcurrency(context.Context, *connect.Request[v1.SetConcurrencyRequest]) (*connect.Response[v1.SetConcurrencyResponse], error)

@@ -71,7 +71,7 @@ type QueueServiceClient interface {
 	// These are the jobs that have recorded a step, and the child jobs that a step has enqueued.
 	ClearQueue(ctx context.Context, in *ClearQueueRequest, opts ...grpc.CallOption) (*ClearQueueResponse, error)
 	// Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the queue
-	// does not exist. It is rejected while the queue has an unfinished job with undos, so cancel or delete such jobs first.
+	// does not exist. It is rejected while the queue has jobs of unfinished workflows, so cancel or delete those first.
 	DestroyQueue(ctx context.Context, in *DestroyQueueRequest, opts ...grpc.CallOption) (*DestroyQueueResponse, error)
 	// Sets a queue's concurrency limit, which caps how many of its jobs can run at once across all workers.
 	SetConcurrency(ctx context.Context, in *SetConcurrencyRequest, opts ...grpc.CallOption) (*SetConcurrencyResponse, error)
@@ -304,7 +304,7 @@ type QueueServiceServer interface {
 	// These are the jobs that have recorded a step, and the child jobs that a step has enqueued.
 	ClearQueue(context.Context, *ClearQueueRequest) (*ClearQueueResponse, error)
 	// Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the queue
-	// does not exist. It is rejected while the queue has an unfinished job with undos, so cancel or delete such jobs first.
+	// does not exist. It is rejected while the queue has jobs of unfinished workflows, so cancel or delete those first.
 	DestroyQueue(context.Context, *DestroyQueueRequest) (*DestroyQueueResponse, error)
 	// Sets a queue's concurrency limit, which caps how many of its jobs can run at once across all workers.
 	SetConcurrency(context.Context, *SetConcurrencyRequest) (*SetConcurrencyResponse, error)

@@ -114,7 +114,7 @@ export type BulkRequest = Message<"corvo.v1.BulkRequest"> & {
 
   /**
    * Leaves the work of workflows in place, without running their undos. `cancel` then stops them and their children at
-   * once, even after a point of no return. `delete` then also deletes unfinished workflows that have undos.
+   * once, even after a point of no return. `delete` then also deletes the jobs of unfinished workflows.
    *
    * @generated from field: bool force = 165;
    */

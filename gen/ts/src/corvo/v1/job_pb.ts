@@ -1354,7 +1354,7 @@ export type DeleteJobRequest = Message<"corvo.v1.DeleteJobRequest"> & {
   validateOnly: boolean;
 
   /**
-   * Deletes an unfinished workflow although it has undos, which then never run.
+   * Deletes the job although it is an unfinished workflow, or a child job or undo job of one. Its undos never run.
    *
    * @generated from field: bool force = 159;
    */

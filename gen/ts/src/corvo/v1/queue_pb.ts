@@ -1783,7 +1783,7 @@ export const QueueService: GenService<{
   },
   /**
    * Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the queue
-   * does not exist. It is rejected while the queue has an unfinished job with undos, so cancel or delete such jobs first.
+   * does not exist. It is rejected while the queue has jobs of unfinished workflows, so cancel or delete those first.
    *
    * @generated from rpc corvo.v1.QueueService.DestroyQueue
    */

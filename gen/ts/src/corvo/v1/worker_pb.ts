@@ -3197,7 +3197,8 @@ export type CommitResponse = Message<"corvo.v1.CommitResponse"> & {
   /**
    * The job's new state. It is `completed` by default, `pending` if an agent job continues, or `held` if the job needs
    * approval. If the request set `keep`, the state is `active`, or `cancelled` if the job exceeded its budget.
-   * Without `keep`, `cancelled` means that the job is a workflow that was cancelled, and that no jobs were added.
+   * A workflow is `waiting` until its children have ended. If it was cancelled, no jobs are added, and it is
+   * `rolling_back` or `cancelled`.
    *
    * @generated from field: string state = 1;
    */

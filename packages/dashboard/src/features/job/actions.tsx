@@ -157,8 +157,9 @@ export function useJobActions(onDeleted: () => void) {
         ),
     });
     const isOpen = !isFinished(state) && !job.ending && job.holds.every(isQuestion);
-    const dropsUndos = !isFinished(state) && job.undoCount > job.undoneCount;
-    const remove = calls.remove(id, state, dropsUndos);
+    const isInWorkflow =
+      !isFinished(state) && (job.stepCount > 0 || job.parentStep !== "" || state === JobState.PARKED);
+    const remove = calls.remove(id, state, isInWorkflow);
     const canHold = !isFinished(state) && job.holds.every(({ kind }) => allowAnotherHold.includes(kind));
     const signal: MenuItem = {
       label: "Send a signal",
@@ -211,7 +212,7 @@ export function useJobActions(onDeleted: () => void) {
         label: "Delete",
         icon: "trash",
         call: remove,
-        act: confirm(remove, dropsUndos ? confirmations.removeWithUndos : confirmations.remove, onDeleted),
+        act: confirm(remove, isInWorkflow ? confirmations.removeFromWorkflow : confirmations.remove, onDeleted),
       },
     ];
   };
@@ -296,7 +297,7 @@ const confirmations = {
     text: "The job's payload, result and history will be deleted. Only a backup can undo this.",
     done: "Job deleted",
   },
-  removeWithUndos: {
+  removeFromWorkflow: {
     title: "Delete this unfinished workflow",
     action: "Delete without undoing",
     text: "Its remaining undos never run, so a payment stays in place. Only a backup can bring the job back.",

@@ -256,8 +256,8 @@ export class Archive {
   }
 
   /** Returns the cohort that a limit in bytes deletes first. */
-  oldestCohort(queue: Queue): Cohort | undefined {
-    return this.cohorts.firstOf(queue).sort((a, b) => a.newestMs - b.newestMs || a.id - b.id)[0];
+  oldestCohort(queue: Queue, fits?: (cohort: Cohort) => boolean): Cohort | undefined {
+    return this.cohorts.firstOf(queue, fits).sort((a, b) => a.newestMs - b.newestMs || a.id - b.id)[0];
   }
 
   /** Returns undefined if the segment was dropped or has no records yet. */

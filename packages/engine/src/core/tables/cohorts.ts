@@ -180,9 +180,9 @@ export class Cohorts extends Pages {
     return queue.cohorts.flat().map((row) => this.at(row));
   }
 
-  /** Returns the first cohort of each state that has any. */
-  firstOf(queue: Owner): Cohort[] {
-    return queue.cohorts.filter((rows) => rows.length > 0).map(([row]) => this.at(row));
+  /** Returns the first cohort that fits, for each state that has one. */
+  firstOf(queue: Owner, fits: (cohort: Cohort) => boolean = () => true): Cohort[] {
+    return queue.cohorts.flatMap((rows) => rows.find((row) => fits(this.at(row))) ?? []).map((row) => this.at(row));
   }
 
   lastOf(queue: Owner, state: number): Cohort | undefined {

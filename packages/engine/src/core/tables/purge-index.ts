@@ -8,7 +8,7 @@ import type { Queue } from "./queues.js";
 interface Source {
   /** Returns the time after which its next cohort expires. Only a reported change of the queue can make that earlier. */
   nextExpiryMs(queue: Queue): number;
-  oldestCohort(queue: Queue): Cohort | undefined;
+  oldestCohort(queue: Queue, fits?: (cohort: Cohort) => boolean): Cohort | undefined;
 }
 
 export class PurgeIndex {
@@ -18,6 +18,8 @@ export class PurgeIndex {
   private readonly aboveLimit = new Set<Queue>();
   /** The namespaces that have finished jobs. */
   private readonly namespaces = new Map<number, { bytes: number; byAge: QueueHeap }>();
+  /** The queues that `oldestQueue` has moved back in `byAge`. They return to their places with `namespaceSizes`. */
+  private readonly movedBack: Queue[] = [];
   private readonly countedBytes = new Map<Queue, number>();
 
   constructor(private readonly source: Source) {}
@@ -38,15 +40,25 @@ export class PurgeIndex {
 
   /** Returns the size of each namespace's finished jobs, starting with the smallest. */
   namespaceSizes(): { namespace: number; bytes: number }[] {
+    for (const queue of this.movedBack.splice(0)) this.changed.add(queue);
     this.update();
     const sizes = [...this.namespaces].map(([namespace, { bytes }]) => ({ namespace, bytes }));
     return sizes.sort((a, b) => a.bytes - b.bytes || a.namespace - b.namespace);
   }
 
-  /** Returns the queue that has a namespace's oldest cohort. */
-  oldestQueue(namespace: number): Queue | undefined {
+  /** Returns the queue that has a namespace's oldest cohort, among the cohorts that fit. */
+  oldestQueue(namespace: number, fits: (cohort: Cohort) => boolean): Queue | undefined {
     this.update();
-    return this.namespaces.get(namespace)?.byAge.first;
+    const byAge = this.namespaces.get(namespace)?.byAge;
+    while (byAge?.first !== undefined) {
+      const { queue, tie } = byAge.first;
+      const cohort = this.source.oldestCohort(queue, fits);
+      if (cohort?.id === tie) return queue;
+      byAge.delete(queue);
+      if (cohort !== undefined) byAge.add(queue, cohort.newestMs, cohort.id);
+      this.movedBack.push(queue);
+    }
+    return undefined;
   }
 
   private update(): void {
@@ -82,8 +94,8 @@ class QueueHeap {
   private readonly entries: Entry[] = [];
   private readonly byQueue = new Map<Queue, Entry>();
 
-  get first(): Queue | undefined {
-    return this.entries[0]?.queue;
+  get first(): Entry | undefined {
+    return this.entries[0];
   }
 
   /** Returns the queues with an earlier time. */

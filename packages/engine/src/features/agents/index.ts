@@ -67,13 +67,14 @@ import { defineTable } from "../../core/table.js";
 import type { ArchivePlace } from "../../core/tables/archive.js";
 import { cutText, decode, encode, encodeUtf8, noBytes, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
-import { Suspicion } from "../../core/tables/job-table.js";
+import { JobState, Suspicion } from "../../core/tables/job-table.js";
 import { isReference, parseReference } from "../../core/tables/value-reference.js";
 import type { Tenant } from "../../core/tenant.js";
 import { storeValue } from "../../core/values.js";
-import { AckOutcome, complete } from "../../lifecycle/ack.js";
+import { AckOutcome } from "../../lifecycle/ack.js";
 import { payersOf, totalsOf } from "../../lifecycle/ancestors.js";
 import { capacityRefusal, insert } from "../../lifecycle/enqueue.js";
+import { endJob } from "../../lifecycle/finish.js";
 import { archivedJob } from "../../lifecycle/finished-jobs.js";
 import { addHold, announceHold, holdJob, holdsIn, type NewHold } from "../../lifecycle/holds.js";
 import { addWithLineage } from "../../lifecycle/inheritance.js";
@@ -254,7 +255,7 @@ function endIteration(s: State, row: number, ack: Acknowledgement, change: Docum
   });
   const response = { holdReason: reason ?? noBytes, iteration: facts.iteration };
   if (!continues) {
-    complete(s, row, change);
+    endJob(s, row, { state: JobState.completed, change });
     return { outcome: AckOutcome.acked, ...response };
   }
   change.resultObject = false;

@@ -12,7 +12,8 @@ import { decode, encodeUtf8 } from "../../core/tables/bytes.js";
 import { noNamespace } from "../../core/tables/entities.js";
 import { readTags, tagKeyHash } from "../../core/tags.js";
 import { defaultNamespace, isOther } from "../../core/tenant.js";
-import { hasAncestors, isPartOfUndo, lineageOf, type Payer, payersOf } from "../../lifecycle/ancestors.js";
+import { hasAncestors, lineageOf, type Payer, payersOf } from "../../lifecycle/ancestors.js";
+import { partOfUndo } from "../../lifecycle/workflow-jobs.js";
 import { averageCost, dayMs } from "./usage.js";
 
 export const budgetScopes = ["queue", "tag", "global"];
@@ -207,7 +208,7 @@ export function exceededPerJobBudgets(s: State, row: number, addedNanos: number)
 
 /** Returns the strictest `OnExceed` among the budgets of `exceededPerJobBudgets`, or 0. */
 export function perJobVerdict(s: State, row: number, addedNanos = 0): number {
-  if (isPartOfUndo(s, row)) return 0;
+  if (s.jobs.hasFlag(row, partOfUndo)) return 0;
   return Math.max(0, ...Array.from(exceededPerJobBudgets(s, row, addedNanos).keys(), ({ onExceed }) => onExceed));
 }
 

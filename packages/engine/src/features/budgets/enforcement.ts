@@ -11,11 +11,12 @@ import { type ExplainSubject, type Reason, ReasonCode } from "../../core/reasons
 import type { State } from "../../core/state.js";
 import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
-import { nextJobIn, type Queue } from "../../core/tables/queues.js";
-import { ancestorsToChange, isPartOfUndo, totalsTable } from "../../lifecycle/ancestors.js";
+import type { Queue } from "../../core/tables/queues.js";
+import { ancestorsToChange, totalsTable } from "../../lifecycle/ancestors.js";
 import { requestCancellation } from "../../lifecycle/cancellation.js";
 import { holdJob, type NewHold } from "../../lifecycle/holds.js";
 import { revokeLease } from "../../lifecycle/stopping.js";
+import { hasPendingUndo, partOfUndo } from "../../lifecycle/workflow-jobs.js";
 import {
   type BudgetKey,
   type BudgetRow,
@@ -46,12 +47,14 @@ import {
 } from "./reservations.js";
 import { addToLedger, readUsage, type Usage } from "./usage.js";
 
-/** Reports whether a budget with `reject` keeps workers from fetching the next job of the queue with this full name. */
+/**
+ * Reports whether a budget with `reject` has closed the queue with this full name. An undo must get out, so a queue that
+ * has one stays open, and its other jobs are held as if the budget said `hold`.
+ */
 export function rejectsQueue(s: State, name: string, nowMs: number): boolean {
   if (budgetTable.count(s) === 0 || queueVerdict(s, name, nowMs) !== OnExceed.reject) return false;
   const queue = s.queues.byName.get(name);
-  const next = queue !== undefined && queue.grantable(nowMs) > 0 ? nextJobIn(queue, nowMs) : -1;
-  return next === -1 || !isPartOfUndo(s, next);
+  return queue === undefined || !hasPendingUndo(s, queue);
 }
 
 /** Returns an error if budgets reject all queues of a fetch. Otherwise the fetch only skips the rejected ones. */
@@ -62,7 +65,7 @@ export function fetchOverBudget(s: State, names: readonly string[], nowMs: numbe
 
 /** Returns the hold that a fetch gives a job instead of leasing it, if there is one. */
 function holdAtLease(s: State, row: number, verdict: number, nowMs: number): NewHold | undefined {
-  if (s.jobs.hasFlag(row, overridesBudget | reservesFirst) || isPartOfUndo(s, row)) return undefined;
+  if (s.jobs.hasFlag(row, overridesBudget | reservesFirst | partOfUndo)) return undefined;
   const reason = budgetTable.count(s) === 0 ? undefined : spentBudgetReason(s, row, verdict, nowMs);
   if (reason !== undefined) return { kind: HoldKind.BUDGET, reason };
   if (!isAncestorOverLimit(s, row)) return undefined;
@@ -187,7 +190,7 @@ export function reserve(s: State, row: number, step: string, nanos: number): Den
   const { approvedStep, approvedNanos, exceededLimits } = readFacts(s, row);
   const isApproved = nanos <= approvedNanos && textOf(approvedStep) === step;
   const overruled = new Set(isApproved ? textOf(exceededLimits).split("\n") : []);
-  const all = isPartOfUndo(s, row) ? [] : spendingLimits(s, row);
+  const all = s.jobs.hasFlag(row, partOfUndo) ? [] : spendingLimits(s, row);
   const limits = isApproved
     ? all.filter((one) => one.onExceed === OnExceed.reject || !overruled.has(limitKey(one)))
     : all;

@@ -38,6 +38,7 @@ import { mayAskToCancel } from "../../lifecycle/cancellation.js";
 import { holdsOf, rulesOf } from "../../lifecycle/holds.js";
 import { findTargetJob } from "../../lifecycle/job-commands.js";
 import { rememberedAnswer } from "../../lifecycle/request-ids.js";
+import { needsForce } from "../../lifecycle/workflow-jobs.js";
 
 /** States of a task. */
 export const BulkState = { running: 1, completed: 2, cancelled: 3 } as const;
@@ -186,12 +187,12 @@ export const bulk = defineFeature({
       if (action === "hold") return !rules.some(({ needsDecision }) => needsDecision);
       return !rules[0].needsIdFor?.includes(action === "approve" ? "approved" : "rejected");
     },
-    /** Reports whether a workflow's undos or its point of no return make a bulk action fail without `force`. */
+    /** Reports whether a bulk action on an unfinished job fails without `force`. */
     needsForce(s, _tenant, seq: number, action: "cancel" | "delete"): boolean {
       const row = liveJobRow(s, seq);
       if (row === -1) return false;
-      const { undoCount, undoneCount, pointOfNoReturnStart, pointOfNoReturnEnd } = readDocument(s, row);
-      return action === "delete" ? undoneCount < undoCount : pointOfNoReturnEnd > pointOfNoReturnStart;
+      const { pointOfNoReturnStart, pointOfNoReturnEnd } = readDocument(s, row);
+      return action === "delete" ? needsForce(s, row) : pointOfNoReturnEnd > pointOfNoReturnStart;
     },
     /** Returns an encoded `BulkBlock`, which is empty if the block does not exist. */
     bulkBlock: (s, _tenant, serial: number, number: number): Uint8Array =>

@@ -89,8 +89,8 @@ export const errorGroups = defineFeature({
     },
   },
   hooks: {
-    attemptFailed(s, job, { name, namespace }, error, isDead, kind) {
-      const text = textOf(error.subarray(0, 4 * sampleCharsMax));
+    attemptFailed(s, job, { name, namespace }, error, kind) {
+      const text = startOf(error);
       const words = errorWords(text);
       const sample = text.slice(0, sampleCharsMax);
       const id = errorCause(name, kind, words);
@@ -103,14 +103,21 @@ export const errorGroups = defineFeature({
         group.firstMs = s.logTimeMs;
       } else if (sampleOf(group) !== sample) group.save({ ...group.load(), sample });
       group.failures++;
-      if (isDead) group.dead++;
       group.lastMs = s.logTimeMs;
       group.lastSeq = job.seq;
       group.lastCreatedMs = job.createdMs;
       trends(s).add(group.serial, s.logTimeMs);
     },
+    jobDied(s, { name, namespace }, error, kind) {
+      const group = groups.find(s, namespace, errorCause(name, kind, errorWords(startOf(error))));
+      if (group !== undefined && queueOf(group) === name) group.dead++;
+    },
   },
 });
+
+function startOf(error: Uint8Array): string {
+  return textOf(error.subarray(0, 4 * sampleCharsMax));
+}
 
 function queueOf(group: AnyRow): string {
   const { buf, queueStart, queueEnd } = group.read(reader);

@@ -22,9 +22,10 @@ import { decode, encodeUtf8, replaceField, textOf } from "../../core/tables/byte
 import { EventType } from "../../core/tables/event-types.js";
 import { hashNumber } from "../../core/tables/hash-index.js";
 import { tenantOf } from "../../core/tenant.js";
-import { cancellingFlag, requestCancellation } from "../../lifecycle/cancellation.js";
+import { requestCancellation } from "../../lifecycle/cancellation.js";
 import { EnqueueOutcome, type Inserted, insertUnattended, jobMemoryRefusal } from "../../lifecycle/enqueue.js";
 import { isHeldForReview } from "../../lifecycle/holds.js";
+import { isWorkflow } from "../../lifecycle/suspension.js";
 import { scopeRefusal } from "./scope.js";
 
 /**
@@ -188,10 +189,9 @@ function runBuffered(s: State, schedule: ScheduleRow, content: ScheduleContent):
 function mustWait(s: State, schedule: ScheduleRow, content: ScheduleContent): boolean {
   const previous = runningJob(s, schedule);
   if (previous === undefined) return false;
-  if (content.overlap !== OverlapPolicy.CANCEL_PREVIOUS) return content.overlap === OverlapPolicy.BUFFER_ONE;
-  // A job keeps its unique key while it undoes its steps, so its replacement could not be added yet.
-  const { uniqueKeyStart, uniqueKeyEnd } = request.read(content.job);
-  return uniqueKeyEnd > uniqueKeyStart && s.jobs.hasFlag(previous, cancellingFlag);
+  // A workflow does not end just because it was asked to. It may be rolling back, or have passed a point of no return.
+  if (content.overlap === OverlapPolicy.CANCEL_PREVIOUS) return isWorkflow(s, previous);
+  return content.overlap === OverlapPolicy.BUFFER_ONE;
 }
 
 function unbuffer(s: State, schedule: ScheduleRow): void {

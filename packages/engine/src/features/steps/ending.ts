@@ -12,17 +12,17 @@ import { AckRequestReader, AckRequestTag, encodeUndoing } from "@corvo/gen/corvo
 import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandFlags, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
-import { changeDocument, DocumentEdit, readFacts, updateFacts } from "../../core/document.js";
-import type { CancelRequest, End } from "../../core/hooks.js";
+import { changeDocument, DocumentEdit, readFacts, shortenFailure, updateFacts } from "../../core/document.js";
+import { always, type CancelRequest, type End } from "../../core/hooks.js";
 import { assign, enter, leave } from "../../core/lists.js";
 import type { State } from "../../core/state.js";
 import { encode, encodeUtf8, noBytes, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
-import { type FinishedState, JobState } from "../../core/tables/job-table.js";
+import { type FinishedState, JobState, Suspicion } from "../../core/tables/job-table.js";
 import { resumesAttempt } from "../../core/tables/queues.js";
 import { documentEdit } from "../../lifecycle/ack.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
-import { lastError } from "../../lifecycle/explain.js";
+import { lastError, lastFailure } from "../../lifecycle/explain.js";
 import { recordFailure } from "../../lifecycle/fail.js";
 import { finish } from "../../lifecycle/finish.js";
 import { holdJob, holdsOf, removeHold } from "../../lifecycle/holds.js";
@@ -50,27 +50,32 @@ import {
 } from "./tables.js";
 import { currentUndo, describeUndo, setUndoState } from "./undos.js";
 
-/** Decides what becomes of a workflow that its handler or a reviewer has ended, and returns its new state. */
-export function deferEnd(s: State, row: number, end: End): number | undefined {
+/** Decides what becomes of a workflow that its handler or a reviewer has ended. */
+export function deferEnd(s: State, row: number, { state, change, failedSteps = [] }: End): true | undefined {
   const run = findRun(s, row);
   if (run === undefined || !isWorkflow(s, row)) return undefined;
-  const { state, reason = 0, failedSteps = [], change } = end;
+  const { reason } = change;
   const isEnding = endingOf(run) !== 0;
-  if (change !== undefined && !isEnding && run.journal.children === 0) return undefined;
-  if (change !== undefined) keepAck(run, change, isEnding);
+  if (state === JobState.completed && !isEnding && run.journal.children === 0) return undefined;
+  if (state === JobState.completed) keepAck(run, change, isEnding);
+  if (change.failure) shortenFailure(s, row, change);
+  s.jobs.touch(row);
+  changeDocument(s, row, change);
   if (s.jobs.state(row) === JobState.active) moveTo(run, JobState.waiting);
-  if (isEnding) return advance(run);
-  updateWorkflow(run, { reason, failedSteps: [...failedSteps] });
-  if (state === JobState.dead && (reason === 0 || (reason === FailureReason.EXHAUSTED && hasUndos(run))))
-    return park(run);
-  if (state !== JobState.completed && hasUndos(run) && pinOf(run) !== "") return parkForPin(run);
-  beginEnding(run, state, false);
-  return advance(run);
+  if (!isEnding) updateWorkflow(run, { reason, failedSteps: [...failedSteps] });
+  const isUndecided = reason === 0 || (reason === FailureReason.EXHAUSTED && hasUndos(run));
+  if (isEnding) advance(run);
+  else if (state === JobState.dead && isUndecided) park(run);
+  else if (state !== JobState.completed && hasUndos(run) && pinOf(run) !== "") parkForPin(run);
+  else {
+    beginEnding(run, state, false);
+    advance(run);
+  }
+  return true;
 }
 
 /** Stores what an ack has reported. Its result counts only if the job is still going to complete. */
 function keepAck(run: Run, change: DocumentEdit, isCancelled: boolean): void {
-  const { s, row } = run;
   const ack = change.ack!;
   const w = new Writer(256);
   putRange(w, AckRequestTag.resultJson, ack.buf, ack.resultJsonStart, ack.resultJsonEnd);
@@ -80,8 +85,6 @@ function keepAck(run: Run, change: DocumentEdit, isCancelled: boolean): void {
   if (isCancelled) Object.assign(change, { resultEnd: 0, resultObject: false });
   else updateWorkflow(run, { ack: w.view() });
   change.artifacts = undefined;
-  s.jobs.touch(row);
-  changeDocument(s, row, change);
 }
 
 /** Accepts or rejects the cancellation of a workflow. With `force`, the caller finishes the job at once. */
@@ -118,7 +121,7 @@ export function deferCancellation(s: State, row: number, request: CancelRequest)
 function beginEnding(run: Run, ending: FinishedState, undoAnyway: boolean): void {
   const { s, row } = run;
   // A job that a failed undo has parked stays parked.
-  if (endingOf(run) === 0) s.jobs.clearFlag(row, parkedFlag);
+  if (endingOf(run) === 0) endParking(run);
   updateFacts(s, row, { ending });
   if (undoAnyway) updateWorkflow(run, { ignoresPins: true });
   if (ending !== JobState.completed) s.jobs.setFlag(row, cancellingFlag);
@@ -150,11 +153,11 @@ export function advanceSoon({ s, journal: { namespace, seq } }: Run): void {
   defer(s, { namespace, run: advanceNow });
 }
 
-/** Takes a job that has begun to end as far as it can go now, and returns its state. It is safe to call this at any time. */
-function advance(run: Run): number {
+/** Takes a job that has begun to end as far as it can go now. It is safe to call this at any time. */
+function advance(run: Run): void {
   const { s, row, journal } = run;
   const ending = endingOf(run) as FinishedState | 0;
-  if (ending === 0 || s.jobs.state(row) === JobState.active) return s.jobs.state(row);
+  if (ending === 0 || s.jobs.state(row) === JobState.active) return;
   const isAlone = journal.children === 0 && !awaitsLease(run);
   const undo = isAlone && ending !== JobState.completed ? currentUndo(run) : undefined;
   if (isAlone && undo === undefined) return conclude(run, ending);
@@ -164,7 +167,6 @@ function advance(run: Run): number {
     return parkForPin(run);
   }
   if (rest(run) === JobState.rollingBack && undo !== undefined) startUndo(run, undo);
-  return s.jobs.state(row);
 }
 
 /** Reports whether a worker may still be running a job, or one of its children or undo jobs that has finished. */
@@ -206,6 +208,7 @@ function moveTo({ s, row }: Run, state: number): void {
   const queue = leave(s, row);
   if (s.jobs.state(row) === JobState.active) countRun(s, row, queue);
   assign(s, row, 0);
+  s.jobs.setSuspicion(row, Suspicion.none);
   s.jobs.setDueMs(row, 0);
   s.jobs.clearFlag(row, resumesAttempt);
   enter(s, row, queue, state);
@@ -245,16 +248,16 @@ function failUndo(run: Run, undo: Undo, how: string): void {
   parkWithError(run, error, FailureKind.ROLLBACK_BLOCKED);
 }
 
-function conclude(run: Run, state: FinishedState): number {
+function conclude(run: Run, state: FinishedState): void {
   const { s, row, journal } = run;
   const { reason, ack, holds: resting } = journal.load();
   const holds = [...holdsOf(s, row), ...resting];
   const hasHold = (kind: HoldKind): boolean => holds.some((hold: Hold) => hold.kind === kind);
-  const mayBeHeld = state === JobState.dead && !hasHold(HoldKind.REJECTED);
-  const hold = mayBeHeld ? s.hooks.holdFailedJob.first(s.jobs.flags(row), s, row) : undefined;
+  const hasFailed = state === JobState.dead && !hasHold(HoldKind.REJECTED);
+  const hold = hasFailed ? s.hooks.holdFailedJob.first(s.jobs.flags(row), s, row) : undefined;
   if (hold !== undefined) {
     if (!holdsOf(s, row).some(({ kind }) => kind === hold.kind)) holdJob(s, row, hold);
-    return JobState.held;
+    return;
   }
   updateWorkflow(run, { ack: noBytes });
   returnHolds(run);
@@ -263,26 +266,32 @@ function conclude(run: Run, state: FinishedState): number {
     ? documentEdit(new AckRequestReader().read(ack), commandFlags.absentResult)
     : new DocumentEdit();
   if (state === JobState.dead) Object.assign(change, { reason, error: encodeUtf8(lastError(s, row)) });
-  const [seq, createdMs, { releaseReason, resultError }] = [journal.seq, s.jobs.createdMs(row), readFacts(s, row)];
-  const event = isCompleted ? EventType.completed : state === JobState.dead ? EventType.dead : EventType.cancelled;
-  s.events.add(event, seq, createdMs, finish(s, row, state, change), s.logTimeMs);
+  const failure = hasFailed ? lastFailure(s, row) : undefined;
+  if (failure !== undefined) s.hooks.jobDied.each(always, s, s.queueOfJob(row), failure.error, failure.kind);
+  const { releaseReason } = readFacts(s, row);
+  finish(s, row, state, change);
   if (state === JobState.cancelled) s.events.setReason(releaseReason);
-  if (resultError.length > 0) s.setEventData({ result_error: textOf(resultError) });
-  return state;
 }
 
 /** Parks a job whose latest failure says why. */
-function park(run: Run): number {
+function park(run: Run): void {
   const { s, row } = run;
   if (isSuspended(run)) endSuspension(s, row);
   s.jobs.setFlag(row, parkedFlag);
-  const state = rest(run);
+  rest(run);
   s.emitJobEvent(EventType.parked, row);
   s.events.setReason(encodeUtf8(lastError(s, row)));
-  return state;
 }
 
-export function parkWithError(run: Run, error: string, kind: FailureKind): number {
+/** Lets a job go on. If its latest failure only says that its rollback is blocked, the one before is the latest again. */
+export function endParking({ s, row }: Run): void {
+  const dropsFailure = s.jobs.hasFlag(row, parkedFlag) && lastFailure(s, row)?.kind === FailureKind.ROLLBACK_BLOCKED;
+  s.jobs.touch(row);
+  s.jobs.clearFlag(row, parkedFlag);
+  changeDocument(s, row, Object.assign(new DocumentEdit(), { dropsFailure }));
+}
+
+export function parkWithError(run: Run, error: string, kind: FailureKind): void {
   const { s, row } = run;
   const { jobs } = s;
   const worker = s.workers.byNumber[jobs.worker(row)];
@@ -300,11 +309,11 @@ export function parkWithError(run: Run, error: string, kind: FailureKind): numbe
   jobs.touch(row);
   jobs.setFailedMs(row, s.logTimeMs);
   changeDocument(s, row, change);
-  recordFailure(s, { seq: jobs.seq(row), createdMs: jobs.createdMs(row) }, s.queueOfJob(row), change, false);
-  return park(run);
+  recordFailure(s, row, change);
+  park(run);
 }
 
-function parkForPin(run: Run): number {
+function parkForPin(run: Run): void {
   const error = `The job has given up, but was not rolled back, because the irreversible step ${quoted(pinOf(run))} has started. Retry the job, or cancel it with --undo-anyway or --force.`;
-  return parkWithError(run, error, FailureKind.ROLLBACK_BLOCKED);
+  parkWithError(run, error, FailureKind.ROLLBACK_BLOCKED);
 }

@@ -51,6 +51,6 @@ export function listKeptChildren(s: State, needed: NeededRecord[]): void {
   for (const kept of keptChildTable.rows(s)) {
     const { ownerSeq, seq, queueSerial, segment, offset, state } = kept;
     if (isInParkedWorkflow(s, liveJobRow(s, ownerSeq)) && isCurrent(s, kept))
-      needed.push({ seq, queue: s.queueBySerial(queueSerial), segment, offset, state });
+      needed.push({ seq, queue: s.queueBySerial(queueSerial), segment, offset, state, ownerSeq });
   }
 }

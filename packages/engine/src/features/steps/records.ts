@@ -20,8 +20,8 @@ import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
 import { limits } from "@corvo/protocol";
 import { decode, fieldEnd, textOf, varintAt } from "../../core/tables/bytes.js";
 import { isReference, parseReference } from "../../core/tables/value-reference.js";
-import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { interruptWorker } from "../../lifecycle/leases.js";
+import { markStartedWorkflow } from "../../lifecycle/workflow-jobs.js";
 import { changedSteps, keyOf, openSteps, type Run, type Step, stepTable, workOfRow } from "./tables.js";
 
 /** Some fields of a stored step. In a change, a field that is undefined is removed. */

@@ -13,12 +13,11 @@ import type { State } from "../../core/state.js";
 import { encodeUtf8, noBytes, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { JobState, Suspicion } from "../../core/tables/job-table.js";
-import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { isFinished } from "../../lifecycle/finished-jobs.js";
 import { restoreHolds } from "../../lifecycle/holds.js";
-import { parkedFlag } from "../../lifecycle/suspension.js";
+import { markStartedWorkflow, partOfUndo } from "../../lifecycle/workflow-jobs.js";
 import { addContinuation, attachChild, awaitChild } from "./continuation.js";
-import { advanceSoon, rest, stopEnding } from "./ending.js";
+import { advanceSoon, endParking, rest, stopEnding } from "./ending.js";
 import { forgetKeptChildren } from "./kept-children.js";
 import { retryAsNew } from "./new-job.js";
 import { finishStep } from "./outcomes.js";
@@ -80,8 +79,8 @@ export function obstacleOfChild(run: Run): string | undefined {
 
 /** Tells the reader of an error that is about to park a job if a retry cannot help. */
 export function warnOfFinalFailure(s: State, row: number, error: Uint8Array, end: End): Uint8Array | undefined {
-  const run = findRun(s, row)!;
-  if (end.reason !== FailureReason.EXHAUSTED || !hasUndos(run) || endingOf(run) !== 0) return undefined;
+  const run = findRun(s, row);
+  if (!run || end.change.reason !== FailureReason.EXHAUSTED || !hasUndos(run) || endingOf(run) !== 0) return undefined;
   const { facts, steps } = liveWorkflow(run);
   const obstacle = obstacleOfFailures({ facts: { ...facts, failedSteps: [...(end.failedSteps ?? [])] }, steps });
   return obstacle === undefined
@@ -162,7 +161,7 @@ export function handleRetry(s: State, row: number, options: RetryOptions): Refus
   if (refusal !== undefined || s.jobs.state(row) !== JobState.parked) return refusal;
   const run = findRun(s, row)!;
   s.emitJobEvent(EventType.retried, row);
-  s.jobs.clearFlag(row, parkedFlag);
+  endParking(run);
   if (endingOf(run) !== 0) continueRollback(run, options.skipUndo);
   else {
     makePending(s, row);
@@ -193,7 +192,7 @@ function continueRollback(run: Run, skipsUndo = false): void {
 export function reviveWorkflow(s: State, row: number, job: ArchivedJobReader): void {
   if ((job.jobFlags & usesSteps) === 0) return;
   s.jobs.setFlag(row, usesSteps);
-  if (readDocument(s, row).parentStepEnd > 0) markStartedWorkflow(s, row);
+  if (readDocument(s, row).parentStepEnd > 0) markStartedWorkflow(s, row, (job.jobFlags & partOfUndo) !== 0);
   const run = restoreJournal(s, row, job);
   if (!isFinished(job.state)) return; // See `undelete/workflows.ts`.
   const origin = findOrigin(s, row);

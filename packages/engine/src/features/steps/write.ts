@@ -14,18 +14,18 @@ import { StepAction, StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js"
 import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isRefusal, putRejectedUpdate, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { badMessage, type Command, isWorkSpent } from "../../core/command.js";
+import { DocumentEdit } from "../../core/document.js";
 import { findClaimedJob, notFound, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { resumesAttempt } from "../../core/tables/queues.js";
-import { isPartOfUndo } from "../../lifecycle/ancestors.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
-import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { Inheritance } from "../../lifecycle/inheritance.js";
 import { applyReports, staleFence } from "../../lifecycle/leases.js";
 import { findRevokedLease, revokedLeaseOf, revokeLease, stopCauseOf } from "../../lifecycle/stopping.js";
 import { parkedFlag } from "../../lifecycle/suspension.js";
+import { markStartedWorkflow, partOfUndo } from "../../lifecycle/workflow-jobs.js";
 import { type Excess, enforcePerJobLimit, holdForReservation } from "../budgets/enforcement.js";
 import { spendingLimits } from "../budgets/reservations.js";
 import { startChild } from "./children.js";
@@ -210,7 +210,7 @@ function applyStarts(run: Run, starts: Start[]) {
 /** Parks a job whose limits would otherwise never apply. Its running functions can still report their results. */
 function enforceKnownCost(run: Run, step: string): void {
   const { s, row } = run;
-  if (isPartOfUndo(s, row) || spendingLimits(s, row).length === 0) return;
+  if (s.jobs.hasFlag(row, partOfUndo) || spendingLimits(s, row).length === 0) return;
   const error = `The cost of step ${quoted(step)} is unknown, so the job's budget or cost limit cannot count it. Give your AI agent a "price" function, or have the step report its cost or reserve money. Then retry the job.`;
   revokeLease(s, row, StopCause.HELD);
   markStartedWorkflow(s, row);
@@ -221,7 +221,7 @@ function parkForMistake(run: Run, mistake: string): Reply {
   const { s, row } = run;
   const action = revokedLeaseOf(s, run.journal.seq) ? StepAction.STOP : StepAction.LEASE_LOST;
   abandonFunctions(run);
-  if (s.jobs.hasFlag(row, cancellingFlag)) deferEnd(s, row, { state: JobState.cancelled });
+  if (s.jobs.hasFlag(row, cancellingFlag)) deferEnd(s, row, { state: JobState.cancelled, change: new DocumentEdit() });
   else {
     markStartedWorkflow(s, row);
     parkWithError(run, mistake, FailureKind.STEP_MISTAKE);

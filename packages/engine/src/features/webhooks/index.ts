@@ -54,7 +54,7 @@ import {
   type Tenant,
   tenantName,
 } from "../../core/tenant.js";
-import { resultErrorOf } from "../../lifecycle/ack.js";
+import { resultErrorOf } from "../../lifecycle/finish.js";
 import { sharedSettingChanged, sharedSettingsRefusal } from "../shards/index.js";
 import {
   addDelivery,
