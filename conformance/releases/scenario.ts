@@ -197,7 +197,7 @@ async function addUndeletedJobs(api: Api, { jobs }: Scenario, backupFile: string
   writeFileSync(backupFile, await api.download("admin/backup?format=archive"));
   for (const queue of ["mistake.child", "mistake"]) await api.post(`queues/${queue}/pause`);
   const [{ child_job_id: child }] = (await api.get(`jobs/${jobs.undeleted}/steps`)).steps;
-  for (const id of [child, jobs.undeleted]) await api.call("DELETE", `jobs/${id}`);
+  for (const id of [child, jobs.undeleted]) await api.call("DELETE", `jobs/${id}?force=true`);
   const found = await api.post("admin/missing-jobs");
   const undelete = await Undelete.read(backupFile, {
     live: {
