@@ -20,6 +20,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { tagWorkMax, tagWorkOfStep } from "../src/core/limits.js";
 import { jobStateNames } from "../src/core/tables/job-table.js";
 import { type Answer, Bench, type CommandGiven } from "./kit.js";
+import { Transcript } from "./transcript.js";
 
 function command<T>(verb: Verb, encode: (w: Writer, init: T) => void, init: T): CommandGiven {
   const w = new Writer();
@@ -189,4 +190,14 @@ test("jobs are held and released in steps", () => {
   expect(statesOf(bench, ids)).toEqual(split("pending", "held"));
   bench.apply({ verb: Verb.TICK });
   expect(statesOf(bench, ids)).toEqual(split("pending", "pending"));
+});
+
+test("a job with many ancestors can reserve money for only 100 steps at once", () => {
+  const transcript = new Transcript();
+  transcript.run("enqueue queue=q\nfetch queue=q");
+  for (const parent of "ABCDEFGHIJ") transcript.run(`write ${parent} call:x:q suspend=1\nfetch queue=q`);
+  const reserve = (count: number) =>
+    transcript.run(`write K ${Array.from({ length: count }, (_, i) => `reserve:s${i}:1`).join(" ")}`);
+  expect(reserve(101)).toContain("TOO_LARGE: The job has too many budgets or ancestors");
+  expect(reserve(100)).toContain("-> run s0,s1,");
 });
