@@ -88,10 +88,6 @@ export function fetchRefusal(s: State, r: FetchFields): Refusal | undefined {
   if (r.queuesCount > limits.fetchQueuesMax) {
     return listTooLong("queues", r.queuesCount, limits.fetchQueuesMax);
   }
-  if (r.hasStopGraceMs && r.workerIdEnd === r.workerIdStart) {
-    const message = 'The grace period belongs to a worker, so a fetch with "stop_grace_ms" must also have "worker_id".';
-    return refuse("REQUIRED", message, { field: "worker_id" });
-  }
   return s.hooks.admitFetch.first(always, s, r);
 }
 

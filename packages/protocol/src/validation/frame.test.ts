@@ -1,5 +1,9 @@
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { EnqueueBatchRequestSchema, LifecycleStreamRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import {
+  EnqueueBatchRequestSchema,
+  FetchRequestSchema,
+  LifecycleStreamRequestSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { checkProperty } from "../../test/property.js";
@@ -8,7 +12,7 @@ import { isRefusal } from "../refusal.js";
 import { validateEnqueue, validateEnqueueBatch } from "./enqueue.js";
 import { FrameCheck } from "./frame.js";
 import { defaultOptions } from "./validate-request.js";
-import { validateAckBatch } from "./worker-requests.js";
+import { validateAckBatch, validateFetch, validateFetchBatch } from "./worker-requests.js";
 
 type Frame = MessageInitShape<typeof LifecycleStreamRequestSchema>;
 const encode = (frame: Frame) => toBinary(LifecycleStreamRequestSchema, create(LifecycleStreamRequestSchema, frame));
@@ -46,6 +50,18 @@ describe("frames", () => {
     expect(say({})).toMatchObject({ same: true, ...good });
     // no job is fetched, so it is not used
     expect(say({ workerId: "w".repeat(300) })).toMatchObject({ same: true, ...good });
+  });
+
+  test("a grace period needs a worker, in each kind of fetch", () => {
+    const fetch = { queues: ["q"], stopGraceMs: 1000 };
+    const refusal = { reason: "REQUIRED", field: "worker_id" };
+    const bytes = toBinary(FetchRequestSchema, create(FetchRequestSchema, fetch));
+    expect(validateFetch(bytes, defaultOptions)).toMatchObject(refusal);
+    expect(validateFetchBatch(bytes, defaultOptions)).toMatchObject(refusal);
+    expect(say({ ...fetch, fetchCount: 1 })).toMatchObject({
+      fetch: true,
+      error: expect.stringContaining("worker_id"),
+    });
   });
 
   test("nothing of a frame is left after `forget`", () => {

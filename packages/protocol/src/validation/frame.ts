@@ -25,7 +25,7 @@ import { normalizeRelations } from "./relations.js";
 import { unknownFieldRefusal, unknownFieldViolation } from "./unknown-fields.js";
 import { defaultOptions, malformed, rewrite, type ValidationOptions } from "./validate-request.js";
 import { aboutField, notCanonical, refusalOf, tooLarge, type Violation, violation, within } from "./violation.js";
-import { ackItemViolation, defaultsViolation, fetchDefaultsViolation } from "./worker-requests.js";
+import { ackItemViolation, defaultsViolation, fetchDefaultsViolation, graceViolation } from "./worker-requests.js";
 
 const nothing = new Uint8Array(0);
 /** An idle stream keeps its reader's arrays only up to this length. */
@@ -259,6 +259,7 @@ function fetchViolation(r: LifecycleStreamRequestReader, options: ValidationOpti
     textViolation(buf, r.workerIdStart, r.workerIdEnd, "worker_id", workerId, options) ??
     textViolation(buf, r.hostnameStart, r.hostnameEnd, "hostname", hostname, options) ??
     numberViolation(r.leaseDuration, "lease_duration", leaseDuration) ??
+    graceViolation(r) ??
     numberViolation(r.stopGraceMs, "stop_grace_ms", stopGraceMs) ??
     numberViolation(r.fetchCount, "fetch_count", fetchCountRules) ??
     listViolation(r.jobDefaultsCount, 0, "job_defaults", FetchRequestRules.jobDefaults) ??

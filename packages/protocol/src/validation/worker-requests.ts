@@ -27,9 +27,14 @@ const artifact = new readers.JobArtifactReader();
 const defaults = new readers.JobDefaultsReader();
 const child = new readers.EnqueueRequestReader();
 
-function sourceViolation(r: readers.FetchRequestReader | readers.FetchBatchRequestReader): Violation | undefined {
-  // A fetch that finds no job never reaches the engine, which stores the grace period with the worker.
-  if (r.hasStopGraceMs && r.workerIdEnd === r.workerIdStart) return missing("worker_id");
+type AnyFetch = readers.FetchRequestReader | readers.FetchBatchRequestReader;
+
+/** The grace period is stored with the worker, so it needs one. */
+export function graceViolation(r: AnyFetch | readers.LifecycleStreamRequestReader): Violation | undefined {
+  return r.hasStopGraceMs && r.workerIdEnd === r.workerIdStart ? missing("worker_id") : undefined;
+}
+
+function sourceViolation(r: AnyFetch): Violation | undefined {
   if (r.patternEnd > r.patternStart) return r.queuesCount > 0 ? conflict("pattern", "queues") : undefined;
   return r.queuesCount === 0 ? missing("queues") : undefined;
 }
@@ -59,7 +64,10 @@ export const validateFetch = hotValidator(
   new readers.FetchRequestReader(),
   schemas.FetchRequestSchema,
   (r, options) =>
-    sourceViolation(r) ?? checks.checkFetchRequest(r, checker, options) ?? fetchDefaultsViolation(r, options),
+    graceViolation(r) ??
+    sourceViolation(r) ??
+    checks.checkFetchRequest(r, checker, options) ??
+    fetchDefaultsViolation(r, options),
 );
 
 /** Over REST, a `count` above the limit is lowered to the limit. */
@@ -69,7 +77,8 @@ export const validateFetchBatch = hotValidator(
   (r, options) =>
     options.rest && r.count > limits.restItemsMax
       ? notCanonical
-      : (sourceViolation(r) ??
+      : (graceViolation(r) ??
+        sourceViolation(r) ??
         checks.checkFetchBatchRequest(r, checker, options) ??
         fetchDefaultsViolation(r, options)),
   (message, { rest }) => {
