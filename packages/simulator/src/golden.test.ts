@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fromBinary } from "@bufbuild/protobuf";
 import { LogEntrySchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
-import { engineLevel } from "@corvo/protocol";
-import { expect, test } from "vitest";
-import { type GoldenLog, recordGolden, replayGolden } from "./golden.js";
+import { engineLevel, Verb } from "@corvo/protocol";
+import { beforeAll, expect, test } from "vitest";
+import { type GoldenLog, recordGolden, recordGoldenWorkflows, replayGolden } from "./golden.js";
 import { modelledVerbs } from "./model/model.js";
 import { randomProgram } from "./program.js";
 import { randomFamilyProgram } from "./program-families.js";
@@ -25,15 +25,18 @@ const flowSeed = 1;
 /** This program also writes output. */
 const familySeed = 2_035;
 
+beforeAll(async () => {
+  if (process.env.RECORD_GOLDEN !== "1") return;
+  const logs = Array.from({ length: programs }, (_, i) =>
+    recordGolden(firstSeed + i, randomProgram(firstSeed + i, steps)),
+  );
+  logs.push(recordGolden(flowSeed, randomFlowProgram(flowSeed, steps)));
+  logs.push(recordGolden(familySeed, randomFamilyProgram(familySeed, steps)));
+  logs.push(await recordGoldenWorkflows());
+  writeFileSync(new URL(current, folder), `${JSON.stringify(logs)}\n`);
+}, 300_000);
+
 function golden(): GoldenLog[] {
-  if (process.env.RECORD_GOLDEN === "1") {
-    const logs = Array.from({ length: programs }, (_, i) =>
-      recordGolden(firstSeed + i, randomProgram(firstSeed + i, steps)),
-    );
-    logs.push(recordGolden(flowSeed, randomFlowProgram(flowSeed, steps)));
-    logs.push(recordGolden(familySeed, randomFamilyProgram(familySeed, steps)));
-    writeFileSync(new URL(current, folder), `${JSON.stringify(logs)}\n`);
-  }
   return readdirSync(folder).flatMap((name) => JSON.parse(readFileSync(new URL(name, folder), "utf8")) as GoldenLog[]);
 }
 
@@ -48,6 +51,7 @@ test("golden logs hold every verb that random programs have", () => {
   );
   // Only a real server's leader looks for missing dependencies.
   expect(modelledVerbs.filter((verb) => !seen.has(logVerbOf(verb)))).toEqual(["failDependents"]);
+  expect(seen).toContain(Verb.WRITE_STEPS);
 });
 
 function verbsIn(entry: Uint8Array): number[] {

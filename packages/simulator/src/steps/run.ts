@@ -63,6 +63,10 @@ export class EngineRun implements Scene {
     same("the state after a replay of the log", this.#subject.replay().digest(), this.#subject.digest());
   }
 
+  get log(): Subject["log"] {
+    return this.#subject.log;
+  }
+
   readonly call = (command: Command): Promise<Outcome | undefined> =>
     new Promise((respond) => {
       const { world } = this;
