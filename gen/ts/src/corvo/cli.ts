@@ -400,7 +400,7 @@ export const methods = {
   ]},
   deleteJob: {"routes":[{"verb":"DELETE","path":"/api/v1/jobs/{job_id}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
-    {"name":"force","kind":"bool","help":["Deletes an unfinished workflow although it has undos, which then never run."]},
+    {"name":"force","kind":"bool","help":["Deletes the job although it is an unfinished workflow, or a child job or undo job of one.","Its undos never run."]},
     {"name":"if_state","kind":"text","repeated":true,"words":["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"],"help":["Deletes the job only if it is in one of these states, and fails with WRONG_STATE otherwise."]},
   ]},
   searchJobs: {"routes":[{"verb":"POST","path":"/api/v1/jobs/search","hasBody":true}],"isRead":true,"rowsField":"jobs","paging":{"cursorField":"cursor","nextField":"cursor","pageDefault":50,"pageMax":1000},"fields":[
@@ -527,7 +527,7 @@ export const methods = {
     {"name":"unchanged","kind":"bool","help":["Skips jobs that have changed state, started or finished since the preview, so that no job runs twice by accident.","They are counted as wrong_state.","This option requires {token}."]},
     {"name":"spread_ms","kind":"milliseconds","min":0,"max":86400000,"help":["Spreads the action evenly over this long, as a background task.","Use it to avoid a burst of retries.","By default the action runs as fast as possible."]},
     {"name":"note","kind":"text","help":["An explanation of why you are taking the action.","Its first 256 bytes appear as the reason in each job's event."]},
-    {"name":"force","kind":"bool","help":["Leaves the work of workflows in place, without running their undos.","cancel then stops them and their children at once, even after a point of no return.","delete then also deletes unfinished workflows that have undos."]},
+    {"name":"force","kind":"bool","help":["Leaves the work of workflows in place, without running their undos.","cancel then stops them and their children at once, even after a point of no return.","delete then also deletes the jobs of unfinished workflows."]},
   ]},
   previewBulk: {"routes":[{"verb":"POST","path":"/api/v1/jobs/bulk/preview","hasBody":true}],"isRead":true,"rowsField":"groups","fields":[
     {"name":"action","kind":"text","required":true,"help":["The action to preview, such as retry or delete.","It determines which of the matching jobs are eligible."]},

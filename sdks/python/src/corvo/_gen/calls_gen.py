@@ -1694,8 +1694,8 @@ class ClientBase(Calls):
 
     async def destroy_queue(self, queue: str, *, request_id: str | None = None) -> None:
         """Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the
-        queue does not exist. It is rejected while the queue has an unfinished job with undos, so cancel or
-        delete such jobs first.
+        queue does not exist. It is rejected while the queue has jobs of unfinished workflows, so cancel or
+        delete those first.
 
         Args:
             queue: The name of the queue.
@@ -2164,7 +2164,8 @@ class ClientBase(Calls):
 
         Args:
             job_id: The ID of the job.
-            force: Deletes an unfinished workflow although it has undos, which then never run.
+            force: Deletes the job although it is an unfinished workflow, or a child job or undo job of one.
+                Its undos never run.
             if_state: Deletes the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. The list can have at most 16 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -3472,8 +3473,8 @@ class SyncClientBase(SyncCalls):
 
     def destroy_queue(self, queue: str, *, request_id: str | None = None) -> None:
         """Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the
-        queue does not exist. It is rejected while the queue has an unfinished job with undos, so cancel or
-        delete such jobs first.
+        queue does not exist. It is rejected while the queue has jobs of unfinished workflows, so cancel or
+        delete those first.
 
         Args:
             queue: The name of the queue.
@@ -3821,7 +3822,8 @@ class SyncClientBase(SyncCalls):
 
         Args:
             job_id: The ID of the job.
-            force: Deletes an unfinished workflow although it has undos, which then never run.
+            force: Deletes the job although it is an unfinished workflow, or a child job or undo job of one.
+                Its undos never run.
             if_state: Deletes the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. The list can have at most 16 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
