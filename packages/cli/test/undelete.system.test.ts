@@ -119,6 +119,7 @@ test("a tenant's deleted queue comes back with its dead jobs and its steps, and 
   const rest = live.rest.with({ "x-corvo-namespace": "acme" });
   const { dead, waiting } = await addOrders(rest);
   const before = [await rest.job(dead), await rest.job(waiting)];
+  await rest.delete(`jobs/${waiting}?force=true`);
   expect((await rest.delete("queues/orders")).status).toBe(200);
 
   expect(await undelete(live, `${url} --queue orders --since 1h --yes`)).toMatchObject({
@@ -151,7 +152,7 @@ test("a backup file brings unfinished jobs back held, and only to its own cluste
   const { dead, waiting } = await addOrders(rest);
   await rest.add("kept");
   const { file, around } = await backUpToFile(live);
-  await rest.post("jobs/bulk", { action: "delete", job_ids: [dead, waiting] });
+  await rest.post("jobs/bulk", { action: "delete", force: true, job_ids: [dead, waiting] });
 
   expect(await undelete(other, `${file} --yes`, around)).toMatchObject({
     err: expect.stringContaining(`belongs to cluster`),
