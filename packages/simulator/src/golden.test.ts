@@ -3,11 +3,12 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { LogEntrySchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { engineLevel, Verb } from "@corvo/protocol";
 import { beforeAll, expect, test } from "vitest";
-import { type GoldenLog, recordGolden, recordGoldenWorkflows, replayGolden } from "./golden.js";
+import { type GoldenLog, goldenLogOf, recordGolden, replayGolden } from "./golden.js";
 import { modelledVerbs } from "./model/model.js";
 import { randomProgram } from "./program.js";
 import { randomFamilyProgram } from "./program-families.js";
 import { randomFlowProgram } from "./program-flow.js";
+import { EngineRun } from "./steps/run.js";
 import { logVerbOf } from "./wire/commands.js";
 
 /**
@@ -24,6 +25,19 @@ const firstSeed = 2_021;
 const flowSeed = 1;
 /** This program also writes output. */
 const familySeed = 2_035;
+
+const situations = ["group completed", "call completed", "own undo", "undo from another job", "parked to pending"];
+
+/** Records the first random run of workflows that has a group, a child, undos and a parked job. */
+async function recordGoldenWorkflows(): Promise<GoldenLog> {
+  // These seeds run on a single shard, as the replay does.
+  for (let seed = 3; seed <= 300; seed += 3) {
+    const run = new EngineRun(seed);
+    await run.run();
+    if (situations.every((situation) => run.promises.coverage.has(situation))) return goldenLogOf(seed, run.log);
+  }
+  throw new Error(`no run has all of these situations: ${situations.join(", ")}`);
+}
 
 beforeAll(async () => {
   if (process.env.RECORD_GOLDEN !== "1") return;

@@ -5,7 +5,6 @@ import { Model } from "./model/model.js";
 import { ProgramRunner } from "./program-runner.js";
 import { sentBack } from "./sent-back.js";
 import type { Step } from "./spec.js";
-import { EngineRun } from "./steps/run.js";
 import { Subject } from "./subject.js";
 
 /** The log of a random program, with the resulting state. */
@@ -38,20 +37,7 @@ export function recordGolden(seed: number, program: readonly Step[]): GoldenLog 
   return goldenLogOf(seed, subject.log);
 }
 
-const situations = ["group completed", "call completed", "own undo", "undo from another job", "parked to pending"];
-
-/** Records the first random run of workflows that has a group, a child, undos and a parked job. */
-export async function recordGoldenWorkflows(): Promise<GoldenLog> {
-  // These seeds run on a single shard, as the replay does.
-  for (let seed = 3; seed <= 300; seed += 3) {
-    const run = new EngineRun(seed);
-    await run.run();
-    if (situations.every((situation) => run.promises.coverage.has(situation))) return goldenLogOf(seed, run.log);
-  }
-  throw new Error(`no run has all of these situations: ${situations.join(", ")}`);
-}
-
-function goldenLogOf(seed: number, log: Subject["log"]): GoldenLog {
+export function goldenLogOf(seed: number, log: Subject["log"]): GoldenLog {
   const entries = log.map(({ index, bytes }): [number, string] => [index, Buffer.from(bytes).toString("base64")]);
   return { seed, ...replayGolden({ entries }), entries };
 }
