@@ -129,7 +129,11 @@ it("deletes a customer's child jobs by tag, and keeps the budget of a tag that a
   expect(tags).toEqual({ customer: "c42", kind: "parcel" });
   await writeSteps(rest, { job_id, fence }, { start: [run("llm", { reserve_usd: 100 })], suspend: {} });
   expect(await rest.job(job_id)).toMatchObject({ holds: [{ kind: "reservation", amount_usd: 100 }] });
-  const { json } = await rest.post("jobs/bulk", { action: "delete", force: true, filter: { tags: { customer: "c42" } } });
+  const { json } = await rest.post("jobs/bulk", {
+    action: "delete",
+    force: true,
+    filter: { tags: { customer: "c42" } },
+  });
   expect(json.affected).toBe(2);
 });
 

@@ -95,7 +95,11 @@ describe.each(layouts)("$name", (layout) => {
     expect(metrics).toContain(`corvo_step_waiting_jobs${labels} 2\n`);
     expect(metrics).toContain(`corvo_step_longest_wait_seconds${labels} 2\n`);
 
-    const cancelled = await rest.post("jobs/bulk", { action: "delete", force: true, filter: { waiting_step: "paid-user*" } });
+    const cancelled = await rest.post("jobs/bulk", {
+      action: "delete",
+      force: true,
+      filter: { waiting_step: "paid-user*" },
+    });
     expect(cancelled.json).toMatchObject({ affected: 2 });
     expect(await rows(queue)).toEqual(["order nap sleep 1 10000 10000"]);
   });
