@@ -16,7 +16,7 @@ import type { State } from "../core/state.js";
 import { cutText, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState, jobStateNames } from "../core/tables/job-table.js";
-import { endJob } from "./finish.js";
+import { endJob, settledState } from "./finish.js";
 import { addHold, continueAfterHold, eventDataOf, holdJob, holdsOf, removeHold, renewHolds, rulesOf } from "./holds.js";
 import { explainEvent, findExpectedJob, findTargetJob, jobNotFound, type TargetJob } from "./job-commands.js";
 import { revokeLease } from "./stopping.js";
@@ -69,7 +69,7 @@ function decide(s: State, c: Command, r: DecisionRequest, decision: Decision): R
   else reject(s, row, hold, note);
   if (refusal !== undefined || !s.needsResponse) return refusal;
   respond(s, decision === "approved" ? ApproveJobResponseSchema : RejectJobResponseSchema, {
-    status: jobStateNames[s.jobs.state(row) || JobState.dead], // A rejected job's row is free.
+    status: settledState(s, row, JobState.dead),
     decision: describeDecision(decision, hold),
   });
   return undefined;
