@@ -235,6 +235,10 @@ function move(s: State, c: Command): Refusal | undefined {
     return wrongState(
       `Job "${job.id}" cannot move to another namespace, because a batch, chain, parent or dependency links it to other jobs. Choose a queue in the same namespace.`,
     );
+  if (row < 0 && needsForce(s, archivedJob))
+    return wrongState(
+      `Job "${job.id}" cannot move, because it is ${jobStateNames[state]} and its workflow may resume it. Retry the workflow or let it finish, and then move the job.`,
+    );
   const notAdmitted =
     row < 0 ? undefined : s.hooks.admitMove.first(s.jobs.flags(row), s, row, c.buf.subarray(r.queueStart, r.queueEnd));
   if (notAdmitted !== undefined) return notAdmitted;

@@ -23,11 +23,8 @@ export function isWorkflow(s: State, row: number): boolean {
 
 /** Reports whether a job or one of its ancestors is parked. */
 export function isInParkedWorkflow(s: State, row: number): boolean {
-  return s.jobs.hasFlag(row, parkedFlag) || isAnyParked(s, lineageOf(s, row).ancestors);
-}
-
-export function isAnyParked(s: State, seqs: readonly number[]): boolean {
-  return seqs.map((seq) => liveJobRow(s, seq)).some((row) => row !== -1 && s.jobs.hasFlag(row, parkedFlag));
+  const rows = [row, ...lineageOf(s, row).ancestors.map((seq) => liveJobRow(s, seq))];
+  return rows.some((one) => one !== -1 && s.jobs.hasFlag(one, parkedFlag));
 }
 
 /** Takes an active job from its worker without counting the attempt. Call `suspend` or `resume` next. */

@@ -3,12 +3,11 @@
 
 import { type ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { jobFlag, perEngine } from "../core/feature.js";
-import { isVisible } from "../core/resolve.js";
+import { isVisible, liveJobRow } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { lineageIn } from "./ancestors.js";
-import { isAnyParked } from "./suspension.js";
 
 /** Marks a job that has recorded a step, or that a step has enqueued, until the job finishes. */
 export const inStartedWorkflow = jobFlag(24);
@@ -66,11 +65,12 @@ const document = new JobDocumentReader();
 
 /**
  * Reports whether only force may delete a job. `job` is the row of an unfinished job, or the record of a finished one. A
- * finished job still belongs to its workflow while that is parked, because a retry would resume it.
+ * dead or cancelled job belongs to its workflow until that has finished, because a retry may resume it.
  */
 export function needsForce(s: State, job: number | ArchivedJobReader): boolean {
   if (typeof job === "number") return isMarked(s, job);
   if ((job.jobFlags & inStartedWorkflow) === 0 || job.state === JobState.completed) return false;
   const d = document.read(job.buf, job.documentStart, job.documentEnd);
-  return !d.detached && isAnyParked(s, lineageIn(d).ancestors);
+  const ancestors = d.parentStepEnd === 0 || d.detached ? [] : lineageIn(d).ancestors;
+  return ancestors.map((seq) => liveJobRow(s, seq)).some((row) => row !== -1 && isMarked(s, row));
 }

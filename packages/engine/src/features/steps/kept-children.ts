@@ -1,14 +1,13 @@
-// Keeps retention from deleting the dead and cancelled descendants of a parked job, because a retry of that job resumes them.
+// Keeps retention from deleting the dead and cancelled descendants of an unfinished job, because a retry may resume them.
 
 import { readDocument } from "../../core/document.js";
 import type { NeededRecord } from "../../core/hooks.js";
-import { liveJobRow, recordState } from "../../core/resolve.js";
+import { recordState } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import type { ArchivePlace } from "../../core/tables/archive.js";
 import { numericKey } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
-import { isInParkedWorkflow } from "../../lifecycle/suspension.js";
 import { findParent } from "./pins.js";
 import { countAsListed, type Run } from "./tables.js";
 
@@ -50,7 +49,6 @@ function isCurrent(s: State, { seq, queueSerial, state, segment, offset }: KeptC
 export function listKeptChildren(s: State, needed: NeededRecord[]): void {
   for (const kept of keptChildTable.rows(s)) {
     const { ownerSeq, seq, queueSerial, segment, offset, state } = kept;
-    if (isInParkedWorkflow(s, liveJobRow(s, ownerSeq)) && isCurrent(s, kept))
-      needed.push({ seq, queue: s.queueBySerial(queueSerial), segment, offset, state, ownerSeq });
+    if (isCurrent(s, kept)) needed.push({ seq, queue: s.queueBySerial(queueSerial), segment, offset, state, ownerSeq });
   }
 }
