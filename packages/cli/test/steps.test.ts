@@ -100,6 +100,7 @@ test("an order that has shipped is rolled back or deleted only on request", asyn
   });
   expect((await corvo(`cancel ${id} --undo-anyway`)).out).toContain("cancelling");
   expect((await corvo(`job delete ${id}`)).code).toBe(exitCodes.wrongState);
+  expect((await corvo("bulk delete --state rolling_back --yes")).err).toContain("only with --force");
   expect((await corvo(`job delete ${id} --force`)).code).toBe(0);
 });
 

@@ -10,10 +10,17 @@ import { declared, rpcCommand } from "./rpc-command.js";
 const exampleOperation = "bulk_m3w_1";
 
 /** Formats the reasons for skipping jobs, like `3 not found, 2 wrong state`. The text is empty if none were skipped. */
-export function skippedText(skipped: Readonly<Record<string, number | string>> | undefined): string {
+function skippedText(skipped: Readonly<Record<string, number | string>> | undefined): string {
   return Object.entries(skipped ?? {})
     .map(([why, count]) => `${count} ${why.replaceAll("_", " ")}`)
     .join(", ");
+}
+
+export function noteSkipped(session: Session, action: unknown, skipped: BulkTask["skipped"]): void {
+  const text = skippedText(skipped);
+  if (text !== "") session.note(`skipped: ${text}`);
+  if (action === "delete" && skipped?.wrong_state)
+    session.note("The jobs of unfinished workflows are deleted only with --force, which runs none of their undos.");
 }
 
 const running = (task: BulkTask): boolean => task.status === "queued" || task.status === "running";
@@ -33,8 +40,7 @@ export async function watchOperation(session: Session, id: string): Promise<numb
     if (!running(task)) {
       if (io.stderrIsTty) io.stderr("\r\u001b[K");
       session.printChange(response, id, `Affected: ${task.affected ?? 0} jobs (${io.nowMs() - startMs}ms)`);
-      const skipped = skippedText(task.skipped);
-      if (skipped !== "") session.note(`skipped: ${skipped}`);
+      noteSkipped(session, task.action, task.skipped);
       if (task.status !== "completed")
         throw new Failure(
           exitCodes.partly,

@@ -11,7 +11,7 @@ import { jobIdsOnStdin } from "../input/jobs.js";
 import { readJsonObject } from "../input/json-input.js";
 import { integerFlag, parseChoice, priorities } from "../input/values.js";
 import { encodeObject, RawJson } from "../text/json.js";
-import { skippedText, watchOperation } from "./bulk-operations.js";
+import { noteSkipped, watchOperation } from "./bulk-operations.js";
 
 /** The maximum number of job IDs per request. About 500,000 would fit. */
 const idsPerCall = 400_000;
@@ -209,7 +209,6 @@ async function execute(session: Session, request: ApiRequest<"bulk">, flags: Fla
     id ?? String(affected),
     id ? `Bulk operation ${id} started` : `Affected: ${affected} jobs (${Math.round(ms)}ms)`,
   );
-  const skipped = skippedText(done.skipped);
-  if (skipped !== "") session.note(`skipped: ${skipped}`);
+  noteSkipped(session, request.action, done.skipped);
   return exitCodes.ok;
 }
