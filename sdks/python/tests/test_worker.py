@@ -398,6 +398,32 @@ async def test_middleware_wraps_each_handler(client: corvo.Client, queue: str) -
     assert seen == [("inner", 2), ("outer", 2)]
 
 
+async def test_a_timeout_in_middleware_does_not_abandon_a_thread(client: corvo.Client, queue: str) -> None:
+    started, may_end = threading.Event(), threading.Event()
+
+    @corvo.job(queue, max_attempts=1)
+    def charge() -> str:
+        started.set()
+        may_end.wait(60)
+        return "charged"
+
+    async def time_out(job: corvo.Job, call_next) -> None:
+        work = asyncio.create_task(call_next())
+        await asyncio.to_thread(started.wait, 60)
+        await asyncio.wait_for(work, 0)
+
+    events: list[str] = []
+
+    def on_event(event: WorkerEvent) -> None:
+        if event.type in ("asked_to_stop", "failed"):
+            events.append(event.type)
+            may_end.set()
+
+    async with corvo.Worker(client, [charge], on_event=on_event).use(time_out):
+        assert await client.call(charge, None, timeout=60) == "charged"
+    assert events == ["asked_to_stop"]
+
+
 @pytest.mark.parametrize("fails", [False, True])
 async def test_around_job_runs_on_the_thread_of_the_handler(client: corvo.Client, queue: str, fails: bool) -> None:
     seen: list[tuple[str, int]] = []

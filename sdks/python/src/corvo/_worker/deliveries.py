@@ -30,7 +30,7 @@ from ..pool.pool import Member, Pool
 from ..steps.context import StepContext
 from ..steps.host import StepHost
 from .acks import ack_item
-from .attempt import AroundJob, Middleware, attempt, call_handler, outcome_for
+from .attempt import AroundJob, Execute, Middleware, attempt, call_handler, outcome_for
 from .delivery import Job
 from .exits import contain_exits
 from .frames import FrameLoop
@@ -323,7 +323,9 @@ class Deliveries:
             if delivery.lease_state.cancelled:
                 outcome = Unstarted()
             else:
-                execute = delivery.member.run if delivery.member else self._execute
+                execute: Execute = delivery.member.run if delivery.member else self._execute
+                if rules.middleware and (delivery.member or not definition.is_async):
+                    execute = partial(self._to_its_end, delivery, execute)
                 outcome = await attempt(definition, delivery.job, execute, rules.middleware, rules.on_error)
         except KeyboardInterrupt as error:  # it may be a Ctrl-C: the first one stops the worker, the second one ends it
             if self._finishing:
@@ -350,6 +352,16 @@ class Deliveries:
         if definition.is_async:
             return await call_handler(definition, job, self._handling.around)
         return await self.threads.run(lambda: run(call_handler(definition, job, self._handling.around)))
+
+    async def _to_its_end(self, delivery: _Delivery, execute: Execute, *arguments: Any) -> Any:
+        """A timeout in middleware cannot cancel a thread or a process, so it becomes a request to stop."""
+        work = asyncio.ensure_future(execute(*arguments))
+        while not work.done():
+            try:
+                await asyncio.wait([work])
+            except asyncio.CancelledError:
+                self._ask_to_stop(delivery, "TIMEOUT")
+        return work.result()
 
     def _end(self, delivery: _Delivery, outcome: Outcome) -> None:
         """A handler has returned, or raised."""
