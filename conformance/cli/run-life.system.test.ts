@@ -2,6 +2,7 @@ import { spawn } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { connect, Worker } from "@corvo/sdk";
 import { expect, test } from "vitest";
 import { freePort } from "../../packages/bench/src/free-port.js";
 import { serve, temporaryDirectory } from "../../server/test/harness.js";
@@ -87,6 +88,29 @@ test("a program that succeeds after its time limit completes the job", async () 
   await tools.server.advance(1001);
   await running;
   expect(await jobIs(id)).toMatchObject({ state: "completed", attempt: 1, result: 7 });
+});
+
+test("a program that its time limit stops has not succeeded just because it exits with 0", async () => {
+  const id = await added("polite", { time_limit_ms: 1000, max_retries: 1 });
+  const program = script("polite.sh", "trap 'kill $!; exit 0' TERM\nsleep 60 &\nwait");
+  const { out } = await corvo(`run -q polite --limit 1 -- ${program}`);
+  expect(out).toMatch(/ dead .* time limit of 1000 ms/);
+  expect((await jobIs(id)).state).toBe("dead");
+});
+
+test("no program starts for a job that has steps", async () => {
+  const id = await added("workflow", { max_retries: 1 });
+  const client = connect({ url: tools.server.url });
+  const worker = new Worker(client, { shutdownSignals: false });
+  worker.handle("workflow", async (_, job) => {
+    await job.step("first", () => void worker.stop());
+    await job.step("second", () => {});
+  });
+  await worker.run().finally(() => client.close());
+  const mark = join(folder, "workflow.ran");
+  const { out } = await corvo(`run -q workflow --limit 1 -- touch ${mark}`);
+  expect([existsSync(mark), (await jobIs(id)).state]).toEqual([false, "parked"]);
+  expect(out).toContain("corvo run cannot run steps");
 });
 
 test.each(["time-limit", "cancel", "retry"])(

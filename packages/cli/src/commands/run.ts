@@ -60,7 +60,7 @@ export const run: CommandSpec = {
     "If the program exits with code 0, the job is completed. If its standard output is JSON, that becomes the job's result. If it is larger than 256 KiB, the job is completed without a result.",
 
     "Any other exit code fails the attempt. The last line of standard error becomes the error message, and the last 16 KiB become the backtrace.",
-    "If the job reaches its time limit, is cancelled or is leased to another worker, the program receives SIGTERM, followed by SIGKILL 5 seconds later. After the program exits, any child processes get 2 seconds to finish writing output.",
+    "If the job reaches its time limit, is cancelled or is leased to another worker, the program receives SIGTERM, followed by SIGKILL 5 seconds later. After a time limit, exit code 0 completes the job only if the program has also printed a JSON result. After the program exits, any child processes get 2 seconds to finish writing output.",
 
     "On SIGTERM, Ctrl-C or corvo worker stop, the worker stops fetching and waits for running jobs. After --shutdown-timeout, it terminates the remaining programs and releases their jobs without using up an attempt. A job with a single attempt and no checkpoint becomes dead instead. The exit code is 0 if all jobs finished, and 1 otherwise.",
     "If corvo run itself is killed, its programs are terminated too, and their attempts fail when the leases expire.",

@@ -36,7 +36,8 @@ export function programHandler(session: Session, command: readonly string[]): Jo
       if (job.maxAttempts <= 1 && (await hasCheckpoint(session, job))) outcome.release();
       throw stop;
     }
-    if (end.code !== 0) throw new ProgramError(end, stop?.message);
+    // For the same reason, a program that was stopped has succeeded only if it has also printed its result.
+    if (end.code !== 0 || (stop && !isJson(end.stdout ?? ""))) throw new ProgramError(end, stop?.message);
     if (end.stdout === undefined)
       outcome.complete(undefined, { resultError: "The program's standard output exceeds 16 MiB." });
     if (isJson(end.stdout)) outcome.complete(undefined, { resultJson: end.stdout.trim() });

@@ -56,8 +56,14 @@ export async function work(session: Session, plan: RunPlan, handler: JobHandler)
     });
     const pace = new Pace(session, worker, plan.limit);
     let isCutOff = false;
+    const attempt = async (job: JobContext): Promise<void> => {
+      if (!("stepsCursor" in job && job.stepsCursor)) return await handler.handle(job, pace);
+      // The job could not be completed, so each attempt would repeat the handler's work.
+      pace.started(job);
+      throw "corvo run cannot run steps, so this job needs the worker of an SDK";
+    };
     const handle = (_payload: unknown, job: JobContext) =>
-      handler.handle(job, pace).finally(() => {
+      attempt(job).finally(() => {
         isCutOff ||= job.signal.reason?.reason === "SHUTDOWN";
         pace.ended(job);
       });
