@@ -141,7 +141,7 @@ test("it is listed before its first job, obeys quiet, resume and stop, and is fo
     (await tools.server.rest.get("workers")).json.find(({ id }: { id: string }) => id === "w-run");
   await until(async () => (await row()) !== undefined);
   expect(await row()).toMatchObject({
-    sdk: "corvo-run",
+    sdk: "corvo-typescript",
     slots: 3,
     queues: '["orders"]',
     capabilities: ["quiet", "stop"],

@@ -39,10 +39,9 @@ export function httpHandler(target: HttpTarget): JobHandler {
   }
   const options = {
     leaseSeconds: Math.ceil((timeoutMs + leaseMarginMs) / 1000),
-    minLeaseMs: timeoutMs + connectMsMax + startMsMax,
+    detachedWorkMs: timeoutMs + connectMsMax + startMsMax,
     stuckGraceMs: timeoutMs + leaseMarginMs,
     shutdownGraceMs: 0,
-    releaseOnShutdown: false,
   };
   return { handle, options };
 }

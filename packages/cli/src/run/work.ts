@@ -46,7 +46,6 @@ export async function work(session: Session, plan: RunPlan, handler: JobHandler)
       shutdownTimeoutMs: plan.shutdownMs,
       workerId: plan.workerId,
       hostname: plan.hostname,
-      sdkName: "corvo-run",
       order: "strict",
       prefetch: 0,
       heartbeatThread: false,

@@ -405,8 +405,8 @@ export class Deliveries {
     delivery.end(
       new CorvoError("The worker shut down before the handler finished.", { code: "aborted", reason: "SHUTDOWN" }),
     );
-    if (this.worker.options.releaseOnShutdown) await this.reportShutdown(delivery, { requestTimeoutMs: lastReleaseMs });
-    else this.forget(delivery);
+    if (this.worker.options.detachedWorkMs > 0) this.forget(delivery);
+    else await this.reportShutdown(delivery, { requestTimeoutMs: lastReleaseMs });
   }
 
   private async whenEmpty(withinMs: number): Promise<void> {

@@ -223,7 +223,7 @@ export class WorkLoop {
         const leaseMs = options.leaseSeconds * 1000;
         // The leases began at some time after the first try was sent.
         const ageMs = performance.now() - sentMs;
-        const mayBeShort = options.minLeaseMs > 0 && leaseMs - ageMs < options.minLeaseMs;
+        const mayBeShort = options.detachedWorkMs > 0 && leaseMs - ageMs < options.detachedWorkMs;
         if (mayBeShort || (failures > 0 && ageMs > leaseMs / 3)) jobs = await keeper.confirmed(jobs, signal);
         if (frame.isCancelled) break;
         if (freeSlots !== undefined) this.hasBacklog = jobs.length >= freeSlots && !response.fetchError;

@@ -27,7 +27,7 @@ test("a worker fetches no more jobs than its current limit allows", async () => 
   expect(() => worker.limitConcurrency(Number.NaN)).toThrow("use 0 or more");
 });
 
-test("a job that arrives late does not start unless its lease can be renewed to minLeaseMs", async () => {
+test("a job that arrives late does not start unless its lease can be renewed to detachedWorkMs", async () => {
   const server = serving([leased(1), leased(2)]);
   const { frame } = server;
   server.frame = async (request, signal) => {
@@ -35,7 +35,7 @@ test("a job that arrives late does not start unless its lease can be renewed to 
     return frame(request, signal);
   };
   server.worker = { heartbeat: () => ({ jobs: { job_1: { status: "cancel" }, job_2: { status: "ok" } } }) };
-  const { worker, events } = make(server, { leaseSeconds: 60, minLeaseMs: 58_000 });
+  const { worker, events } = make(server, { leaseSeconds: 60, detachedWorkMs: 58_000 });
   worker.handle("q", () => {});
   await during(worker, () => events.until("acked"));
   expect(events.of("started").map(({ job }) => job.id)).toEqual(["job_2"]);

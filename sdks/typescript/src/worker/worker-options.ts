@@ -7,7 +7,6 @@ import { checkedChoice, checkOptions, type OptionNames } from "../core/option-na
 import { checkedMs } from "../core/retry.js";
 import { describe } from "../jobs/failure.js";
 import type { FetchedJob, WorkerOrder } from "../jobs/fetched-job.js";
-import { sdkName } from "../transport/transport-options.js";
 import { type HealthAddress, healthAddress } from "./health.js";
 import type { OnError } from "./job-context.js";
 
@@ -29,11 +28,11 @@ export interface WorkerOptions {
    */
   leaseSeconds?: number;
   /**
-   * How long a job's lease must still last when the job arrives, in ms. If the worker cannot be sure of that, it renews
-   * the lease before it starts the handler. Set it if your handler starts work that would survive a crash of this
-   * process. It must be at least 2 seconds shorter than the lease. Default: 0.
+   * If your handlers start work that would go on after this process has exited, the longest time for which it runs, in
+   * ms. A handler then starts only with a lease that lasts that long, and a shutdown leaves unfinished jobs to expire,
+   * which uses an attempt. It must be at least 2 seconds shorter than the lease. Default: 0.
    */
-  minLeaseMs?: number;
+  detachedWorkMs?: number;
   /**
    * Whether a separate thread renews the leases. Without it, the worker needs less memory and no second file in a
    * bundle, but a handler that blocks the event loop can lose its lease. The option `health` needs it. Default: true.
@@ -45,8 +44,6 @@ export interface WorkerOptions {
   hostname?: string;
   /** Your application's version, such as `1.9.2`, which is shown in the list of workers. At most 64 bytes. */
   version?: string;
-  /** The name that the list of workers shows for a tool that is built on this SDK. At most 64 bytes. Default: `corvo-typescript`. */
-  sdkName?: string;
   /**
    * How the worker chooses between its queues. With `fair`, the queues take turns, or share the worker by their
    * handlers' weights. With `strict`, a queue is served only when all queues whose handlers were added earlier are
@@ -60,11 +57,6 @@ export interface WorkerOptions {
   shutdownTimeoutMs?: number;
   /** How long handlers have to end after a shutdown has aborted their signals, in ms. Default: 2,000. */
   shutdownGraceMs?: number;
-  /**
-   * Whether the jobs of handlers that outlast `shutdownGraceMs` are released to other workers. With false, their leases
-   * expire instead, which uses an attempt. Choose that if the work goes on after this process has exited. Default: true.
-   */
-  releaseOnShutdown?: boolean;
   /**
    * How long a handler keeps its slot and its lease after it was asked to stop, for example at its time limit, in ms. After that it counts as
    * stuck: the worker frees the slot and reports the event `stuck`. `/livez` fails while as many handlers are stuck as the
@@ -105,16 +97,14 @@ const workerOptionNames: OptionNames<WorkerOptions> = {
   concurrency: true,
   prefetch: true,
   leaseSeconds: true,
-  minLeaseMs: true,
+  detachedWorkMs: true,
   heartbeatThread: true,
   workerId: true,
   hostname: true,
   version: true,
-  sdkName: true,
   order: true,
   shutdownTimeoutMs: true,
   shutdownGraceMs: true,
-  releaseOnShutdown: true,
   stuckGraceMs: true,
   shutdownSignals: true,
   waitMs: true,
@@ -205,16 +195,14 @@ export function resolveWorkerOptions(given: WorkerOptions): ResolvedWorkerOption
     concurrency: whole("concurrency", given.concurrency ?? 10, 1, 10_000),
     prefetch: given.prefetch === undefined ? undefined : whole("prefetch", given.prefetch, 0, 10_000),
     leaseSeconds,
-    minLeaseMs: within("minLeaseMs", given.minLeaseMs ?? 0, 0, (leaseSeconds - 2) * 1000),
+    detachedWorkMs: within("detachedWorkMs", given.detachedWorkMs ?? 0, 0, (leaseSeconds - 2) * 1000),
     heartbeatThread: given.heartbeatThread ?? true,
     workerId: shortName("workerId", given.workerId ?? defaultWorkerId()),
     hostname: shortName("hostname", given.hostname ?? hostname()),
     version: shortName("version", given.version ?? "", 64),
-    sdkName: shortName("sdkName", given.sdkName ?? sdkName, 64),
     order: checkedChoice("order", given.order ?? "fair", ["fair", "strict"]),
     shutdownTimeoutMs: checkedMs("shutdownTimeoutMs", given.shutdownTimeoutMs ?? 25_000, 0),
     shutdownGraceMs: checkedMs("shutdownGraceMs", given.shutdownGraceMs ?? 2_000, 0),
-    releaseOnShutdown: given.releaseOnShutdown ?? true,
     stuckGraceMs: checkedMs("stuckGraceMs", given.stuckGraceMs ?? 30_000, 0),
     shutdownSignals: given.shutdownSignals ?? true,
     waitMs: within("waitMs", given.waitMs ?? 20_000, 1, 60_000),

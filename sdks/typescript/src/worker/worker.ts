@@ -8,7 +8,7 @@ import { describe } from "../jobs/failure.js";
 import type { WorkerFacts, WorkerOrder } from "../jobs/fetched-job.js";
 import type { AnyJob, JobDefinition } from "../jobs/job.js";
 import { jobDefaultsOf } from "../jobs/requests.js";
-import { sdkVersion } from "../transport/transport-options.js";
+import { sdkName, sdkVersion } from "../transport/transport-options.js";
 import { checkedPattern, Handlers, type QueuePattern } from "./handlers.js";
 import { WorkerCounters } from "./health.js";
 import type { Handler, OnError } from "./job-context.js";
@@ -264,7 +264,7 @@ export class Worker {
    * cannot make a heartbeat fail.
    */
   private facts(): WorkerFacts | undefined {
-    const { workerId, hostname, version, concurrency, sdkName } = this.options;
+    const { workerId, hostname, version, concurrency } = this.options;
     if (workerId === "") return undefined;
     const queues = [...this.handlings.listed];
     // The server prefixes each queue name with its namespace.
