@@ -13,6 +13,9 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
+// chargedItemsMax is how many steps of one update the server can charge to a job and all its ancestors.
+const chargedItemsMax = 100
+
 // outbox is the part of an execution that the server has yet to hear of.
 type outbox struct {
 	finishes []*corvov1.StepFinish
@@ -23,6 +26,7 @@ type outbox struct {
 	// hasUndelivered is true if the handler has not seen one of the finishes.
 	hasUndelivered bool
 	hasRun         bool   // a function has ended
+	hasCosts       bool   // a step has reserved money or reported usage
 	noticed        string // the cursor in a heartbeat since the last update
 }
 
@@ -51,6 +55,7 @@ func (e *Execution) needsStart(start *Start) bool {
 func (e *Execution) queueStart(start *Start) {
 	if e.needsStart(start) {
 		e.starts, e.hasNews = append(e.starts, start), true
+		e.hasCosts = e.hasCosts || start.ReserveUsd > 0
 	}
 }
 
@@ -62,11 +67,11 @@ func (e *Execution) needsUpdate() bool {
 func (e *Execution) update() {
 	starts := slices.DeleteFunc(e.starts, func(start *Start) bool { return !e.needsStart(start) })
 	e.starts, e.hasNews = nil, false
-	for e.halt == nil && fitting(e.finishes) < len(e.finishes) {
+	for e.halt == nil && fitting(e, e.finishes) < len(e.finishes) {
 		e.send(new(corvov1.StepUpdate))
 	}
 	for e.halt == nil {
-		update := &corvov1.StepUpdate{Start: starts[:fitting(starts)]}
+		update := &corvov1.StepUpdate{Start: starts[:fitting(e, starts)]}
 		starts = starts[len(update.Start):]
 		for _, start := range starts {
 			if start.Child != nil {
@@ -83,7 +88,10 @@ func (e *Execution) update() {
 }
 
 // fitting returns how many messages at the start of a list fit into one update.
-func fitting[Message proto.Message](messages []Message) int {
+func fitting[Message proto.Message](e *Execution, messages []Message) int {
+	if e.hasCosts {
+		messages = messages[:min(len(messages), chargedItemsMax/2)] // an update has two lists
+	}
 	count, _ := core.BatchPrefix(messages, func(message Message) int { return proto.Size(message) + core.BytesPerElement })
 	return count
 }
@@ -106,7 +114,7 @@ func (e *Execution) suspension() *corvov1.Suspension {
 // send adds the queued outcomes to an update, and applies the reply. It returns the names of the functions to run.
 func (e *Execution) send(update *corvov1.StepUpdate) (run []string) {
 	update.JobId, update.Fence, update.Cursor = e.job.ID, e.job.Fence, e.history.cursor
-	update.Finish = slices.Clone(e.finishes[:fitting(e.finishes)])
+	update.Finish = slices.Clone(e.finishes[:fitting(e, e.finishes)])
 	e.finishes = e.finishes[len(update.Finish):]
 	e.sending, e.noticed, e.hasUndelivered = update, "", e.hasUndelivered && len(e.finishes) > 0
 	var r reply
@@ -193,6 +201,7 @@ func (e *Execution) runFunction(c *call, record *Record) {
 	}
 	finish.Name, finish.Run = c.name, record.Runs
 	e.finishes, e.hasRun = append(e.finishes, finish), true
+	e.hasCosts = e.hasCosts || finish.Usage != nil
 	switch {
 	case finish.Error != nil || finish.RetryAfterMs != nil:
 		e.hasUndelivered = true
@@ -208,7 +217,7 @@ func (e *Execution) runFunction(c *call, record *Record) {
 func (e *Execution) park() {
 	updates := []*corvov1.StepUpdate{e.parking(nil)}
 	if len(e.finishes) > 0 {
-		updates = slices.Insert(updates, 0, e.parking(e.finishes[:fitting(e.finishes)]))
+		updates = slices.Insert(updates, 0, e.parking(e.finishes[:fitting(e, e.finishes)]))
 	}
 	mistake := e.mistake
 	e.unlocked(func() {

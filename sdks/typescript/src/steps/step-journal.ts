@@ -19,12 +19,17 @@ import { type Changes, Records } from "./step-records.js";
 export type Start = MessageInitShape<typeof StepStartSchema> & { name: string; kind: StepKind };
 export type Finish = MessageInitShape<typeof StepFinishSchema> & { name: string };
 
+/** The server may reject an update that charges more steps, if the job has many ancestors or budgets. */
+const paidStepsMax = 100;
+
 export class Journal {
   records = new Records();
   /** The calls that have no record, and the open functions that are not running, in the order of the calls. */
   readonly starts = new Map<string, Start>();
   readonly finishes: Finish[] = [];
   private isLoading = false;
+  /** True once a step has reserved money or reported usage. */
+  private isPaid = false;
 
   constructor(
     private readonly host: StepHost,
@@ -49,7 +54,8 @@ export class Journal {
    */
   async send(starts: Start[], ending: Pick<Update, "suspend">): Promise<StepUpdateResult> {
     const items = [...this.finishes, ...starts].map((item) => ({ bytes: itemBytesMin + bytesAtMost(item) }));
-    const batch = takeBatch(items);
+    this.isPaid ||= this.finishes.some(({ usage }) => usage) || starts.some(({ reserveUsd }) => reserveUsd);
+    const batch = takeBatch(items, this.isPaid ? paidStepsMax : undefined);
     const finish = this.finishes.slice(0, batch.length);
     const start = starts.splice(0, batch.length - finish.length);
     const furtherSteps = starts.filter(({ child }) => child).length;

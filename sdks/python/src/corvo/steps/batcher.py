@@ -35,11 +35,11 @@ Item = TypeVar("Item", bound=StepUpdate | OutputChunk)
 Result = TypeVar("Result", bound=StepUpdateResult | OutputChunkResult)
 
 
-def take_batch(queue: deque[Queued]) -> list[Queued]:
+def take_batch(queue: deque[Queued], items_max: int = _ITEMS_MAX) -> list[Queued]:
     """Removes the first item, and as many more as fit into one request by their bytes and their steps or entries."""
     batch = [queue.popleft()]
     size, parts = batch[0].size, batch[0].parts
-    while queue and len(batch) < _ITEMS_MAX:
+    while queue and len(batch) < items_max:
         size, parts = size + queue[0].size, parts + queue[0].parts
         if size > _BYTES_MAX or parts > _PARTS_MAX:
             break

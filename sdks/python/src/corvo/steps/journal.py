@@ -19,6 +19,9 @@ from .batcher import take_batch
 from .host import Rejection, StepHost
 from .output import Output
 
+_CHARGES_MAX = 100
+"""The server rejects an update that charges more steps than this, if their job has many ancestors."""
+
 
 class _Part(NamedTuple):
     message: pb.StepFinish | pb.StepStart
@@ -46,14 +49,16 @@ class Journal:
         self.records = host.cache.take(job.job_id) if job.steps_cursor else Records()
         self.is_current = self.records.cursor == job.steps_cursor
         self.finishes: list[pb.StepFinish] = []
+        self._has_costs = False
 
     async def write(self, starts: Sequence[pb.StepStart], suspend: pb.Suspension | None) -> tuple[int, list[str]]:
         """Sends `finishes` and the starts, and returns the server's action and the functions to run."""
         messages: list[pb.StepFinish | pb.StepStart] = [*self.finishes, *starts]
         left = deque(_Part(one, one.ByteSize()) for one in messages)
+        self._has_costs |= any(one.HasField("usage") for one in self.finishes) or any(one.reserve_usd for one in starts)
         run: list[str] = []
         while True:
-            parts = take_batch(left) if left else []
+            parts = [] if not left else take_batch(left, _CHARGES_MAX) if self._has_costs else take_batch(left)
             batch = [part.message for part in parts]
             finish = [one for one in batch if isinstance(one, pb.StepFinish)]
             start = [one for one in batch if isinstance(one, pb.StepStart)]
