@@ -22,6 +22,7 @@ const platformFiles: Record<string, string> = {
   "packages/view/src/view.ts": "creates the view's directory",
   "packages/view/src/thread.ts": "starts the view's threads",
   "packages/view/src/payload-channel.ts": "connects the view's threads to the main thread",
+  "packages/protocol/src/webhook-signature.ts": "HMAC-SHA-256 of a request",
   "packages/view/src/exit-gate.ts": "lets the exit of the process wait for the view's threads",
   "packages/view/src/files.ts": "lists and deletes the files of SQLite",
   "packages/view/src/worker.ts": "runs in the view's thread",

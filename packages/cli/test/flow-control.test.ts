@@ -8,6 +8,8 @@ import { runCli, shellWords } from "./support/run-cli.js";
 let server: TestServer;
 beforeAll(async () => {
   server = await serve();
+  // A limit on a queue that does not exist gets a warning.
+  for (const queue of ["a", "b", "docs", "mail"]) await server.rest.post(`queues/${queue}/resume`);
 });
 const older = fakeCli();
 

@@ -57,6 +57,7 @@ test("a client that sends the reference to another job's value gets its own byte
   expect(client.fetch()).toMatchObject([{ payloadJson: forged, checkpointJson: forged }]);
   client.send(Verb.FAIL, pb.FailRequestSchema, { jobId, backtrace: forged, final: true });
   client.onJob(Verb.RETRY, jobId);
+  expect(client.values).toEqual([large("c", 3000).length, 4000]);
   client.fetch();
   client.send(Verb.ACK, pb.AckRequestSchema, { jobId, resultJson: forged, checkpointJson: forged });
   const { payload, checkpoint, result, failures } = client.job(jobId)!;
@@ -101,7 +102,7 @@ test("a replaced checkpoint is released, and the texts of a finished job leave m
   client.fetch();
   client.send(Verb.ACK, pb.AckRequestSchema, { jobId, resultJson: large("r", 5000) });
   client.onJob(Verb.RETRY, jobId);
-  expect(client.values).toEqual([large("c", 3000).length, 4000, large("r", 5000).length]);
+  expect(client.values).toEqual([4000, large("r", 5000).length]); // A completed job starts without its checkpoint.
   expect(text(client.job(jobId)!.result)).toBe(large("r", 5000));
   client.onJob(Verb.DELETE, jobId);
   expect(client.engine.archiveUsage).toMatchObject({ unfinishedBytes: 0, finishedBytes: 0 });

@@ -144,7 +144,7 @@ export interface FetchFrom {
   /** It must be the same in all fetches of a worker. */
   stopGraceMs?: number;
   /** The options that the worker fills in. The single entry applies to all queues. */
-  jobDefaults?: [{ maxRetries: number; retryBaseDelay: string; timeLimitMs: number }];
+  jobDefaults?: { maxRetries: number; retryBaseDelay: string; timeLimitMs: number }[];
 }
 
 export interface HeartbeatUpdate {

@@ -37,8 +37,8 @@ function postpone(state: State, job: Job): void {
   job.dueMs = state.nowMs + leastMs + state.jitterMs(job.seq, job.attempt, leastMs);
 }
 
-function applyDefaults(job: Job, { jobDefaults }: FetchFrom): void {
-  if (jobDefaults === undefined) return;
+function applyDefaults(job: Job, { jobDefaults = [] }: FetchFrom): void {
+  if (jobDefaults.length === 0) return;
   const [{ maxRetries, retryBaseDelay, timeLimitMs }] = jobDefaults;
   if (!job.hasChosen.maxRetries) job.maxRetries = maxRetries;
   if (!job.hasChosen.retryBaseDelay) job.retryBaseDelayMs = durationMs(retryBaseDelay)!;

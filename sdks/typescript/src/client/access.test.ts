@@ -43,7 +43,9 @@ test("keys with roles and scopes, until they are revoked", async () => {
     ["root", "admin", ""],
   ]);
   await admin.access.revokeKey(keyHash);
-  await expect(mailer.enqueue("mail.out", {})).rejects.toMatchObject({ code: "unauthenticated" });
+  // If the job was already on its way when the server closed the stream, the rejection is the cause of OUTCOME_UNKNOWN.
+  const error = await mailer.enqueue("mail.out", {}).catch((error) => error);
+  expect(error.outcomeUnknown ? error.cause : error).toMatchObject({ code: "unauthenticated" });
   mailer.close();
   const { entries } = await admin.access.auditLog({ principal: "mailer" });
   expect(entries.map((one) => [one.path, one.statusCode])).toEqual([["/corvo.v1.JobService/CancelJob", 200]]);

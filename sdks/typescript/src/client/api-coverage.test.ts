@@ -35,6 +35,8 @@ const exempt = {
   "a handler's write() sends text with AppendOutput": ["stream_delta"],
   "validateOnly() sets it in every request": ["validate_only"],
   "only Worker fetches ahead, and it uses frames": ["FetchBatchRequest.free_slots"],
+  "only Worker has definitions, which it sends in its frames": ["FetchBatchRequest.job_defaults"],
+  "only Django's tasks report the class of an exception": ["FailRequest.error_type"],
   "only Worker fetches by a pattern": ["FetchBatchRequest.pattern"],
 };
 
