@@ -128,6 +128,12 @@ test.each<[string, string, object?]>([
   expect([status, headers["corvo-warning"]]).toEqual([200, expect.stringMatching(/no queue "typo\d"/i)]);
 });
 
+test("the name of a schedule is not taken for that of a queue", async () => {
+  const put = await rest.post("schedules", { name: "nightly", cron: "@daily", job: { queue: "reports" } });
+  for (const { headers } of [put, await rest.get("schedules/nightly")])
+    expect(headers["corvo-warning"]).toBeUndefined();
+});
+
 test("as in Corvo 0.3, a bulk action may have null for the selection that it does not use", async () => {
   await rest.add("old");
   const cancel = async (more: object) => (await rest.post("jobs/bulk", { action: "cancel", ...more })).json.affected;

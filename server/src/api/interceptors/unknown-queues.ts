@@ -3,6 +3,7 @@
 import { type DescMethod, getOption } from "@bufbuild/protobuf";
 import type { Interceptor } from "@connectrpc/connect";
 import { field as fieldRules, Names } from "@corvo/gen/corvo/options/v1/options_pb.js";
+import { ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { quoted } from "@corvo/protocol";
 import { readsOf } from "../../rpc/context.js";
 import type { RpcDeps } from "../../rpc/deps.js";
@@ -35,9 +36,11 @@ interface QueueFields {
 }
 
 /** Leaves out names with `*`, which are patterns or get a warning of their own. */
-function queuesNamed({ input: { field } }: DescMethod, request: QueueFields): string[] {
+function queuesNamed({ parent, input: { field } }: DescMethod, request: QueueFields): string[] {
   const { name, queue, queues = [], moveToQueue, filter, scope, target } = request;
-  const isOfQueue = "name" in field && getOption(field.name, fieldRules).names === Names.QUEUE;
+  // A schedule's name has the same option, because it gets its namespace as a queue's name does.
+  const isOfQueue =
+    parent !== ScheduleService && "name" in field && getOption(field.name, fieldRules).names === Names.QUEUE;
   return [isOfQueue && name, queue, ...queues, moveToQueue, filter?.queue, scope === "queue" && target].filter(
     (one): one is string => typeof one === "string" && one !== "" && !one.includes("*"),
   );
