@@ -101,6 +101,17 @@ it("everything that an enqueue can say about a job comes back, at any depth that
   });
 });
 
+it.each([undefined, "auto"])("an imported job still takes its worker's options (%s)", async (retry_backoff) => {
+  const { source, target } = await servers();
+  await source.add("pay", { retry_backoff });
+  await target.post("admin/restore", (await exported(source)).text);
+  const options = { max_retries: 7, retry_backoff: "fixed" };
+  const job_defaults = [{ ...options, retry_base_delay: "1h", retry_max_delay: "2h" }];
+  const { job_id } = (await target.post("fetch", { queues: ["pay"], worker_id: "w", job_defaults })).json;
+  const delays = { retry_base_delay_ms: 3_600_000, retry_max_delay_ms: 7_200_000 };
+  expect(await target.job(job_id)).toMatchObject({ ...options, ...delays });
+});
+
 it.each([unfinished, ""])("a chain goes on where it was, and each step runs once (%s)", async (query) => {
   const { source, target } = await servers();
   await source.add("c1", { chain: { steps: [{ queue: "c1" }, { queue: "c2" }, { queue: "c3" }] } });

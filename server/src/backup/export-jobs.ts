@@ -5,7 +5,7 @@ import { copiedOptionsToJson, jobStateNames, ValueUnreadable } from "@corvo/engi
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { decodeUtf8, formatJobId, jobIdSequences } from "@corvo/protocol";
+import { decodeUtf8, formatJobId, jobIdSequences, textOf } from "@corvo/protocol";
 import { formats } from "@corvo/protocol/formats";
 import { ArchiveDamaged, type DamagedRange } from "@corvo/storage";
 import { defaultNamespace, Principal } from "../auth/principal.js";
@@ -186,17 +186,20 @@ function jobText(job: JobRecord, reads: Reads): string {
   const json = (bytes: Uint8Array | undefined): string =>
     bytes === undefined || bytes.length === 0 ? "null" : decodeUtf8(bytes).trim();
   const hold = job.holds.at(0);
+  const r = request.read(job.request);
   const facts = {
     id: job.id === "" ? formatJobId(job.createdMs, job.seq) : job.id,
     queue: job.queue,
     state: jobStateNames[job.state],
     priority: job.priority,
     attempt: job.attempt,
-    // An import must leave the attempts to the worker's definition if the producer has.
-    max_retries: request.read(job.request).hasMaxRetries ? job.maxRetries : undefined,
-    retry_backoff: job.retryBackoff,
-    retry_base_delay_ms: job.retryBaseDelayMs,
-    retry_max_delay_ms: job.retryMaxDelayMs,
+    // An import must leave to the worker's definition what the producer has left to it.
+    max_retries: r.hasMaxRetries ? job.maxRetries : undefined,
+    retry_backoff: textOf(r.buf, r.retryBackoffStart, r.retryBackoffEnd) || undefined,
+    retry_base_delay_ms:
+      r.retryBaseDelayMs > 0 || r.retryBaseDelayEnd > r.retryBaseDelayStart ? job.retryBaseDelayMs : undefined,
+    retry_max_delay_ms:
+      r.retryMaxDelayMs > 0 || r.retryMaxDelayEnd > r.retryMaxDelayStart ? job.retryMaxDelayMs : undefined,
     unique_key: job.uniqueKey === "" ? undefined : job.uniqueKey,
     idempotency_key: job.idempotencyKey || undefined,
     parent_id: job.parentId === "" ? undefined : job.parentId,
