@@ -153,6 +153,13 @@ async def test_people_steer_jobs_and_queues(client: corvo.Client, queue: str) ->
         await client.approve(job.id)
 
 
+async def test_a_priority_can_be_a_number(client: corvo.Client, queue: str) -> None:
+    added = await client.enqueue(queue, 1, priority=5)
+    assert (await client.search.page(corvo.admin.JobFilter(queue=queue, priority=5))).total == 1
+    await client.set_priority(added.id, 7)
+    assert (await client.job(added.id)).priority == "7"
+
+
 async def test_a_dead_job_runs_again_with_another_priority(client: corvo.Client, queue: str) -> None:
     added = await client.enqueue(queue, 1, max_attempts=1)
     await client.fetch([queue])
