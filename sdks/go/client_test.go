@@ -60,7 +60,7 @@ func TestAListWithWrongRawJSONAddsNothing(t *testing.T) {
 			t.Errorf("%q: %#v", text, err)
 		}
 	}
-	for job, err := range admin.New(client).Search.Jobs(Within(t), admin.JobFilter{Queue: queue}) {
+	for job, err := range admin.New(client).Search.Jobs(Within(t), admin.JobFilter{Queue: corvo.Ptr(queue)}) {
 		t.Error(job, err)
 	}
 }
@@ -236,7 +236,7 @@ func TestSearchBulkAndExplain(t *testing.T) {
 	}
 	added, err := client.EnqueueMany(ctx, jobs...)
 	Must(t, err)
-	filter := admin.JobFilter{Queue: queue, States: []corvo.JobState{corvo.StatePending}}
+	filter := admin.JobFilter{Queue: corvo.Ptr(queue), States: []corvo.JobState{corvo.StatePending}}
 	seen := 0
 	for job, err := range admin.New(CaughtUp(t, client)).Search.Jobs(ctx, filter) {
 		Must(t, err)

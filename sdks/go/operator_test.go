@@ -57,13 +57,13 @@ func TestPagesAndFulltext(t *testing.T) {
 		ids = append(ids, added.ID)
 	}
 	options := admin.PageOptions{Sort: "priority", Ascending: true, Limit: 2}
-	first, err := admin.New(CaughtUp(t, client)).Search.Page(ctx, admin.JobFilter{Queue: queue}, options)
+	first, err := admin.New(CaughtUp(t, client)).Search.Page(ctx, admin.JobFilter{Queue: corvo.Ptr(queue)}, options)
 	Must(t, err)
 	if len(first.Jobs) != 2 || first.Jobs[0].ID != ids[2] || first.Jobs[1].ID != ids[0] || first.Total != 3 || first.LogIndex == 0 {
 		t.Errorf("%+v", first)
 	}
 	options.Cursor = first.Cursor
-	last, err := admin.New(client).Search.Page(ctx, admin.JobFilter{Queue: queue}, options)
+	last, err := admin.New(client).Search.Page(ctx, admin.JobFilter{Queue: corvo.Ptr(queue)}, options)
 	if err != nil || len(last.Jobs) != 1 || last.Jobs[0].ID != ids[1] || last.Cursor != "" {
 		t.Errorf("%+v %v", last, err)
 	}

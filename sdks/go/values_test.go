@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/admin"
@@ -158,11 +159,27 @@ func TestANoteReachesTheEventOrIsRejected(t *testing.T) {
 	}
 }
 
+func TestAPreviewRejectsVariablesThatWereNeverSet(t *testing.T) {
+	client, queue := Connect(t)
+	var states []corvo.JobState
+	var cutoff time.Time
+	var unset string
+	for _, filter := range []admin.JobFilter{
+		{Queue: &queue, States: states, CreatedBefore: cutoff},
+		{Queue: &unset, States: []corvo.JobState{corvo.StatePending}},
+	} {
+		_, err := admin.New(client).Search.Preview(Within(t), admin.BulkDelete, filter, admin.PreviewBulkOptions{})
+		if !errors.Is(err, corvo.InvalidArgument) {
+			t.Errorf("%+v: got %v", filter, err)
+		}
+	}
+}
+
 func TestBulkWithoutTheRightCountChangesNothing(t *testing.T) {
 	client, queue := Connect(t)
 	added, err := client.Enqueue(Within(t), corvo.To(queue, 1))
 	Must(t, err)
-	search, filter, none := admin.New(client).Search, admin.JobFilter{Queue: queue}, corvo.Ptr[int64](0)
+	search, filter, none := admin.New(client).Search, admin.JobFilter{Queue: &queue}, corvo.Ptr[int64](0)
 	for reason, targets := range map[corvo.Reason][]admin.BulkTarget{
 		corvo.InvalidArgument: {
 			{Jobs: filter, ExpectedCount: corvo.Ptr[int64](-1)},
@@ -183,7 +200,7 @@ func TestBulkWithoutTheRightCountChangesNothing(t *testing.T) {
 		t.Errorf("an empty list of IDs: %+v, %v", done, err)
 	}
 	for name, count := range map[string]int64{queue + ".unused": 0, queue: 1} {
-		target := admin.BulkTarget{Jobs: admin.JobFilter{Queue: name}, ExpectedCount: &count}
+		target := admin.BulkTarget{Jobs: admin.JobFilter{Queue: &name}, ExpectedCount: &count}
 		if done, err := search.Bulk(Within(t), admin.BulkCancel, target); err != nil || done.Affected != count {
 			t.Errorf("%s: %+v, %v", name, done, err)
 		}

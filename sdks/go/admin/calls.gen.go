@@ -1209,7 +1209,7 @@ type PreviewBulkOptions struct {
 func (g *Search) Preview(ctx context.Context, action BulkAction, filter JobFilter, o PreviewBulkOptions) (BulkPreview, error) {
 	check, request := new(convert.Check), new(corvov1.PreviewBulkRequest)
 	request.Action = string(convert.CheckedWord(check, "action", action, "retry", "delete", "cancel", "move", "requeue", "change_priority", "hold", "approve", "reject"))
-	request.Filter = encodeJobFilter(check, filter)
+	request.Filter = requireStates(check, encodeJobFilter(check, filter))
 	request.Force = o.Force
 	response, err := checkedCall(ctx, g.c, check, g.c.rpc.bulk.PreviewBulk, request)
 	return decodeBulkPreview(response), err
@@ -2960,9 +2960,12 @@ type ServerInfo struct {
 
 // JobFilter holds conditions for selecting jobs. A job must meet all of the conditions that you set. Times are
 // compared to the millisecond.
+//
+// Set the pointer fields with [corvo.Ptr]. A field that is nil or false, or has the zero time, restricts nothing. A string,
+// slice or map that is empty but not nil is rejected with [corvo.InvalidArgument].
 type JobFilter struct {
 	// Queue matches jobs in this queue.
-	Queue string
+	Queue *string
 
 	// States matches jobs in any of these states: `pending`, `scheduled`, `active`, `retrying`, `held`, `waiting`,
 	// `rolling_back`, `parked`, `completed`, `dead` or `cancelled`.
@@ -2970,7 +2973,7 @@ type JobFilter struct {
 
 	// Priority matches jobs with this priority. From highest to lowest, the priorities are `critical`, `high`,
 	// `normal`, and the digits `3` to `9`.
-	Priority corvo.Priority
+	Priority *corvo.Priority
 
 	// Tags matches jobs that have all of these tags with these values. Numbers are compared by value. Use a dot in
 	// the name to match a nested field, as in `customer.id`.
@@ -2978,12 +2981,12 @@ type JobFilter struct {
 
 	// PayloadContains matches jobs whose payload contains this text. ASCII letters match in either case, and there
 	// are no wildcards. JSON escapes in the payload, such as `\u00f1`, match the characters that they stand for.
-	PayloadContains string
+	PayloadContains *string
 
 	// PayloadJQ matches jobs whose payload meets one jq-style condition, such as `.user.id == 42`. You can compare
 	// with `==`, `!=`, `<`, `<=`, `>` and `>=`, or use `.a | startswith("x")`, `.list | contains("x")` or `.list |
 	// length > 2`. Write `.list[0]` for an array element, and quote unusual field names, as in `."user-id"`.
-	PayloadJQ string
+	PayloadJQ *string
 
 	// CreatedAfter matches jobs that were enqueued after this time.
 	CreatedAfter time.Time
@@ -3022,51 +3025,51 @@ type JobFilter struct {
 	AttemptMax *int
 
 	// UniqueKey matches jobs with this unique key.
-	UniqueKey string
+	UniqueKey *string
 
 	// IdempotencyKey matches jobs with this idempotency key.
-	IdempotencyKey string
+	IdempotencyKey *string
 
 	// BatchID matches jobs in the batch with this ID.
-	BatchID string
+	BatchID *string
 
 	// WorkerID matches jobs that this worker is running, or was running when they were cancelled.
-	WorkerID string
+	WorkerID *string
 
 	// ParentID matches the children of the job with this ID.
-	ParentID string
+	ParentID *string
 
 	// ChainID matches jobs in the chain with this ID.
-	ChainID string
+	ChainID *string
 
 	// If true, matches only jobs that have failed at least once.
 	HasErrors bool
 
 	// ErrorContains matches jobs that have an error message containing this text. ASCII letters match in either
 	// case.
-	ErrorContains string
+	ErrorContains *string
 
 	// JobIDPrefix matches jobs whose ID starts with this text.
-	JobIDPrefix string
+	JobIDPrefix *string
 
 	// ErrorGroup matches jobs whose last error belongs to this error group. Get the group's ID from
 	// `Search.Errors`.
-	ErrorGroup string
+	ErrorGroup *string
 
 	// QueuePrefix matches jobs whose queue name starts with this text.
-	QueuePrefix string
+	QueuePrefix *string
 
 	// If true, matches only agent jobs.
 	Agent bool
 
 	// Group matches jobs in this flow control group.
-	Group string
+	Group *string
 
 	// Sequence matches jobs with this sequence key.
-	Sequence string
+	Sequence *string
 
 	// LimitName matches jobs that use the limit with this name.
-	LimitName string
+	LimitName *string
 
 	// LimitKey matches jobs that use this key of the limit `LimitName`, or of any limit if you omit `LimitName`. An
 	// empty key matches jobs that use the limit without a key.
@@ -3080,7 +3083,7 @@ type JobFilter struct {
 	// WaitingStep matches workflows that are waiting at this step. Give the step's name, such as `translate/17`, or
 	// its pattern as `WaitingSteps` returns it, such as `translate/*`. If you set several conditions that start
 	// with `waiting`, one step must meet all of them.
-	WaitingStep string
+	WaitingStep *string
 
 	// WaitingFor matches workflows that are waiting for any of these: `signal`, `sleep`, `question`, `child`,
 	// `race` or `attempt`. The list can have at most 100 items.
@@ -4906,12 +4909,12 @@ func decodeHoldInfo(message *corvov1.Hold) (value corvo.HoldInfo) {
 
 func encodeJobFilter(check *convert.Check, value JobFilter) *corvov1.SearchFilter {
 	message := new(corvov1.SearchFilter)
-	message.Queue = value.Queue
-	message.State = convert.MapList(convert.CheckedWords(check, "state", value.States, "pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"), func(item corvo.JobState) string { return string(item) })
-	message.Priority = string(convert.CheckedWord(check, "priority", value.Priority, "critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"))
-	message.Tags = value.Tags
-	message.PayloadContains = value.PayloadContains
-	message.PayloadJq = value.PayloadJQ
+	message.Queue = convert.NotEmptyText(check, "queue", value.Queue)
+	message.State = convert.MapList(convert.CheckedWords(check, "state", convert.NotEmptyList(check, "state", value.States), "pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"), func(item corvo.JobState) string { return string(item) })
+	message.Priority = string(convert.CheckedWord(check, "priority", convert.NotEmptyText(check, "priority", value.Priority), "critical", "high", "normal", "low", "3", "4", "5", "6", "7", "8", "9"))
+	message.Tags = convert.NotEmptyMap(check, "tags", value.Tags)
+	message.PayloadContains = convert.NotEmptyText(check, "payload_contains", value.PayloadContains)
+	message.PayloadJq = convert.NotEmptyText(check, "payload_jq", value.PayloadJQ)
 	message.CreatedAfter = convert.TimestampOf(value.CreatedAfter)
 	message.CreatedBefore = convert.TimestampOf(value.CreatedBefore)
 	message.ScheduledAfter = convert.TimestampOf(value.ScheduledAfter)
@@ -4924,25 +4927,25 @@ func encodeJobFilter(check *convert.Check, value JobFilter) *corvov1.SearchFilte
 	message.ExpireBefore = convert.TimestampOf(value.ExpireBefore)
 	message.AttemptMin = convert.MapPointer(value.AttemptMin, func(item int) int32 { return check.Int32("attempt_min", item) })
 	message.AttemptMax = convert.MapPointer(value.AttemptMax, func(item int) int32 { return check.Int32("attempt_max", item) })
-	message.UniqueKey = value.UniqueKey
-	message.IdempotencyKey = value.IdempotencyKey
-	message.BatchId = value.BatchID
-	message.WorkerId = value.WorkerID
-	message.ParentId = value.ParentID
-	message.ChainId = value.ChainID
+	message.UniqueKey = convert.NotEmptyText(check, "unique_key", value.UniqueKey)
+	message.IdempotencyKey = convert.NotEmptyText(check, "idempotency_key", value.IdempotencyKey)
+	message.BatchId = convert.NotEmptyText(check, "batch_id", value.BatchID)
+	message.WorkerId = convert.NotEmptyText(check, "worker_id", value.WorkerID)
+	message.ParentId = convert.NotEmptyText(check, "parent_id", value.ParentID)
+	message.ChainId = convert.NotEmptyText(check, "chain_id", value.ChainID)
 	message.HasErrors = value.HasErrors
-	message.ErrorContains = value.ErrorContains
-	message.JobIdPrefix = value.JobIDPrefix
-	message.ErrorGroup = value.ErrorGroup
-	message.QueuePrefix = value.QueuePrefix
+	message.ErrorContains = convert.NotEmptyText(check, "error_contains", value.ErrorContains)
+	message.JobIdPrefix = convert.NotEmptyText(check, "job_id_prefix", value.JobIDPrefix)
+	message.ErrorGroup = convert.NotEmptyText(check, "error_group", value.ErrorGroup)
+	message.QueuePrefix = convert.NotEmptyText(check, "queue_prefix", value.QueuePrefix)
 	message.Agent = value.Agent
-	message.Group = value.Group
-	message.Sequence = value.Sequence
-	message.LimitName = value.LimitName
+	message.Group = convert.NotEmptyText(check, "group", value.Group)
+	message.Sequence = convert.NotEmptyText(check, "sequence", value.Sequence)
+	message.LimitName = convert.NotEmptyText(check, "limit_name", value.LimitName)
 	message.LimitKey = value.LimitKey
-	message.HoldKind = convert.MapList(convert.CheckedWords(check, "hold_kind", value.HoldKind, "operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "undeleted"), func(item corvo.HoldKind) string { return string(item) })
-	message.WaitingStep = value.WaitingStep
-	message.WaitingFor = convert.MapList(convert.CheckedWords(check, "waiting_for", value.WaitingFor, "signal", "sleep", "question", "child", "race", "attempt"), func(item corvo.WaitKind) string { return string(item) })
+	message.HoldKind = convert.MapList(convert.CheckedWords(check, "hold_kind", convert.NotEmptyList(check, "hold_kind", value.HoldKind), "operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "undeleted"), func(item corvo.HoldKind) string { return string(item) })
+	message.WaitingStep = convert.NotEmptyText(check, "waiting_step", value.WaitingStep)
+	message.WaitingFor = convert.MapList(convert.CheckedWords(check, "waiting_for", convert.NotEmptyList(check, "waiting_for", value.WaitingFor), "signal", "sleep", "question", "child", "race", "attempt"), func(item corvo.WaitKind) string { return string(item) })
 	message.WaitingSinceAfter = convert.TimestampOf(value.WaitingSinceAfter)
 	message.WaitingSinceBefore = convert.TimestampOf(value.WaitingSinceBefore)
 	return message

@@ -111,6 +111,14 @@ func (filter JobFilter) addTo(check *convert.Check, request *corvov1.BulkRequest
 	request.Filter = encodeJobFilter(check, filter)
 }
 
+// requireStates rejects a preview without states, because a slice that was never set looks like an omitted one.
+func requireStates(check *convert.Check, filter *corvov1.SearchFilter) *corvov1.SearchFilter {
+	if len(filter.State) == 0 {
+		check.Report(core.Invalid("states", "is required in a preview; list each state that the action is meant for"))
+	}
+	return filter
+}
+
 func (preview BulkPreview) addTo(check *convert.Check, request *corvov1.BulkRequest) {
 	if request.Token = preview.Token; request.Token == "" {
 		check.Report(core.Invalid("token", "is empty; pass the result of Search.Preview"))

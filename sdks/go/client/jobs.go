@@ -7,6 +7,7 @@ import (
 
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/admin"
+	"corvo.dev/corvo/internal/convert"
 )
 
 // Job has everything about a job. Times are texts in RFC 3339.
@@ -90,7 +91,10 @@ type SearchFilter struct {
 }
 
 func (f SearchFilter) filter() admin.JobFilter {
-	filter := admin.JobFilter{Queue: f.Queue, Priority: corvo.Priority(f.Priority), Tags: f.Tags, PayloadContains: f.PayloadContains}
+	filter := admin.JobFilter{
+		Queue: convert.NonZero(f.Queue), Priority: convert.NonZero(corvo.Priority(f.Priority)), Tags: f.Tags,
+		PayloadContains: convert.NonZero(f.PayloadContains),
+	}
 	for _, state := range f.State {
 		filter.States = append(filter.States, corvo.JobState(state))
 	}

@@ -146,11 +146,23 @@ def test_a_bad_archive_changes_nothing(own: RealServer, queue: str) -> None:
         assert client.job(added.id).state == "pending"
 
 
-async def test_bulk_with_a_wrong_count_changes_nothing(client: corvo.Client, queue: str) -> None:
+async def test_bulk_with_an_empty_condition_or_a_wrong_count_changes_nothing(client: corvo.Client, queue: str) -> None:
     added = await client.enqueue(queue, 1)
     search = client.search
+    for name, empty in {
+        "queue": corvo.admin.JobFilter(queue="", state=["pending"]),
+        "state": corvo.admin.JobFilter(queue=queue, state=[]),
+        "tags": corvo.admin.JobFilter(queue=queue, tags={}),
+    }.items():
+        with pytest.raises(ValueError, match=f"{name} is empty"):
+            await search.bulk("cancel", empty)
     with pytest.raises(ValueError, match=r"namespace .* is empty"):
         corvo.connect(namespace="")
+    unset = corvo.admin.JobFilter(queue=queue, group=None)
+    for action in (search.bulk, search.preview):
+        with pytest.raises(ValueError, match="group is None, which would match everything"):
+            await action("cancel", unset)
+    assert (await search.page(unset)).total == 1
     jobs = corvo.admin.JobFilter(queue=queue)
     preview = await search.preview("cancel", jobs)
     selections: list[corvo.admin.JobFilter | list[str] | corvo.admin.BulkPreview] = [jobs, [added.id], preview]

@@ -16,6 +16,10 @@ const wireName = ({ name }) => pascal(name);
 const stubName = ({ name }) => name[0].toLowerCase() + name.slice(1, -"Service".length);
 const lowerFirst = (text) => text[0].toLowerCase() + text.slice(1);
 
+const emptyConditionsNote = `//
+// Set the pointer fields with [Ptr]. A field that is nil or false, or has the zero time, restricts nothing. A string,
+// slice or map that is empty but not nil is rejected with [InvalidArgument].`;
+
 const clientDoc = `// Client offers the administrative calls of a Corvo server or cluster. Create one with [New]. It is safe for concurrent
 // use. It retries failed requests like a [corvo.Client], and returns a [*corvo.Error] when a call finally fails.`;
 
@@ -132,7 +136,11 @@ function packageCode(model, wholeModel) {
         ];
       }),
     ),
-    model.types.map((type) => [doc(type.name, type, "", type.values), struct(type.name, type.values, !type.output)]),
+    model.types.map((type) => [
+      doc(type.name, type, "", type.values),
+      type.values.some((value) => value.rejectsEmpty) && emptyConditionsNote,
+      struct(type.name, type.values, !type.output),
+    ]),
     model.usedTypes.map((type) => [type.output && decoder(type), type.input && encoder(type)]),
     // Sets of words that are not enums, such as Priority, are written by hand, because their constants have no prefix.
     model.wordTypes
@@ -215,6 +223,7 @@ function converted(value, isInput, given) {
   const source = isInput ? apply(check, present, name) : given;
   if (value.goDisabledDoc) return isInput ? `Ptr(!${source})` : `!${source}`;
   const each = (item) => apply(value.codec.go[isInput ? 2 : 1], item, name);
+  if (isInput && value.rejectsUnset) return `requireStates(check, ${each(source)})`;
   const isScalarPointer = isPointer(value, isInput) && !value.codec.isMessage;
   const helper =
     { list: "convert.MapList", map: "convert.MapValues" }[value.shape] ?? (isScalarPointer && "convert.MapPointer");

@@ -24,6 +24,13 @@ export function buildModel(schema) {
   const option = (descriptor, name) => getOption(descriptor, extensions[name]);
   const files = schema.files.filter((file) => file.proto.package === "corvo.v1");
   const services = files.flatMap((file) => file.services);
+  /** The messages in `not_empty` fields. The SDKs reject an empty value in any of their fields. */
+  const filters = new Set(
+    files
+      .flatMap((file) => file.messages.flatMap(({ fields }) => fields))
+      .filter((field) => option(field, "field").notEmpty)
+      .map((field) => field.message),
+  );
   const types = new Map();
   const wordTypes = new Map();
 
@@ -117,8 +124,11 @@ export function buildModel(schema) {
       zeroIsUnset: sdk.zeroIsUnset,
       goDisabledDoc: sdk.goDisabledDoc,
       shape: field.fieldKind,
+      /** The field is the filter of a change, so a condition that is given without a value is an error. */
+      rejectsUnset: rules.notEmpty && field.fieldKind === "message",
+      isCondition: filters.has(field.parent),
       rejectsEmpty:
-        rules.notEmpty &&
+        (rules.notEmpty || filters.has(field.parent)) &&
         !codec.isConverted &&
         !field.proto.proto3Optional &&
         (["list", "map"].includes(field.fieldKind) || [ScalarType.STRING, ScalarType.BOOL].includes(field.scalar)),

@@ -147,7 +147,7 @@ function converted(value, isInput, source) {
 
 function encoded(value, source, mayBeNone) {
   const checked = value.rejectsEmpty ? `convert.not_empty("${valueName(value)}", ${source})` : source;
-  const code = converted(value, true, checked);
+  const code = converted(value, true, value.rejectsUnset ? `convert.without_none(${checked})` : checked);
   return keyword(value.field, mayBeNone && code !== source ? `None if ${source} is None else ${code}` : code);
 }
 
@@ -165,7 +165,8 @@ function dataclass({ name, values, output, ...type }, doc) {
   const isGeneric = values.some((value) => value.name === "result");
   const isLazy = (value) => output && value.codec.isJson && value.name !== "result";
   const declaration = (value) => {
-    if (!output) return `    ${valueName(value)}: ${typeOf(value, true)} | None = None`;
+    const omitted = value.isCondition ? "convert.OMITTED" : "None";
+    if (!output) return `    ${valueName(value)}: ${typeOf(value, true)} | None = ${omitted}`;
     if (!value.codec.isJson) return `    ${valueName(value)}: ${typeOf(value)}`;
     return [!isLazy(value) && "    result: Result | None", `    ${value.name}_json: str`];
   };
@@ -203,6 +204,7 @@ function decoder(type) {
 function encoder(type) {
   return [
     `\n\ndef ${converterName("encode", type)}(value: ${type.name}) -> ${wire(type.message)}:`,
+    type.values.some((value) => value.isCondition) && "    value = convert.omitted_as_none(value)",
     `    return ${wire(type.message)}(`,
     type.values.map(
       (value) => `        ${encoded(value, `value.${valueName(value)}`, !type.output || value.mayBeUnset)},`,

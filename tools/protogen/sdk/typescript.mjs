@@ -153,7 +153,7 @@ function encoded(value, source, mayBeUnset) {
   const checked = checks
     .filter(Boolean)
     .reduce((code, check) => `convert.${check}("${valueName(value)}", ${code})`, source);
-  const code = converted(value, 2, checked);
+  const code = converted(value, 2, value.rejectsUnset ? `convert.withoutUndefined(${checked})` : checked);
   return mayBeUnset && code !== source ? `${source} === undefined ? undefined : ${code}` : code;
 }
 

@@ -60,11 +60,19 @@ it("a worker continues the trace of whoever enqueued", async () => {
   corvo.close();
 });
 
-it("a bulk action with a wrong expected count changes nothing", async () => {
+it("a bulk action with an empty condition or a wrong expected count changes nothing", async () => {
   const corvo = connect({ url: started.url });
   onTestFinished(corvo.close);
   const { id } = await corvo.enqueue("guarded", {});
   const filter = { queue: "guarded" };
+  for (const empty of [{ queue: "" }, { state: [] }, { tags: {} }, { batchId: "" }])
+    await expect(corvo.search.bulk("cancel", { ...filter, state: ["pending"], ...empty })).rejects.toThrow(
+      `Invalid ${Object.keys(empty)[0]}: an empty value would match everything.`,
+    );
+  const unset = { queue: process.env.UNSET_QUEUE, state: ["pending"] } as const;
+  await expect(corvo.search.bulk("cancel", unset)).rejects.toThrow("Invalid queue: undefined would match everything.");
+  await expect(corvo.search.preview("cancel", unset)).rejects.toThrow("Invalid queue: undefined");
+  expect((await corvo.search.page({ ...filter, group: undefined })).jobs).toHaveLength(1);
   for (const expectedCount of [0, 2])
     for (const which of [filter, [id], await corvo.search.preview("cancel", filter)])
       await expect(corvo.search.bulk("cancel", which, { expectedCount })).rejects.toMatchObject({

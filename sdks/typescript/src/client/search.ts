@@ -12,6 +12,7 @@ import {
   checkedPriority,
   checkedType,
   checkedWord,
+  withoutUndefined,
 } from "../gen/conversions.js";
 import { decodeBulkResult, decodeFoundJobs, encodeJobFilter } from "../gen/converters.gen.js";
 import type { BulkAction, BulkResult, FoundJob, FoundJobs, JobFilter, Priority } from "../gen/types.gen.js";
@@ -122,7 +123,7 @@ export class Search extends SearchBase {
 
   /**
    * Applies an action to the jobs of a `preview`, to a list of IDs, or to a filter with `expectedCount`. More than
-   * 10,000 jobs are processed in the background, and `task` reports the progress.
+   * 10,000 jobs are processed in the background, and `task` reports the progress. An unset or empty condition throws.
    *
    * With `validateOnly()`, the request is only checked, and `affected` is always 0. Use `preview` to count the jobs.
    */
@@ -149,5 +150,5 @@ export class Search extends SearchBase {
 
 function selection(which: Selection) {
   if (Array.isArray(which)) return { jobIds: [...which] };
-  return "token" in which ? { token: which.token } : { filter: encodeJobFilter(which as JobFilter) };
+  return "token" in which ? { token: which.token } : { filter: encodeJobFilter(withoutUndefined(which as JobFilter)) };
 }

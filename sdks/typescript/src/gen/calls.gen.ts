@@ -466,7 +466,7 @@ export class SearchBase {
     checkOptions("search.preview", options, { ...callOptionNames, force: true });
     const request = {
       action: convert.checkedWord("action", action, ["retry", "delete", "cancel", "move", "requeue", "change_priority", "hold", "approve", "reject"]),
-      filter: encodeJobFilter(convert.checkedObject("filter", filter)),
+      filter: encodeJobFilter(convert.checkedObject("filter", convert.withoutUndefined(filter))),
       force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(bulkPb.BulkService).previewBulk(request, call));

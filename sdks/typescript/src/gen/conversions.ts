@@ -28,6 +28,14 @@ export function notEmpty<T extends string | number | boolean | object>(name: str
   throw new RangeError(`Invalid ${name}: ${given} would match everything. Pass a value, or leave ${name} out.`);
 }
 
+/** Rejects a filter with a condition that is `undefined`, which usually comes from a variable that was never set. */
+export function withoutUndefined<T extends object>(filter: T): T {
+  for (const [name, value] of Object.entries(filter ?? {}))
+    if (value === undefined)
+      throw new RangeError(`Invalid ${name}: undefined would match everything. Pass a value, or leave ${name} out.`);
+  return filter;
+}
+
 /** Throws unless the value is a whole number from `min` to `max`. */
 export function checkedInteger(name: string, value: number, min: number, max = Number.MAX_SAFE_INTEGER): number {
   if (Number.isInteger(value) && value >= min && value <= max) return value;

@@ -7,7 +7,7 @@ from typing import Literal, get_args
 
 from corvo.v1 import bulk_pb2, search_pb2 as pb
 
-from .._core.conversions import items, one_of, whole
+from .._core.conversions import items, one_of, whole, without_none
 from .._core.errors import report_damaged
 from .._gen.calls_gen import SearchBase
 from .._gen.types_gen import (
@@ -92,7 +92,7 @@ class Search(SearchBase):
         With `validate_only()`, the request is only checked, and `affected` is always 0. Use `preview` to count jobs.
 
         Args:
-            which: The result of `preview`, a list of job IDs, or a filter.
+            which: The result of `preview`, a list of job IDs, or a filter whose conditions are not None or empty.
             move_to: The target queue for the action `move`.
             priority: The new priority for the action `change_priority`.
             expected_count: The number of jobs that you expect to select, which is required with a filter. The call
@@ -109,7 +109,7 @@ class Search(SearchBase):
             force=force,
             priority=None if priority is None else one_of("priority", priority, get_args(Priority)),
             expected_count=None if expected_count is None else whole("expected_count", expected_count, 0, 2**31 - 1),
-            filter=encode_job_filter(which) if isinstance(which, JobFilter) else None,
+            filter=encode_job_filter(without_none(which)) if isinstance(which, JobFilter) else None,
             token=which.token if isinstance(which, BulkPreview) else "",
             job_ids=() if isinstance(which, (JobFilter, BulkPreview)) else items("which", which),
         )

@@ -6,6 +6,7 @@ function that takes an option's name raises `ValueError` with that name if the v
 
 from __future__ import annotations
 
+import dataclasses
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
@@ -116,6 +117,23 @@ def not_empty(name: str, value: T) -> T:
         given = "False" if isinstance(value, bool) else "empty"
         raise ValueError(f"{name} is {given}, which would match everything; pass a value, or leave {name} out")
     return value
+
+
+OMITTED: Any = ...
+"""The default of a filter's conditions. It tells a condition that was left out from one that was set to None."""
+
+
+def without_none(conditions: Any) -> Any:
+    """Rejects a filter with a condition that is None, which usually comes from a variable that was never set."""
+    for name in (field.name for field in dataclasses.fields(conditions) if getattr(conditions, field.name) is None):
+        raise ValueError(f"{name} is None, which would match everything; pass a value, or leave {name} out")
+    return conditions
+
+
+def omitted_as_none(conditions: Any) -> Any:
+    """Returns a copy of a filter in which the omitted conditions are None."""
+    omitted = [field.name for field in dataclasses.fields(conditions) if getattr(conditions, field.name) is OMITTED]
+    return dataclasses.replace(conditions, **dict.fromkeys(omitted))
 
 
 def word(text: str) -> Any:

@@ -748,7 +748,7 @@ class SearchBase(Calls):
         """
         request = bulk_pb2.PreviewBulkRequest(
             action=convert.one_of("action", action, ["retry", "delete", "cancel", "move", "requeue", "change_priority", "hold", "approve", "reject"]),
-            filter=encode_job_filter(filter),
+            filter=encode_job_filter(convert.without_none(filter)),
             force=force,
         )
         response = await self._connection.call(request, bulk_pb2.PreviewBulkResponse)
