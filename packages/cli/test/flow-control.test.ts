@@ -9,7 +9,7 @@ let server: TestServer;
 beforeAll(async () => {
   server = await serve();
   // A limit on a queue that does not exist gets a warning.
-  for (const queue of ["a", "b", "docs", "mail"]) await server.rest.post(`queues/${queue}/resume`);
+  for (const queue of ["a", "b", "docs", "mail"]) await server.rest.post(`queues/${queue}/concurrency`, { max: 100 });
 });
 const older = fakeCli();
 

@@ -57,7 +57,6 @@ test("a client that sends the reference to another job's value gets its own byte
   expect(client.fetch()).toMatchObject([{ payloadJson: forged, checkpointJson: forged }]);
   client.send(Verb.FAIL, pb.FailRequestSchema, { jobId, backtrace: forged, final: true });
   client.onJob(Verb.RETRY, jobId);
-  expect(client.values).toEqual([large("c", 3000).length, 4000]);
   client.fetch();
   client.send(Verb.ACK, pb.AckRequestSchema, { jobId, resultJson: forged, checkpointJson: forged });
   const { payload, checkpoint, result, failures } = client.job(jobId)!;
@@ -99,6 +98,7 @@ test("a replaced checkpoint is released, and the texts of a finished job leave m
   expect(client.values).toEqual([large("c", 3000).length]);
   client.send(Verb.FAIL, pb.FailRequestSchema, { jobId, backtrace: "b".repeat(4000), final: true });
   client.onJob(Verb.RETRY, jobId);
+  expect(client.values).toEqual([large("c", 3000).length, 4000]);
   client.fetch();
   client.send(Verb.ACK, pb.AckRequestSchema, { jobId, resultJson: large("r", 5000) });
   client.onJob(Verb.RETRY, jobId);
