@@ -35,13 +35,13 @@ interface QueueFields {
   target?: string;
 }
 
-/** Leaves out names with `*`, which are patterns or get a warning of their own. */
+/** Leaves out names with `*` or a comma, which can be patterns or lists. */
 function queuesNamed({ parent, input: { field } }: DescMethod, request: QueueFields): string[] {
   const { name, queue, queues = [], moveToQueue, filter, scope, target } = request;
   // A schedule's name has the same option, because it gets its namespace as a queue's name does.
   const isOfQueue =
     parent !== ScheduleService && "name" in field && getOption(field.name, fieldRules).names === Names.QUEUE;
   return [isOfQueue && name, queue, ...queues, moveToQueue, filter?.queue, scope === "queue" && target].filter(
-    (one): one is string => typeof one === "string" && one !== "" && !one.includes("*"),
+    (one): one is string => typeof one === "string" && one !== "" && !/[*,]/.test(one),
   );
 }
