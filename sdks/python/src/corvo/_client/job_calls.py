@@ -33,9 +33,7 @@ class JobCalls(ClientBase):
             raise error_of(f"job {job_id!r} not found", reason="NOT_FOUND", code="not_found")
         return decode_job_info(answer.job)
 
-    async def jobs(
-        self, job_ids: Iterable[str], *, on_damaged: Callable[[str], object] | None = None
-    ) -> list[JobInfo]:
+    async def jobs(self, job_ids: Iterable[str], *, on_damaged: Callable[[str], object] | None = None) -> list[JobInfo]:
         """Returns several jobs in the order of their IDs. Jobs that do not exist are left out.
 
         So are jobs that are damaged on the server's disk if you pass `on_damaged`, which receives their IDs. Otherwise

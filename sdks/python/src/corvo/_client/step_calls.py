@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any, Literal
 
-from corvo.v1 import job_pb2, output_pb2, step_pb2, worker_pb2
+from corvo.v1 import output_pb2, step_pb2, worker_pb2
 
 from .._core.calls import Calls
 from .._core.conversions import enum_word
