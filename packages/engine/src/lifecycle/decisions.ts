@@ -7,7 +7,7 @@ import { ApproveJobResponseSchema, RejectJobResponseSchema } from "@corvo/gen/co
 import { FailureReason, StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isRefusal, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { type Command, respondWithStatus } from "../core/command.js";
-import { changeDocument, edit, readFacts } from "../core/document.js";
+import { changeDocument, edit, readDocument, readFacts } from "../core/document.js";
 import { rawCommand, respond } from "../core/feature.js";
 import type { Decision, HoldRules } from "../core/hold-rules.js";
 import { noteBytesMax } from "../core/limits.js";
@@ -60,6 +60,10 @@ function decide(s: State, c: Command, r: DecisionRequest, decision: Decision): R
   const hold = findDecidedHold(s, job, textOf(r.buf, r.holdIdStart, r.holdIdEnd), decision);
   if (isRefusal(hold)) return hold;
   const { row } = job;
+  if (decision !== "approved" && readDocument(s, row).ending === JobState.completed) {
+    const message = `Job "${job.id}" cannot be ${decision}, because its handler has succeeded and it only waits for its children. Approve it, or cancel it with "force" (--force).`;
+    return refuse("WRONG_STATE", message);
+  }
   const note = r.buf.slice(r.noteStart, cutText(r.buf, r.noteStart, r.noteEnd, noteBytesMax));
   const { answer } = rulesOf(s, hold);
   let refusal: Refusal | undefined;
