@@ -2,12 +2,14 @@
 // Whatever would remove one instead asks here, and goes ahead only if a person has forced it.
 
 import { type ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { readDocument } from "../core/document.js";
 import { jobFlag, perEngine } from "../core/feature.js";
 import { isVisible, liveJobRow } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { lineageIn } from "./ancestors.js";
+import { isWorkflow } from "./suspension.js";
 
 /** Marks a job that has recorded a step, or that a step has enqueued, until the job finishes. */
 export const inStartedWorkflow = jobFlag(24);
@@ -35,6 +37,12 @@ function isMarked({ jobs }: State, row: number, flag = inStartedWorkflow): boole
   return jobs.state(row) !== 0 && jobs.hasFlag(row, flag);
 }
 
+/** Reports whether a job is a detached child without steps, whose parent has finished and so cannot wait for it. */
+function isOnItsOwn(s: State, row: number): boolean {
+  const d = readDocument(s, row);
+  return d.detached !== 0 && liveJobRow(s, lineageIn(d).ancestors.at(-1) ?? 0) === -1 && !isWorkflow(s, row);
+}
+
 export function restoreMarkedRows(s: State): void {
   for (let row = 0; row < s.jobs.rows; row++) if (isMarked(s, row)) indexRow(s, row);
 }
@@ -49,7 +57,7 @@ export function workflowJobsIn(s: State, queues: readonly Queue[]): number[] {
       const lowestBit = left & -left;
       const row = word * 32 + 31 - Math.clz32(lowestBit);
       if (!isMarked(s, row)) words[word] &= ~lowestBit;
-      else if (numbers.has(s.jobs.queue(row)) && isVisible(s, row)) rows.push(row);
+      else if (numbers.has(s.jobs.queue(row)) && isVisible(s, row) && !isOnItsOwn(s, row)) rows.push(row);
     }
   return rows;
 }
@@ -68,7 +76,7 @@ const document = new JobDocumentReader();
  * dead or cancelled job belongs to its workflow until that has finished, because a retry may resume it.
  */
 export function needsForce(s: State, job: number | ArchivedJobReader): boolean {
-  if (typeof job === "number") return isMarked(s, job);
+  if (typeof job === "number") return isMarked(s, job) && !isOnItsOwn(s, job);
   if ((job.jobFlags & inStartedWorkflow) === 0 || job.state === JobState.completed) return false;
   const d = document.read(job.buf, job.documentStart, job.documentEnd);
   const ancestors = d.parentStepEnd === 0 || d.detached ? [] : lineageIn(d).ancestors;
