@@ -8,7 +8,7 @@ import { defineTable, type RowIn } from "../../core/table.js";
 import type { ArchivePlace } from "../../core/tables/archive.js";
 import { numericKey } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
-import { findParent } from "./pins.js";
+import { findOrigin, findParent } from "./pins.js";
 import { countAsListed, type Run } from "./tables.js";
 
 /** Where the record of such a job is. The key is `ownerSeq`, which is its nearest unfinished ancestor. */
@@ -31,7 +31,8 @@ function keptBy(s: State, row: number) {
 
 /** Hands a job that has just been archived to its parent, together with its own kept descendants. */
 export function keepForParent(s: State, row: number, state: number, place: ArchivePlace): void {
-  const parent = state === JobState.completed || readDocument(s, row).detached ? undefined : findParent(s, row);
+  if (state === JobState.completed || readDocument(s, row).detached) return;
+  const parent = readDocument(s, row).undoingEnd > 0 ? findParent(s, row) : findOrigin(s, row)?.run;
   if (parent === undefined) return;
   keep(parent, { ...place, seq: s.jobs.seq(row), queueSerial: s.queueOfJob(row).serial, state });
   for (const kept of keptBy(s, row)) if (isCurrent(s, kept)) keep(parent, kept);
