@@ -161,6 +161,14 @@ test("a dry run shows the call that a retry continues, and a child points to its
   expect((await corvo(`retry ${child}`)).err).toMatch(new RegExp(`hint: .* corvo explain ${child}\n$`));
 });
 
+test("the preview of a bulk delete leaves out a dead child that its workflow may resume", async () => {
+  await suspendAt(server.rest, await startJob(server.rest, "trips"), call("book", { queue: "book" }));
+  await server.rest.post(`fail/${(await server.rest.take("book")).job_id}`, { error: "full", final: true });
+  const preview = async (flags: string) => (await corvo(`bulk delete --queue book --dry-run ${flags}`)).out;
+  expect(await preview("")).toContain("1 job will be skipped");
+  expect(await preview("--force")).not.toContain("skipped");
+});
+
 test("enqueue --wait fails if the job has completed without its result", async () => {
   const waiting = corvo("enqueue renders {} --wait");
   await server.rest.post(`ack/${(await server.rest.take("renders")).job_id}`, { result_error: "it is too large" });

@@ -25,7 +25,7 @@ test("only these queries ignore their tenant", () => {
     "They take a job or an object that a checked lookup has returned.": `archivedIterations archivedOutput archivedSteps
       bulkBlock holdsAllow needsForce inheritsCostLimit previewRetry retryDeadlock sequencePosition stillWaits webhookDeliveries webhookDelivery`,
     "The server needs them for its own work, and shows the result to no tenant.": `allDocuments allFamilies authSecret
-      auditedJobNotes quotedJobs awaitsContinuation callsToContinue valuesToContinue
+      auditedJobNotes quotedJobs awaitsContinuation callsToContinue keptChildren valuesToContinue
       lookupsOfEnqueue lookupsOfUndelete offerAllJobs dependenciesOfRecord schedulesAwaitingSlots serverSettings signOuts takeAuthChanges webhookPending`,
     "They read the tables of the whole server, whose services check access.": `apiKey apiKeys auditRecords memberRecords
       namespace namespaces previewPurge role roles rolesOfKey ssoSettings deletedNamespaces`,

@@ -45,7 +45,7 @@ import {
 } from "../../features/bulk/choose.js";
 import { type BulkWork, Outcome, runChunk } from "../../features/bulk/chunks.js";
 import { describeAction } from "../../features/bulk/describe.js";
-import { type Action, countDryRun, isEligible } from "../../features/bulk/dry-run.js";
+import { type Action, countDryRun, eligibility } from "../../features/bulk/dry-run.js";
 import { Previews, previewMs } from "../../features/bulk/previews.js";
 import { progressOf, taskMessage } from "../../features/bulk/progress.js";
 import { decisions, submitChecked } from "../../rpc/changes.js";
@@ -306,11 +306,11 @@ async function countEligible(
   { seqs, states }: Selection,
   action: Action,
 ): Promise<number> {
-  const reads = readsOf(deps, call);
+  const isEligible = eligibility(readsOf(deps, call), action);
   const turn = new Turn(principalOf(call));
   let count = 0;
   for (let i = 0; i < seqs.length; i++) {
-    if (isEligible(reads, action, seqs[i], states[i])) count++;
+    if (isEligible(seqs[i], states[i])) count++;
     if (i % bulkBlockJobs === 0) await turn.end();
   }
   return count;

@@ -19,8 +19,13 @@ export interface Action {
   force: boolean;
 }
 
-/** Reports whether a bulk action would change the job with this sequence number and state. */
-export function isEligible(reads: Reads, { action, force }: Action, seq: number, state: number): boolean {
+/** Returns a test of whether a bulk action would change the job with a sequence number and a state. */
+export function eligibility(reads: Reads, action: Action): (seq: number, state: number) => boolean {
+  const kept = action.action === "delete" && !action.force ? reads.keptChildren() : undefined;
+  return (seq, state) => !kept?.has(seq) && allows(reads, action, seq, state);
+}
+
+function allows(reads: Reads, { action, force }: Action, seq: number, state: number): boolean {
   const dependsOnHolds = state === JobState.held && actionsOnHolds.includes(action);
   if (!(dependsOnHolds ? reads.holdsAllow(seq, action) : bulkFits[action].includes(state))) return false;
   return force || (action !== "cancel" && action !== "delete") || !reads.needsForce(seq, action);
@@ -33,11 +38,12 @@ export async function countDryRun(
   action: Action,
   { seqs, times, states, unknown }: Chosen,
 ) {
+  const isEligible = eligibility(reads, action);
   let found = 0;
   let affected = 0;
   const count = (i: number, state: number): void => {
     found++;
-    if (isEligible(reads, action, seqs[i], state) && (states === undefined || states[i] === state)) affected++;
+    if (isEligible(seqs[i], state) && (states === undefined || states[i] === state)) affected++;
   };
   const turn = new Turn(principalOf(call));
   for (let from = 0; from < seqs.length && !call.aborted; from += bulkBlockJobs) {

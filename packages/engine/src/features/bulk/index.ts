@@ -38,6 +38,7 @@ import { mayAskToCancel } from "../../lifecycle/cancellation.js";
 import { holdsOf, rulesOf } from "../../lifecycle/holds.js";
 import { findTargetJob } from "../../lifecycle/job-commands.js";
 import { rememberedAnswer } from "../../lifecycle/request-ids.js";
+import { neededRecords } from "../../lifecycle/retention.js";
 import { needsForce } from "../../lifecycle/workflow-jobs.js";
 
 /** States of a task. */
@@ -194,6 +195,8 @@ export const bulk = defineFeature({
       const { pointOfNoReturnStart, pointOfNoReturnEnd } = readDocument(s, row);
       return action === "delete" ? needsForce(s, row) : pointOfNoReturnEnd > pointOfNoReturnStart;
     },
+    /** Returns the sequence numbers of the finished jobs that are kept for unfinished workflows. */
+    keptChildren: (s, _tenant): Set<number> => new Set(neededRecords(s).flatMap((r) => (r.ownerSeq ? r.seq : []))),
     /** Returns an encoded `BulkBlock`, which is empty if the block does not exist. */
     bulkBlock: (s, _tenant, serial: number, number: number): Uint8Array =>
       findBlock(s, tasks.bySerial(s, serial), number)?.bytes ?? noBytes,
