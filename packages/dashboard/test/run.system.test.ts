@@ -128,6 +128,18 @@ it("offers only overrides after a point of no return, and deletes a workflow wit
   await page.getByText("Job deleted").first().waitFor();
 });
 
+it("deletes the cancelled child of an unfinished workflow after a warning", async () => {
+  const job = await start("trip");
+  await job.suspend({ name: "book", kind: "call", child: { queue: "booking" } });
+  const child = await work("booking");
+  await server.rest.post(`jobs/${child.id}/cancel`, { force: true });
+  const { page } = await open(`${server.url}/ui/jobs/${child.id}`);
+  await choose(page, "this page", "Delete");
+  await page.getByText("Delete this part of a workflow").waitFor();
+  await page.getByRole("button", { name: "Delete without undoing" }).click();
+  await page.getByText("Job deleted").first().waitFor();
+});
+
 it("stops a workflow without undoing its steps", async () => {
   const job = await start("refundable");
   await job.run("charge", { undo: { queue: "unserved" } });

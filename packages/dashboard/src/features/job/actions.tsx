@@ -38,6 +38,12 @@ function canContinue({ state, undoneCount, retriedAs, undoing }: Job): boolean {
   return (state === JobState.DEAD || state === JobState.CANCELLED) && undoneCount === 0 && !retriedAs && !undoing;
 }
 
+/** Returns the warning for a job that the server may delete only with force. */
+function forcedRemovalOf({ state, stepCount, parentStep }: Job): Confirmation | undefined {
+  if (parentStep !== "") return state === JobState.COMPLETED ? undefined : confirmations.removeChild;
+  return !isFinished(state) && (stepCount > 0 || state === JobState.PARKED) ? confirmations.removeWorkflow : undefined;
+}
+
 /** A job's actions: buttons for the most common ones, and menu items for the rest. */
 export function useJobActions(onDeleted: () => void) {
   const act = useAct();
@@ -157,9 +163,8 @@ export function useJobActions(onDeleted: () => void) {
         ),
     });
     const isOpen = !isFinished(state) && !job.ending && job.holds.every(isQuestion);
-    const isInWorkflow =
-      !isFinished(state) && (job.stepCount > 0 || job.parentStep !== "" || state === JobState.PARKED);
-    const remove = calls.remove(id, state, isInWorkflow);
+    const forcedRemoval = forcedRemovalOf(job);
+    const remove = calls.remove(id, state, forcedRemoval !== undefined);
     const canHold = !isFinished(state) && job.holds.every(({ kind }) => allowAnotherHold.includes(kind));
     const signal: MenuItem = {
       label: "Send a signal",
@@ -212,7 +217,7 @@ export function useJobActions(onDeleted: () => void) {
         label: "Delete",
         icon: "trash",
         call: remove,
-        act: confirm(remove, isInWorkflow ? confirmations.removeFromWorkflow : confirmations.remove, onDeleted),
+        act: confirm(remove, forcedRemoval ?? confirmations.remove, onDeleted),
       },
     ];
   };
@@ -297,7 +302,13 @@ const confirmations = {
     text: "The job's payload, result and history will be deleted. Only a backup can undo this.",
     done: "Job deleted",
   },
-  removeFromWorkflow: {
+  removeChild: {
+    title: "Delete this part of a workflow",
+    action: "Delete without undoing",
+    text: "A retry of its workflow can no longer resume it, and its remaining undos never run. Only a backup can bring the job back.",
+    done: "Job deleted",
+  },
+  removeWorkflow: {
     title: "Delete this unfinished workflow",
     action: "Delete without undoing",
     text: "Its remaining undos never run, so a payment stays in place. Only a backup can bring the job back.",
