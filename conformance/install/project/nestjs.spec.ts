@@ -89,7 +89,10 @@ test("workers start after every module's hooks, and drain before any provider is
     log.push("run");
     return run.call(worker);
   });
-  jest.spyOn(worker, "stop").mockImplementation(() => stopping.resolve(stop()));
+  jest.spyOn(worker, "stop").mockImplementation(() => {
+    stopping.resolve();
+    return stop();
+  });
   const { id } = await server.client.enqueue(job, 1);
   await app.init();
   await started.promise;
@@ -245,12 +248,26 @@ test("a schedule leaves the server with its worker's last handler, and can move 
       run() {}
     }
     // The second deploy adds the other worker.
-    const workers: CorvoModuleOptions["workers"] = worker === "default" ? {} : { other: { scheduleSet: "other" } };
-    const app = await start(worker ? [Handlers] : [], { worker: { scheduleSet: "main" }, workers });
+    const other = { scheduleSet: "other", ...(!worker && { retired: true }) };
+    const workers: CorvoModuleOptions["workers"] = worker === "default" ? {} : { other };
+    const main = { scheduleSet: "main", ...(worker !== "default" && { retired: true }) };
+    const app = await start(worker ? [Handlers] : [], { worker: main, workers });
     while ((await server.client.schedules.get("nightly").catch(() => undefined))?.set !== expected)
       await new Promise((resolve) => setTimeout(resolve, 20));
     await app.close();
   }
+});
+
+test("a process without a worker's handlers must say what becomes of its schedule set", async () => {
+  const worker = { scheduleSet: "shared" };
+  const question = /"default".*no handlers.*autoStart.*retired/;
+  await expect(start([], { worker })).rejects.toThrow(question);
+  await expect(start([], { worker, autoStart: ["default"] })).rejects.toThrow(question);
+  await expect(start([Doubler], { workers: { video: worker } })).rejects.toThrow(/"video".*no handlers/);
+  const retired = { ...worker, retired: true };
+  await expect(start([Doubler], { worker: retired })).rejects.toThrow("is retired, but has handlers");
+  await (await start([], { worker, autoStart: false })).close();
+  await (await start([])).close();
 });
 
 test("a worker that the server rejects is reported", async () => {

@@ -15,6 +15,11 @@ import type { DecoratedMethod } from "./decorators.js";
 export interface CorvoWorkerOptions extends WorkerOptions {
   /** A client for another server or namespace, which the module does not close. Default: the module's client. */
   client?: CorvoClient;
+  /**
+   * Set it after you have removed or moved the worker's last handler, so that the server deletes the schedules of its
+   * `scheduleSet`. Without it, starting a worker that has a `scheduleSet` and no handlers throws. Default: false.
+   */
+  retired?: boolean;
 }
 
 /** The options of `CorvoModule`, which include those of `connect`. */
@@ -64,7 +69,10 @@ export class CorvoWorkers {
     this.hasServer = sharedClient === injectedClient && sharedClient.connecting !== undefined;
     if ("default" in workers) throw new TypeError(`Invalid workers.default: put these options in "worker" instead.`);
     const setsByClient = new Map<CorvoClient, Set<string>>();
-    for (const [name, { client = sharedClient, ...given }] of Object.entries({ default: worker, ...workers })) {
+    for (const [name, { client = sharedClient, retired: _, ...given }] of Object.entries({
+      default: worker,
+      ...workers,
+    })) {
       if (given.scheduleSet) {
         const scheduleSets = setsByClient.get(client) ?? new Set();
         // Each of the two would tell the server to delete the other's schedules.
@@ -97,12 +105,17 @@ export class CorvoWorkers {
   }
 
   /**
-   * Starts the named worker, or by default all workers that have not started. One without handlers fetches no jobs, but
-   * still has the server delete the schedules of its `scheduleSet`.
+   * Starts the named worker, or by default all workers that have not started. It skips those without handlers, and
+   * throws if one of those has a `scheduleSet` and is not `retired`.
    */
   start(name?: string): void {
+    this.startAll(name === undefined ? [...this.workers.keys()] : [name]);
+  }
+
+  private startAll(names: readonly string[]): void {
     if (!this.isRegistered) throw new Error("The workers cannot start yet. Await app.init() or app.listen() first.");
-    for (const each of name === undefined ? this.workers.keys() : [name]) {
+    for (const name of names) this.checkHandlers(name);
+    for (const each of names) {
       const worker = this.get(each);
       if (this.isStopped || !this.hasServer || this.started.has(worker)) continue;
       const fail = (error: unknown) => void this.fail(error, each);
@@ -114,6 +127,17 @@ export class CorvoWorkers {
         worker.declareSchedules().catch(fail);
       }
     }
+  }
+
+  /** A process without a worker's handlers may only be a producer, so it must not delete that worker's schedules. */
+  private checkHandlers(name: string): void {
+    const hasHandlers = this.get(name).handlings.all.size > 0;
+    const { scheduleSet, retired } = (name === "default" ? this.options.worker : this.options.workers?.[name]) ?? {};
+    if (retired && hasHandlers) throw new Error(`The worker "${name}" is retired, but has handlers.`);
+    if (retired || hasHandlers || !scheduleSet || !this.hasServer) return;
+    throw new Error(
+      `The worker "${name}" has a scheduleSet, but no handlers. If this process should not run it, set autoStart to false or to a list of the other workers. To delete the schedules of "${scheduleSet}", give the worker the option retired: true.`,
+    );
   }
 
   /** Stops all workers for good, and resolves when their running jobs have finished. The module calls it at shutdown. */
@@ -139,7 +163,7 @@ export class CorvoWorkers {
   startAutomatically(): void {
     const { autoStart = true } = this.options;
     if (autoStart === true) this.start();
-    else for (const name of autoStart || []) this.start(name);
+    else this.startAll(autoStart || []);
   }
 
   /** @internal Nest repeats its hooks if a test initializes both a testing module and its application. */
