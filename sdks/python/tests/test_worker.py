@@ -8,9 +8,10 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import asynccontextmanager, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Any
+from uuid import uuid4
 
 import pytest
 from fake_server import Code, FakeServer
@@ -396,6 +397,40 @@ async def test_middleware_wraps_each_handler(client: corvo.Client, queue: str) -
     async with corvo.Worker(client, [double]).use(outer).use(inner):
         assert await client.call(double, 1, timeout=60) == 2
     assert seen == [("inner", 2), ("outer", 2)]
+
+
+@dataclass
+class Payment:
+    usd: int
+    key: str = field(default_factory=lambda: uuid4().hex)
+
+
+@pytest.mark.parametrize("how", ["retry", "snooze", "replay"])
+async def test_a_handler_never_gets_another_default(client: corvo.Client, queue: str, how: str) -> None:
+    keys: list[str] = []
+
+    @corvo.job(queue)
+    def charge(payment: Payment, job: corvo.SyncJob) -> None:
+        keys.append(payment.key)
+        if how == "replay":
+            job.sleep("pause", 2)
+        elif len(keys) == 1:
+            raise corvo.Retry(after=0.01) if how == "retry" else corvo.Snooze(0.01)
+
+    ends: asyncio.Queue[WorkerEvent] = asyncio.Queue()
+
+    def on_event(event: WorkerEvent) -> None:
+        if event.type == "acked" or (event.type == "failed" and event.job and event.job.attempts_left == 0):
+            ends.put_nowait(event)
+
+    attempts = 2 if how == "retry" else 1
+    async with corvo.Worker(client, [charge], on_event=on_event):
+        await client.enqueue(queue, {"usd": 5}, max_attempts=attempts)
+        assert "payload.key has a new value each time" in str((await asyncio.wait_for(ends.get(), 60)).error)
+        assert len(keys) == 1
+        keys.clear()
+        await client.call(queue, {"usd": 5, "key": "sent"}, max_attempts=attempts, timeout=60)
+        assert keys == ["sent", "sent"]
 
 
 async def test_a_timeout_in_middleware_does_not_abandon_a_thread(client: corvo.Client, queue: str) -> None:

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { z } from "zod";
 import { serveInRealTime, type TestServer } from "../../../../server/test/harness.js";
-import { connect, defineJob, followUp, outbox } from "../index.js";
+import { connect, defineJob, followUp, outbox, outcome, Worker } from "../index.js";
 import type { StandardSchema } from "./schema.js";
 
 let server: TestServer;
@@ -40,6 +40,31 @@ test("a payload that its schema does not take is not sent", async () => {
 const payment = z.object({ usd: z.number(), key: z.string().default(() => crypto.randomUUID()) });
 const withSecret = { usd: 5, passwordHash: "x" };
 const stored = { usd: 5, key: expect.any(String) };
+
+test.each(["retry", "snooze", "replay"])("a handler never gets another default in a %s", async (how) => {
+  const job = defineJob(`job.default.${how}` as "job.default", { schema: payment });
+  /** Delivers a job twice, each time to a new worker. */
+  async function deliverTwice(payload: object) {
+    const keys: string[] = [];
+    const { id } = await client.enqueue(job.queue as string, payload, { maxAttempts: how === "retry" ? 2 : 1 });
+    for (const isFirst of [true, false]) {
+      const worker = new Worker(client, { shutdownSignals: false, onEvent() {} });
+      worker.use((_, next) => next().finally(() => void worker.stop()));
+      worker.handle(job, async ({ key }, context) => {
+        keys.push(key);
+        if (isFirst && how === "retry") outcome.retry({ afterMs: 1 });
+        if (isFirst && how === "snooze") outcome.snooze({ delayMs: 1 });
+        await context.step("first", () => void (isFirst && worker.stop()));
+        await context.step("second", () => {});
+      });
+      await worker.run();
+    }
+    return { keys, error: (await client.job(id)).errors.at(-1)?.error };
+  }
+  const error = expect.stringMatching(/payload\.key: .*producer send/);
+  expect(await deliverTwice({ usd: 5 })).toEqual({ keys: [expect.any(String)], error });
+  expect((await deliverTwice({ usd: 5, key: "sent" })).keys).toEqual(["sent", "sent"]);
+});
 
 test("the schema's output is stored, however the job is enqueued", async () => {
   const job = defineJob("job.output", { schema: payment });

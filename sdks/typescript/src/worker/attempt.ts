@@ -1,8 +1,11 @@
 // Runs one attempt: it calls the handler, and decides from the result or the error what to report to the server.
 
+import { isDeepStrictEqual } from "node:util";
 import { scopes } from "../core/job-scope.js";
+import { jsonText } from "../core/json.js";
+import type { FetchedJob } from "../jobs/fetched-job.js";
 import { Outcome, type Verdict, verdictOnOutcome, verdictOnResult } from "../jobs/outcome.js";
-import { validated } from "../jobs/schema.js";
+import { requireSame, type StandardSchema, validated } from "../jobs/schema.js";
 import { inTrace, isTracing } from "../jobs/trace.js";
 import { failedStepsOf, meaningOf } from "../steps/step-errors.js";
 import { Execution } from "../steps/step-execution.js";
@@ -71,6 +74,18 @@ function runWrapped(delivery: Delivery, middleware: readonly Middleware[]): Prom
 async function validateAndHandle(delivery: Delivery): Promise<unknown> {
   const { job, handling } = delivery;
   if (!handling) throw new Error(`This worker has no handler for queue "${job.queue}". Add one with worker.handle().`);
-  if (handling.schema) job.restore(await validated(handling.schema, job.payload));
+  if (handling.schema) job.restore(await payloadFor(handling.schema, job));
   return delivery.run(handling.handler);
+}
+
+/** Validates a payload. If the handler may have run before, it must not get another value, such as a random default. */
+async function payloadFor(schema: StandardSchema, job: FetchedJob): Promise<unknown> {
+  if (job.attempt <= 1 && job.releases === 0 && job.stepsCursor === "") return validated(schema, job.payload);
+  const one = await validated(schema, structuredClone(job.payload)); // Some schemas change their input.
+  const other = await validated(schema, job.payload);
+  if (isDeepStrictEqual(one, other)) return other;
+  const problem = "the schema gives it a new value each time, so the handler cannot run again with the same payload.";
+  const remedy = "Have the producer send the field, or compute it in the handler from the job's ID.";
+  requireSame(jsonText(one, "payload"), jsonText(other, "payload"), "payload", `${problem} ${remedy}`);
+  return other;
 }

@@ -166,6 +166,11 @@ class Codec(Generic[T]):
         if not self._takes_all:
             _reject_changes(value, self.decode(text), self.what)
 
+    def require_same(self, text: str, problem: str) -> None:
+        """Raises `ValueError`, with the field and `problem`, if decoding `text` twice gives different values."""
+        if not (self._takes_all or self._is_scalar):
+            _reject_changes(self.decode(text), self.decode(text), self.what, problem)
+
     @property
     def type_name(self) -> str:
         """The declared type, for error messages."""
@@ -283,8 +288,8 @@ def _reject_other_keys(value: Any, where: str) -> None:
             _reject_other_keys(part, _inside(where, key))
 
 
-def _reject_changes(sent: Any, received: Any, where: str) -> None:
-    """Compares a value with what its handler would get. A tuple may become a list."""
+def _reject_changes(sent: Any, received: Any, where: str, problem: str = "") -> None:
+    """Compares a value with what its handler would get. A tuple may become a list. `problem` explains a difference."""
     if _is_same(sent, received):
         return
     if isinstance(sent, Mapping) and not isinstance(received, Mapping):
@@ -295,10 +300,11 @@ def _reject_changes(sent: Any, received: Any, where: str) -> None:
         for key, part in parts.items():
             if key not in arrived:
                 raise _lost(where, key)
-            _reject_changes(part, arrived[key], _inside(where, key))
+            _reject_changes(part, arrived[key], _inside(where, key), problem)
     elif type(sent) is not type(received) or _has_equality(type(sent)):
         remedy = "Declare its exact type, and check its validators and serializers."
-        raise ValueError(f"{where} is {sent!r:.40}, but the handler would receive {received!r:.40}. {remedy}")
+        problem = problem or f"is {sent!r:.40}, but the handler would receive {received!r:.40}. {remedy}"
+        raise ValueError(f"{where} {problem}")
 
 
 def _reject_unknown_fields(sent: Any, received: Any, where: str) -> None:

@@ -28,6 +28,10 @@ AroundJob = Callable[
 Execute = Callable[[JobDefinition[Any, Any], Job[Any, Any]], Awaitable[Any]]
 """Calls a handler: on the loop, in a thread or in a process."""
 _FINAL = (Done, Continue, Hold, Discard, Cancel)
+_NEW_VALUE = (
+    "has a new value each time, so the handler cannot run again with the same payload. "
+    "Have the producer send the field, or compute it in the handler from the job's ID."
+)
 
 
 async def attempt(
@@ -214,6 +218,8 @@ async def _call(definition: JobDefinition[Any, Any], job: Job[Any, Any], given: 
         if context.job.steps_cursor:
             await context.load(blocking=blocking)
         context.has_begun = True
+        if job.attempt > 1 or context.job.releases or context.job.steps_cursor:  # The handler may have run before.
+            definition.payload.require_same(context.job.payload_json or "{}", _NEW_VALUE)
         returned = definition(*(job.payload, given)[: definition.takes])
         if not blocking:
             returned = await returned
