@@ -425,7 +425,9 @@ async def test_a_handler_never_gets_another_default(client: corvo.Client, queue:
 
     attempts = 2 if how == "retry" else 1
     async with corvo.Worker(client, [charge], on_event=on_event):
-        await client.enqueue(queue, {"usd": 5}, max_attempts=attempts)
+        added = await client.enqueue(queue, {"usd": 5}, max_attempts=attempts)
+        assert "payload.key has a new value each time" in str((await asyncio.wait_for(ends.get(), 60)).error)
+        await client.retry(added.id)
         assert "payload.key has a new value each time" in str((await asyncio.wait_for(ends.get(), 60)).error)
         assert len(keys) == 1
         keys.clear()

@@ -1981,6 +1981,8 @@ type FetchResponse struct {
 	// When the job was originally due to run, in Unix milliseconds. It is 0 if the job was due when it was enqueued. The
 	// enqueue time is in the job's ID, whose first 16 hexadecimal digits are Unix nanoseconds.
 	DueMs uint64 `protobuf:"varint,153,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`
+	// Whether someone has retried the job after it had finished, which restarts the count in `attempt`.
+	Retried bool `protobuf:"varint,154,opt,name=retried,proto3" json:"retried,omitempty"`
 	// The step that this job reverses, if it is an undo job.
 	Undoing       *Undoing `protobuf:"bytes,143,opt,name=undoing,proto3" json:"undoing,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2169,6 +2171,13 @@ func (x *FetchResponse) GetDueMs() uint64 {
 		return x.DueMs
 	}
 	return 0
+}
+
+func (x *FetchResponse) GetRetried() bool {
+	if x != nil {
+		return x.Retried
+	}
+	return false
 }
 
 func (x *FetchResponse) GetUndoing() *Undoing {
@@ -2381,6 +2390,8 @@ type FetchBatchJob struct {
 	// When the job was originally due to run, in Unix milliseconds. It is 0 if the job was due when it was enqueued. The
 	// enqueue time is in the job's ID, whose first 16 hexadecimal digits are Unix nanoseconds.
 	DueMs uint64 `protobuf:"varint,153,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`
+	// Whether someone has retried the job after it had finished, which restarts the count in `attempt`.
+	Retried bool `protobuf:"varint,154,opt,name=retried,proto3" json:"retried,omitempty"`
 	// The step that this job reverses, if it is an undo job.
 	Undoing       *Undoing `protobuf:"bytes,143,opt,name=undoing,proto3" json:"undoing,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2569,6 +2580,13 @@ func (x *FetchBatchJob) GetDueMs() uint64 {
 		return x.DueMs
 	}
 	return 0
+}
+
+func (x *FetchBatchJob) GetRetried() bool {
+	if x != nil {
+		return x.Retried
+	}
+	return false
 }
 
 func (x *FetchBatchJob) GetUndoing() *Undoing {
@@ -6475,7 +6493,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\apattern\x18q \x01(\tB{\x8a\xb5\x18w`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12:\n" +
 	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x00R\vstopGraceMs\x88\x01\x01\x12@\n" +
 	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsB\x06\x8a\xb5\x18\x02hdR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01B\x10\n" +
-	"\x0e_stop_grace_ms\"\x95\a\n" +
+	"\x0e_stop_grace_ms\"\xb8\a\n" +
 	"\rFetchResponse\x12\x1c\n" +
 	"\x05found\x18\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x05found\x12\x1d\n" +
 	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
@@ -6501,7 +6519,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\n" +
 	"unique_key\x18\x97\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\tuniqueKey\x121\n" +
 	"\x05batch\x18\x98\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\x05batch\x12\x1e\n" +
-	"\x06due_ms\x18\x99\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\x05dueMs\x12,\n" +
+	"\x06due_ms\x18\x99\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\x05dueMs\x12!\n" +
+	"\aretried\x18\x9a\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\aretried\x12,\n" +
 	"\aundoing\x18\x8f\x01 \x01(\v2\x11.corvo.v1.UndoingR\aundoing:\x06\x9a\xb5\x18\x02\b\x01\"\x91\x05\n" +
 	"\x11FetchBatchRequest\x12&\n" +
 	"\x06queues\x18\x01 \x03(\tB\x0e\x8a\xb5\x18\n" +
@@ -6519,7 +6538,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x01R\vstopGraceMs\x88\x01\x01\x12@\n" +
 	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsB\x06\x8a\xb5\x18\x02hdR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
 	"\v_free_slotsB\x10\n" +
-	"\x0e_stop_grace_ms\"\x95\a\n" +
+	"\x0e_stop_grace_ms\"\xb8\a\n" +
 	"\rFetchBatchJob\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12+\n" +
@@ -6544,7 +6563,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\n" +
 	"unique_key\x18\x97\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\tuniqueKey\x121\n" +
 	"\x05batch\x18\x98\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\x05batch\x12\x1e\n" +
-	"\x06due_ms\x18\x99\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\x05dueMs\x12,\n" +
+	"\x06due_ms\x18\x99\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\x05dueMs\x12!\n" +
+	"\aretried\x18\x9a\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\aretried\x12,\n" +
 	"\aundoing\x18\x8f\x01 \x01(\v2\x11.corvo.v1.UndoingR\aundoing:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
 	"\x12FetchBatchResponse\x123\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x17.corvo.v1.FetchBatchJobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs:\x06\x9a\xb5\x18\x02\b\x01\"\xab\x02\n" +

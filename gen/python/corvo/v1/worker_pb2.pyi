@@ -383,6 +383,7 @@ class FetchResponse(_message.Message):
     UNIQUE_KEY_FIELD_NUMBER: _ClassVar[int]
     BATCH_FIELD_NUMBER: _ClassVar[int]
     DUE_MS_FIELD_NUMBER: _ClassVar[int]
+    RETRIED_FIELD_NUMBER: _ClassVar[int]
     UNDOING_FIELD_NUMBER: _ClassVar[int]
     found: bool
     job_id: str
@@ -406,8 +407,9 @@ class FetchResponse(_message.Message):
     unique_key: str
     batch: JobBatch
     due_ms: int
+    retried: bool
     undoing: Undoing
-    def __init__(self, found: _Optional[bool] = ..., job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., unique_key: _Optional[str] = ..., batch: _Optional[_Union[JobBatch, _Mapping]] = ..., due_ms: _Optional[int] = ..., undoing: _Optional[_Union[Undoing, _Mapping]] = ...) -> None: ...
+    def __init__(self, found: _Optional[bool] = ..., job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., unique_key: _Optional[str] = ..., batch: _Optional[_Union[JobBatch, _Mapping]] = ..., due_ms: _Optional[int] = ..., retried: _Optional[bool] = ..., undoing: _Optional[_Union[Undoing, _Mapping]] = ...) -> None: ...
 
 class FetchBatchRequest(_message.Message):
     __slots__ = ()
@@ -459,6 +461,7 @@ class FetchBatchJob(_message.Message):
     UNIQUE_KEY_FIELD_NUMBER: _ClassVar[int]
     BATCH_FIELD_NUMBER: _ClassVar[int]
     DUE_MS_FIELD_NUMBER: _ClassVar[int]
+    RETRIED_FIELD_NUMBER: _ClassVar[int]
     UNDOING_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     queue: str
@@ -482,8 +485,9 @@ class FetchBatchJob(_message.Message):
     unique_key: str
     batch: JobBatch
     due_ms: int
+    retried: bool
     undoing: Undoing
-    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., start_now: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., unique_key: _Optional[str] = ..., batch: _Optional[_Union[JobBatch, _Mapping]] = ..., due_ms: _Optional[int] = ..., undoing: _Optional[_Union[Undoing, _Mapping]] = ...) -> None: ...
+    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., start_now: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., unique_key: _Optional[str] = ..., batch: _Optional[_Union[JobBatch, _Mapping]] = ..., due_ms: _Optional[int] = ..., retried: _Optional[bool] = ..., undoing: _Optional[_Union[Undoing, _Mapping]] = ...) -> None: ...
 
 class FetchBatchResponse(_message.Message):
     __slots__ = ()

@@ -225,6 +225,7 @@ function writeLeased(s: State, row: number, shift: number): boolean {
     putRange(w, FetchBatchJobTag.traceparent, memory, r.traceparentStart, r.traceparentEnd);
   if (r.hasFlow) putRange(w, FetchBatchJobTag.flow, memory, r.flowStart, r.flowEnd);
   if (r.timeLimitMs > 0) putUint64(w, FetchBatchJobTag.timeLimitMs, r.timeLimitMs);
+  if (jobs.revived(row)) putBool(w, FetchBatchJobTag.retried, true);
   putOrigin(s, row, r);
   if (jobs.flags(row) !== 0) s.hooks.describeLease.each(jobs.flags(row), s, row, w, shift);
   putUint64(w, FetchBatchJobTag.fence, jobs.fence(row));

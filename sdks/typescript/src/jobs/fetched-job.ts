@@ -26,6 +26,8 @@ export class FetchedJob<Payload = unknown> {
   readonly attemptsLeft: number;
   /** @internal Identifies the state of the job's steps. It is empty if the job has none. */
   readonly stepsCursor: string;
+  /** @internal Whether a handler may have run for this job before. */
+  readonly mayHaveRun: boolean;
   readonly leaseSeconds: number;
   /** The fencing token, which increases with every delivery. Pass it to `ack`, `fail` and `heartbeat`. */
   readonly fence: number;
@@ -66,6 +68,7 @@ export class FetchedJob<Payload = unknown> {
     this.maxAttempts = job.maxRetries;
     this.attemptsLeft = Math.max(0, job.maxRetries - job.attempt + job.attemptsBefore);
     this.stepsCursor = job.stepsCursor;
+    this.mayHaveRun = job.attempt > 1 || job.releases > 0 || job.retried || job.stepsCursor !== "";
     this.leaseSeconds = job.leaseDuration;
     this.fence = Number(job.fence);
     this.payloadJson = job.payloadJson;

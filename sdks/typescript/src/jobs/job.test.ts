@@ -41,30 +41,35 @@ const payment = z.object({ usd: z.number(), key: z.string().default(() => crypto
 const withSecret = { usd: 5, passwordHash: "x" };
 const stored = { usd: 5, key: expect.any(String) };
 
-test.each(["retry", "snooze", "replay"])("a handler never gets another default in a %s", async (how) => {
-  const job = defineJob(`job.default.${how}` as "job.default", { schema: payment });
-  /** Delivers a job twice, each time to a new worker. */
-  async function deliverTwice(payload: object) {
-    const keys: string[] = [];
-    const { id } = await client.enqueue(job.queue as string, payload, { maxAttempts: how === "retry" ? 2 : 1 });
-    for (const isFirst of [true, false]) {
-      const worker = new Worker(client, { shutdownSignals: false, onEvent() {} });
-      worker.use((_, next) => next().finally(() => void worker.stop()));
-      worker.handle(job, async ({ key }, context) => {
-        keys.push(key);
-        if (isFirst && how === "retry") outcome.retry({ afterMs: 1 });
-        if (isFirst && how === "snooze") outcome.snooze({ delayMs: 1 });
-        await context.step("first", () => void (isFirst && worker.stop()));
-        await context.step("second", () => {});
-      });
-      await worker.run();
+test.each(["retry", "manual retry", "snooze", "replay"])(
+  "a handler never gets another default in a %s",
+  async (how) => {
+    const job = defineJob(`job.default.${how.replace(" ", "-")}` as "job.default", { schema: payment });
+    /** Delivers a job twice, each time to a new worker. */
+    async function deliverTwice(payload: object) {
+      const keys: string[] = [];
+      const { id } = await client.enqueue(job.queue as string, payload, { maxAttempts: how === "retry" ? 2 : 1 });
+      for (const isFirst of [true, false]) {
+        const worker = new Worker(client, { shutdownSignals: false, onEvent() {} });
+        worker.use((_, next) => next().finally(() => void worker.stop()));
+        worker.handle(job, async ({ key }, context) => {
+          keys.push(key);
+          if (isFirst && how === "retry") outcome.retry({ afterMs: 1 });
+          if (isFirst && how === "manual retry") outcome.discard();
+          if (isFirst && how === "snooze") outcome.snooze({ delayMs: 1 });
+          await context.step("first", () => void (isFirst && worker.stop()));
+          await context.step("second", () => {});
+        });
+        await worker.run();
+        if (isFirst && how === "manual retry") await client.retry(id);
+      }
+      return { keys, error: (await client.job(id)).errors.at(-1)?.error };
     }
-    return { keys, error: (await client.job(id)).errors.at(-1)?.error };
-  }
-  const error = expect.stringMatching(/payload\.key: .*producer send/);
-  expect(await deliverTwice({ usd: 5 })).toEqual({ keys: [expect.any(String)], error });
-  expect((await deliverTwice({ usd: 5, key: "sent" })).keys).toEqual(["sent", "sent"]);
-});
+    const error = expect.stringMatching(/payload\.key: .*producer send/);
+    expect(await deliverTwice({ usd: 5 })).toEqual({ keys: [expect.any(String)], error });
+    expect((await deliverTwice({ usd: 5, key: "sent" })).keys).toEqual(["sent", "sent"]);
+  },
+);
 
 test("the schema's output is stored, however the job is enqueued", async () => {
   const job = defineJob("job.output", { schema: payment });

@@ -306,6 +306,7 @@ function decodeJob(r: FetchBatchJobReader, bytes: Buffer): FetchBatchJob {
     fence: BigInt(r.fence),
     revisionNote: text(bytes, r.revisionNoteStart, r.revisionNoteEnd),
     releases: r.releases,
+    retried: r.retried,
     traceparent: text(bytes, r.traceparentStart, r.traceparentEnd),
     startNow: r.startNow,
     flow: r.hasFlow ? fromBinary(FlowSchema, bytes.subarray(r.flowStart, r.flowEnd)) : undefined,

@@ -80,7 +80,7 @@ async function validateAndHandle(delivery: Delivery): Promise<unknown> {
 
 /** Validates a payload. If the handler may have run before, it must not get another value, such as a random default. */
 async function payloadFor(schema: StandardSchema, job: FetchedJob): Promise<unknown> {
-  if (job.attempt <= 1 && job.releases === 0 && job.stepsCursor === "") return validated(schema, job.payload);
+  if (!job.mayHaveRun) return validated(schema, job.payload);
   const one = await validated(schema, structuredClone(job.payload)); // Some schemas change their input.
   const other = await validated(schema, job.payload);
   if (isDeepStrictEqual(one, other)) return other;

@@ -3251,6 +3251,7 @@ export class FetchResponseReader extends Reader {
   dueMs = -0;
   dueMsLo = -0;
   dueMsHi = -0;
+  retried = false;
   undoingStart = 0;
   undoingEnd = 0;
   hasUndoing = false;
@@ -3304,6 +3305,7 @@ export class FetchResponseReader extends Reader {
     this.dueMs = 0;
     this.dueMsLo = 0;
     this.dueMsHi = 0;
+    this.retried = false;
     this.undoingStart = 0;
     this.undoingEnd = 0;
     this.hasUndoing = false;
@@ -3733,6 +3735,22 @@ export class FetchResponseReader extends Reader {
           }
           break;
         }
+        case 154: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 512) !== 0) this.hasUnknown = true;
+          seen |= 512;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.retried = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.retried = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -3766,6 +3784,7 @@ export const FetchResponseTag = {
   uniqueKey: 1210,
   batch: 1218,
   dueMs: 1224,
+  retried: 1232,
   undoing: 1146,
 } as const;
 
@@ -3793,6 +3812,7 @@ export interface FetchResponseInit {
   uniqueKey?: string | Uint8Array;
   batch?: JobBatchInit;
   dueMs?: number | bigint;
+  retried?: boolean;
   undoing?: UndoingInit;
 }
 
@@ -3841,6 +3861,7 @@ export function encodeFetchResponse(w: Writer, init: FetchResponseInit): void {
     batchOfFetchResponse = endMessage(w, at);
   }
   if (init.dueMs !== undefined && init.dueMs != 0) putInt64OrBigInt(w, 1224, init.dueMs);
+  if (init.retried !== undefined && init.retried) putBool(w, 1232, init.retried);
 }
 
 /** Reads corvo.v1.FetchBatchRequest. */
@@ -4212,6 +4233,7 @@ export class FetchBatchJobReader extends Reader {
   dueMs = -0;
   dueMsLo = -0;
   dueMsHi = -0;
+  retried = false;
   undoingStart = 0;
   undoingEnd = 0;
   hasUndoing = false;
@@ -4265,6 +4287,7 @@ export class FetchBatchJobReader extends Reader {
     this.dueMs = 0;
     this.dueMsLo = 0;
     this.dueMsHi = 0;
+    this.retried = false;
     this.undoingStart = 0;
     this.undoingEnd = 0;
     this.hasUndoing = false;
@@ -4694,6 +4717,22 @@ export class FetchBatchJobReader extends Reader {
           }
           break;
         }
+        case 154: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 512) !== 0) this.hasUnknown = true;
+          seen |= 512;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.retried = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.retried = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -4727,6 +4766,7 @@ export const FetchBatchJobTag = {
   uniqueKey: 1210,
   batch: 1218,
   dueMs: 1224,
+  retried: 1232,
   undoing: 1146,
 } as const;
 
@@ -4754,6 +4794,7 @@ export interface FetchBatchJobInit {
   uniqueKey?: string | Uint8Array;
   batch?: JobBatchInit;
   dueMs?: number | bigint;
+  retried?: boolean;
   undoing?: UndoingInit;
 }
 
@@ -4802,6 +4843,7 @@ export function encodeFetchBatchJob(w: Writer, init: FetchBatchJobInit): void {
     batchOfFetchBatchJob = endMessage(w, at);
   }
   if (init.dueMs !== undefined && init.dueMs != 0) putInt64OrBigInt(w, 1224, init.dueMs);
+  if (init.retried !== undefined && init.retried) putBool(w, 1232, init.retried);
 }
 
 /** Reads corvo.v1.FetchBatchResponse. */

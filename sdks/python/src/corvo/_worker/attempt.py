@@ -218,8 +218,9 @@ async def _call(definition: JobDefinition[Any, Any], job: Job[Any, Any], given: 
         if context.job.steps_cursor:
             await context.load(blocking=blocking)
         context.has_begun = True
-        if job.attempt > 1 or context.job.releases or context.job.steps_cursor:  # The handler may have run before.
-            definition.payload.require_same(context.job.payload_json or "{}", _NEW_VALUE)
+        fetched = context.job
+        if job.attempt > 1 or fetched.releases or fetched.retried or fetched.steps_cursor:  # It may have run before.
+            definition.payload.require_same(fetched.payload_json or "{}", _NEW_VALUE)
         returned = definition(*(job.payload, given)[: definition.takes])
         if not blocking:
             returned = await returned
