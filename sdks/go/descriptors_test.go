@@ -39,7 +39,9 @@ var notOffered = map[string][]string{
 	"only package client creates chains": {"EnqueueRequest.chain"},
 	"only a worker sets it": {
 		"FetchBatchRequest.stop_grace_ms", "AckRequest.result_error", "FailRequest.reason", "FailRequest.failed_steps",
+		"FetchBatchRequest.job_defaults",
 	},
+	"only Django's tasks report an error's class":   {"FailRequest.error_type"},
 	"only a worker fetches by a pattern":            {"FetchBatchRequest.pattern"},
 	"a worker has a single queue set":               {"QueueSelector.exclude"},
 	"a worker repeats its declaration instead":      {"DeclareSchedulesRequest.force"},
@@ -137,7 +139,7 @@ func plainName(name string) string { return strings.ToLower(strings.ReplaceAll(n
 func fieldsThatAreSet(t *testing.T) map[string]bool {
 	set := make(map[string]bool)
 	var files []*ast.File
-	for _, folder := range []string{".", "admin", "internal/enqueue", "internal/worker"} {
+	for _, folder := range []string{".", "admin", "internal/enqueue", "internal/jobs", "internal/worker"} {
 		files = append(files, sourceFiles(t, folder)...)
 	}
 	for _, file := range files {

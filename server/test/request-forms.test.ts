@@ -63,7 +63,10 @@ test.each(["retry", "delete", "cancel", "requeue", "hold", "approve", "reject"])
       return { affected, skipped };
     };
     const byId = await counts({ job_ids, validate_only: true });
-    const byFilter = await counts({ filter: { queue, state: ["pending", "active", "held", "dead"] }, validate_only: true });
+    const byFilter = await counts({
+      filter: { queue, state: ["pending", "active", "held", "dead"] },
+      validate_only: true,
+    });
     const real = await counts({ job_ids });
     expect(real.affected).toBeGreaterThan(0);
     expect([byId, byFilter.affected]).toEqual([real, real.affected]);

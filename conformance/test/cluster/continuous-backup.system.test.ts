@@ -169,9 +169,9 @@ test("three nodes with three shards lose their leader, undo a delete, and lose a
   await runJobs(leader.rest);
   await leader.kill();
   await runJobs(others[0].rest);
-  for (const namespace of namespaces) {
+  for (const { namespace, id } of jobs) {
     const client = others[0].rest.with({ "x-corvo-namespace": namespace });
-    await until(async () => (await client.delete("queues/orders")).status === 200);
+    await until(async () => [200, 404].includes((await client.delete(`jobs/${id}?force=true`)).status));
   }
   const undelete = () => corvo("undelete", url, "--since", "1h", "--yes", "--server", others[1].url);
   // If a moving leader interrupts the command, its next run finishes the work.

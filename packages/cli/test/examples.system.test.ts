@@ -21,6 +21,10 @@ let server: TestServer;
 beforeAll(async () => {
   server = await serve({ "admin-password": adminKey, "strict-requests": "true", "webhook-allow-private": "true" });
   await createQueue();
+  // A command warns if its queue does not exist.
+  for (const queue of ["emails.send", "emails.slow", "orders.fulfil", "translate", "agents.research"])
+    await create(`enqueue ${queue}`);
+  await create("enqueue orders --unique-key 1042");
   for (const name of ["tenant", "tokens"]) await create(`limit set ${name} --queues summarize --concurrency 5`);
 });
 
@@ -77,6 +81,7 @@ async function createKey(name = unique("key")): Promise<string> {
 /** For each name in the examples, a function that creates such an object and returns its real name. */
 const fixtures: Record<string, () => Promise<string>> = {
   "emails.send": createQueue,
+  "emails.test": createQueue,
   job_18a3f7c2e41b9a000000000c77: () => create(`enqueue ${unique("q")}`),
   batch_18a3f7c2e41b9a000000000c41: () => create("batch create"),
   chn_18a3f7c2e41b9a000000000c42: () => create("enqueue a --chain b").then(() => create("chain list --limit 1")),

@@ -77,10 +77,14 @@ const conditions = {
   tags: { type: "object", minProperties: 1 },
   ...every("has_errors agent", { const: true }),
 };
-/** A search treats an unknown priority as `normal`, but a bulk operation rejects it. */
+const states = "pending active held completed retrying dead cancelled scheduled waiting rolling_back parked";
+/** A search accepts an unknown priority or state, but a bulk operation rejects it. */
 const bulkFilter = {
   ...oneOf(conditions),
-  properties: { priority: { enum: ["critical", "high", "normal", "low", ..."23456789"] } },
+  properties: {
+    priority: { enum: ["critical", "high", "normal", "low", ..."23456789"] },
+    state: { items: { enum: states.split(" ") } },
+  },
 };
 const noEmptyCondition = { properties: { filter: { properties: conditions } } };
 const retryNamesStates = when("action", "retry", { properties: { filter: { required: ["state"] } } });
