@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from "vitest";
-import { serve, type TestServer } from "./harness.js";
+import { serve, serveInRealTime, type TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
 
 let server: TestServer;
@@ -107,5 +107,21 @@ describe("a caller that leaves", () => {
     const { status, json } = await server.timeOut(rest.post("/corvo.v1.WorkerService/Fetch", wish, headers), 399);
     expect([status, json]).toEqual([200, {}]);
     expect(await asleep()).toBe(0);
+  });
+
+  it("the retry of a fetch whose deadline passed in the log gets its job", async () => {
+    const { rest } = await serveInRealTime({ "read-view": "false" });
+    const post = (wish: object, timeoutMs: string) =>
+      rest.post("/corvo.v1.WorkerService/Fetch", wish, {
+        "content-type": "application/json",
+        "connect-timeout-ms": timeoutMs,
+      });
+    // A fetch does not always take a millisecond, but both outcomes must lead to the job.
+    for (let i = 0; i < 50; i++) {
+      const jobId = await rest.add("hurried");
+      const wish = { queues: ["hurried"], workerId: "w", requestId: `hurried-${i}` };
+      await Promise.all([post(wish, "1"), rest.add("ballast", { payload: "x".repeat(200_000) })]);
+      expect((await post(wish, "5000")).json).toMatchObject({ jobId, attempt: 1 });
+    }
   });
 });

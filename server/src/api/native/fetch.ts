@@ -144,12 +144,14 @@ export function fetchJobs(
       // previous attempt to fetch a job was going through the Raft log.
       if (over || call.aborted) stop();
     };
+    // A call also aborts at its deadline. With a request ID, its retry then comes for the jobs, so they stay leased.
+    const isRetried = call.deadlineMs !== undefined && command.requestHash !== undefined;
     const reply = {
       respond: (bytes: Uint8Array) => onResponse(bytes.slice()),
       reject: onRejected,
       none: () => onResponse(undefined),
       beforeWake,
-      isGone: () => call.aborted,
+      isGone: () => call.aborted && !isRetried,
     };
     // Check the caller's access before fetching. One codeQ-compatible request can call `fetchJobs` several times, and
     // the caller may have lost access since the previous call.
