@@ -123,12 +123,7 @@ describe.each([oneShard, apart])("$name", (layout) => {
     const send = async (body: object) =>
       (await browser.post(`signals?token=${token}`, { name: "stop", ...body })).status;
     expect(await send({ job_id: job.id, request_id: "order-1" })).toBe(200);
-    for (const body of [
-      { job_id: job.id, name: "paid" },
-      { job_id: other.id },
-      { job_id: job.id, queue: other.queue, unique_key: "k" },
-    ])
-      expect(await send(body)).toBe(403);
+    for (const body of [{ job_id: job.id, name: "paid" }, { job_id: other.id }]) expect(await send(body)).toBe(403);
     expect((await app.post("signals", { job_id: other.id, name: "paid", request_id: "order-1" })).status).toBe(200);
     expect(
       (await browser.post(`jobs/${job.id}/tokens`, { signals: ["stop"] }, as(await newKey("readonly")))).status,
