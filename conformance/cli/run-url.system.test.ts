@@ -161,10 +161,10 @@ test.concurrent("the response decides how the attempt ends", async () => {
   corvoRun(`-q responses -c 4 --url ${url}`);
   const errorOf = async (id: string, state = "retrying") => (await reaches(id, state)).errors[0].error;
 
-  expect(await errorOf(await responding(200, "OK"), "dead")).toBe(
-    "HTTP 200 (not retried, because the work may be done; respond with JSON or an empty body): OK",
+  expect(await errorOf(await responding(200, "<h1>Sign in"))).toBe(
+    "HTTP 200 (respond with JSON or an empty body): <h1>Sign in",
   );
-  expect(await errorOf(await responding(200, "<h1>", {}, 200_000), "dead")).toMatch(/^HTTP 200 [^<]+<.{1023}$/);
+  expect(await errorOf(await responding(200, "<h1>", {}, 200_000))).toMatch(/^HTTP 200 [^<]+<.{1023}$/);
   expect(await errorOf(await responding(302, "", { location: url }))).toBe("HTTP 302 (redirects are not followed)");
   const never = await responding(422, "No such order", { "corvo-retry": "never", "retry-after": "3" });
   expect(await errorOf(never, "dead")).toBe("HTTP 422: No such order");

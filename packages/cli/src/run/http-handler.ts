@@ -151,17 +151,15 @@ async function read(response: IncomingMessage): Promise<HandlerResponse> {
 /** Ends the attempt as the handler's response says. */
 function report({ status, headers, body }: HandlerResponse): never {
   const text = body.toString().trim();
-  const excerpt = text && `: ${body.toString("utf8", 0, errorBytesMax)}`;
+  let problem = status >= 300 && status < 400 ? " (redirects are not followed)" : "";
   if (status >= 200 && status < 300) {
     // Of a long body, only the beginning is known. That is enough to tell it from a web page.
     if (body.length > responseBytesMax && /^[{["]/.test(text))
       outcome.complete(undefined, { resultError: "The handler's response exceeds 256 KiB." });
     if (text === "" || isJson(text)) outcome.complete(undefined, { resultJson: text });
-    // A handler's "OK" cannot be told from a login page, so neither completing nor retrying the job is safe.
-    const problem = "not retried, because the work may be done; respond with JSON or an empty body";
-    outcome.discard({ cause: `HTTP ${status} (${problem})${excerpt}` });
+    problem = " (respond with JSON or an empty body)";
   }
-  const cause = `HTTP ${status}${status >= 300 && status < 400 ? " (redirects are not followed)" : ""}${excerpt}`;
+  const cause = `HTTP ${status}${problem}${text && `: ${body.toString("utf8", 0, errorBytesMax)}`}`;
   if (String(headers["corvo-retry"]).toLowerCase() === "never") outcome.discard({ cause });
   const seconds = /^\d+$/.exec(headers["retry-after"] ?? "")?.[0];
   const afterMs = seconds === undefined ? undefined : Math.min(Number(seconds), retryAfterSecondsMax) * 1000;
