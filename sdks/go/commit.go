@@ -20,6 +20,8 @@ type Usage struct {
 	Provider string
 	// CostUSD is the cost in US dollars, at most 1,000,000.
 	CostUSD float64
+	// Free says that a CostUSD of 0 is the real cost. In a step, tokens or a model with neither have an unknown cost.
+	Free bool
 }
 
 func (u Usage) wire() *corvov1.UsageReport {

@@ -124,7 +124,7 @@ func stepInfoOf(r *corvov1.StepRecord) StepInfo {
 		info.Undos = append(info.Undos, StepUndo{undo.Step, undo.Queue, convert.EnumWord("UNDO_STATE_", undo.State), undo.JobId})
 	}
 	if u := r.Usage; u != nil {
-		info.Usage = Usage{u.InputTokens, u.OutputTokens, u.CacheCreationTokens, u.CacheReadTokens, u.Model, u.Provider, u.CostUsd}
+		info.Usage = Usage{u.InputTokens, u.OutputTokens, u.CacheCreationTokens, u.CacheReadTokens, u.Model, u.Provider, u.CostUsd, false}
 	}
 	return info
 }

@@ -139,8 +139,9 @@ type StepRun struct {
 	job       *Delivery
 	hasOutput bool // the mutex of the job's output guards it
 
-	mu    sync.Mutex
-	usage *Usage // nil until the function reports one
+	mu          sync.Mutex
+	usage       *Usage // nil until the function reports one
+	costUnknown bool
 }
 
 // Usage adds tokens and cost to the step. They are charged when the function returns, even if it fails.
@@ -154,15 +155,19 @@ func (s *StepRun) Usage(usage Usage) {
 	s.usage.CacheReadTokens += usage.CacheReadTokens
 	s.usage.CostUSD += usage.CostUSD
 	s.usage.Model, s.usage.Provider = cmp.Or(usage.Model, s.usage.Model), cmp.Or(usage.Provider, s.usage.Provider)
+	// This holds for a report that has tokens or a model, but no cost.
+	if usage.CostUSD == 0 && !usage.Free && usage != (Usage{Provider: usage.Provider}) {
+		s.costUnknown = true
+	}
 }
 
-func (s *StepRun) usageReport() *corvov1.UsageReport {
+func (s *StepRun) newFinish() *corvov1.StepFinish {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.usage == nil {
-		return nil
+		return new(corvov1.StepFinish)
 	}
-	return cmp.Or(s.usage.wire(), new(corvov1.UsageReport))
+	return &corvov1.StepFinish{Usage: cmp.Or(s.usage.wire(), new(corvov1.UsageReport)), CostUnknown: s.costUnknown}
 }
 
 // Step runs a function and records its result, or returns the recorded result if the step has already completed. The result goes
@@ -196,7 +201,7 @@ func Step[T any](
 	record, err := c.branch.Call(ctx, c.start, func(ctx context.Context, record *steps.Record) (*corvov1.StepFinish, error) {
 		step := &StepRun{Name: record.Name, Key: record.Key, Attempt: int(record.Failures) + 1, job: c.job}
 		value, err := callFunction(context.WithValue(ctx, scopeKey{}, &scope{job: c.job, step: step}), step, do, o.timeout)
-		finish := &corvov1.StepFinish{Usage: step.usageReport()}
+		finish := step.newFinish()
 		if err != nil {
 			ending := c.job.checkedOutcome(c.job.worker.applyOnError(c.job, err))
 			c.job.notePause(ending)

@@ -276,6 +276,9 @@
     - { does: reports its cost, program: [{ usage: { costUsd: 0.25 } }], state: completed, cost: 0.25, estimated: false }
     - { does: reports nothing, program: [], state: completed, cost: 1, estimated: true }
     - { does: reports a cost of 0, program: [{ usage: { costUsd: 0 } }], state: completed, cost: 0, estimated: false }
+    - { does: reports free tokens, program: [{ usage: { inputTokens: 500, costUsd: 0 } }], state: completed, cost: 0, estimated: false }
+    - { does: reports only a model, program: [{ usage: { model: m } }], state: completed, cost: 1, estimated: true }
+    - { does: prices only some tokens, program: [{ usage: { inputTokens: 900 } }, { usage: { inputTokens: 5, costUsd: 0.25 } }], state: completed, cost: 1, estimated: true }
     - { does: fails three times without a report, program: [{ throw: busy }], state: dead, cost: 3, estimated: true }
     - { does: fails three times with a report, program: [{ usage: { costUsd: 0.25 } }, { throw: busy }], state: dead, cost: 0.75, estimated: false }
   steps:

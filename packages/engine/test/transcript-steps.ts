@@ -8,7 +8,8 @@
 //   sleep:NAME:MS   wait:NAME:SIGNALS:MS   first:NAME:CHILDREN:SIGNALS   ask:NAME:QUESTION:MS
 //   call:NAME:QUEUE:SEQUENCE   start:NAME:QUEUE:SEQUENCE   detach:NAME:QUEUE:SEQUENCE   later:NAME:QUEUE:MS
 // These end the latest run of a function. If it has no record yet, an earlier update starts it:
-//   run:NAME:RESULT:USD   tokens:NAME:COUNT   throw:NAME:MS:USD   discard:NAME   snooze:NAME:MS   failed:NAME (its only attempt)
+//   run:NAME:RESULT:USD   throw:NAME:MS:USD   discard:NAME   snooze:NAME:MS   failed:NAME (its only attempt)
+//   tokens:NAME:COUNT (which are free)   unpriced:NAME:COUNT:USD (the known part of its cost)
 //
 // `suspend=COUNT`, `park=TEXT`, `further=COUNT`, `branch=`, `run=`, `fence=` and `force_replay=1` set the fields with those
 // names. With `stale=1`, the update has the cursor that the job's previous `write` has returned.
@@ -106,6 +107,7 @@ function parseFinish(kind: string, first: string, second: string): StepFinishIni
   const finishes: Record<string, StepFinishInit> = {
     run: { resultJson: first, usage },
     tokens: { usage: { outputTokens: Number(first) } },
+    unpriced: { usage: { outputTokens: Number(first), ...usage }, costUnknown: true },
     throw: { error: "boom", retryAfterMs: first ? Number(first) : undefined, usage },
     failed: { error: "boom" },
     discard: { error: "no", discard: true },

@@ -294,6 +294,8 @@ async def test_an_unknown_price_charges_the_reservation(bench: Bench, caplog: An
     await bench.result()
     assert (await bench.client.job(bench.id)).cost_usd == cost
     assert ("Pass price=" in caplog.text) == (price is None)
+    step = (await bench.steps())["model:1"]
+    assert (step.usage.input_tokens > 0, step.cost_estimated) == (True, price is None)
 
 
 @pytest.mark.parametrize("has_tokens", [True, False])

@@ -39,7 +39,7 @@ type instruction struct {
 	Detached, Irreversible       bool
 	Data, Payload, Default, Push json.RawMessage
 	Payloads, Items              []json.RawMessage
-	Usage                        *corvo.Usage
+	Usage                        *stepUsage
 	ReserveUsd, Ms               float64
 	Until, Time                  time.Time
 	Queue, Question              string
@@ -237,7 +237,7 @@ func (p interpreter) execute(ctx context.Context, i instruction) (any, error) {
 	case i.Data != nil:
 		return nil, p.writer.Data(i.Data)
 	case i.Usage != nil:
-		p.writer.(*corvo.StepRun).Usage(*i.Usage)
+		p.writer.(*corvo.StepRun).Usage(i.Usage.value())
 	case i.Log != "":
 		logger.WarnContext(ctx, i.Log)
 	default:

@@ -219,3 +219,16 @@ func committedOf(s corvo.Committed) object {
 	}
 	return object{"state": string(s.State), "jobIds": ids}
 }
+
+// stepUsage tells a cost of 0 from an omitted cost.
+type stepUsage struct {
+	corvo.Usage
+	CostUSD *float64
+}
+
+func (u stepUsage) value() corvo.Usage {
+	if u.CostUSD != nil {
+		u.Usage.CostUSD, u.Free = *u.CostUSD, *u.CostUSD == 0
+	}
+	return u.Usage
+}

@@ -871,10 +871,11 @@ type StepFinish struct {
 	// `error`, it snoozes the step, which uses no attempt.
 	RetryAfterMs *int64 `protobuf:"varint,6,opt,name=retry_after_ms,json=retryAfterMs,proto3,oneof" json:"retry_after_ms,omitempty"`
 	// The tokens and cost that the function used. They count towards the job's usage and its budgets. If you omit this
-	// field, the step's whole reservation is charged. So it is if you report tokens or a model without a cost, which
-	// means that the cost is unknown. Without a reservation, an unknown cost parks a job that a budget or a cost limit
-	// can stop. An empty report says that the function was free.
-	Usage         *UsageReport `protobuf:"bytes,7,opt,name=usage,proto3" json:"usage,omitempty"`
+	// field, the step's whole reservation is charged. An empty report says that the function was free.
+	Usage *UsageReport `protobuf:"bytes,7,opt,name=usage,proto3" json:"usage,omitempty"`
+	// True if `usage` lacks some or all of the function's cost. The step is then charged its reservation, or the cost in
+	// `usage` if that is higher. Without a reservation, this parks a job that a budget or a cost limit can stop.
+	CostUnknown   bool `protobuf:"varint,8,opt,name=cost_unknown,json=costUnknown,proto3" json:"cost_unknown,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -956,6 +957,13 @@ func (x *StepFinish) GetUsage() *UsageReport {
 		return x.Usage
 	}
 	return nil
+}
+
+func (x *StepFinish) GetCostUnknown() bool {
+	if x != nil {
+		return x.CostUnknown
+	}
+	return false
 }
 
 // What a step waits for. The first of these to arrive ends the wait.
@@ -2195,7 +2203,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x05child\x18\n" +
 	" \x01(\v2\x18.corvo.v1.EnqueueRequestR\x05child\x12\x1a\n" +
 	"\bdetached\x18\v \x01(\bR\bdetached\x12 \n" +
-	"\vconcurrency\x18\f \x01(\rR\vconcurrency\"\xbe\x02\n" +
+	"\vconcurrency\x18\f \x01(\rR\vconcurrency\"\xe1\x02\n" +
 	"\n" +
 	"StepFinish\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12\x10\n" +
@@ -2205,7 +2213,8 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x05error\x18\x04 \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80 H\x00R\x05error\x88\x01\x01\x12\x18\n" +
 	"\adiscard\x18\x05 \x01(\bR\adiscard\x12E\n" +
 	"\x0eretry_after_ms\x18\x06 \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dBH\x01R\fretryAfterMs\x88\x01\x01\x12+\n" +
-	"\x05usage\x18\a \x01(\v2\x15.corvo.v1.UsageReportR\x05usageB\b\n" +
+	"\x05usage\x18\a \x01(\v2\x15.corvo.v1.UsageReportR\x05usage\x12!\n" +
+	"\fcost_unknown\x18\b \x01(\bR\vcostUnknownB\b\n" +
 	"\x06_errorB\x11\n" +
 	"\x0f_retry_after_ms\"\x90\x02\n" +
 	"\bStepWait\x12(\n" +

@@ -197,6 +197,7 @@ class StepFinish(_message.Message):
     DISCARD_FIELD_NUMBER: _ClassVar[int]
     RETRY_AFTER_MS_FIELD_NUMBER: _ClassVar[int]
     USAGE_FIELD_NUMBER: _ClassVar[int]
+    COST_UNKNOWN_FIELD_NUMBER: _ClassVar[int]
     name: str
     run: int
     result_json: str
@@ -204,7 +205,8 @@ class StepFinish(_message.Message):
     discard: bool
     retry_after_ms: int
     usage: _worker_pb2.UsageReport
-    def __init__(self, name: _Optional[str] = ..., run: _Optional[int] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., discard: _Optional[bool] = ..., retry_after_ms: _Optional[int] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ...) -> None: ...
+    cost_unknown: bool
+    def __init__(self, name: _Optional[str] = ..., run: _Optional[int] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., discard: _Optional[bool] = ..., retry_after_ms: _Optional[int] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., cost_unknown: _Optional[bool] = ...) -> None: ...
 
 class StepWait(_message.Message):
     __slots__ = ()

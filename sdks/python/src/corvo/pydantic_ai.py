@@ -212,7 +212,7 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
             )
             if request_context.streaming and not (is_chat and response.state == "incomplete"):
                 _require_complete(response)
-            _roots.setdefault(step, _Run()).used_usd += self._report_usage(step, response)
+            _roots.setdefault(step, _Run()).used_usd += self._report_usage(step, response, self._reserve_usd or None)
         return response
 
     async def prepare_tools(self, ctx: RunContext[Any], tool_defs: list[ToolDefinition]) -> list[ToolDefinition]:
@@ -315,19 +315,14 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
             _require_approved_arguments(call.tool_name, call.tool_call_id, args)
         return args
 
-    def _report_usage(self, step: corvo.StepRun, response: ModelResponse) -> float:
-        """Adds a response's usage to a step, and returns what it is charged in US dollars."""
-        used, model = response.usage, response.model_name or ""
+    def _report_usage(self, step: corvo.StepRun, response: ModelResponse, estimate_usd: float | None = None) -> float:
+        """Adds a response's usage to a step, and returns its cost in US dollars, or else the estimate."""
+        used, model, cost = response.usage, response.model_name or "", estimate_usd
         try:
             cost = self._cost_of(response)
         except Exception as error:  # noqa: BLE001 - a faulty `price` must not lose a response that has been paid for
-            cost = self._reserve_usd
             text = 'The cost of the model "%s" in step "%s" is unknown, so its reservation of $%g is charged: %r'
             _log.warning(text, model, step.name, self._reserve_usd, error)
-        else:
-            if cost == 0:  # The server takes any other report without a cost for an unknown cost.
-                step.usage(corvo.Usage())
-                return 0
         usage = corvo.Usage(
             model=model or "unknown",
             provider=response.provider_name or "",
@@ -338,7 +333,7 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
             cost_usd=cost,
         )
         step.usage(usage)
-        return cost
+        return cost or 0
 
     def _cost_of(self, response: ModelResponse) -> float:
         """Returns a response's cost in US dollars, or raises an exception that says why it is unknown."""

@@ -627,6 +627,7 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
   ])("if the price %s, the response is kept", async (_, price, costUsd) => {
     const job = await run({ model: scripted([say("Hi")]) }, { reserveUsd: 1, price });
     expect(await job.end()).toMatchObject({ result: "Hi", errors: [], costUsd });
+    expect((await job.steps())[0].usage?.inputTokens).toBeGreaterThan(0);
     expect((await job.output()).filter(({ level }) => level === "warn")).toHaveLength(costUsd);
   });
 

@@ -47,14 +47,19 @@ export function durableModel(run: Run, model: Model, maxRetries: number | undefi
   async function stream(step: StepRun, params: Request) {
     const sent = await attempt(step, () => model.doStream({ ...params, abortSignal: signalOf(step, params) }));
     const content: Part[] = [];
-    for await (const part of sent.stream as unknown as AsyncIterable<Part>) {
-      if (part.type === "error") throw part.error instanceof Error ? part.error : new Error(JSON.stringify(part.error));
-      if (part.type === "text-delta" && !run.outer) step.write(part.delta);
-      if (part.type === "finish") charge(run, step, model, part.usage);
-      append(content, part);
+    const isComplete = () => content.some(({ type }) => type === "finish");
+    try {
+      for await (const part of sent.stream as unknown as AsyncIterable<Part>) {
+        if (part.type === "error")
+          throw part.error instanceof Error ? part.error : new Error(JSON.stringify(part.error));
+        if (part.type === "text-delta" && !run.outer) step.write(part.delta);
+        if (part.type === "finish") charge(run, step, model, part.usage);
+        append(content, part);
+      }
+    } finally {
+      if (!isComplete()) step.usage({ model: modelId, provider }); // The cost of a cut-off stream is unknown.
     }
-    if (!content.some(({ type }) => type === "finish"))
-      throw new Error("The model's stream ended before its response was complete.");
+    if (!isComplete()) throw new Error("The model's stream ended before its response was complete.");
     if (!run.outer) step.write(""); // A response without text must still replace the text of a failed attempt.
     return { content, streamed: true };
   }
@@ -130,8 +135,7 @@ function charge({ options }: Run, step: StepRun, model: Model, { inputTokens, ou
     if (usage.inputTokens + usage.outputTokens === 0) throw new Error("the provider has reported no tokens");
     const costUsd = price?.(usage);
     if (costUsd === undefined) throw new Error("the option price gives no price for it");
-    // The server takes any other report without a cost for an unknown cost.
-    step.usage(costUsd === 0 ? { costUsd } : { ...usage, costUsd });
+    step.usage({ ...usage, costUsd });
   } catch (error) {
     step.usage(usage);
     if (price || reserveUsd > 0)

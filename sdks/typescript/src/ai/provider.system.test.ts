@@ -205,6 +205,18 @@ describe.each(versions)("ai $version", ({ version, durable, createProvider, pack
     expect(await job.text()).toBe("Hello");
   });
 
+  test("a stream that is cut off without a reservation parks a job with a budget", async () => {
+    const { url } = await serveProvider((response) => {
+      send(response, { content: "Hel" });
+      response.end();
+    });
+    const settings = { model: modelAt(url), prompt: "Hi" };
+    const queue = work((job) => durable(job, { price: () => 0.25 }).streamText(settings).text);
+    await client.budgets.set({ queue }, { dailyUsd: 1 });
+    const job = await enqueue(queue);
+    expect(await job.end()).toMatchObject({ error: expect.stringMatching(/cost of step "model:1" is unknown/) });
+  });
+
   test.each([
     { status: 401, maxRetries: undefined, requests: 3 },
     { status: 429, maxRetries: undefined, requests: 3 },

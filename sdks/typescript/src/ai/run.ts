@@ -196,7 +196,7 @@ export class Run {
     function usage(used: Usage): void {
       if (closed.aborted) return;
       if (used.costUsd !== undefined) scope.usedUsd += used.costUsd - (unpriced.delete(reservation) ? reserveUsd : 0);
-      outer.usage(used);
+      outer.usage(reserveUsd ? { costUsd: 0, ...used } : used); // The reservation stands in for an unknown cost.
     }
     const { attempt, log, write, data } = outer;
     const signal = AbortSignal.any([outer.signal, closed]);

@@ -13,7 +13,7 @@ export interface Usage {
   cacheReadTokens?: number;
   model?: string;
   provider?: string;
-  /** The cost in US dollars, 0 to 1,000,000. Default: 0. */
+  /** The cost in US dollars, 0 to 1,000,000. In a step, tokens or a model without it have an unknown cost, and 0 means free. */
   costUsd?: number;
 }
 

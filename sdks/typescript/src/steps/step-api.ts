@@ -149,7 +149,7 @@ export interface StepOptions<UndoPayload = unknown> {
   /**
    * Reserves this many US dollars in the job's budgets before the function runs, so that parallel jobs cannot overrun
    * them. The cost that you report with `step.usage` then replaces the reservation. If the function reports
-   * nothing, or tokens without a cost, the whole amount is charged, even if it throws. Default: 0.
+   * nothing, or any tokens without a cost, the whole amount is charged, even if it throws. Default: 0.
    */
   reserveUsd?: number;
 }

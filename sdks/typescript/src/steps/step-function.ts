@@ -26,6 +26,7 @@ class RunningStep extends OutputWriter implements StepRun {
   readonly key: string;
   readonly attempt: number;
   used: Usage | undefined;
+  costUnknown = false;
   stoppedBy: CorvoError | undefined;
   #abort: AbortController | undefined;
 
@@ -58,6 +59,7 @@ class RunningStep extends OutputWriter implements StepRun {
         sum[name] = (this.used?.[name] ?? 0) + amount;
       }
       this.used = sum;
+      this.costUnknown ||= usage.costUsd == null && Boolean(usage.model || amounts.some((name) => usage[name]));
     };
   }
 }
@@ -88,7 +90,13 @@ export class StepFunction {
       async (thrown) => this.onError(await this.host.askOnError(thrown), step),
     );
     if (ending instanceof Mistake) return ending;
-    return { name: record.name, run: record.runs, usage: usageReport(step.used), ...ending };
+    return {
+      name: record.name,
+      run: record.runs,
+      usage: usageReport(step.used),
+      costUnknown: step.costUnknown,
+      ...ending,
+    };
   }
 
   private async call(step: RunningStep): Promise<unknown> {

@@ -1364,6 +1364,7 @@ export class StepFinishReader extends Reader {
   usageStart = 0;
   usageEnd = 0;
   hasUsage = false;
+  costUnknown = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1386,6 +1387,7 @@ export class StepFinishReader extends Reader {
     this.usageStart = 0;
     this.usageEnd = 0;
     this.hasUsage = false;
+    this.costUnknown = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1527,6 +1529,22 @@ export class StepFinishReader extends Reader {
           this.hasUsage = true;
           break;
         }
+        case 8: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.costUnknown = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.costUnknown = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1544,6 +1562,7 @@ export const StepFinishTag = {
   discard: 40,
   retryAfterMs: 48,
   usage: 58,
+  costUnknown: 64,
 } as const;
 
 /** What `encodeStepFinish` writes. What is absent or zero is not written. */
@@ -1555,6 +1574,7 @@ export interface StepFinishInit {
   discard?: boolean;
   retryAfterMs?: number | bigint;
   usage?: UsageReportInit;
+  costUnknown?: boolean;
 }
 
 let usageOfStepFinish = 0;
@@ -1571,6 +1591,7 @@ export function encodeStepFinish(w: Writer, init: StepFinishInit): void {
     encodeUsageReport(w, init.usage);
     usageOfStepFinish = endMessage(w, at);
   }
+  if (init.costUnknown !== undefined && init.costUnknown) putBool(w, 64, init.costUnknown);
 }
 
 /** Reads corvo.v1.StepWait. */

@@ -59,7 +59,7 @@ export function finishFunction(run: Run, step: Step, finish: Omit<Finish, "name"
   const { s, row } = run;
   const { result, error, discard, retryAfterMs } = finish;
   step.isRunning = false;
-  const cost = chargeAttempt(run, step, finish.usage);
+  const cost = chargeAttempt(run, step, finish);
   if (result !== undefined) {
     noteResult(run, step, result);
     const resultJson = storeValue(s, row, result);
@@ -100,7 +100,7 @@ export function interruptFunctions(run: Run): void {
 export function abandonFunctions(run: Run, change?: DocumentEdit): void {
   for (const step of runningFunctions(run)) {
     step.isRunning = false;
-    changeStep(run, step, chargeAttempt(run, step, undefined, change));
+    changeStep(run, step, chargeAttempt(run, step, {}, change));
     if (endingOf(run) !== 0) cancelStep(run, step);
   }
 }

@@ -32,6 +32,7 @@ export interface Finish {
   retryAfterMs?: number;
   /** A report of no usage is `emptyUsage` itself. */
   usage?: Usage;
+  costUnknown?: boolean;
 }
 
 /** A `StepStart`, and its position in the update. */
@@ -68,6 +69,7 @@ export function readFinishes({ buf, finishCount, finishStart, finishEnd }: StepU
       discard: Boolean(r.discard),
       retryAfterMs: r.hasRetryAfterMs ? Math.min(Math.max(0, r.retryAfterMs), limits.delayMsMax) : undefined,
       usage: r.hasUsage ? (readUsage(buf.subarray(r.usageStart, r.usageEnd)) ?? emptyUsage) : undefined,
+      costUnknown: Boolean(r.costUnknown),
     });
   }
   return finishes;

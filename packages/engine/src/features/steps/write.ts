@@ -29,7 +29,6 @@ import { markStartedWorkflow, partOfUndo } from "../../lifecycle/workflow-jobs.j
 import { type Excess, enforcePerJobLimit, holdForReservation } from "../budgets/enforcement.js";
 import { spendingLimits } from "../budgets/reservations.js";
 import { startChild } from "./children.js";
-import { lacksCost } from "./costs.js";
 import { deferEnd, parkWithError } from "./ending.js";
 import { abandonFunctions, finishFunction, runningFunctions, startFunction } from "./functions.js";
 import { noteOutcome, suspendRun } from "./outcomes.js";
@@ -172,9 +171,9 @@ function applyFinishes(run: Run, finishes: Finish[]) {
   for (const finish of finishes) {
     const step = findStep(run, finish.name)!;
     if (!step.isRunning || readStep(step).runs !== finish.run) continue;
-    if (finish.usage !== undefined && readStep(step).reservedUsd === 0) {
-      result.hasUnreservedCost = true;
-      if (lacksCost(finish.usage)) result.unpriced = finish.name;
+    if (readStep(step).reservedUsd === 0) {
+      result.hasUnreservedCost ||= finish.usage !== undefined;
+      if (finish.costUnknown) result.unpriced = finish.name;
     }
     finishFunction(run, step, finish);
     result.hasOutcome ||= !step.isOpen;

@@ -19,7 +19,8 @@ class Usage:
     Attributes:
         input_tokens, output_tokens, cache_creation_tokens, cache_read_tokens: The numbers of tokens that were used.
         model, provider: The names under which usage reports list this usage.
-        cost_usd: The cost in US dollars, at most 1,000,000.
+        cost_usd: The cost in US dollars, at most 1,000,000. In a step, tokens or a model without it have an unknown
+            cost, and 0 means free.
     """
 
     input_tokens: int = 0
@@ -28,7 +29,7 @@ class Usage:
     cache_read_tokens: int = 0
     model: str = ""
     provider: str = ""
-    cost_usd: float = 0.0
+    cost_usd: float | None = None
 
 
 class Outcome(Exception):

@@ -148,7 +148,7 @@ class Steps:
             returns: The result's type. Default: the function's return annotation, or else plain JSON values and
                 times. A result that does not fit, or cannot be stored, parks the job.
             reserve_usd: Reserves this many US dollars in the job's budgets before the function runs. If the function
-                reports no usage, or tokens without a cost, the whole amount is charged, even if it fails.
+                reports no usage, or any tokens without a cost, the whole amount is charged, even if it fails.
             max_attempts: How often the function may run in total, from 1 to 1,000. Default: as often as the job.
             timeout: How long each attempt of the function may take. It then gets a `CancelledError`, and
                 `step.cancelled` is set. That counts as an error, unless it still returns a result within the worker's

@@ -112,9 +112,10 @@ class StepRun:
         if not self._is_running:
             raise RuntimeError(f'step "{self.name}" has finished; report its usage before its function returns')
         total = self._finish.usage
-        sums = {name: getattr(total, name) + getattr(usage, name) for name in _COUNTERS}
+        sums = {name: getattr(total, name) + (getattr(usage, name) or 0) for name in _COUNTERS}
         report = usage_report(Usage(model=usage.model, provider=usage.provider, **sums))
-        self._finish.MergeFrom(pb.StepFinish(usage=report))
+        is_unknown = usage.cost_usd is None and any(getattr(usage, name) for name in ("model", *_COUNTERS))
+        self._finish.MergeFrom(pb.StepFinish(usage=report, cost_unknown=is_unknown))
 
     def _emit(self, entries: Sequence[OutputEntry]) -> None:
         if entries and entries[0].kind != OUTPUT_KIND_LOG:
