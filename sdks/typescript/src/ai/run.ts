@@ -136,9 +136,9 @@ export class Run {
     changed: (stored: T) => string | false = () => false,
   ): Promise<T> {
     if (this.outer) return this.inline(this.outer, name, run, options.reserveUsd);
-    function validate(stored: unknown) {
-      const value = decode(stored) as T;
-      const message = changed(value);
+    // A step stores its schema's output, so the value must stay encoded here.
+    function validate(value: unknown) {
+      const message = changed(decode(value) as T);
       return message ? { issues: [{ message }] } : { value };
     }
     const schema = { "~standard": { version: 1 as const, vendor: "corvo", validate } };
@@ -151,7 +151,7 @@ export class Run {
       }
       return encode(await run(step).catch((error) => Promise.reject(hideSecrets(error))));
     };
-    return job.step<T>(name, encoded, { ...options, schema });
+    return job.step<unknown>(name, encoded, { ...options, schema }).then((stored) => decode(stored) as T);
   }
 
   /** Runs a tool in its own scope. Sub-agents that it leaves behind are stopped, and their running calls are charged. */
