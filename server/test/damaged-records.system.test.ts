@@ -57,7 +57,7 @@ test("the scrub names a damaged job, requests and bulk actions get past it, and 
     await rest.post("enqueue", dependent),
   ])
     expect(json).toMatchObject({ reason: "DATA_LOST", error: expect.stringContaining(lost) });
-  await rest.post("jobs/bulk", { action: "retry", filter: { queue: "q", state: ["completed", "dead"] }, async: true });
+  await rest.post("jobs/bulk", { action: "retry", filter: { queue: "q", state: ["cancelled"] }, async: true });
   await server.idle();
   for (const id of [ids[0], ids[2]]) expect(await rest.job(id)).toMatchObject({ state: "pending" });
   expect(server.lines).toContainEqual(expect.stringMatching(`a bulk operation has skipped a job.*${lost}`));
@@ -81,7 +81,7 @@ test("requests for several jobs serve the intact ones, and name the others", asy
   await backUp(server);
 
   const damaged_job_ids = [large, lost];
-  const filter = { payload_contains: "secret", state: ["completed", "dead"] };
+  const filter = { payload_contains: "secret", state: ["cancelled", "pending"] };
   for (const [path, body, expected] of [
     ["jobs/bulk-get", { job_ids: [large, lost, kept, dependent] }, { jobs: [{ id: kept }, { id: dependent }] }],
     ["jobs/search", filter, { jobs: [{ id: kept }] }],

@@ -108,7 +108,7 @@ const requests: Record<string, () => Init | Promise<Init>> = {
     return { jobId };
   },
   ChangeJobPriority: async () => ({ jobId: (await pending()).jobId, priority: "high" }),
-  Bulk: async () => ({ action: "hold", filter: { queue: (await pending()).queue }, async: true }),
+  Bulk: async () => ({ action: "hold", filter: { queue: (await pending()).queue }, expectedCount: 1, async: true }),
   SealBatch: async () => ({ batchId: (await made("batch", { callback_queue: "q" })).batch_id }),
   SetErrorGroup: async () => {
     await made(`fail/${(await active()).jobId}`, { error: "e" });

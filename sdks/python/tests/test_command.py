@@ -73,7 +73,7 @@ async def test_it_runs_logs_and_drains_as_pid_1(worker, client: corvo.Client, qu
         failing = await client.enqueue(queue, "fail", max_attempts=1)
         await program.prints(rf"ERROR corvo: {queue} {failing.id} failed \(attempt 1 of 1\) and is now dead: no")
         await program.prints('raise ValueError."no".')
-        await client.enqueue(queue, "discard")
+        await client.enqueue(queue, "discard", max_attempts=3)
         await program.prints(r"failed \(attempt 1 of 3\) and is now dead: useless")
         waiting = await client.enqueue(queue, "wait")
         await program.prints("running wait")

@@ -32,6 +32,7 @@ NOT_OFFERED = {
     "trace_json": "the server does not store it",
     "exit_reason": "the server does not store it",
     "stream_delta": "an older form of `job.write`",
+    "error_type": "only Django's tasks report it",
 }
 LATER: Any = {
     "priority": "high",
@@ -130,7 +131,7 @@ def test_each_option_has_a_field() -> None:
 def test_every_word_of_the_api_is_accepted(option: str, field: str) -> None:
     words = rules(pb.EnqueueRequest.DESCRIPTOR.fields_by_name[field]).known_words.split()
     assert [getattr(corvo.add("q", 1, **{option: word})._request, field) for word in words] == words
-    assert option != "priority" or tuple(words) == get_args(Priority)
+    assert option != "priority" or get_args(Priority) == (*words, *range(3, 10))
 
 
 def test_a_job_in_a_frame_has_the_fields_of_a_single_one() -> None:

@@ -55,9 +55,9 @@ def whole(name: str, value: int, least: int, most: int) -> int:
     raise ValueError(f"{name} must be a whole number from {least} to {most}, not {value!r}")
 
 
-def one_of(name: str, value: str | int, words: Iterable[str]) -> str:
+def one_of(name: str, value: str | int, words: Iterable[str | int]) -> str:
     """Checks that a value is one of the allowed words. A digit can also be a number."""
-    allowed = list(words)
+    allowed = [word for word in words if isinstance(word, str)]
     word = str(value) if isinstance(value, int) else value
     if word in allowed:
         return word
