@@ -500,11 +500,11 @@ compare("a unique period blocks an ID after a long delay", ["`jobId` that must"]
 compare("a waiting parent is removed with its children", ["`job.remove()` |", "`job.remove()` of"], async () => {
   await (await addFlow()).job.remove();
   corvoWorker().handle("parent", (_, context) => context.callAll("parts", "q", [1, 2]));
-  for (const remove of [(id: string) => corvo.cancel(id, { force: true }), (id: string) => corvo.delete(id)]) {
+  for (const remove of ["cancel", "delete"] as const) {
     const { id, duplicate } = await corvo.enqueue("parent", 0, { uniqueKey: "k" });
     expect(duplicate).toBe(false);
     await reaches(id, "waiting");
-    await remove(id);
+    await corvo[remove](id, { force: true });
     both(await bullTake(), await corvoTake(), []);
   }
 });
@@ -976,6 +976,8 @@ compare("clearing keeps retries, which a bulk action deletes", ["`queue.drain(tr
 
 compare("destroying keeps nothing", ["`queue.obliterate`"], async () => {
   const left = await fillQueues();
+  await expect(corvo.destroyQueue("q")).rejects.toThrow("unfinished workflows");
+  await corvo.cancel((await corvo.fetch(["q"]))[0].id, { force: true });
   await Promise.all([queue.obliterate(), corvo.destroyQueue("q")]);
   expect(await left()).toEqual(["", ""]);
 });
