@@ -873,13 +873,13 @@ compare("dead jobs are retried together, and children through their root", ["`qu
   await reaches(id, "waiting");
   await corvoFail();
   await reaches(id, "dead");
-  await Promise.all([queue.retryJobs(), bulk("retry", { queuePrefix: "q", state: ["dead"] })]);
+  await Promise.all([queue.retryJobs(), bulkBySearch("retry", { queuePrefix: "q", state: ["dead"] })]);
   both(await bullTake(), await corvoTake(), [1]);
   await corvo.retry(id);
   await expect.poll(() => corvoTake()).toEqual([2]);
 });
 
-async function bulk(...[action, filter]: Parameters<typeof corvo.search.preview>) {
+async function bulkBySearch(...[action, filter]: Parameters<typeof corvo.search.preview>) {
   return corvo.search.bulk(action, await corvo.search.preview(action, filter));
 }
 
@@ -888,7 +888,7 @@ compare("old completed jobs are deleted together", ["`queue.clean`"], async () =
   await Promise.all([bullComplete(), corvoComplete()]);
   await expect.poll(() => queue.clean(0, 0, "completed")).toHaveLength(1);
   const completedBefore = new Date(await advance(hour));
-  const { affected } = await bulk("delete", { queuePrefix: "q", state: ["completed"], completedBefore });
+  const { affected } = await bulkBySearch("delete", { queuePrefix: "q", state: ["completed"], completedBefore });
   expect(affected).toBe(1);
   both(await bullTake(), await corvoTake(), [2]);
 });
@@ -970,7 +970,7 @@ compare("clearing keeps retries, which a bulk action deletes", ["`queue.drain(tr
   const left = await fillQueues();
   await Promise.all([queue.drain(true), corvo.clearQueue("q", { includeWorkflows: true })]);
   expect(await left()).toEqual(["", "retry"]);
-  await bulk("delete", { queue: "q", state: ["retrying"] });
+  await bulkBySearch("delete", { queue: "q", state: ["retrying"] });
   expect(await left()).toEqual(["", ""]);
 });
 
