@@ -454,6 +454,7 @@ func (c *Case) CheckOwnIDs() {
 		taskID, jobID := c.addTask(text, asynq.TaskID("mine")), c.addJob(text, corvo.WithUniqueKey("mine"))
 		same(string(must(c.inspector.GetTaskInfo("default", "mine")).Payload), text)
 		same(string(must(c.client.FindJob(ctx, key)).Payload), `"`+text+`"`)
+		same(string(must(c.client.Job(ctx, jobID)).Payload), `"`+text+`"`)
 		ok(c.inspector.DeleteTask("default", "mine"))
 		must(c.client.Cancel(ctx, must(c.client.FindJob(ctx, key)).ID, corvo.WithForce()))
 		c.reach(taskID, jobID, "gone cancelled")

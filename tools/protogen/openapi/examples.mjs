@@ -78,7 +78,7 @@ export const examples = {
   },
   GetServerInfo: { response: { server_version: "0.5.0", api_version: "0.3.0" } },
   GetJob: { response: job },
-  FindJob: { request: { idempotency_key: "order-7" }, response: { job } },
+  FindJob: { request: { idempotency_key: "order-7" }, response: job },
   BulkGetJobs: { request: { job_ids: [jobId, other] }, response: { jobs: [job] } },
   RetryJob: done("retried"),
   CancelJob: done("cancelled"),
