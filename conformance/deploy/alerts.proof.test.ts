@@ -270,6 +270,9 @@ test.runIf(await canMakeDisks())(
     await shop.add("forgotten");
     for (let i = 0; i < 2; i++) await rest.add("slow");
     await rest.take("slow", 600);
+    await shop.add("orders");
+    const { job_id, fence } = await shop.take("orders", 600);
+    await shop.post("steps", { updates: [{ job_id, fence, park: "Two steps have the same name." }] });
     await shop.add("video", { retry_backoff: "none" });
     // A worker that crashes is one that fetches a job and is never heard from again.
     for (let attempt = 0; attempt < 3; attempt++) await until(() => shop.take("video", 1).catch(() => undefined));
@@ -278,6 +281,7 @@ test.runIf(await canMakeDisks())(
     await prometheus.expectFiring(
       "CorvoQueueWithoutWorkers shop::forgotten",
       "CorvoJobsWaitingTooLong slow",
+      "CorvoJobsParked shop::orders",
       "CorvoBackupOld corvo",
       "CorvoCertificateExpiring corvo-tls",
       "CorvoSchedulerStalled corvo-single",
@@ -288,6 +292,7 @@ test.runIf(await canMakeDisks())(
     await single.take("later", 600);
     await rest.take("slow", 600);
     await shop.take("forgotten", 600);
+    await shop.post(`jobs/${job_id}/cancel`);
     makesBackups = true;
     // The disk has come back, but it is slow.
     writeFileSync(SLOW_SYNCS_FILE, "");
@@ -295,7 +300,7 @@ test.runIf(await canMakeDisks())(
     await prometheus.expectFiring("CorvoDiskSlow corvo-single");
     rmSync(SLOW_SYNCS_FILE);
     await prometheus.expectQuiet(
-      / (shop::video|shop::forgotten|slow|later)$|BackupOld|Expiring corvo-tls|(Stalled|DiskSlow) corvo-single/,
+      / (shop::(video|forgotten|orders)|slow|later)$|BackupOld|Expiring corvo-tls|(Stalled|DiskSlow) corvo-single/,
     );
 
     // The leader crashes, and comes back with damaged data and a wrong setting.
