@@ -57,10 +57,11 @@ for (const [format, extension] of Object.entries({ esm: ".mjs", cjs: ".cjs" })) 
   });
 }
 
-/** Returns a descriptor's bytes without the methods' REST routes, access rules and CLI commands, which a client never reads. */
-function withoutMethodOptions(base64) {
+/** Returns a descriptor's bytes without the REST routes, access rules, CLI commands and field rules, which a client never reads. */
+function withoutOptions(base64) {
   const file = fromBinary(FileDescriptorProtoSchema, Buffer.from(base64, "base64"));
-  for (const { options } of file.service.flatMap(({ method }) => method)) delete options?.$unknown;
+  const parts = [...file.service.flatMap(({ method }) => method), ...file.messageType.flatMap(({ field }) => field)];
+  for (const { options } of parts) delete options?.$unknown;
   return Buffer.from(toBinary(FileDescriptorProtoSchema, file)).toString("latin1");
 }
 
@@ -69,7 +70,7 @@ function withoutMethodOptions(base64) {
 const withPlainDescriptor = ({ path }) => ({
   contents: readFileSync(path, "utf8").replace(
     /\bfileDesc\("([^"]+)"/,
-    (_, base64) => `fileDesc(btoa(${JSON.stringify(withoutMethodOptions(base64))})`,
+    (_, base64) => `fileDesc(btoa(${JSON.stringify(withoutOptions(base64))})`,
   ),
 });
 await build({
