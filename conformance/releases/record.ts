@@ -9,6 +9,8 @@ import { listFormats } from "./listing.js";
 import { adminPassword, backupKey, folderOf, layouts, pack, partsOf } from "./recordings.js";
 import { fill } from "./scenario.js";
 
+Error.stackTraceLimit = 0; // The backtraces of recorded jobs would otherwise contain this machine's paths.
+
 async function record(layout: string, folder: string): Promise<void> {
   const parts = partsOf(temporaryDirectory());
   mkdirSync(new URL(parts.bucket));
