@@ -27,9 +27,10 @@ func connect(urls string) func(string, func() []byte) queue {
 					handler()
 					return nil
 				})
+				running, stop := context.WithCancel(ctx)
 				stopped := make(chan struct{})
-				go func() { check(worker.Run(ctx)); close(stopped) }()
-				return func() { worker.Stop(context.Background()); <-stopped }
+				go func() { check(worker.Run(running)); close(stopped) }()
+				return func() { stop(); <-stopped }
 			},
 			unfinished: func() int {
 				info := must(adminClient.Queue(ctx, name))
