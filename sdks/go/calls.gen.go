@@ -397,36 +397,6 @@ func (g *Schedules) Run(ctx context.Context, name string, options ...CallOption)
 	return decodeScheduleRun(response), err
 }
 
-// NextRunsOptions holds the options of [Schedules.NextRuns].
-type NextRunsOptions struct {
-	// Name is the name of an existing schedule. Omit it to try out the expression in `Cron`.
-	Name string
-
-	// Cron is a cron expression or interval to try out, such as `30 2 * * *` or `@every 5m`.
-	Cron string
-
-	// Timezone is the time zone of the cron expression. The default is `UTC`.
-	Timezone string
-
-	// Count is the number of run times to return, from 1 to 100. The default is 5.
-	Count int
-}
-
-// NextRuns returns upcoming run times. Pass `Name` for an existing schedule, or pass `Cron` and `Timezone` to
-// try out an expression.
-//
-// Result: The upcoming run times, earliest first and without jitter. The list is shorter than requested if there
-// are no further runs.
-func (g *Schedules) NextRuns(ctx context.Context, o NextRunsOptions) ([]time.Time, error) {
-	check, request := new(convert.Check), new(corvov1.NextRunsRequest)
-	request.Name = o.Name
-	request.Cron = o.Cron
-	request.Timezone = o.Timezone
-	request.Count = check.Int32("count", o.Count)
-	response, err := checkedCall(ctx, g.c, check, g.c.rpc.schedule.NextRuns, request)
-	return convert.MapList(response.GetRuns(), func(item *convert.Timestamp) time.Time { return convert.TimeOf(item) }), err
-}
-
 // JobInfo is a job with all its details.
 type JobInfo struct {
 	// ID is the job's ID, which starts with `job_`.

@@ -36,6 +36,9 @@ type Client struct {
 	// Limits manages concurrency and rate limits that apply to each key, such as a customer, separately.
 	Limits *Limits
 
+	// Schedules previews when a schedule or a cron expression runs.
+	Schedules *Schedules
+
 	// Webhooks manages webhooks, which send events to other systems.
 	Webhooks *Webhooks
 
@@ -132,6 +135,7 @@ func (c *Client) addGroups() {
 	c.Batches = &Batches{c}
 	c.Budgets = &Budgets{c}
 	c.Limits = &Limits{c}
+	c.Schedules = &Schedules{c}
 	c.Webhooks = &Webhooks{c}
 }
 
@@ -152,6 +156,9 @@ type Budgets struct{ c *Client }
 
 // Limits manages concurrency and rate limits that apply to each key, such as a customer, separately.
 type Limits struct{ c *Client }
+
+// Schedules previews when a schedule or a cron expression runs.
+type Schedules struct{ c *Client }
 
 // Webhooks manages webhooks, which send events to other systems.
 type Webhooks struct{ c *Client }
@@ -1662,6 +1669,36 @@ func (g *Limits) Keys(ctx context.Context, name string, o ListLimitKeysOptions) 
 	request.Limit = check.Int32("limit", o.Limit)
 	response, err := checkedCall(ctx, g.c, check, g.c.rpc.limit.ListLimitKeys, request)
 	return decodeLimitKeys(response), err
+}
+
+// NextRunsOptions holds the options of [Schedules.NextRuns].
+type NextRunsOptions struct {
+	// Name is the name of an existing schedule. Omit it to try out the expression in `Cron`.
+	Name string
+
+	// Cron is a cron expression or interval to try out, such as `30 2 * * *` or `@every 5m`.
+	Cron string
+
+	// Timezone is the time zone of the cron expression. The default is `UTC`.
+	Timezone string
+
+	// Count is the number of run times to return, from 1 to 100. The default is 5.
+	Count int
+}
+
+// NextRuns returns upcoming run times. Pass `Name` for an existing schedule, or pass `Cron` and `Timezone` to
+// try out an expression.
+//
+// Result: The upcoming run times, earliest first and without jitter. The list is shorter than requested if there
+// are no further runs.
+func (g *Schedules) NextRuns(ctx context.Context, o NextRunsOptions) ([]time.Time, error) {
+	check, request := new(convert.Check), new(corvov1.NextRunsRequest)
+	request.Name = o.Name
+	request.Cron = o.Cron
+	request.Timezone = o.Timezone
+	request.Count = check.Int32("count", o.Count)
+	response, err := checkedCall(ctx, g.c, check, g.c.rpc.schedule.NextRuns, request)
+	return convert.MapList(response.GetRuns(), func(item *convert.Timestamp) time.Time { return convert.TimeOf(item) }), err
 }
 
 // List returns all webhooks, oldest first, without their secrets.

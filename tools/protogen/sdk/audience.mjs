@@ -6,6 +6,7 @@
 
 const everydayServices = ["JobService", "OutputService", "ScheduleService"];
 const everydayMethods = ["SealBatch", "DeleteSignals"];
+const administrativeMethods = ["NextRuns"];
 
 /** The generated types that hand-written calls use. The types of their fields follow from them. */
 const typesOfHandWrittenCalls = {
@@ -19,10 +20,12 @@ const docsOfSplitGroups = {
     everyday: "Creates and seals batches, which enqueue a callback when all their jobs have finished.",
     administrative: "Reads batches, chains, dependencies and child jobs.",
   },
+  schedules: { administrative: "Previews when a schedule or a cron expression runs." },
 };
 
 const isEveryday = ({ method }) =>
-  everydayServices.includes(method.parent.name) || everydayMethods.includes(method.name);
+  everydayMethods.includes(method.name) ||
+  (everydayServices.includes(method.parent.name) && !administrativeMethods.includes(method.name));
 
 /**
  * Splits the model into two models of the same shape, `everyday` and `administrative`. Their `types` and `wordTypes` are

@@ -72,6 +72,7 @@ export type {
   NamespaceInfo,
   NamespaceOptions,
   NewKey,
+  NextRunsOptions,
   NodeInfo,
   OnExceed,
   PauseLimitKeyOptions,

@@ -29,7 +29,6 @@ export type {
   JobToken,
   LimitUse,
   ListSchedulesOptions,
-  NextRunsOptions,
   Overlap,
   Page,
   Priority,
