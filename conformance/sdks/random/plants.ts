@@ -22,7 +22,7 @@ export const stepPlants: Readonly<Record<string, Bug>> = {
   "mistake-rolls-back": server(
     "write.ts",
     "parkWithError(run, mistake, FailureKind.STEP_MISTAKE);",
-    "deferEnd(s, row, { state: JobState.dead, reason: 1 });",
+    "deferEnd(s, row, { state: JobState.dead, change: Object.assign(new DocumentEdit(), { reason: 1 }) });",
   ),
   "allows-nested-calls": sdk("steps/step-call.ts", "branch.openCall !== undefined || branch.hasEnded", "false"),
   "allows-repeated-names": sdk("steps/step-execution.ts", "if (this.names.has(name))", "if (false)"),

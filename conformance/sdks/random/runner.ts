@@ -22,6 +22,7 @@ export interface RunOptions {
 }
 
 const trialsAtOnce = 300;
+const patienceMsDefault = 120_000;
 /** It is so long that a lease ends only when the test wants it to. */
 const leaseSeconds = 36_000;
 const workerOptions = {
@@ -132,7 +133,7 @@ class Run implements Controls {
 
   /** The server is at rest when nothing was running or due before the clock jumped, and the jump has started nothing. */
   private async playUntilRest(): Promise<void> {
-    const { patienceMs = 120_000 } = this.options;
+    const { patienceMs = patienceMsDefault } = this.options;
     const disturbAt = this.events + this.random.below(10 * this.running.length);
     let [isDisturbed, idleTicks, eventsBefore, progressMs] = [false, 0, this.events, performance.now()];
     while (idleTicks < 2 && !this.mustStop) {
@@ -185,7 +186,16 @@ class Run implements Controls {
   }
 
   private async replaceWorker(): Promise<void> {
-    await this.request("stop", { worker: `worker${this.workers}` });
+    let hasStopped = false;
+    this.request("stop", { worker: `worker${this.workers}` })
+      .catch((thrown) => (this.failure ??= thrown))
+      .finally(() => (hasStopped = true));
+    // The worker never stops if a handler hangs, or if a trial breaks a promise and no longer answers its handlers.
+    const endMs = performance.now() + (this.options.patienceMs ?? patienceMsDefault);
+    while (!hasStopped && !this.mustStop) {
+      if (performance.now() > endMs) this.giveUp();
+      await sleep(10);
+    }
     await this.startWorker();
   }
 
