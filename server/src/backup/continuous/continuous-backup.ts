@@ -13,6 +13,7 @@ import { durationText } from "../../util/times.js";
 import { forgetSource } from "../source-file.js";
 import { Bucket } from "./bucket.js";
 import { BackupError, HistoryDiffers, ignoreDamage } from "./errors.js";
+import { silenceMs, statusIntervalMs } from "./history.js";
 import { pruneEarlier } from "./retention.js";
 import { assertContinuesSource } from "./source.js";
 import { Task } from "./task.js";
@@ -24,8 +25,6 @@ import {
   historyOf,
   overlap,
   readTimelines,
-  silenceMs,
-  statusIntervalMs,
   timelineNumbers,
 } from "./timelines.js";
 import { Uploader, upkeepPauses } from "./uploader.js";
@@ -77,10 +76,10 @@ export class ContinuousBackup implements BackgroundWork {
   ) {
     const { clock, reports } = node;
     this.bucket = new Bucket(options, clock);
-    this.claiming = new Task(clock, { afterSuccessMs: statusIntervalMs, afterFailureMsMax: 0 }, () =>
+    this.claiming = new Task(clock, { afterSuccessMs: statusIntervalMs(options), afterFailureMsMax: 0 }, () =>
       this.checkClaim(),
     );
-    this.watching = new Task(clock, { afterSuccessMs: silenceMs, afterFailureMsMax: 4000 }, () =>
+    this.watching = new Task(clock, { afterSuccessMs: silenceMs(options), afterFailureMsMax: 4000 }, () =>
       this.assertOnlyWriter(),
     );
     this.upkeep = new Task(clock, upkeepPauses, () => this.pruneTimelines());
@@ -293,8 +292,9 @@ export class ContinuousBackup implements BackgroundWork {
 
   private async assertOnlyWriter(): Promise<void> {
     const { all, own } = await this.readOwn();
-    const recentMs = this.node.clock.nowMs() - silenceMs;
-    const other = own && all.find((one) => overlap(one, own) && !one.isStopped && one.writtenMs > recentMs);
+    const nowMs = this.node.clock.nowMs();
+    const other =
+      own && all.find((one) => overlap(one, own) && !one.isStopped && one.writtenMs > nowMs - one.silenceMs);
     if (other !== undefined)
       throw new BackupError(
         `another server is writing timeline ${other.claim.number} to ${this.bucket.url}`,

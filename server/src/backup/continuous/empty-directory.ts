@@ -13,7 +13,7 @@ import { RestoreWarnings } from "../restore-warnings.js";
 import { Bucket } from "./bucket.js";
 import { BackupError } from "./errors.js";
 import { chooseTimeline, restoreTimeline } from "./restore-timeline.js";
-import { claimNext, hasBackup, readTimelines, silenceMs, type Timeline } from "./timelines.js";
+import { claimNext, hasBackup, readTimelines, type Timeline } from "./timelines.js";
 
 const pollMs = 2000;
 
@@ -94,7 +94,7 @@ async function whenAbandoned(
     if (activityOf(timelines) !== seen.activity) {
       seen = { activity: activityOf(timelines), sinceMs: clock.monotonicMs() };
       log.warn("waiting until the backup's previous server has stopped or has been silent for a minute");
-    } else if (clock.monotonicMs() - seen.sinceMs >= silenceMs) return timelines;
+    } else if (clock.monotonicMs() - seen.sinceMs >= (timelines.at(-1)?.silenceMs ?? 0)) return timelines;
     await sleepOrAbort(clock, pollMs, signal);
   }
 }

@@ -71,6 +71,8 @@ export interface LogContent {
  */
 export interface Status extends Moment {
   writtenMs: number;
+  /** The writer's `--backup-interval`, from which a reader knows when to expect the next status. */
+  intervalMs: number;
   /**
    * Describes the Raft term of the last uploaded entry, so that a node can check that the upload matches its own log.
    * The uploaded log has the same information (`LogContent.span`), but it is deleted when its retention expires.
@@ -85,6 +87,11 @@ export interface Status extends Moment {
   base?: Base;
   logBytes: number;
 }
+
+/** How often a shard's leader writes its status, which also shows that the server is alive. */
+export const statusIntervalMs = ({ intervalMs }: { intervalMs: number }): number => 15 * intervalMs;
+/** A server that has written no status for this long counts as stopped. Pass the interval of that server. */
+export const silenceMs = ({ intervalMs }: { intervalMs: number }): number => 60 * intervalMs;
 
 /** A span of time, including both ends, in which every moment can be restored. */
 export interface Period {

@@ -2,7 +2,7 @@
 // full backup's manifest is deleted before its data, so an interrupted deletion never leaves an incomplete backup that
 // looks complete.
 import { type Base, type ShardHistory, sortable } from "./history.js";
-import { claimPath, overlap, silenceMs, type Timeline } from "./timelines.js";
+import { claimPath, overlap, type Timeline } from "./timelines.js";
 
 export const dayMs = 86_400_000;
 
@@ -62,7 +62,7 @@ export async function pruneEarlier(
     // Delete expired objects from another cluster's backup history (`other`) only if its server has stopped, because a
     // running server does that itself. The server counts as stopped if it has written nothing since our own history
     // began, and it either shut down cleanly or has been silent like this for `silenceMs`.
-    const hasEnded = !overlap(own, other) && (other.isStopped || nowMs >= own.claim.createdMs + silenceMs);
+    const hasEnded = !overlap(own, other) && (other.isStopped || nowMs >= own.claim.createdMs + other.silenceMs);
     if (bases.every((ofShard) => ofShard.some(replacesOther))) await deleteTimeline(other);
     else if (hasEnded) for (const shard of other.shards) await pruneShard(shard, nowMs, retentionMs);
   }

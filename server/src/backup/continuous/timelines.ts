@@ -3,7 +3,7 @@
 // numbered, and a server claims the next number by creating `timelines/NUMBER` with a conditional write.
 import type { Bucket } from "./bucket.js";
 import { BackupError, HistoryDiffers, ignoreDamage } from "./errors.js";
-import { type Period, ShardHistory, type Status } from "./history.js";
+import { type Period, ShardHistory, type Status, silenceMs } from "./history.js";
 
 /**
  * The record that reserves a timeline (a numbered backup history in the bucket) for one cluster. It is stored in the
@@ -56,18 +56,9 @@ export interface Timeline {
    */
   writtenMs: number;
   isStopped: boolean;
+  /** How long that server must have written nothing before it counts as stopped. */
+  silenceMs: number;
 }
-
-/**
- * How often each shard's leader writes its backup status to the bucket. The status says how far the backup reaches, and
- * shows that the server is alive.
- */
-export const statusIntervalMs = 15_000;
-/**
- * A server rewrites its backup status in the bucket regularly. If it has not done so for this many milliseconds, it is
- * assumed to have stopped.
- */
-export const silenceMs = 60_000;
 
 const padded = (number: number): string => String(number).padStart(6, "0");
 
@@ -93,7 +84,9 @@ export async function readTimeline(bucket: Bucket, number: number): Promise<Time
   const shards = Array.from({ length: claim.shards }, (_, shard) => historyOf(bucket, claim, shard));
   const statuses = await Promise.all(shards.map((shard) => shard.status().catch(ignoreDamage)));
   const writtenMs = Math.max(claim.createdMs, ...statuses.map((status) => status?.writtenMs ?? 0));
-  return { claim, shards, statuses, writtenMs, isStopped: statuses.every((status) => status?.isStopped) };
+  const isStopped = statuses.every((status) => status?.isStopped);
+  const intervalMs = Math.max(...statuses.map((status) => status?.intervalMs ?? 1000));
+  return { claim, shards, statuses, writtenMs, isStopped, silenceMs: silenceMs({ intervalMs }) };
 }
 
 /**

@@ -22,10 +22,11 @@ import {
   type Moment,
   type ShardHistory,
   type Status,
+  silenceMs,
+  statusIntervalMs,
 } from "./history.js";
 import { completeBases, dayMs, pruneShard } from "./retention.js";
 import { Task } from "./task.js";
-import { silenceMs, statusIntervalMs } from "./timelines.js";
 import { uploadBase } from "./upload-base.js";
 
 /**
@@ -202,19 +203,16 @@ export class Uploader {
   }
 
   private async follow(): Promise<void> {
-    const { shard, clock } = this.deps;
+    const { shard, clock, options } = this.deps;
     this.position = undefined;
     if (!this.isStatusDue) return;
     const status = await (await this.deps.history()).status().catch(ignoreDamage);
     if (status?.base) [shard.snapshotter.backedUpIndex, this.safeMs] = [status.index, status.timeMs];
     if (this.seen === undefined || this.seen.writtenMs !== status?.writtenMs)
       this.seen = { writtenMs: status?.writtenMs, sinceMs: clock.monotonicMs() };
-    if (clock.monotonicMs() - this.seen.sinceMs > silenceMs)
-      throw new BackupError(
-        "no leader has written to the backup for a minute",
-        "give every node the same backup settings",
-      );
-    this.statusDueMs = clock.monotonicMs() + statusIntervalMs;
+    if (clock.monotonicMs() - this.seen.sinceMs > silenceMs(status ?? options))
+      throw new BackupError("no leader has written to the backup recently", "give every node the same backup settings");
+    this.statusDueMs = clock.monotonicMs() + statusIntervalMs(options);
   }
 
   private async lead(): Promise<void> {
@@ -399,12 +397,13 @@ export class Uploader {
   private async writeStatus(position: Position, isStopped = false): Promise<void> {
     const { history, uploaded, restorable, base, logBytes } = position;
     const span = this.spanThrough(uploaded.index);
-    const { clock } = this.deps;
-    const status: Status = { ...restorable, span, base, logBytes, isStopped, writtenMs: clock.nowMs() };
+    const { clock, options } = this.deps;
+    const { intervalMs } = options;
+    const status: Status = { ...restorable, span, base, logBytes, isStopped, writtenMs: clock.nowMs(), intervalMs };
     await history.bucket.putJson(history.statusPath, status);
     // If a new full backup finished uploading while we wrote the status, the status is already outdated and must be
     // written again at once. Otherwise the next write can wait for the usual interval.
-    if (base === this.position?.base) this.statusDueMs = clock.monotonicMs() + statusIntervalMs;
+    if (base === this.position?.base) this.statusDueMs = clock.monotonicMs() + statusIntervalMs(options);
   }
 
   private async writeBase(): Promise<void> {

@@ -20,7 +20,7 @@ import { BackupError, ObjectDamaged } from "../continuous/errors.js";
 import type { ShardHistory } from "../continuous/history.js";
 import { ShardRestore } from "../continuous/restore-shard.js";
 import { chooseTimeline } from "../continuous/restore-timeline.js";
-import { noBackup, readTimelines, statusIntervalMs, type Timeline } from "../continuous/timelines.js";
+import { noBackup, readTimelines, type Timeline } from "../continuous/timelines.js";
 import { withArchive } from "../restore.js";
 import { RestoreWarnings } from "../restore-warnings.js";
 import { type CollectedJob, CollectedJobs } from "./collected-jobs.js";
@@ -75,12 +75,6 @@ interface ReadOptions {
    */
   onProgress(share: number, phase: string): void;
 }
-
-/**
- * How long to wait for the continuous backup to catch up with the live server. The wait must exceed `statusIntervalMs`,
- * because an idle shard may upload its log only that often.
- */
-const uploadWaitMs = 2 * statusIntervalMs;
 
 /**
  * One run of `corvo undelete`. `read` collects the deleted jobs from a backup and previews the result, and `send`
@@ -225,7 +219,7 @@ export class Undelete {
 
   /**
    * Returns the part of the bucket that holds this cluster's history. The jobs may have been deleted only a second ago,
-   * so this first waits up to `uploadWaitMs` for the backup to include the live server's latest changes.
+   * so this first waits for the backup to include the live server's latest changes.
    */
   private async findTimeline(bucket: Bucket): Promise<Timeline> {
     const { selection, live } = this.options;
@@ -234,7 +228,8 @@ export class Undelete {
     const timeline = all.find(({ claim }) => claim.clusterId === this.clusterId);
     if (timeline === undefined) throw this.otherCluster(all.map(({ claim }) => claim.clusterId));
     if (selection.deleted !== undefined && this.clusterId === live.clusterId) {
-      const untilMs = systemClock.monotonicMs() + uploadWaitMs;
+      // An idle shard uploads its log only with each status, so this waits for two of them.
+      const untilMs = systemClock.monotonicMs() + timeline.silenceMs / 2;
       for (const [shard, history] of timeline.shards.entries())
         while (!this.isBehind && !(await hasEntry(history, live.shardLogIndexes[shard]))) {
           this.isBehind = systemClock.monotonicMs() > untilMs;
