@@ -327,7 +327,7 @@ export class Replica {
   }
 
   /**
-   * Makes a single node permanently read-only. The node no longer counts as serving, so its timers, schedules,
+   * Makes this node permanently read-only. The node no longer counts as serving, so its timers, schedules,
    * retention and webhooks stop, and every command is rejected with this error.
    */
   freeze(refusal: Refusal): void {

@@ -6,6 +6,7 @@ import { OtherVersion } from "@corvo/protocol/formats";
 import { LogEndLost } from "@corvo/storage";
 import { BackupError } from "../backup/continuous/errors.js";
 import { clusterFileName } from "../cluster/cluster-file.js";
+import { Conflict } from "../cluster/conflict.js";
 import type { ServerOptions } from "../config/options.js";
 
 /** Tells an operator why the server could not start (`message`), and what to do next (`hint`). */
@@ -26,7 +27,7 @@ const checkHint = (dir: string): string =>
 const anotherPlace = "use another directory with --data-dir";
 
 export function startFailure(cause: Error, options: Pick<ServerOptions, "dataDir"> & Addresses): StartFailure {
-  if (cause instanceof BackupError || cause instanceof OtherVersion)
+  if (cause instanceof BackupError || cause instanceof Conflict || cause instanceof OtherVersion)
     return { message: cause.message, hint: cause.hint };
   if (cause.name === "JoinRefused")
     return {
