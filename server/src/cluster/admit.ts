@@ -10,7 +10,7 @@ import { RpcError, rejected } from "@corvo/transport";
 import { addressOfShard } from "../config/shard-directories.js";
 import { toRpcError } from "../util/messages.js";
 import { adopt } from "./adopt.js";
-import { addressesWithout } from "./cluster-file.js";
+import { addressesWithout, clusterKeys } from "./cluster-file.js";
 import type { Membership } from "./membership.js";
 import { addNode } from "./membership-changes.js";
 import type { Introduction } from "./peer-input.js";
@@ -72,7 +72,7 @@ async function addWaiting(membership: Membership, nodeId: string, addr: string) 
   const response = { status: "ok", added: false, nodeId, addr };
   if (membership.nodes.all().some(({ name, peerAddress }) => name === nodeId && peerAddress === addr)) return response;
   try {
-    await adopt(addr, membership.options, async (node) => {
+    await adopt(addr, clusterKeys(membership.options.cluster.keys, membership.file), async (node) => {
       if (node.name !== nodeId)
         throw joinError(`The node at ${addr} is named ${node.name}, not ${nodeId}. Check the name and the address.`);
       assertShards(node.shards ?? 1, membership.options.shards);
@@ -82,7 +82,7 @@ async function addWaiting(membership: Membership, nodeId: string, addr: string) 
   } catch (cause) {
     if (cause instanceof RpcError) throw cause;
     throw joinError(
-      `No node is waiting to be added at ${addr} (${(cause as Error).message}). Start ${nodeId} with --bootstrap=false and an empty data directory, or with --join and the URL of a node in the cluster.`,
+      `No node is waiting to be added at ${addr} (${(cause as Error).message}). Start ${nodeId} with --bootstrap=false, the cluster key and an empty data directory, or with --join and the URL of a node in the cluster.`,
     );
   }
   return response;

@@ -16,7 +16,7 @@ test("an address at which another program answers is refused without the text of
   await once(other, "listening");
   const address = `127.0.0.1:${(other.address() as AddressInfo).port}`;
   const add = () => Promise.reject(new Error("nothing may be added"));
-  await expect(adopt(address, resolveServerOptions({}, {}), add)).rejects.toThrow(
+  await expect(adopt(address, [Buffer.alloc(32)], add)).rejects.toThrow(
     /^the address belongs to a node that is already in a cluster, a node with a different cluster key, or another application$/,
   );
 });
@@ -27,11 +27,16 @@ test("a waiting node is reached if it has only the leader's second cluster key",
   links.accept("corvo-adopt", (socket) => socket.once("data", () => socket.end()));
   const listener = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
   onTestFinished(() => listener.close());
-  const options = resolveServerOptions({}, {});
-  const adopting = adopt(listener.address, { ...options, cluster: { ...options.cluster, keys } }, () =>
-    expect.unreachable(),
-  );
+  const adopting = adopt(listener.address, keys, () => expect.unreachable());
   await expect(adopting).rejects.toThrow("the connection was closed");
+});
+
+test.each([":9000", "192.0.2.1:9000"])("a node without a cluster key does not wait at %s", async (bind) => {
+  const options = resolveServerOptions({ bootstrap: "false", "raft-bind": bind }, {});
+  const log = { info: () => expect.unreachable() };
+  await expect(waitToBeAdded(options, 8080, log as never, new AbortController().signal)).rejects.toThrow(
+    "set CORVO_CLUSTER_KEY",
+  );
 });
 
 test("a waiting node rejects a leader of another cluster protocol, and goes on waiting", async () => {
@@ -56,7 +61,5 @@ test("a waiting node rejects a leader of another cluster protocol, and goes on w
       rejection: expect.stringContaining(`the cluster uses protocol ${protocol}.`),
     });
   }
-  await expect(adopt(peerAddress, options, ({ name }) => Promise.reject(new Error(name)))).rejects.toThrow(
-    options.nodeId,
-  );
+  await expect(adopt(peerAddress, keys, ({ name }) => Promise.reject(new Error(name)))).rejects.toThrow(options.nodeId);
 });

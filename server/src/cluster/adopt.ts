@@ -7,10 +7,12 @@ import { corvoVersion, formats } from "@corvo/protocol/formats";
 import { TlsLinks } from "@corvo/raft";
 import type { NodeInfo } from "@corvo/replica";
 import { rejected } from "@corvo/transport";
-import { joinHostPort } from "../config/cluster-options.js";
+import { joinHostPort, parseBind } from "../config/cluster-options.js";
 import type { ServerOptions } from "../config/options.js";
+import { isLoopback } from "../util/addresses.js";
 import type { Log } from "../util/log.js";
 import type { ClusterFile } from "./cluster-file.js";
+import { JoinRejected } from "./join.js";
 import { defaultClientUrl, describeBuild, randomRaftId } from "./node-info.js";
 import { checkedIntroduction, checkedNode, type Introduction } from "./peer-input.js";
 
@@ -18,12 +20,11 @@ const protocol = "corvo-adopt";
 const responseMsMax = 10_000;
 const lineCharsMax = 4096;
 /**
- * The TLS key that encrypts the connection to a new node that has no cluster key yet. This key is public, so an
- * attacker who can change packets between the two nodes can read the real cluster key when the leader sends it. To
- * avoid that risk, start all nodes with `--cluster-key`. They then use that key for TLS and never send it.
+ * The TLS key for a waiting node that has no cluster key. This key is public, so such a node waits only on a loopback
+ * address.
  */
 const wellKnownKey = createHash("sha256").update("a corvo node without a cluster").digest();
-const keysOf = ({ cluster }: ServerOptions) => (cluster.keys.length > 0 ? cluster.keys : [wellKnownKey]);
+const isLocal = (host: string): boolean => host === "localhost" || isLoopback(host);
 
 /**
  * The description that a node sends to the leader while it waits to be added. If `shards` is missing, the node has one
@@ -56,9 +57,14 @@ export async function waitToBeAdded(
   log: Log,
   signal: AbortSignal,
 ): Promise<ClusterFile> {
+  const { keys, peerBind } = options.cluster;
+  const address = joinHostPort(peerBind);
+  if (keys.length === 0 && !isLocal(peerBind.host))
+    throw new JoinRejected(
+      `This node has no cluster key, so anyone who reaches ${address} could add it to their own cluster. Use --join with the URL of a node in your cluster, or set CORVO_CLUSTER_KEY to the key of that cluster. A generated key is in the file cluster.json of its nodes.`,
+    );
   const raftId = randomRaftId();
-  const links = new TlsLinks({ credentials: { keys: keysOf(options) } });
-  const address = joinHostPort(options.cluster.peerBind);
+  const links = new TlsLinks({ credentials: { keys: keys.length > 0 ? keys : [wellKnownKey] } });
   const adopted = new Promise<ClusterFile>((resolve, reject) => {
     signal.addEventListener("abort", () => reject(signal.reason), { once: true });
     links.accept(protocol, async (socket) => {
@@ -92,7 +98,7 @@ export async function waitToBeAdded(
   });
   log.info("waiting to be added to a cluster", {
     bind: listener.address,
-    hint: `run this against a node of the cluster: corvo cluster add ${options.nodeId} HOST:${options.cluster.peerBind.port}`,
+    hint: `run this against a node of the cluster: corvo cluster add ${options.nodeId} HOST:${peerBind.port}`,
   });
   try {
     return await adopted;
@@ -108,10 +114,11 @@ export async function waitToBeAdded(
  */
 export async function adopt(
   address: string,
-  options: ServerOptions,
+  clusterKeys: readonly Uint8Array[],
   add: (node: WaitingNode) => Promise<Introduction>,
 ): Promise<void> {
-  const socket = await connect(address, keysOf(options)).catch(explainHandshake);
+  const keys = isLocal(parseBind(address).host) ? [...clusterKeys, wellKnownKey] : clusterKeys;
+  const socket = await connect(address, keys).catch(explainHandshake);
   try {
     socket.write(line({ peerAddress: address, peerProtocol: formats.peerProtocol } satisfies Greeting));
     const node = JSON.parse(await lineReader(socket)()) as WaitingNode & { rejection?: string };
@@ -128,8 +135,8 @@ export async function adopt(
  * waiting node may have only one of the keys.
  */
 async function connect(address: string, [key, ...others]: readonly Uint8Array[]): Promise<TLSSocket> {
-  const socket = new TlsLinks({ credentials: { keys: [key] } }).connect(address, protocol);
-  if (socket === undefined) throw new Error("the address is invalid; use host:port, such as node-1:9000");
+  // The caller has checked the address.
+  const socket = new TlsLinks({ credentials: { keys: [key] } }).connect(address, protocol)!;
   socket.setTimeout(responseMsMax, () => socket.destroy(new Error(`no response within ${responseMsMax / 1000} s`)));
   try {
     await once(socket, "secureConnect");

@@ -164,7 +164,7 @@ const add: CommandSpec = {
   mutatesWithoutDryRun: true,
   examples: ["corvo cluster add node-2 10.0.0.2:9000", "corvo cluster add node-3 corvo-3.internal:9000"],
   notes: [
-    "Start the new node first, with an empty data directory: corvo server --bootstrap=false --node-id node-2. Then pass its node ID and its peer address (--raft-bind) to this command.",
+    "Start the new node first, with an empty data directory and the CORVO_CLUSTER_KEY of the other nodes: corvo server --bootstrap=false --node-id node-2. Then pass its node ID and its peer address (--raft-bind) to this command.",
     "You do not need this command for a node started with --join, which adds itself.",
   ],
   async run(session, [name, address]) {
