@@ -374,6 +374,11 @@ test.runIf(await canMakeDisks())(
     first.start().catch(() => {}); // it never serves
     await prometheus.expectFiring(`CorvoNodeDiverged ${nameOf(first)}`, "CorvoRecordsDamaged corvo-single");
 
+    // A new server takes the address that the other nodes have in --join.
+    await first.kill();
+    await serve({ ...withoutSearch, bind: `127.0.0.1:${first.port}` });
+    await prometheus.expectFiring("CorvoTwoClusters corvo");
+
     await fillDisk(filling);
     await prometheus.expectFiring("CorvoDiskFullSoon corvo-filling", "CorvoBackupFailing corvo-tls");
 

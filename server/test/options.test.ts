@@ -51,6 +51,7 @@ describe("settings", () => {
       shards: 1,
       cluster: {
         bootstraps: true,
+        bootstrapsTogether: false,
         expect: 0,
         peerBind: { host: "", port: 9000 },
         peerPortGiven: false,
@@ -346,7 +347,11 @@ describe("where a value comes from", () => {
       /lower --raft-heartbeat-interval to 120ms/,
     );
     const discover = { discover: "dns", "discover-dns-name": "nodes", "cluster-key": "ab".repeat(32) };
-    expect(resolve(discover).cluster.discover).toEqual({ hostName: "nodes", expect: 3 });
+    expect(resolve(discover).cluster).toMatchObject({ discover: "nodes", expect: 3, bootstrapsTogether: true });
+    expect(resolve({ join: "a,b,c", expect: "3" }).cluster.bootstrapsTogether).toBe(true);
+    expect(resolve({ join: "a,b,c" }).cluster.bootstrapsTogether).toBe(false);
+    expect(resolve({ join: "a", expect: "3" }).cluster.bootstrapsTogether).toBe(false);
+    expect(complaint({ join: "a,b,c", expect: "2" })).toMatch(/use --expect 3/);
     expect(resolve({ ...discover, join: "a:8080" }).cluster.discover).toBeUndefined();
     expect(complaint({ ...discover, "cluster-key": "" })).toMatch(/--cluster-key.*openssl/);
     expect(complaint({ ...discover, "discover-dns-name": "" })).toMatch(/--discover-dns-name/);

@@ -169,7 +169,7 @@ test("operators move leadership and remove a node, which stops and can join agai
   expect(await run("remove", "node-3")).toMatchObject({ code: 0, out: "Node node-3 removed\n" });
   expect(await third.process.exit).toBe(1);
   const errors = third.process.lines.filter((line) => line.includes("level=ERROR"));
-  expect(errors).toEqual([expect.stringContaining("start this node with an empty data directory and --join")]);
+  expect(errors).toEqual([expect.stringContaining("move the data directory aside, and start this node with --join")]);
   await expect(third.start()).rejects.toThrow("removed from its cluster");
   rmSync(join(third.folder, "data/node-3"), { recursive: true });
   await third.start();

@@ -75,6 +75,11 @@ test("doctor names each flag that differs between nodes, and the value that appl
   expect(out).toContain("--durable is true on a, false on b; each node uses its own value");
 });
 
+test("doctor says that a node has found another cluster", async () => {
+  server.on("GET /healthz", 200, { status: "ok", other_cluster_id: "c0ffee" });
+  expect(await doctorWith({ nodes: [{ id: "a", self: true }] })).toMatch(/fail +cluster .*another cluster, c0ffee/);
+});
+
 test("doctor measures the time until a disk is full with the server's clock", async () => {
   const nodes = [{ id: "a", disk_forecast: { full_at: new Date(Date.now() + 20.5 * 3_600_000) } }];
   server.on("GET /api/v1/cluster/status", 200, { status: "healthy", leader_id: "a", nodes });

@@ -28,7 +28,7 @@ export { type DiskSpace, diskSpace, nodeDisk } from "./disk/node-disk.js";
 export { type DiskFault, type DiskOperation, SimulatedDisk, type SimulatedDiskOptions } from "./disk/simulated-disk.js";
 export * from "./disk/space.js";
 export { checksum } from "./format/checksum.js";
-export type { DirectoryIdentity, LogBackend, StorageIdentity } from "./format/identity.js";
+export { type DirectoryIdentity, decodeIdentity, type LogBackend, type StorageIdentity } from "./format/identity.js";
 export { markDelayMs } from "./log/hard-state.js";
 export { createLevelLog, LevelLog, type LevelLogOptions, openLevelLog } from "./log/level-log.js";
 export * from "./log/log-store.js";

@@ -264,6 +264,7 @@ function otherRequests(
   const http = httpHandler({
     ...rpc,
     ...node,
+    clusterId: node.shards[0].stores.identity.clusterId,
     codeqMetrics: codeq.codeqMetrics,
     outputStreams: wiring.outputStreams,
     eventSources: ofShards.map(({ services }) => services),

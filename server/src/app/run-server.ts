@@ -20,9 +20,11 @@ import { prepareEmptyDirectory } from "../backup/continuous/empty-directory.js";
 import { BackupError } from "../backup/continuous/errors.js";
 import { checkSourceAtStart } from "../backup/continuous/source.js";
 import { restoreCopiedSnapshots } from "../backup/copied-snapshots.js";
+import { countJobs } from "../backup/count-jobs.js";
 import { applyPendingRestore, staging } from "../backup/restore.js";
 import { mayHavePeers, prepareRejoin, startsAlone } from "../cluster/bootstrap.js";
 import { MustReopen, NodeTooOld } from "../cluster/membership.js";
+import { assertOwnCluster, watchOtherClusters } from "../cluster/other-clusters.js";
 import { respondWhileStarting } from "../cluster/startup-responses.js";
 import { startArtifactSweeps } from "../codeq/artifact-sweeps.js";
 import { type GivenFlags, OptionError, resolveServerOptions, type ServerOptions } from "../config/options.js";
@@ -220,6 +222,7 @@ export async function startServer(
     const startup =
       port && isMember ? closers.add(respondWhileStarting(port, options, log, await startsAlone(options))) : undefined;
     if (health && startup) health.whyNotReady = () => startup.reason;
+    if (port) await assertOwnCluster(options, port.address.port, countJobs, signal);
     const found = port && startup && (await findClusters(options, port.address.port, log, signal, startup, damaged));
     const cluster = port && found && { port: port.address.port, found };
     const wasEmpty =
@@ -251,6 +254,7 @@ export async function startServer(
     const listening = closers.add(await listen(wiring, observers, restart, port));
     if (health) health.whyNotReady = listening.whyNotReady;
     const { address, connectionFailed } = listening;
+    closers.add(watchOtherClusters(wiring.node, address.port));
     for (const { replica, cluster } of services) replica.pauses.isReachable = () => !cluster?.hasPeers || cluster.leads;
     for (const membership of memberships) membership.servesClients = true;
     void whenMustReopen(memberships).then(restart.request);

@@ -153,7 +153,7 @@ async function copyStates(
 }
 
 /** Replays a shard's whole log, and returns the engine with the resulting state. */
-async function replayed(stores: Storage, shards: number): Promise<Engine> {
+export async function replayed(stores: Storage, shards: number): Promise<Engine> {
   const { identity, archive, snapshots } = stores;
   let failure: unknown;
   const opened = await openReplica({

@@ -12,7 +12,8 @@ import type { Log } from "../util/log.js";
 import { waitToBeAdded } from "./adopt.js";
 import { type ClusterFile, isKeyReplaced, readClusterFile, writeClusterFile } from "./cluster-file.js";
 import { damagedGauge, damageIn, logDamage, raised } from "./damage.js";
-import { discover, findFormerCluster, placesOf } from "./discover.js";
+import { discover, findFormerCluster } from "./discover.js";
+import { askNeighbors } from "./identity.js";
 import { joinCluster } from "./join.js";
 import { machineBootId } from "./log-end.js";
 import { Membership } from "./membership.js";
@@ -36,12 +37,10 @@ export async function mayHavePeers(options: ServerOptions): Promise<boolean> {
  * and will not wait for other nodes.
  */
 export async function startsAlone(options: ServerOptions): Promise<boolean> {
-  const { bootstraps, discover, expect } = options.cluster;
+  const { bootstraps, bootstrapsTogether, expect } = options.cluster;
   const files = await clusterFiles(options);
   if (expect > 1) return false;
-  return files.length === 0
-    ? bootstraps || discover !== undefined
-    : files.every(({ others = [] }) => others.length === 0);
+  return files.length === 0 ? bootstraps || bootstrapsTogether : files.every(({ others = [] }) => others.length === 0);
 }
 
 async function clusterFiles(options: ServerOptions): Promise<ClusterFile[]> {
@@ -82,15 +81,8 @@ export async function findCluster(
       "the file is missing, although this node had data before; run corvo verify --repair to try to restore the file",
     );
   if (known !== undefined) return known;
-  if (existsSync(resolve(dataDir, "identity"))) {
-    // The node has data but no cluster file, so it has been running alone until now.
-    if (cluster.bootstraps || cluster.join.length === 0) return undefined;
-    log.warn("ignoring --join because this node already has data", {
-      data_dir: dataDir,
-      hint: "this is expected after corvo cluster recover or a restore. To join another cluster, start this node with an empty data directory",
-    });
-    return undefined;
-  }
+  // A node that has data but no cluster file has been running alone until now, or has just been restored.
+  if (existsSync(resolve(dataDir, "identity"))) return undefined;
   if (!startup.isAlone) startup.reason = joining;
   const found = await joinOrBootstrap(options, port, log, signal, startup);
   if (found === undefined) return undefined;
@@ -153,7 +145,7 @@ async function joinOrBootstrap(
     startup.reason = joining;
     return joinCluster(options, nodes, port, log, signal);
   };
-  const { bootstraps, join, discover: wanted, keys, peerBind } = options.cluster;
+  const { bootstraps, join, bootstrapsTogether, expect } = options.cluster;
   if (bootstraps) {
     const formerNodeUrl = await findFormerCluster(options, signal);
     if (formerNodeUrl === undefined) return undefined;
@@ -162,18 +154,11 @@ async function joinOrBootstrap(
     });
     return await joinAt([formerNodeUrl]);
   }
-  if (join.length > 0) return await joinAt(join);
-  if (wanted === undefined) return await waitToBeAdded(options, port, log, signal);
-  const places = () => placesOf(wanted.hostName, peerBind.port, options.tls === undefined ? port : undefined);
-  const discovery = {
-    name: options.nodeId,
-    bind: joinHostPort(peerBind),
-    keys,
-    expect: wanted.expect,
-    places,
-    clock: options.clock,
-  };
-  const nodes = await discover(discovery, log, signal);
+  if (!bootstrapsTogether) return await (join.length > 0 ? joinAt(join) : waitToBeAdded(options, port, log, signal));
+  const ask = async () => Promise.all(await askNeighbors(options, port, signal));
+  startup.isWaiting = true;
+  const nodes = await discover({ name: options.nodeId, expect, ask, clock: options.clock }, log, signal);
+  startup.isWaiting = false;
   return nodes.length === 0 ? undefined : await joinAt(nodes);
 }
 
@@ -200,7 +185,7 @@ export async function openMembership(
   if (known === undefined && stores.identity.shard === 0) {
     log.info("bootstrapping a new cluster", {
       cluster_id: file.clusterId,
-      hint: "this is expected for the first node, and after a recovery or a restore. To join an existing cluster instead, start with an empty data directory, --bootstrap=false and --join URL",
+      hint: "this is expected for the first node, and after a recovery or a restore. To join an existing cluster instead, move the data directory aside, and start with --bootstrap=false and --join URL",
     });
   }
   const { peerAddress, clientUrl } = options.cluster;

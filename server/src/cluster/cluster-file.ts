@@ -87,7 +87,7 @@ export async function readClusterFile(dataDir: string): Promise<ClusterFile | un
   const file = texts.map(decode).find((one) => one !== undefined);
   if (file === undefined)
     throw new Error(
-      `${join(root, clusterFileName)} is damaged. Stop this node, delete its data directory, and start it with --join to rejoin the cluster.`,
+      `${join(root, clusterFileName)} is damaged. Move the data directory aside, and start this node with --join to rejoin the cluster.`,
     );
   if (texts.some((text) => text !== encode(file))) await writeClusterFile(dataDir, file);
   return file;

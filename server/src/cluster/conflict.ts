@@ -34,9 +34,10 @@ export const jobsIn = (shards: Shards): number =>
   shards.reduce((sum, { replica: { engine } }) => sum + engine.liveJobs + engine.finishedJobs, 0);
 
 /** Returns the part of a hint that tells the operator to move the data directory aside. It ends with the command. */
-export function moveAside(dataDir: string, jobs: number): string {
+export function moveAside(dataDir: string, jobs: number | undefined): string {
   const root = resolve(dataDir);
-  const advice = `move the data directory aside (it holds ${jobs} ${jobs === 1 ? "job" : "jobs"})`;
+  const held = jobs === undefined ? "its jobs could not be counted" : `it holds ${jobs} ${jobs === 1 ? "job" : "jobs"}`;
+  const advice = `move the data directory aside (${held})`;
   const aside = `aside-${Date.now()}`;
   if (statSync(root).dev === statSync(join(root, "..")).dev)
     return `${advice} with \`mv ${shellWord(root)} ${shellWord(`${root}.${aside}`)}\``;

@@ -1,41 +1,24 @@
-// Decides whether a node with an empty data directory and no `--join` should join a cluster or bootstrap a new one. It
-// finds other nodes through DNS, and notices when the nodes of a former cluster are still trying to connect.
+// Decides whether a node with an empty data directory should join a cluster or bootstrap a new one. It asks the nodes
+// in `--join` or `--discover`, and notices when the nodes of a former cluster are still trying to connect.
 
 import { randomBytes } from "node:crypto";
-import { lookup } from "node:dns/promises";
 import { type Clock, sleepOrAbort } from "@corvo/protocol";
 import { listenForCallers, TlsLinks } from "@corvo/raft";
 import { joinHostPort } from "../config/cluster-options.js";
 import type { ServerOptions } from "../config/options.js";
 import type { Log } from "../util/log.js";
+import type { Neighbor } from "./identity.js";
 import { JoinRejected } from "./join.js";
 
-const protocol = "corvo-discover";
 const pauseMs = 500;
-const responseMsMax = 3000;
-const responseCharsMax = 300;
-const nodePrefix = "member ";
-const waitingPrefix = "waiting ";
-
-/** An address at which a node may be running. */
-export interface Place {
-  /** The address of the node's peer port, such as `host:9400`. */
-  peerAddress: string;
-  /** The URL of the node's HTTP port. If it is empty, the node is asked for its URL. */
-  url: string;
-}
 
 export interface Discovery {
   /** This node's name. */
   name: string;
-  /** The address of this node's peer port, at which it responds to other waiting nodes during the discovery. */
-  bind: string;
-  /** The cluster keys, which authenticate the nodes to each other. */
-  keys: readonly Uint8Array[];
   /** The number of nodes that must be waiting before one of them bootstraps the cluster. */
   expect: number;
-  /** Returns all addresses at which nodes may be running, including this node's. It is called for each attempt. */
-  places: () => Promise<readonly Place[]>;
+  /** Asks all nodes, including this one. It is called for each attempt. */
+  ask: () => Promise<readonly (Neighbor | undefined)[]>;
   clock: Clock;
 }
 
@@ -45,71 +28,25 @@ export interface Discovery {
  * whose name sorts first then does it. This rule keeps a node that has lost its disk from starting a second cluster.
  */
 export async function discover(discovery: Discovery, log: Log, signal: AbortSignal): Promise<readonly string[]> {
-  const { name, bind, keys, expect, places, clock } = discovery;
-  const links = new TlsLinks({ credentials: { keys } });
-  links.accept(protocol, (socket) => socket.end(waitingPrefix + name));
-  const listener = await links.listen(bind, (link) => {
-    link.close();
-    return { bytes: () => {}, closed: () => {} };
-  });
-  try {
-    for (let last = ""; ; await sleepOrAbort(clock, pauseMs, signal)) {
-      const found = await places();
-      const responses = await Promise.all(found.map(({ peerAddress }) => ask(links, peerAddress)));
-      const nodes = found.flatMap(({ url }, i) =>
-        responses[i].startsWith(nodePrefix) ? [url || responses[i].slice(nodePrefix.length)] : [],
-      );
-      if (nodes.length > 0) return nodes;
-      const waiting = responses.filter((response) => response.startsWith(waitingPrefix));
-      const names = [...new Set(waiting.map((response) => response.slice(waitingPrefix.length)))].sort();
-      if (names.length === expect && names[0] === name) return [];
-      const seen = names.join(", ");
-      if (seen !== last) log.info("waiting until all nodes have started", { expect, started: seen });
-      last = seen;
-    }
-  } finally {
-    await listener.close();
+  const { name, expect, ask, clock } = discovery;
+  for (let last = ""; ; await sleepOrAbort(clock, pauseMs, signal)) {
+    const responses = (await ask()).filter((node) => node !== undefined);
+    const trusted = responses.filter(({ isTrusted }) => isTrusted);
+    const members = trusted.filter(({ clusterId }) => clusterId !== "");
+    const clusters = new Set(members.map(({ clusterId }) => clusterId)).size;
+    if (clusters === 1) return members.map(({ url }) => url);
+    const names = [...new Set(trusted.map((node) => node.name))].sort();
+    if (clusters === 0 && names.length === expect && names[0] === name) return [];
+    const strangers = responses.flatMap(({ isTrusted, url }) => (isTrusted ? [] : url)).join(", ");
+    const facts =
+      clusters === 0
+        ? { expect, started: names.join(", "), ...(strangers !== "" && { other_cluster_key: strangers }) }
+        : { clusters: members.map(({ url, clusterId }) => `${url}: ${clusterId}`).join(", ") };
+    if (JSON.stringify(facts) === last) continue;
+    last = JSON.stringify(facts);
+    if (clusters === 0) log.info("waiting until all nodes have started", facts);
+    else log.warn("the other nodes belong to different clusters; stop those that this node must not join", facts);
   }
-}
-
-/**
- * Responds to discovery requests from new nodes, telling them that this node is already in a cluster that they can
- * join. `url` returns this node's URL for clients.
- */
-export const respondAsNode = (links: TlsLinks, url: () => string): void =>
-  links.accept(protocol, (socket) => socket.end(nodePrefix + url()));
-
-/**
- * Looks up a host name in DNS, and returns the peer address and URL of a possible node for each IP address. All nodes
- * are assumed to use the same ports. With HTTPS, pass no `httpPort` to leave the URLs empty, because the nodes'
- * certificates are not valid for their IP addresses.
- */
-export async function placesOf(hostName: string, peerPort: number, httpPort?: number): Promise<readonly Place[]> {
-  const found = await lookup(hostName, { all: true }).catch(() => []);
-  return found.map(({ address, family }) => {
-    const host = family === 6 ? `[${address}]` : address;
-    return { peerAddress: `${host}:${peerPort}`, url: httpPort === undefined ? "" : `http://${host}:${httpPort}` };
-  });
-}
-
-/**
- * Sends a discovery request to the node at this address, and returns its response, which says whether that node is
- * already in a cluster. Returns an empty string if no node with the cluster key responds.
- */
-function ask(links: TlsLinks, address: string): Promise<string> {
-  const socket = links.connect(address, protocol);
-  if (socket === undefined) return Promise.resolve("");
-  return new Promise((resolve) => {
-    let text = "";
-    socket.setEncoding("utf8");
-    socket.setTimeout(responseMsMax, () => socket.destroy());
-    socket.on("data", (part) => {
-      text += part;
-      if (text.length > responseCharsMax) socket.destroy();
-    });
-    socket.on("end", () => resolve(text));
-    socket.on("close", () => resolve(""));
-  });
 }
 
 /**

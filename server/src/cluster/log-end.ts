@@ -48,7 +48,7 @@ export async function assertAlone(
   if (newest === undefined || !hasOthers(newest, identity.nodeId) || (keys.length > 0 && peerPortGiven)) return;
   throw new DataDirectoryError(
     "cluster.json",
-    "the file and its copy are missing, but this node belongs to a cluster; if the other nodes are running, rejoin with --join and an empty data directory",
+    "the file and its copy are missing, but this node belongs to a cluster; if the other nodes are running, move the data directory aside, and start this node with --join",
   );
 }
 

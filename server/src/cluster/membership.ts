@@ -30,9 +30,9 @@ import { serveArchiveRanges } from "./archive-ranges.js";
 import type { Cluster } from "./cluster.js";
 import { type ClusterFile, ClusterFileStore, clusterKeys } from "./cluster-file.js";
 import { CorruptionRecovery } from "./corruption-recovery.js";
-import { respondAsNode } from "./discover.js";
 import { canTakeOver, handOverWhileDrained } from "./drain.js";
 import { Elections } from "./elections.js";
+import type { Neighbor } from "./identity.js";
 import { Lag } from "./lag.js";
 import { LeaderHealth } from "./leader-health.js";
 import { LeaderLease, LeaderLeaseTimes } from "./leader-lease.js";
@@ -117,6 +117,8 @@ export class Membership implements Cluster {
   inAllShards: readonly Membership[] = [];
   /** Whether the node has finished starting. Until then, it takes part in Raft but reports itself as behind. */
   servesClients = false;
+  /** The nodes in `--join` or `--discover` that belong to another cluster. Only shard 0 has them. */
+  otherClusters: readonly Neighbor[] = [];
   /** The address of the peer port, once it is open. */
   listensOn: string | undefined;
   /**
@@ -149,7 +151,6 @@ export class Membership implements Cluster {
       unprovenMax: options.socketsPerUseMax,
       onError: (address, error) => log.debug("connection to another node failed", { address, error: error.message }),
     });
-    respondAsNode(links, () => this.self.clientUrl);
     this.http = new PeerHttp(links, options.clock);
     const level = (): number => this.opened?.replica.engine.level ?? 1;
     this.self = {
@@ -519,7 +520,7 @@ export class Membership implements Cluster {
     // A node is removed from shard 0 last. The process therefore keeps running when it is removed from any other shard.
     if (this.self.shard > 0) return this.log.warn("this node was removed from a shard", { shard: this.self.shard });
     this.onFatal(
-      "to rejoin the cluster, start this node with an empty data directory and --join",
+      "to rejoin the cluster, move the data directory aside, and start this node with --join",
       "this node was removed from its cluster; exiting",
     );
   }

@@ -15,6 +15,7 @@ import type { ServerOptions } from "../config/options.js";
 import type { Closable } from "../util/closers.js";
 import { beginEventStream, isOutputEventSource } from "../util/event-source.js";
 import type { Log } from "../util/log.js";
+import { identityPath, identityResponse } from "./identity.js";
 
 const retryAfterMs = 1000;
 /**
@@ -40,6 +41,8 @@ export interface StartState {
    * that they wait until this node is ready.
    */
   isAlone: boolean;
+  /** Whether the node has no data, and is waiting for other empty nodes to create a cluster with. */
+  isWaiting?: boolean;
 }
 
 /** The listener that responds to requests until the node has finished starting. */
@@ -53,10 +56,14 @@ export interface StartupResponder extends StartState, Closable {
  * only if the node has peers. All other requests fail with 503 and a message that says what the node is doing.
  */
 export function respondWhileStarting(port: Port, options: ServerOptions, log: Log, isAlone: boolean): StartupResponder {
-  const probes: Record<string, () => [status: number, body: object]> = {
+  const probes: Record<string, (target: string) => [status: number, body: object]> = {
     "/livez": () => [200, { status: "ok" }],
     "/healthz": () => [startup.isAlone ? 503 : 200, { status: "starting", leader: false, reason: startup.reason }],
     "/readyz": () => [503, { error: startup.reason, code: "UNHEALTHY" }],
+    [identityPath]: (target) =>
+      startup.isWaiting
+        ? [200, identityResponse(target, { name: options.nodeId }, options.cluster.keys)]
+        : [503, { error: startup.reason, code: "UNAVAILABLE" }],
   };
   const probe: NodeHandler = (req, res) => {
     closeAfter(req, res);
@@ -65,7 +72,7 @@ export function respondWhileStarting(port: Port, options: ServerOptions, log: Lo
       res.end(startup.metrics ?? "");
       return;
     }
-    const [status, body] = probes[pathOf(req)]();
+    const [status, body] = probes[pathOf(req)](req.url ?? "");
     res.statusCode = status;
     res.setHeader("content-type", "application/json");
     res.end(JSON.stringify(body));

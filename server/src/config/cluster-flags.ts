@@ -66,14 +66,14 @@ export const clusterFlags: readonly ServerFlag[] = [
     kind: "bool",
     default: "true",
     description:
-      "Create a new cluster if the data directory is empty. If this is false, the node joins the cluster given by --join, or waits until you run corvo cluster add.",
+      "Create a new cluster if the data directory is empty. If this is false, the node joins the cluster given by --join, or waits until you run corvo cluster add, which needs --cluster-key unless --raft-bind is a loopback address.",
   },
   {
     name: "join",
     kind: "text",
     default: "",
     description:
-      "HTTP address of a node in the cluster to join, or several addresses separated by commas. A node joins only if its data directory is empty. If the cluster requires authentication, put an admin key in CORVO_API_KEY or the admin password in CORVO_ADMIN_PASSWORD.",
+      "HTTP address of a node in the cluster to join, or several addresses separated by commas. A node with an empty data directory joins their cluster, and a node with data checks that it belongs to it. If the cluster requires authentication, put an admin key in CORVO_API_KEY or the admin password in CORVO_ADMIN_PASSWORD.",
   },
   {
     name: "discover",
@@ -96,6 +96,6 @@ export const clusterFlags: readonly ServerFlag[] = [
     min: 1,
     max: 7,
     description:
-      "Number of nodes that a new cluster waits for. Until they have joined, /readyz responds with 503. With --discover, the cluster is bootstrapped once this many nodes have started.",
+      "Number of nodes that a new cluster waits for. Until they have joined, /readyz responds with 503. If you use --discover, or set this flag and list all nodes in --join, the nodes create a cluster once this many have started without data.",
   },
 ];

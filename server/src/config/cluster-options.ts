@@ -21,8 +21,13 @@ export interface ClusterOptions {
   bootstraps: boolean;
   /** The base URLs of the nodes whose cluster this node joins if its data directory is empty. */
   join: readonly string[];
-  /** How to find the other nodes by DNS, when `join` is empty. */
-  discover?: { hostName: string; expect: number };
+  /** The host name that resolves to the addresses of all nodes. It is set only if `join` is empty. */
+  discover?: string;
+  /**
+   * Whether `join` or `discover` names all nodes of a new cluster. They then bootstrap it once `expect` of them have
+   * found each other without data.
+   */
+  bootstrapsTogether: boolean;
   /** A new cluster is ready for clients when it has this many nodes. With 0 it does not wait. */
   expect: number;
   /** The admin API key or admin password that this node sends when it asks to join a cluster, or an empty string. */
@@ -101,7 +106,8 @@ export function resolveClusterOptions(
     peerAddress: values["raft-advertise"],
     clientUrl: values.advertise === "" ? "" : parseServerUrl(values.advertise),
     join,
-    ...(discovers && { discover: { hostName: values["discover-dns-name"], expect: Number(values.expect) } }),
+    ...(discovers && { discover: values["discover-dns-name"] }),
+    bootstrapsTogether: discovers || (given.has("expect") && join.length === Number(values.expect)),
     expect: discovers || given.has("expect") ? Number(values.expect) : 0,
     credential: env.CORVO_API_KEY || values["admin-password"].trim(),
     authorities: env.CORVO_CA_CERT ?? "",
@@ -134,6 +140,9 @@ export function clusterConflict(
       "bootstrap",
       `a node can either bootstrap a cluster or join one; omit --bootstrap or --${joins ? "join" : "discover"}`,
     ];
+  const listed = splitList(values.join).length;
+  if (given.has("expect") && listed > Number(values.expect))
+    return ["expect", `--join lists ${listed} nodes, which is more than ${values.expect}; use --expect ${listed}`];
   if (discovers && values["discover-dns-name"] === "")
     return ["discover-dns-name", "--discover needs a host name that resolves to the addresses of all nodes"];
   if (discovers && values["cluster-key"] === "")

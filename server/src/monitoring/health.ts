@@ -67,6 +67,7 @@ export async function health(deps: HealthDeps): Promise<Record<string, unknown>>
     raft_state: leader ? "Leader" : "Follower",
     leader,
     reason,
+    other_cluster_id: deps.membership?.otherClusters[0]?.clusterId,
   });
   if (deps.options.logClock?.isInPast) return report("starting", addingSamples);
   if (node !== "healthy" && node !== "degraded") return report(node, noRoom(deps) ?? replica.rejectsNewWork()?.message);

@@ -45,6 +45,24 @@ groups:
           description: "The node needs a copy from the leader. Keep all other nodes running, and do not delete its data."
           runbook_url: docs/operations/troubleshooting.md#a-node-is-damaged
 
+      - alert: CorvoTwoClusters
+        expr: max by (namespace, job) (corvo_cluster_foreign_nodes{job=~"corvo.*"}) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The nodes of {{ $labels.job }} belong to different clusters."
+          description: "Jobs may be going to the wrong cluster. Run corvo doctor, and stop the nodes that do not belong."
+          runbook_url: docs/operations/troubleshooting.md#a-node-belongs-to-another-cluster
+
+      - alert: CorvoTwoClusters
+        expr: max by (namespace, job) (corvo_cluster_foreign_nodes{job=~"corvo.*"}) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The nodes of {{ $labels.job }} belong to different clusters."
+          description: "Jobs may be going to the wrong cluster. Run corvo doctor, and stop the nodes that do not belong."
+          runbook_url: docs/operations/troubleshooting.md#a-node-belongs-to-another-cluster
+
       - alert: CorvoRecordsDamaged
         expr: corvo_archive_damaged_records{job=~"corvo.*"} + corvo_archive_lost_records{job=~"corvo.*"} > 0
         for: 5m

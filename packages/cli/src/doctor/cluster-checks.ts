@@ -21,6 +21,7 @@ const slowSyncMs = 100;
 interface Health {
   status?: string;
   reason?: string;
+  other_cluster_id?: string;
 }
 
 /** `serverNowMs` is the time on the server's clock, to which its forecasts refer. */
@@ -104,7 +105,7 @@ async function healthOf(
   }
 }
 
-function nodeChecks(node: ClusterNode, { status, reason = "" }: Health = {}): Finding[] {
+function nodeChecks(node: ClusterNode, { status, reason = "", other_cluster_id: other }: Health = {}): Finding[] {
   const { id, role, reachable, disk_free_bytes: freeBytes = 0, disk_bytes: totalBytes } = node;
   const damage = damageOf(id, reason);
   if (damage !== undefined) return [damage];
@@ -121,6 +122,15 @@ function nodeChecks(node: ClusterNode, { status, reason = "" }: Health = {}): Fi
     return [fail("node", message, advice, "docs/operations/troubleshooting.md#a-node-is-down")];
   }
   const findings: Finding[] = [];
+  if (other)
+    findings.push(
+      fail(
+        "cluster",
+        `a node that ${id} has in --join or --discover belongs to another cluster, ${other}`,
+        `the log of ${id} has its address; stop the nodes of the wrong cluster, and move their data directories aside`,
+        "docs/operations/troubleshooting.md#a-node-belongs-to-another-cluster",
+      ),
+    );
   if (node.drained)
     findings.push(
       warn(

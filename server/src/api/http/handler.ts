@@ -21,6 +21,7 @@ import { credentialOf, headerOf } from "../../auth/credential.js";
 import type { Guard } from "../../auth/guard.js";
 import { bulkProgressRoute, eventsRoute, httpAccess, outputRoute } from "../../auth/http-access.js";
 import { confined, type Principal } from "../../auth/principal.js";
+import { identityPath, identityResponse } from "../../cluster/identity.js";
 import type { Membership } from "../../cluster/membership.js";
 import type { ServerOptions } from "../../config/options.js";
 import { progressTask, serveBulkProgress } from "../../features/bulk/sse.js";
@@ -41,6 +42,7 @@ import { type Dashboard, isPage } from "./dashboard.js";
 export interface HttpContext {
   clock: Clock;
   replica: Replica;
+  clusterId: string;
   /** Tracks which nodes belong to the cluster, as recorded by shard 0. It is undefined on a standalone server. */
   membership?: Membership;
   options: ServerOptions;
@@ -138,7 +140,7 @@ export function httpHandler(context: HttpContext): NodeHandler {
           if (!(thrown instanceof RpcError)) throw thrown;
           sendRefusal(send, thrown);
         }
-      } else if (route && asked === undefined) respond(route, send).catch(failed);
+      } else if (route && asked === undefined) respond(route, send, req).catch(failed);
       else if (route) respondInTurn(context, { req, res, asked: asked as Principal, name }, route, send).catch(failed);
     };
     const needed = method !== "OPTIONS" && isGuarded(path);
@@ -183,7 +185,7 @@ async function respondInTurn(
     return;
   }
   const lost = guard.lost(asked, httpAccess(name));
-  if (lost === undefined) await respond(route, send);
+  if (lost === undefined) await respond(route, send, req);
   else sendRefusal(send, lost);
 }
 
@@ -200,6 +202,8 @@ function textRoutes(context: HttpContext): Record<string, TextRoute> {
       if (error === undefined) sendJson(send, 200, { status: "ok" });
       else sendJson(send, 503, { error, code: "UNHEALTHY" });
     },
+    [identityPath]: (send, { url = "" }) =>
+      sendJson(send, 200, identityResponse(url, ownIdentity(context), context.options.cluster.keys)),
     "/api/v1/metrics": async (send) => sendMetrics(send, await context.metrics.text()),
     "/metrics": async (send) =>
       sendMetrics(send, `${await context.metrics.text()}\n${await context.codeqMetrics.text()}`),
@@ -223,6 +227,12 @@ function textRoutes(context: HttpContext): Record<string, TextRoute> {
       first ? { location: first } : {},
     );
   return routes;
+}
+
+function ownIdentity({ clusterId, replica, membership, options }: HttpContext) {
+  const serves = !replica.frozen && (replica.serving || membership?.leader !== undefined);
+  const needsUrl = options.cluster.discover !== undefined && options.tls !== undefined;
+  return { clusterId, serves, url: (needsUrl && membership?.self.clientUrl) || "" };
 }
 
 /** Returns the routes of the event streams, which write their own responses and have no time limit. */
@@ -258,9 +268,9 @@ function sendRefusal(send: Send, refusal: RpcError): void {
 }
 
 /** Runs a route, and sends status 500 if it throws, so that a failed scrape still gets a response. */
-async function respond(route: TextRoute, send: Send): Promise<void> {
+async function respond(route: TextRoute, send: Send, req: IncomingMessage): Promise<void> {
   try {
-    await route(send);
+    await route(send, req);
   } catch (cause) {
     send(500, "text/plain; charset=utf-8", Buffer.from(`${(cause as Error).message}\n`));
   }
@@ -287,7 +297,7 @@ const methods = new Set(["GET", "HEAD", "POST", "PUT", "DELETE", "OPTIONS", "PAT
 
 type Admitted = Principal | RpcError;
 type Stream = (req: IncomingMessage, res: ServerResponse, startMs: number, principal: Principal, path: string) => void;
-type TextRoute = (send: Send) => void | Promise<void>;
+type TextRoute = (send: Send, req: IncomingMessage) => void | Promise<void>;
 
 type Send = (status: number, type: string, body: Uint8Array, headers?: Record<string, string>) => void;
 

@@ -2,6 +2,7 @@
 // a fault nearly always affects all shards. Each problem is therefore reported once, instead of once per shard. The log
 // line lists the affected shards only if some shards are unaffected.
 import type { GroupFacts, NodeInGroup } from "../../cluster/group-facts.js";
+import type { Neighbor } from "../../cluster/identity.js";
 import type { SettingDifference } from "../../cluster/settings.js";
 import type { Log } from "../../util/log.js";
 import type { Condition } from "./condition-log.js";
@@ -110,6 +111,17 @@ export function* nodes(read: Groups, self: string): Generator<Condition> {
         facts: { ...unlessAll(rejoining, groups), runbook: "docs/operations/troubleshooting.md#a-node-is-damaged" },
       };
   }
+}
+
+export function* otherClusters(nodes: readonly Neighbor[]): Generator<Condition> {
+  for (const { url, clusterId } of nodes)
+    yield {
+      starts: "a node in --join or --discover belongs to another cluster",
+      ends: "a node of another cluster no longer responds",
+      level: "error",
+      subject: { url },
+      facts: { cluster_id: clusterId, runbook: "docs/operations/troubleshooting.md#a-node-belongs-to-another-cluster" },
+    };
 }
 
 export function* differentSettings(differences: readonly SettingDifference[]): Generator<Condition> {

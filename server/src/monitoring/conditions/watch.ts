@@ -5,7 +5,7 @@ import { groupFacts } from "../../cluster/group-facts.js";
 import { settingDifferences } from "../../cluster/settings.js";
 import type { NodeDeps } from "../../shards/deps.js";
 import type { Closable } from "../../util/closers.js";
-import { differentSettings, nodes, noLeader, watchLeaders, wrongClock } from "./cluster.js";
+import { differentSettings, nodes, noLeader, otherClusters, watchLeaders, wrongClock } from "./cluster.js";
 import { type Condition, ConditionLog } from "./condition-log.js";
 import { watchLoad } from "./load.js";
 import { continuousBackup, diskSpace, memory, slowDisk, watchSyncs } from "./storage.js";
@@ -20,6 +20,7 @@ export function watchConditions(server: NodeDeps, queues: readonly QueueWatchDep
   const finders: (() => Iterable<Condition>)[] = [
     () => nodes(raftGroups, options.nodeId),
     () => noLeader(raftGroups),
+    () => otherClusters(membership?.otherClusters ?? []),
     () => differentSettings(settingDifferences(server)),
     () => wrongClock(membership?.clock.offsetMs ?? 0),
     () => diskSpace(server),

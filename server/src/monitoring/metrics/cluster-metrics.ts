@@ -45,6 +45,11 @@ export function clusterMetrics(registry: Registry, membership: Membership, deps:
   gauge(damagedGauge.name, damagedGauge.help, () =>
     Number(rows().some(({ self, role }) => self && role === "Rejoining")),
   );
+  gauge(
+    "corvo_cluster_foreign_nodes",
+    "Number of nodes in --join or --discover that belong to another cluster.",
+    () => membership.otherClusters.length,
+  );
   counter("corvo_cluster_elections_total", "Leader changes that this node has seen.", () => elections.count);
   gauge(
     "corvo_cluster_failover_seconds",
