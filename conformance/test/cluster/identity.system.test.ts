@@ -41,7 +41,7 @@ function contentOf(dir: string): string[] {
   return paths.map((path) => `${path} ${createHash("sha256").update(readFileSync(path)).digest("hex")}`);
 }
 
-test.each([{}, { "raft-store": "level" }])(
+test.each<Record<string, string>>([{}, { "raft-store": "level" }])(
   "a cluster of one that is told to join another cluster changes nothing, and joins after following the hint (%j)",
   async (store) => {
     const first = await serveInRealTime(await nodeFlags("first"));
@@ -109,10 +109,7 @@ test("nodes with the same list bootstrap one cluster, which neither an empty nor
   await Promise.all(nodes.map((node) => node.stop()));
 
   // The first node is restored. One old node cannot stop it, but two of them have a leader and accept jobs.
-  const restored = await serveInRealTime(
-    { ...flags[0], join: flags[1].bind, expect: "1" },
-    (await strayDirectory()).dir,
-  );
+  const restored = await serveInRealTime({ ...flags[0], join: own[1].bind, expect: "1" }, (await strayDirectory()).dir);
   const second = await restart(1);
   await Promise.all([whenAlerted(restored), whenAlerted(second)]);
   expect(await readiness(restored)).toBe(200);
