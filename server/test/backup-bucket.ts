@@ -17,6 +17,8 @@ export class TestBucket implements ObjectStore {
   failing: RegExp | undefined;
   /** Writes to matching paths fail. */
   full: RegExp | undefined;
+  /** Writes to matching paths succeed, but store nothing. */
+  dropping: RegExp | undefined;
   ignoresConditions = false;
   keys = [backupKey];
 
@@ -26,7 +28,7 @@ export class TestBucket implements ObjectStore {
   async put(path: string, bytes: Uint8Array, ifAbsent = false): Promise<boolean> {
     if (this.full?.test(path)) throw new Error("the bucket is full");
     if ((await this.get(path)) && ifAbsent && !this.ignoresConditions) return false;
-    this.objects.set(path, bytes);
+    if (!this.dropping?.test(path)) this.objects.set(path, bytes);
     return true;
   }
 

@@ -1,4 +1,5 @@
 // How a backup copes with stores that lack a feature or reject a request.
+import { hash } from "node:crypto";
 import { promises, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
@@ -34,8 +35,10 @@ function bucketAt(url: string): Bucket {
   return new Bucket({ ...new TestBucket().options, url, region: "test", store: undefined }, clock);
 }
 
-function s3With(respond: (headers: Headers) => Response): Bucket {
-  vi.stubGlobal("fetch", async (_url: URL, { headers }: { headers: Headers }) => respond(headers));
+function s3With(respond: (headers: Headers, url: URL, body: Uint8Array) => Response): Bucket {
+  vi.stubGlobal("fetch", async (url: URL, { headers, body }: { headers: Headers; body: Uint8Array }) =>
+    respond(headers, url, body),
+  );
   return bucketAt("s3://test");
 }
 
@@ -44,6 +47,33 @@ const failure = (status: number, code: string) => new Response(`<Error><Code>${c
 test("a service that rejects conditional writes still accepts objects", async () => {
   const bucket = s3With((headers) => (headers.has("if-none-match") ? failure(501, "NotImplemented") : new Response()));
   expect(await bucket.hasConditionalWrites()).toBe(false);
+});
+
+test("every write has Content-MD5, which a bucket with Object Lock requires", async () => {
+  const bucket = s3With((headers, _url, body) =>
+    headers.get("content-md5") === hash("md5", body, "base64") ? new Response() : failure(400, "InvalidRequest"),
+  );
+  expect([await bucket.putJson("x", {}), await bucket.putJson("y", {}, true)]).toEqual([true, true]);
+});
+
+test("a proxy's page with status 200 is neither a stored, a damaged nor a deleted object, nor a listing", async () => {
+  const page = "<html><body><p>We will be back soon.<br></body></html>";
+  const bucket = s3With(() => new Response(page, { headers: { etag: '"1"' } }));
+  for (const request of [
+    () => bucket.putJson("x", {}),
+    () => bucket.get("x"),
+    () => bucket.list("x"),
+    () => bucket.delete(["x"]),
+  ])
+    await expect(request()).rejects.toThrow("does not come from an S3 service");
+
+  const listingWith = (bytes: number) =>
+    s3With((_headers, { search }) => {
+      const listing = `<ListBucketResult><Contents><Key>x</Key><Size>${bytes}</Size></Contents></ListBucketResult>`;
+      return new Response(search ? listing : page);
+    });
+  await expect(listingWith(500).get("x")).rejects.toThrow("does not come from an S3 service");
+  await expect(listingWith(page.length).get("x")).rejects.toThrow("has been changed");
 });
 
 test("a folder without hard links still accepts objects", async () => {

@@ -25,7 +25,7 @@ test("a backup in a folder is shown, listed and restored to a moment, with a pro
   const url = `file://${temporaryDirectory()}`;
   const live = await serve({ ...withoutSearch, "backup-url": url, "backup-key": backupKey });
   await live.rest.add("mail");
-  await live.advance(1000);
+  await live.advance(15_000);
   expect((await corvo(`cluster status --server ${live.url}`)).out).toContain("the continuous backup is up to date");
   const at = new Date(live.clock.nowMs() - 500).toISOString();
   await live.rest.post("queues/mail/clear");

@@ -2479,11 +2479,11 @@ type ContinuousBackupStatus struct {
 	// It is 0 until the node has reached the bucket.
 	Timeline int
 
-	// Lag is the age of the oldest change that cannot be restored from the bucket yet. It is 0 if everything has
-	// been uploaded, or if the node leads no shard.
+	// Lag unless there is a problem, every change that is older than this many milliseconds has been read back from
+	// the bucket, and can be restored. Up to 20 times `--backup-interval` is normal.
 	Lag time.Duration
 
-	// Problem is why the backup is failing or is more than 30 seconds behind. It is empty while the backup works.
+	// Problem is why the backup is failing or is too far behind. It is empty while the backup works.
 	Problem string
 }
 

@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { resolve, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { ObjectStore } from "../util/object-store.js";
+import { serverBuild } from "../util/version.js";
 import { splitList } from "./cluster-options.js";
 import type { ServerFlag } from "./flag.js";
 
@@ -36,7 +37,7 @@ export const backupFlags: readonly ServerFlag[] = [
     min: 100,
     max: 15_000,
     description:
-      "How often new changes are uploaded, from 100ms to 15s. If you lose every disk, you usually lose about one interval of changes.",
+      "How often new changes are uploaded, from 100ms to 15s. If you lose every disk, you usually lose about one interval of changes. The uploads are read back every 15 intervals.",
   },
   {
     name: "backup-retention",
@@ -76,6 +77,8 @@ export interface BucketOptions {
 
 export interface BackupOptions extends BucketOptions {
   intervalMs: number;
+  /** The build of this server. Each build uploads its own base. */
+  build: string;
   restoresIfEmpty: boolean;
   /**
    * The size in bytes of each object in the bucket. The uploaded Raft log and the full backups are split into objects
@@ -107,6 +110,7 @@ export function resolveBackup(values: Values, env: Environment): BackupOptions |
   return {
     ...resolveBucket(values, env),
     intervalMs: Number(values["backup-interval"]),
+    build: serverBuild(),
     restoresIfEmpty: values["restore-if-empty"] === "true",
     objectBytes: 16 * 1024 ** 2,
     baseLogBytesMin: 256 * 1024 ** 2,

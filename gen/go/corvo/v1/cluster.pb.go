@@ -1289,10 +1289,10 @@ type ContinuousBackupStatus struct {
 	// The number of the timeline (a separate backup history in the bucket) that the cluster writes to. It is 0 until the
 	// node has reached the bucket.
 	Timeline uint32 `protobuf:"varint,1,opt,name=timeline,proto3" json:"timeline,omitempty"`
-	// The age of the oldest change that cannot be restored from the bucket yet, in milliseconds. It is 0 if everything
-	// has been uploaded, or if the node leads no shard.
+	// Unless there is a problem, every change that is older than this many milliseconds has been read back from the
+	// bucket, and can be restored. Up to 20 times `--backup-interval` is normal.
 	LagMs int64 `protobuf:"varint,2,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
-	// Why the backup is failing or is more than 30 seconds behind. It is empty while the backup works.
+	// Why the backup is failing or is too far behind. It is empty while the backup works.
 	Problem       string `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -16,6 +16,7 @@ export function backupChecks(all: readonly ClusterNode[]): Finding[] {
     return fail("backup", `the continuous backup on ${id} has a problem: ${backup.problem}`, advice, runbook);
   });
   if (problems.length > 0) return problems;
+  // The maximum includes the node that has responded, whose own lag covers all shards and is never outdated.
   const lagMs = Math.max(...nodes.map((node) => Number(node.continuous_backup?.lag_ms ?? 0)));
   return [
     ok("backup", `the continuous backup is ${lagMs === 0 ? "up to date" : `${Math.ceil(lagMs / 1000)}s behind`}`),

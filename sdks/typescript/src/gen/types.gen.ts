@@ -622,11 +622,11 @@ export interface ContinuousBackupStatus {
    */
   timeline: number;
   /**
-   * The age of the oldest change that cannot be restored from the bucket yet, in milliseconds. It is 0 if
-   * everything has been uploaded, or if the node leads no shard.
+   * Unless there is a problem, every change that is older than this many milliseconds has been read back from
+   * the bucket, and can be restored. Up to 20 times `--backup-interval` is normal.
    */
   lagMs: number;
-  /** Why the backup is failing or is more than 30 seconds behind. It is empty while the backup works. */
+  /** Why the backup is failing or is too far behind. It is empty while the backup works. */
   problem: string;
 }
 

@@ -9,7 +9,6 @@ import { deletionSettings } from "../../cluster/settings.js";
 import type { BackupOptions } from "../../config/backup-flags.js";
 import type { NodeDeps } from "../../shards/deps.js";
 import type { BackgroundWork } from "../../util/idle.js";
-import { durationText } from "../../util/times.js";
 import { forgetSource } from "../source-file.js";
 import { Bucket } from "./bucket.js";
 import { BackupError, HistoryDiffers, ignoreDamage } from "./errors.js";
@@ -41,11 +40,6 @@ const startCheckMs = 5000;
  * the same entries anyway.
  */
 const closeMsMax = { alone: 20_000, withPeers: 3000 };
-/**
- * If the backup falls further behind than this, its status reports a problem, even if no request to the bucket has
- * failed.
- */
-const lagMsMax = 30_000;
 
 /**
  * Coordinates the uploaders of all shards. It also makes a standalone server read-only if another server has restored
@@ -208,8 +202,7 @@ export class ContinuousBackup implements BackgroundWork {
     const { uploaders } = this;
     const error = this.replaced ?? [...uploaders, this.watching, this.upkeep].find((one) => one.error)?.error;
     const lagMs = Math.max(...uploaders.map((one) => one.lagMs));
-    const slow = uploaders.some((one) => one.needsBase) ? "a base is still being uploaded" : "the bucket is too slow";
-    const late = lagMs > lagMsMax ? `the backup is ${durationText(lagMs)} behind, because ${slow}` : "";
+    const late = uploaders.find((one) => one.problem)?.problem ?? "";
     const problem =
       error instanceof BackupError || error instanceof OtherVersion
         ? `${error.message}; ${error.hint}`

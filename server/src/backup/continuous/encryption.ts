@@ -32,6 +32,9 @@ const chunkSize = 256 * 1024;
  */
 const compression = { [constants.ZSTD_c_compressionLevel]: 1 };
 
+/** Reports whether some bytes begin like an object of a backup, in any format. */
+export const hasMagic = (bytes: Buffer): boolean => bytes.toString("latin1", 0, saltAt - 1) === "CORVOBK";
+
 async function derive(backupKey: Uint8Array, salt: Uint8Array, path: string) {
   const bytes = Buffer.from(hkdfSync("sha256", backupKey, salt, magicOf(path), 52));
   return {

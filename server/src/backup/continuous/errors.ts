@@ -19,8 +19,18 @@ export class BackupError extends Error {
  * succeed if it starts from a different base backup.
  */
 export class ObjectDamaged extends BackupError {
-  constructor(path: string, what: string) {
-    super(`the backup's object ${path} ${what}`, "recover the object from the bucket's versions or from a copy");
+  constructor(path: string, what: string, hint = "recover the object from the bucket's versions or from a copy") {
+    super(`the backup's object ${path} ${what}`, hint);
+  }
+}
+
+/** Thrown when the bucket lacks something that it had accepted. */
+export class UploadLost extends BackupError {
+  constructor(what: string) {
+    super(
+      `the bucket accepted ${what}, but has not stored it`,
+      "check the storage service, and any proxy between it and this server",
+    );
   }
 }
 

@@ -15,6 +15,7 @@ import { corvoVersion } from "@corvo/protocol/formats";
 import type { TermSpan } from "@corvo/raft";
 import type { LoggedEntry } from "@corvo/storage";
 import type { Bucket } from "./bucket.js";
+import { ignoreDamage, UploadLost } from "./errors.js";
 
 /**
  * A point in a shard's history: at `timeMs` (in Unix milliseconds), the shard had applied the Raft log up to `index`.
@@ -50,6 +51,8 @@ export interface LogContent {
   entries: LoggedEntry[];
   /** The version of Corvo that uploaded the entries. `putLog` sets it. */
   writtenBy?: string;
+  /** The exact build that uploaded the entries (see `serverBuild`). */
+  build?: string;
   /** The digest of the log entry just before this object's first entry, if the uploader knew it. */
   previous?: string;
   /**
@@ -66,13 +69,15 @@ export interface LogContent {
 
 /**
  * The content of the small file in the bucket that records how far a shard's continuous backup reaches. `index` (a Raft
- * log index) and `timeMs` are the latest point that can be restored. `index` is 0 until the first full backup has been
- * uploaded. This object may only gain fields (see `formats.backupCatalog`).
+ * log index) and `timeMs` are the latest point that was read back from the bucket. `index` is 0 until the first full backup
+ * has been uploaded. This object may only gain fields (see `formats.backupCatalog`).
  */
 export interface Status extends Moment {
   writtenMs: number;
   /** The writer's `--backup-interval`, from which a reader knows when to expect the next status. */
   intervalMs: number;
+  /** The writer's build, which has also written `base`. */
+  build: string;
   /**
    * Describes the Raft term of the last uploaded entry, so that a node can check that the upload matches its own log.
    * The uploaded log has the same information (`LogContent.span`), but it is deleted when its retention expires.
@@ -81,8 +86,8 @@ export interface Status extends Moment {
   /** Whether a standalone server wrote this status at shutdown, after it had uploaded all of its changes. */
   isStopped: boolean;
   /**
-   * The newest base backup (a full copy of the shard). `logBytes` counts the bytes of Raft log uploaded since that
-   * backup.
+   * The newest base backup (a full copy of the shard), which is absent while a new one is needed. `logBytes` counts the
+   * bytes of Raft log uploaded since that backup.
    */
   base?: Base;
   logBytes: number;
@@ -127,6 +132,13 @@ export class ShardHistory {
     return this.bucket.getJson(this.statusPath);
   }
 
+  /** Writes the status, and throws `UploadLost` unless it can be read back. */
+  async putStatus(status: Status): Promise<void> {
+    await this.bucket.putJson(this.statusPath, status);
+    if (JSON.stringify(await this.status().catch(ignoreDamage)) !== JSON.stringify(status))
+      throw new UploadLost(this.statusPath);
+  }
+
   manifestPath({ index, timeMs, parts, damaged, id }: Base): string {
     return `${this.folder}/bases/${sortable(index)}-${timeMs}-${parts}-${damaged}-${id}`;
   }
@@ -137,6 +149,22 @@ export class ShardHistory {
 
   partPaths({ id, parts }: Base): string[] {
     return Array.from({ length: parts }, (_, part) => this.partPath(id, part));
+  }
+
+  /** Lists the parts of a base that are in the bucket, and returns their sizes by path. */
+  async storedParts({ id }: Base): Promise<Map<string, number>> {
+    const listed = await this.bucket.list(`${this.folder}/parts`, { after: id, before: `${id}.` });
+    return new Map(listed.map(({ name, bytes }) => [`${this.folder}/parts/${name}`, bytes]));
+  }
+
+  async holdsParts(base: Base): Promise<boolean> {
+    const stored = await this.storedParts(base);
+    return this.partPaths(base).every((path) => stored.has(path));
+  }
+
+  /** Reports whether the bucket has a base's manifest and all of its parts. */
+  async holds(base: Base): Promise<boolean> {
+    return (await this.bases()).some(({ id }) => id === base.id) && this.holdsParts(base);
   }
 
   /**

@@ -5,6 +5,7 @@ import { type Engine, InvariantBroken } from "@corvo/engine";
 import { EntryReader } from "@corvo/protocol";
 import { attributeVersion } from "@corvo/protocol/formats";
 import type { LoggedEntry } from "@corvo/storage";
+import { serverBuild } from "../../util/version.js";
 import { ObjectDamaged } from "./errors.js";
 import {
   decodeLog,
@@ -68,6 +69,8 @@ export class Replay {
    * other. A digest is kept only as long as a later file may need to be compared with it.
    */
   private readonly known = new Map<number, { digest: string; path: string }>();
+  /** The build that uploaded some of the replayed entries, if that is not this build. */
+  private otherBuild: string | undefined;
   private readonly reader = new EntryReader();
 
   constructor(
@@ -107,17 +110,28 @@ export class Replay {
       const firstTimed = content.entries.find(hasCommands);
       if (object.first > this.indexMin && firstTimed && this.isTooLate(firstTimed)) return;
       this.compare(object, content, nextFirst);
+      if (content.build !== serverBuild()) this.otherBuild = content.build;
       for (const entry of content.entries)
         if (entry.index > engine.appliedIndex && !this.apply(engine, entry, object, content)) return;
       if (object.index === engine.appliedIndex) {
         const { low, high } = content.stateHash ?? engine.stateHash;
         if (low !== engine.stateHash.low || high !== engine.stateHash.high)
-          throw new ObjectDamaged(object.path, "leads to a different state than the server had");
+          throw this.diverged(object.path, "leads to a different state than the server had");
         this.reached.push(object);
       }
       await afterObject(object.bytes);
     }
     if (engine.appliedIndex < this.indexMin) throw this.damage.at(-1);
+  }
+
+  /** Returns the error for intact entries that do not have the effect which they had on the server. */
+  private diverged(path: string, what: string): ObjectDamaged {
+    if (this.otherBuild === undefined) return new ObjectDamaged(path, what);
+    return new ObjectDamaged(
+      path,
+      `is intact, but Corvo ${this.otherBuild} wrote this part of the backup, and in Corvo ${serverBuild()} it ${what}`,
+      `use Corvo ${this.otherBuild} to restore this moment`,
+    );
   }
 
   private isTooLate({ data }: LoggedEntry): boolean {
@@ -133,7 +147,7 @@ export class Replay {
       return true;
     } catch (cause) {
       if (!(cause instanceof InvariantBroken)) throw attributeVersion(cause, "the backup", writtenBy);
-      throw new ObjectDamaged(path, `cannot be replayed: ${cause.message}`);
+      throw this.diverged(path, `cannot be replayed: ${cause.message}`);
     }
   }
 

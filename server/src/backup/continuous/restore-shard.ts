@@ -109,7 +109,10 @@ export class ShardRestore<Result> {
     if (end.index === status?.index) end.timeMs = Math.max(end.timeMs, status.timeMs);
     const next = log.find(({ index }) => index > end.index);
     const last = next ? next.first - 1 : Math.max(needed, status?.index ?? 0);
-    if (end.index >= needed && (end.timeMs >= atMs || last <= end.index)) return undefined;
+    // The latest state ends at a gap that lies after everything which the server has confirmed. Such a gap is a lost
+    // upload that the server had no time to repeat.
+    const mayEndAtGap = atMs === Infinity && status !== undefined;
+    if (end.index >= needed && (end.timeMs >= atMs || last <= end.index || mayEndAtGap)) return undefined;
     this.timeMs = Math.max(this.timeMs, end.timeMs);
     return missingLog(history, end.index + 1, last);
   }
@@ -123,7 +126,12 @@ export class ShardRestore<Result> {
     // because entries from the same millisecond can be split across objects.
     const enough = moments.find(({ timeMs }) => timeMs >= atMs) ?? end;
     const last = moments.find(({ timeMs }) => timeMs > atMs) ?? end;
-    if (log.some(({ first, timeMs }) => first > last.index && timeMs > 0 && timeMs < atMs))
+    const later = log.filter(({ first }) => first > last.index);
+    if (atMs === Infinity && later.length > 0)
+      onWarning(
+        `log entry ${end.index + 1} never reached the bucket, so the changes after ${isoTime(end.timeMs)} are lost`,
+      );
+    else if (later.some(({ timeMs }) => timeMs > 0 && timeMs < atMs))
       onWarning(
         `the server's clock was set back, so ${isoTime(atMs)} occurred twice; the first occurrence was restored`,
       );
@@ -133,8 +141,7 @@ export class ShardRestore<Result> {
   private async restoreFrom(base: Base, objects: readonly LogObject[], replay: Replay): Promise<Result> {
     const { history, directory, write, onProgress } = this.options;
     await history.bucket.get(history.manifestPath(base));
-    const listed = await history.bucket.list(`${history.folder}/parts`, { after: base.id, before: `${base.id}.` });
-    const sizes = new Map(listed.map(({ name, bytes }) => [`${history.folder}/parts/${name}`, bytes]));
+    const sizes = await history.storedParts(base);
     const parts = history.partPaths(base).map((path) => ({ path, bytes: sizes.get(path) ?? 0 }));
     const total = [...parts, ...objects].reduce((sum, { bytes }) => sum + bytes, 0);
     let done = 0;

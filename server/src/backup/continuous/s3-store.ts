@@ -1,12 +1,14 @@
 // Keeps a backup's objects in Amazon S3 or a compatible service. The AWS and XML libraries are loaded on first use, so
 // a server that does not use S3 never loads them.
-import { subtle } from "node:crypto";
+import { hash, subtle } from "node:crypto";
 import { type Clock, sleepOrAbort } from "@corvo/protocol";
 import type { BucketOptions } from "../../config/backup-flags.js";
 import { type ListedObject, type ObjectStore, objectBytesLimit } from "../../util/object-store.js";
+import { hasMagic } from "./encryption.js";
 import { TemporaryFailure } from "./errors.js";
 import { withTimeLimit } from "./time-limit.js";
 
+const notFromS3 = "the response does not come from an S3 service, and may be the page of a proxy";
 const attemptsMax = 3;
 const credentialsMsMax = 20_000;
 /** A transfer times out after ten seconds, plus one second for every 128 KB. */
@@ -65,7 +67,12 @@ export class S3Store implements ObjectStore {
   async put(path: string, bytes: Uint8Array, ifAbsent = false): Promise<boolean> {
     const body = bytes as Uint8Array<ArrayBuffer>;
     const digest = Buffer.from(await subtle.digest("SHA-256", body)).toString("hex");
-    const headers = { "x-amz-content-sha256": digest, ...(ifAbsent && { "if-none-match": "*" }) };
+    // Buckets with Object Lock require a checksum, and Content-MD5 is the one that all services accept.
+    const headers = {
+      "x-amz-content-sha256": digest,
+      "content-md5": hash("md5", body, "base64"),
+      ...(ifAbsent && { "if-none-match": "*" }),
+    };
     const request = { method: "PUT", url: this.urlOf(path), body, headers };
     if (await this.send(request, ifAbsent ? "PreconditionFailed" : undefined)) return true;
     // The object already exists, but an earlier attempt of ours may have written it and then lost the response. The
@@ -74,21 +81,26 @@ export class S3Store implements ObjectStore {
     return existing !== undefined && Buffer.compare(existing, bytes) === 0;
   }
 
-  get(path: string): Promise<Uint8Array | undefined> {
-    return this.send({ method: "GET", url: this.urlOf(path) }, "NoSuchKey");
+  async get(path: string): Promise<Uint8Array | undefined> {
+    const body = await this.send({ method: "GET", url: this.urlOf(path) }, "NoSuchKey");
+    if (body === undefined || hasMagic(body)) return body;
+    // This is either a damaged object, or a proxy's page with status 200. Only the object would be listed with this size.
+    const page = await this.listPage(
+      new URLSearchParams({ "list-type": "2", "max-keys": "1", prefix: this.prefix + path }),
+    );
+    if (Number(page.Contents?.[0].Size) !== body.length) throw new TemporaryFailure(notFromS3);
+    return body;
   }
 
   async *list(folder: string, after?: string): AsyncIterable<ListedObject> {
-    const { xml } = await this.libraries;
     const prefix = `${this.prefix}${folder}/`;
     const query = new URLSearchParams({ "list-type": "2", "max-keys": String(this.pageSize), prefix });
     if (after !== undefined) query.set("start-after", prefix + after);
     for (;;) {
-      const body = await this.send({ method: "GET", url: `${this.bucketUrl}?${query}` });
-      const page: ListPage | undefined = xml.parse(String(body)).ListBucketResult;
-      for (const { Key, Size } of page?.Contents ?? []) yield { name: Key.slice(prefix.length), bytes: Number(Size) };
-      if (page?.IsTruncated === "false") return;
-      if (!page?.NextContinuationToken) throw new Error("the endpoint did not respond with a list of objects");
+      const page = await this.listPage(query);
+      for (const { Key, Size } of page.Contents ?? []) yield { name: Key.slice(prefix.length), bytes: Number(Size) };
+      if (page.IsTruncated === "false") return;
+      if (!page.NextContinuationToken) throw new TemporaryFailure(notFromS3);
       query.delete("start-after");
       query.set("continuation-token", page.NextContinuationToken);
     }
@@ -96,6 +108,13 @@ export class S3Store implements ObjectStore {
 
   async delete(path: string): Promise<void> {
     await this.send({ method: "DELETE", url: this.urlOf(path) }, "NoSuchKey");
+  }
+
+  private async listPage(query: URLSearchParams): Promise<ListPage> {
+    const { xml } = await this.libraries;
+    const text = String(await this.send({ method: "GET", url: `${this.bucketUrl}?${query}` }));
+    if (!text.includes("</ListBucketResult>")) throw new TemporaryFailure(notFromS3);
+    return xml.parse(text).ListBucketResult;
   }
 
   private get libraries(): ReturnType<typeof loadLibraries> {
@@ -118,6 +137,8 @@ export class S3Store implements ObjectStore {
       });
       if (response) {
         const { status, body } = response;
+        // S3 confirms a write or a delete with an empty body.
+        if (status < 300 && request.method !== "GET" && body.length > 0) throw new TemporaryFailure(notFromS3);
         if (status < 300) return body;
         const { "if-none-match": condition, ...headers } = request.headers ?? {};
         if (status === 501 && condition) return this.send({ ...request, headers });

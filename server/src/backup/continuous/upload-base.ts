@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import { openBackup } from "@corvo/storage";
 import type { Shard } from "../../shards/shard.js";
 import { serverVersion } from "../../util/version.js";
+import { UploadLost } from "./errors.js";
 import type { Base, ShardHistory } from "./history.js";
 
 export async function uploadBase(
@@ -35,7 +36,10 @@ export async function uploadBase(
       if (base.parts === 0) base.index = await indexOf(part);
       await bucket.putLarge(history.partPath(base.id, base.parts++), part, { isPatient: true });
     }
+    // A restore relies on every base that has a manifest.
+    if (!(await history.holdsParts(base))) throw new UploadLost("a part of the base");
     await bucket.put(history.manifestPath(base), Buffer.from(JSON.stringify({ serverVersion })), { isPatient: true });
+    if (!(await history.holds(base))) throw new UploadLost("the base");
     isComplete = true;
   } finally {
     await backup.close();

@@ -1,8 +1,11 @@
 // Keeps one shard's continuous backup up to date. The shard's leader runs three independent tasks: uploading the Raft
-// log, uploading base backups (full copies of the shard), and deleting expired files from the bucket. A follower only
-// checks how far the backup has got, so that it keeps the log entries that have not been uploaded yet.
+// log, uploading base backups (full copies of the shard), and deleting expired files from the bucket.
 //
-// Entries are read back from the log on disk, so no request waits for the bucket and nothing piles up in memory. Only
+// A successful upload proves nothing, because a bucket or a proxy can lose it. The leader therefore regularly lists what
+// it has uploaded, uploads again what is missing, and records in the shard's status how far a restore would get. On
+// leaders and followers alike, only a status that was read from the bucket resets the lag and releases the log.
+//
+// Entries are read from the log on disk, so no request waits for the bucket and nothing piles up in memory. Only
 // committed entries are uploaded. They are the same on every node, so it does no harm if a former leader is still
 // uploading.
 import { type Clock, EntryReader, Verb } from "@corvo/protocol";
@@ -10,7 +13,8 @@ import type { TermSpan } from "@corvo/raft";
 import { LogDamaged, type LoggedEntry } from "@corvo/storage";
 import type { BackupOptions } from "../../config/backup-flags.js";
 import type { Shard } from "../../shards/shard.js";
-import { BackupError, HistoryDiffers, ignoreDamage } from "./errors.js";
+import { durationText } from "../../util/times.js";
+import { BackupError, HistoryDiffers, ignoreDamage, UploadLost } from "./errors.js";
 import {
   type Base,
   decodeLog,
@@ -22,32 +26,23 @@ import {
   type Moment,
   type ShardHistory,
   type Status,
-  silenceMs,
   statusIntervalMs,
 } from "./history.js";
-import { completeBases, dayMs, pruneShard } from "./retention.js";
+import { dayMs, pruneShard } from "./retention.js";
 import { Task } from "./task.js";
 import { uploadBase } from "./upload-base.js";
 
-/**
- * The leader's record of how far this shard's backup has progressed. It is reloaded from the bucket in each new Raft
- * term.
- */
+/** How far the leader has got with this shard's backup. It is reloaded from the bucket in each new Raft term. */
 interface Position {
   readonly term: number;
   readonly history: ShardHistory;
-  /** The log index and time up to which the Raft log has been uploaded, and the digest of the last uploaded entry. */
-  uploaded: Moment & { digest?: string };
-  /**
-   * The latest point that can be restored. It normally equals `uploaded`, but stays behind after a gap in the uploaded
-   * log, until a new full copy of the shard has been uploaded.
-   */
-  restorable: Moment;
-  /**
-   * Set when a new full backup is needed, for example after a gap in the uploaded Raft log. Later changes cannot be
-   * restored until a full backup that reaches at least this log index has been uploaded.
-   */
-  needsBaseFrom?: number;
+  /** The latest point that a listing of the bucket has shown to be restorable. */
+  confirmed: Moment;
+  /** Where the next upload continues, with the digest of the last entry that was sent. */
+  sent: Moment & { digest?: string };
+  /** Entries up to this index are not uploaded from the log any more, so only a base can supply them. */
+  skippedIndex: number;
+  /** The base from which the latest state is restored. It is undefined while a new one is needed. */
   base?: Base;
   /**
    * How many sections of the archive of finished jobs were known to be damaged when this node finished uploading the
@@ -84,6 +79,16 @@ const clockSkewMsMax = 60_000;
  */
 const damagedBaseMs = 600_000;
 
+/**
+ * A backup that is more than this many `--backup-interval`s behind has a problem, even if no request has failed. A
+ * working backup is up to 15 intervals behind on the leader, and up to 20 on a follower.
+ */
+const lagIntervalsMax = 45;
+/** How many `--backup-interval`s a follower waits before it reads the status of a working backup again. */
+const followIntervals = 5;
+/** How often a shutdown repeats its last uploads if the bucket loses them. */
+const finishAttemptsMax = 10;
+
 export const upkeepPauses = { afterSuccessMs: 3_600_000, afterFailureMsMax: 600_000 };
 
 /**
@@ -95,18 +100,15 @@ export class Uploader {
   readonly base: Task;
   readonly upkeep: Task;
   private position: Position | undefined;
-  /** All changes that were applied before this time, in Unix milliseconds, can be restored from the backup. */
+  /** The status that this node has last read from the bucket. */
+  private status: Status | undefined;
+  /** All changes that were applied before this monotonic time can be restored from the backup. */
   private safeMs: number;
   /**
    * The monotonic time at which the leader next writes its backup progress to the bucket, or at which a follower next
    * reads that progress.
    */
   private statusDueMs = 0;
-  /**
-   * Lets a follower notice that no leader is updating the backup. `writtenMs` is the time of the latest update that the
-   * leader has recorded in the bucket. `sinceMs` is the monotonic time at which the follower first saw that value.
-   */
-  private seen: { writtenMs?: number; sinceMs: number } | undefined;
   /**
    * The sequence number of the engine's latest event at the time of the previous upload. If no event has occurred since
    * then, the shard may be idle, and the next upload can be postponed.
@@ -115,11 +117,13 @@ export class Uploader {
   private readonly reader = new EntryReader();
 
   constructor(private readonly deps: UploaderDeps) {
-    const { clock } = deps;
-    this.safeMs = this.nowMs();
-    this.log = new Task(clock, { afterFailureMsMax: 4000 }, () => (this.leads ? this.lead() : this.follow()));
-    this.base = new Task(clock, { afterFailureMsMax: 600_000 }, () => this.writeBase());
-    this.upkeep = new Task(clock, upkeepPauses, () => this.pruneAndCheck());
+    const { clock, options } = deps;
+    this.safeMs = clock.monotonicMs();
+    this.log = new Task(clock, { afterFailureMsMax: 4 * options.intervalMs }, () =>
+      this.leads ? this.lead() : this.follow(),
+    );
+    this.base = new Task(clock, { afterFailureMsMax: 600 * options.intervalMs }, () => this.writeBase());
+    this.upkeep = new Task(clock, upkeepPauses, () => this.prune());
   }
 
   get leads(): boolean {
@@ -131,11 +135,23 @@ export class Uploader {
   }
 
   /**
-   * The age in milliseconds of the oldest change that cannot be restored yet. It can overestimate by up to one
-   * `--backup-interval`, and is 0 on a follower.
+   * Every change that was acknowledged more than this many milliseconds ago can be restored, unless there is an `error`
+   * or a `problem`. Only a single server can report 0, because a cluster's node may not know of the latest changes.
    */
   get lagMs(): number {
-    return this.leads && !this.isCurrent ? Math.max(0, this.nowMs() - this.safeMs) : 0;
+    const { shard, clock } = this.deps;
+    const isCurrent = !shard.membership?.hasPeers && this.status?.index === shard.replica.engine.appliedIndex;
+    return isCurrent ? 0 : Math.ceil(clock.monotonicMs() - this.safeMs);
+  }
+
+  /** Why the backup cannot be relied on, apart from a failed request. */
+  get problem(): string | undefined {
+    const { status, lagMs } = this;
+    if (status === undefined) return "the backup has not been read back from the bucket yet";
+    if (status.base === undefined) return "the latest changes cannot be restored until a new base has been uploaded";
+    if (lagMs <= lagIntervalsMax * status.intervalMs) return undefined;
+    const why = this.leads ? "the bucket is too slow" : "no leader has confirmed later changes";
+    return `the backup is ${durationText(lagMs)} behind, because ${why}`;
   }
 
   /** Whether this node has confirmed that the bucket has no log entries that it lacks. */
@@ -143,44 +159,42 @@ export class Uploader {
     return this.position !== undefined;
   }
 
-  get needsBase(): boolean {
-    return this.position?.needsBaseFrom !== undefined;
-  }
-
   /** Whether the bucket is known to contain no full backup (base backup) of this shard yet. */
   get needsFirstBase(): boolean {
-    return this.needsBase && this.position?.base === undefined;
-  }
-
-  private get isCurrent(): boolean {
-    return !this.needsBase && this.position?.uploaded.index === this.deps.shard.replica.engine.appliedIndex;
+    return this.position?.confirmed.index === 0;
   }
 
   /** Starts an upload if one is due. Call it once per `--backup-interval`. */
   poll(): void {
-    if (this.isCurrent) this.safeMs = this.nowMs();
     this.log.poll();
   }
 
   /**
-   * Uploads the rest of the Raft log during a shutdown, after the last request has been handled. Rejects if the backup
-   * still lacks some changes afterwards.
+   * Uploads the rest of the Raft log during a shutdown, after the last request has been handled. Rejects unless a
+   * listing of the bucket confirms that it has all changes.
    */
   async finish(): Promise<void> {
-    const { replica, membership } = this.deps.shard;
-    await replica.whenIdle();
+    await this.deps.shard.replica.whenIdle();
     await this.log.running;
-    // At shutdown, followers upload too, because there may be no leader to do it if all nodes stop at once.
-    const position = await this.locate();
-    if (membership?.hasPeers) {
-      if (!this.needsBase) await this.uploadLog(position, false);
-      if (this.needsBase)
-        throw new BackupError("the backup needs a new base", "run the cluster until its leader has uploaded one");
-      return;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.finishOnce(await this.locate());
+      } catch (cause) {
+        if (!(cause instanceof UploadLost) || attempt === finishAttemptsMax) throw cause;
+      }
     }
+  }
+
+  private async finishOnce(position: Position): Promise<void> {
+    // At shutdown, followers upload too, because there may be no leader to do it if all nodes stop at once.
     await this.uploadLog(position, false);
-    if (this.needsBase) await this.base.running;
-    if (this.needsBase) await this.writeBase();
+    await this.readBack(position);
+    if (this.deps.shard.membership?.hasPeers) {
+      if (position.base !== undefined) return;
+      throw new BackupError("the backup needs a new base", "run the cluster until its leader has uploaded one");
+    }
+    if (position.base === undefined) await this.base.running;
+    if (position.base === undefined) await this.writeBase();
     await this.uploadLog(position, false);
     await this.writeStatus(position, true);
   }
@@ -203,37 +217,45 @@ export class Uploader {
   }
 
   private async follow(): Promise<void> {
-    const { shard, clock, options } = this.deps;
+    const { clock, options } = this.deps;
     this.position = undefined;
-    if (!this.isStatusDue) return;
-    const status = await (await this.deps.history()).status().catch(ignoreDamage);
-    if (status?.base) [shard.snapshotter.backedUpIndex, this.safeMs] = [status.index, status.timeMs];
-    if (this.seen === undefined || this.seen.writtenMs !== status?.writtenMs)
-      this.seen = { writtenMs: status?.writtenMs, sinceMs: clock.monotonicMs() };
-    if (clock.monotonicMs() - this.seen.sinceMs > silenceMs(status ?? options))
-      throw new BackupError("no leader has written to the backup recently", "give every node the same backup settings");
-    this.statusDueMs = clock.monotonicMs() + statusIntervalMs(options);
+    if (!this.isStatusDue && this.problem === undefined) return;
+    this.accept(await (await this.deps.history()).status().catch(ignoreDamage));
+    this.statusDueMs = clock.monotonicMs() + followIntervals * options.intervalMs;
+  }
+
+  /** Takes over a status that was just read from the bucket. */
+  private accept(status: Status | undefined): void {
+    const { shard, clock } = this.deps;
+    if (status?.base !== undefined && status.writtenMs !== this.status?.writtenMs)
+      this.safeMs = clock.monotonicMs() - Math.max(0, this.nowMs() - status.timeMs);
+    if (status !== undefined) shard.snapshotter.backedUpIndex = status.index;
+    this.status = status;
   }
 
   private async lead(): Promise<void> {
-    const { shard, options } = this.deps;
     const position = await this.locate();
     // Delete expired files from the bucket first, because uploads fail if the bucket is full. Skip this while a
     // required full backup is being uploaded. If that upload is very slow, the cleanup could mistake it for an
     // abandoned one and delete its files.
-    if (!this.needsBase || this.base.running === undefined) this.upkeep.poll();
-    const { isStatusDue } = this;
-    // Upload now if the shard is waiting to delete log entries, which is the case if its latest snapshot covers entries
-    // that have not been uploaded. Postponing the upload could hold up a request to erase data from the disk.
-    const mayPostpone = !isStatusDue && (shard.snapshotter.latest?.index ?? 0) <= position.uploaded.index;
-    await this.uploadLog(position, mayPostpone);
+    if (position.base !== undefined || this.base.running === undefined) this.upkeep.poll();
+    // The shard waits to delete the entries that its latest snapshot covers. Confirming them only with the next regular
+    // status could hold up a request to erase data from the disk.
+    const isAwaited = position.base && (this.deps.shard.snapshotter.latest?.index ?? 0) > position.confirmed.index;
+    const isStatusDue = isAwaited || this.isStatusDue;
+    await this.uploadLog(position, !isStatusDue);
     if (isStatusDue) await this.writeStatus(position);
-    const { base, logBytes } = position;
-    const isLong = logBytes > Math.max(options.baseLogBytesMin, (base?.parts ?? 0) * options.objectBytes);
-    const ageMs = this.nowMs() - (base?.timeMs ?? 0);
-    const isRepaired = ageMs >= damagedBaseMs && !!base?.damaged && this.knownDamage < (position.damageAtBase || 1);
-    if (this.needsBase || isLong || isRepaired || ageMs >= dayMs || ageMs < -clockSkewMsMax) this.base.poll();
+    if (this.isBaseDue(position)) this.base.poll();
     else this.base.error = undefined;
+  }
+
+  private isBaseDue({ base, logBytes, damageAtBase }: Position): boolean {
+    if (base === undefined) return true;
+    const { baseLogBytesMin, objectBytes } = this.deps.options;
+    const ageMs = this.nowMs() - base.timeMs;
+    const isLong = logBytes > Math.max(baseLogBytesMin, base.parts * objectBytes);
+    const isRepaired = ageMs >= damagedBaseMs && base.damaged > 0 && this.knownDamage < (damageAtBase || 1);
+    return isLong || isRepaired || ageMs >= dayMs || ageMs < -clockSkewMsMax;
   }
 
   /**
@@ -241,7 +263,7 @@ export class Uploader {
    * node's log lacks or contradicts.
    */
   private async locate(): Promise<Position> {
-    const { raft, replica, snapshotter, membership } = this.deps.shard;
+    const { raft, replica, membership } = this.deps.shard;
     const history = await this.deps.history();
     const { term } = raft;
     if (this.position?.term === term) return this.position;
@@ -249,7 +271,7 @@ export class Uploader {
     const base = bases.at(-1);
     // To find the end of the uploaded log, list its files from the last position that the backup's status recorded.
     // Starting from the last full backup instead could mean listing a whole day's files.
-    const start = (status?.base && status) ?? base ?? { index: 0, timeMs: 0 };
+    const start = status?.index ? status : (base ?? { index: 0, timeMs: 0 });
     const log = await history.log(start.index);
     const end = endOfLog(start, log);
     const highest = log.reduce((most, { index }) => Math.max(most, index), Math.max(end.index, base?.index ?? 0));
@@ -265,18 +287,19 @@ export class Uploader {
       if (span === undefined || (ownDigest !== undefined && span.lastIndex <= end.index)) continue;
       if (!mayBeBehind || span.lastIndex <= replica.engine.appliedIndex) this.assertHasApplied(span);
     }
-    const position = {
+    const position: Position = {
       term,
       history,
-      base,
-      uploaded: { ...end, digest },
-      restorable: end,
+      confirmed: { index: start.index, timeMs: start.timeMs },
+      sent: { ...end, digest },
+      skippedIndex: 0,
+      base: status?.base,
       logBytes: status?.logBytes ?? 0,
     };
-    snapshotter.backedUpIndex = end.index;
-    if (base === undefined) this.startOver(position);
-    else if (last && !content) this.startOver(position, `${last.path} is damaged`);
-    if (base !== undefined) this.safeMs = end.timeMs;
+    if (start.index === 0) this.skipLog(position);
+    if (last && !content) this.requireBase(position, `${last.path} is damaged`);
+    // Another build may replay the same log differently, so the latest state must never depend on that build's log.
+    if (!mayBeBehind && status?.build !== this.deps.options.build) position.base = undefined;
     this.statusDueMs = 0;
     return (this.position = position);
   }
@@ -308,19 +331,19 @@ export class Uploader {
   }
 
   /**
-   * Gives up on the log entries that have not been uploaded, and continues from the last applied entry. This leaves a
-   * gap in the backup, so it also requests a new full copy of the shard. `reason` explains the gap in a logged warning.
+   * Gives up on the log entries that have not been uploaded, and continues from the last applied entry. The next
+   * read-back finds the gap, and requests a new base.
    */
-  private startOver(position: Position, reason?: string): void {
-    const index = this.deps.shard.replica.engine.appliedIndex;
-    position.uploaded = { index, timeMs: this.nowMs() };
-    this.requireBase(position, reason);
+  private skipLog(position: Position): void {
+    position.skippedIndex = this.deps.shard.replica.engine.appliedIndex;
+    position.sent = { index: position.skippedIndex, timeMs: this.nowMs() };
+    this.statusDueMs = 0;
   }
 
-  private requireBase(position: Position, reason?: string): void {
-    position.needsBaseFrom = position.uploaded.index;
-    if (reason !== undefined && this.leads)
-      this.deps.shard.log.warn("the continuous backup has a gap, and needs a new base", { reason });
+  private requireBase(position: Position, reason: string): void {
+    position.base = undefined;
+    position.skippedIndex = position.sent.index;
+    if (this.leads) this.deps.shard.log.warn("the continuous backup has a gap, and needs a new base", { reason });
   }
 
   /**
@@ -330,13 +353,12 @@ export class Uploader {
   private async uploadLog(position: Position, mayPostpone: boolean): Promise<void> {
     const { shard, options } = this.deps;
     const { log } = shard.stores;
-    if (log.firstIndex > position.uploaded.index + 1)
-      this.startOver(position, "the log was deleted before it was uploaded");
+    if (log.firstIndex > position.sent.index + 1) this.skipLog(position);
     const { appliedIndex, events } = shard.replica.engine;
     // The hash of the engine's state is uploaded so that a restore can verify its result. A follower omits the hash,
     // because it may be shutting down precisely because its state is wrong.
     const stateHash = this.leads ? shard.replica.engine.stateHash : undefined;
-    const [timeMs, lastEvent, from] = [this.nowMs(), events.lastSeq, position.uploaded.index + 1];
+    const [timeMs, lastEvent, from] = [this.nowMs(), events.lastSeq, position.sent.index + 1];
     let entries: LoggedEntry[] = [];
     let bytes = 0;
     try {
@@ -352,12 +374,12 @@ export class Uploader {
         }
     } catch (cause) {
       if (!(cause instanceof LogDamaged)) throw cause;
-      return this.startOver(position, cause.message);
+      shard.log.warn("the continuous backup cannot read the log", { error: cause.message });
+      return this.skipLog(position);
     }
-    if (entries.length === 0) this.reach(position, { ...position.uploaded, timeMs });
+    if (entries.length === 0) position.sent = { ...position.sent, timeMs };
     else if (!mayPostpone || lastEvent !== this.lastEvent || !entries.every((entry) => this.isTick(entry)))
       await this.put(position, { entries, stateHash }, timeMs);
-    else if (!this.needsBase) this.safeMs = timeMs;
     this.lastEvent = lastEvent;
   }
 
@@ -377,30 +399,50 @@ export class Uploader {
     const timeMs = timed ? this.reader.read(timed.data).logTimeMs : 0;
     const last = content.entries.at(-1)!;
     const span = this.spanThrough(last.index);
-    await position.history.putLog({ ...content, span, previous: position.uploaded.digest }, timeMs);
+    const { history, sent } = position;
+    await history.putLog({ ...content, span, previous: sent.digest, build: this.deps.options.build }, timeMs);
     for (const { data } of content.entries) position.logBytes += data.length;
-    this.reach(position, {
-      index: last.index,
-      timeMs: untilMs ?? Math.max(timeMs, position.uploaded.timeMs),
-      digest: digestOf(last),
-    });
+    position.sent = { index: last.index, timeMs: untilMs ?? Math.max(timeMs, sent.timeMs), digest: digestOf(last) };
   }
 
-  private reach(position: Position, uploaded: Position["uploaded"]): void {
-    const { index, timeMs } = (position.uploaded = uploaded);
-    this.deps.shard.snapshotter.backedUpIndex = index;
-    if (position.needsBaseFrom !== undefined) return;
-    position.restorable = { index, timeMs };
-    this.safeMs = timeMs;
+  /**
+   * Lists the base and the log that was sent since the previous read-back, and confirms them if they are complete.
+   * Throws `UploadLost` if missing entries can be sent again, which the next upload then does. Any other loss calls for
+   * a new base.
+   */
+  private async readBack(position: Position): Promise<void> {
+    const { history, confirmed, sent, base } = position;
+    if (base === undefined) return;
+    const [hasBase, log] = await Promise.all([history.holds(base), history.log(confirmed.index)]);
+    // A base that has arrived meanwhile makes these listings obsolete.
+    if (base !== position.base) return this.readBack(position);
+    if (!hasBase || (confirmed.index > base.index && !log.some(({ first }) => first <= confirmed.index)))
+      return this.requireBase(position, "objects have disappeared from the bucket");
+    const canResendAfter = ({ index }: Moment): boolean =>
+      index >= Math.max(position.skippedIndex, this.deps.shard.stores.log.firstIndex - 1);
+    let end = endOfLog(confirmed, log);
+    if (end.index < base.index && !canResendAfter(end)) end = endOfLog(base, log);
+    if (end.index >= sent.index) position.confirmed = { index: sent.index, timeMs: sent.timeMs };
+    else if (!canResendAfter(end)) this.requireBase(position, "the log was deleted before the bucket had stored it");
+    else {
+      position.sent = end;
+      this.statusDueMs = 0;
+      throw new UploadLost(`log entry ${end.index + 1}`);
+    }
   }
 
-  private async writeStatus(position: Position, isStopped = false): Promise<void> {
-    const { history, uploaded, restorable, base, logBytes } = position;
-    const span = this.spanThrough(uploaded.index);
+  /** Reads back the latest uploads, and records the result in the shard's status. */
+  private async writeStatus(position: Position, isStopping = false): Promise<void> {
     const { clock, options } = this.deps;
-    const { intervalMs } = options;
-    const status: Status = { ...restorable, span, base, logBytes, isStopped, writtenMs: clock.nowMs(), intervalMs };
-    await history.bucket.putJson(history.statusPath, status);
+    await this.readBack(position);
+    const { history, confirmed, sent, base, logBytes } = position;
+    if (isStopping && base === undefined) throw new UploadLost("the base");
+    const { intervalMs, build } = options;
+    const [span, writtenMs] = [this.spanThrough(sent.index), clock.nowMs()];
+    const status: Status = { ...confirmed, span, base, logBytes, isStopped: isStopping, writtenMs, intervalMs, build };
+    this.statusDueMs = 0;
+    await history.putStatus(status);
+    this.accept(status);
     // If a new full backup finished uploading while we wrote the status, the status is already outdated and must be
     // written again at once. Otherwise the next write can wait for the usual interval.
     if (base === this.position?.base) this.statusDueMs = clock.monotonicMs() + statusIntervalMs(options);
@@ -417,28 +459,19 @@ export class Uploader {
     position.base = base;
     position.damageAtBase = this.knownDamage;
     position.logBytes -= logBytes;
-    if (base.index >= (position.needsBaseFrom ?? 0)) position.needsBaseFrom = undefined;
-    this.reach(position, position.uploaded);
     this.statusDueMs = 0;
-    shard.log.info("uploaded a base for the continuous backup", { log_index: base.index, objects: base.parts });
+    shard.log.info("uploaded a base for the continuous backup", {
+      log_index: base.index,
+      objects: base.parts,
+      build: options.build,
+    });
     // Update the time of the last successful backup. A backup does not count as successful if it skipped damaged
     // records that may still be repaired.
     if (!omitsRepairable) await this.deps.onBase();
   }
 
-  /**
-   * Deletes expired objects. It also requests a new base backup if someone has deleted an object that is needed to
-   * restore the latest state.
-   */
-  private async pruneAndCheck(): Promise<void> {
+  private async prune(): Promise<void> {
     const { position } = this;
-    if (position === undefined) return;
-    const { history, restorable } = position;
-    if (!this.needsBase) {
-      const base = (await completeBases(history)).at(-1);
-      if (base === undefined || endOfLog(base, await history.log(base.index)).index < restorable.index)
-        this.requireBase(position, "objects have been deleted from the bucket");
-    }
-    await pruneShard(history, this.nowMs(), await this.deps.retentionMs());
+    if (position !== undefined) await pruneShard(position.history, this.nowMs(), await this.deps.retentionMs());
   }
 }

@@ -133,6 +133,8 @@ export function* continuousBackup({ reports }: Observed): Generator<Condition> {
     starts: "the continuous backup is failing or behind",
     ends: "the continuous backup is working again",
     level: "error",
+    // Every start has a problem for a moment, until the backup has been read back.
+    delayMs: 10_000,
     facts: { problem, runbook: "docs/operations/troubleshooting.md#the-continuous-backup-is-failing" },
   };
 }

@@ -106,12 +106,12 @@ export class Metrics {
     );
     gauge(
       "corvo_backup_lag_seconds",
-      "Age of the oldest change that the continuous backup cannot restore yet, in the shards that this node leads. It is 0 without --backup-url.",
+      "Every change older than this has been read back from the continuous backup. Up to 20 times --backup-interval is normal. It is 0 without --backup-url.",
       () => Number(source.reports.continuousBackup()?.lagMs ?? 0) / 1000,
     );
     gauge(
       "corvo_backup_failing",
-      "1 if this node's continuous backup is failing or more than 30 seconds behind, and otherwise 0.",
+      "1 if this node's continuous backup is failing, needs a new base, or is more than 45 times --backup-interval behind, and otherwise 0.",
       () => (source.reports.continuousBackup()?.problem ? 1 : 0),
     );
     gauge(

@@ -887,15 +887,15 @@ export type ContinuousBackupStatus = Message<"corvo.v1.ContinuousBackupStatus"> 
   timeline: number;
 
   /**
-   * The age of the oldest change that cannot be restored from the bucket yet, in milliseconds. It is 0 if everything
-   * has been uploaded, or if the node leads no shard.
+   * Unless there is a problem, every change that is older than this many milliseconds has been read back from the
+   * bucket, and can be restored. Up to 20 times `--backup-interval` is normal.
    *
    * @generated from field: int64 lag_ms = 2;
    */
   lagMs: bigint;
 
   /**
-   * Why the backup is failing or is more than 30 seconds behind. It is empty while the backup works.
+   * Why the backup is failing or is too far behind. It is empty while the backup works.
    *
    * @generated from field: string problem = 3;
    */

@@ -868,10 +868,9 @@ class ContinuousBackupStatus:
     Attributes:
         timeline: The number of the timeline (a separate backup history in the bucket) that the cluster
             writes to. It is 0 until the node has reached the bucket.
-        lag: The age of the oldest change that cannot be restored from the bucket yet in seconds. It is 0 if
-            everything has been uploaded, or if the node leads no shard.
-        problem: Why the backup is failing or is more than 30 seconds behind. It is empty while the backup
-            works.
+        lag: Unless there is a problem, every change that is older than this many milliseconds has been read
+            back from the bucket, and can be restored. Up to 20 times `--backup-interval` is normal.
+        problem: Why the backup is failing or is too far behind. It is empty while the backup works.
     """
 
     timeline: int
