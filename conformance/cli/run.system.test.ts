@@ -85,10 +85,10 @@ test("the program knows its job, and runs in the folder of corvo run", async () 
   const id = await added("knows", { tags: { tenant: "acme" }, checkpoint: { page: 3 } });
   const print = script(
     "env.sh",
-    `printf '["%s","%s","%s",%s,%s,"%s"]' "$CORVO_JOB_ID" "$CORVO_QUEUE" "$CORVO_ATTEMPT" "$CORVO_TAGS" "$CORVO_CHECKPOINT" "$(pwd)"`,
+    `printf '["%s","%s","%s","%s",%s,%s,"%s"]' "$CORVO_JOB_ID" "$CORVO_STABLE_KEY" "$CORVO_QUEUE" "$CORVO_ATTEMPT" "$CORVO_TAGS" "$CORVO_CHECKPOINT" "$(pwd)"`,
   );
   await corvo(`run -q knows --limit 1 -- ${print}`);
-  expect((await jobIs(id)).result).toEqual([id, "knows", "1", { tenant: "acme" }, { page: 3 }, process.cwd()]);
+  expect((await jobIs(id)).result).toEqual([id, id, "knows", "1", { tenant: "acme" }, { page: 3 }, process.cwd()]);
 });
 
 test("a checkpoint that no environment holds fails the attempt with a sentence, and the next job is taken", async () => {

@@ -588,6 +588,11 @@ type JobInfo struct {
 
 	// RetriedAs is the ID of the job that a retry with `as_new` has enqueued in place of this one.
 	RetriedAs string
+
+	// StableKey is the key that the job's handler can send to other systems as an idempotency key. It is the job's
+	// ID, unless Corvo has created or imported the job. If Corvo creates the job again after a restore, it has a
+	// new ID but the same key.
+	StableKey string
 }
 
 // JobError is the error from one failed attempt.
@@ -823,9 +828,11 @@ type RetryJobResult struct {
 // Event is something that happened to a job, a queue or another object. An event with no fields set is a
 // keep-alive message.
 type Event struct {
-	// Seq is the event's sequence number, which increases by one with each event, even across restarts. Filtered
-	// events leave gaps in the numbers. If you missed events that are no longer stored, you get an event of type
-	// `gap`, whose `Seq` is the last missed number and whose data has the fields `from`, `to` and `missed`.
+	// Seq is the event's sequence number, which increases by one with each event, even across restarts, and jumps
+	// ahead in a restore. Filtered events leave gaps in the numbers. If you missed events that are no longer
+	// stored, you get an event of type `gap`, whose `Seq` is the last missed number and whose data has the fields
+	// `from`, `to` and `missed`. `missed` is absent after a restore. If you resume at a number that the server has
+	// not reached, you get such a `gap` too, followed by all stored events.
 	Seq uint64
 
 	// Type is what happened. The special type `gap` means that you missed some events.
@@ -1039,6 +1046,7 @@ func decodeJobInfo(message *corvov1.Job) (value JobInfo) {
 	value.PointOfNoReturn = message.GetPointOfNoReturn()
 	value.Undoing = convert.DecodeIfSet(message.GetUndoing(), decodeUndoing)
 	value.RetriedAs = message.GetRetriedAs()
+	value.StableKey = message.GetStableKey()
 	return value
 }
 

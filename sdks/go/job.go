@@ -31,6 +31,9 @@ type Job[P any] struct {
 type Delivery struct {
 	ID    string
 	Queue string
+	// StableKey is the key to send to other systems as an idempotency key. It is the same in every attempt and, unlike ID,
+	// also when Corvo creates the job again after a restore.
+	StableKey string
 	// RawPayload is the payload as it was sent.
 	RawPayload json.RawMessage
 	// Attempt is the number of this attempt, starting at 1. It can exceed MaxAttempts, because each durable step has its own attempts.
@@ -113,7 +116,7 @@ func newDelivery(c *Client, j *corvov1.FetchBatchJob) *Delivery {
 		Traceparent: j.Traceparent, client: c, checkpoint: j.CheckpointJson, tags: j.TagsJson,
 		stepsCursor: j.StepsCursor, Undoing: convert.DecodeIfSet(j.Undoing, decodeUndoing),
 		IdempotencyKey: j.IdempotencyKey, UniqueKey: j.UniqueKey, Batch: convert.DecodeIfSet(j.Batch, decodeJobBatch),
-		EnqueuedAt: enqueuedAt, DueAt: dueAt,
+		StableKey: cmp.Or(j.StableKey, j.JobId), EnqueuedAt: enqueuedAt, DueAt: dueAt,
 	}
 }
 

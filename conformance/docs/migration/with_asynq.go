@@ -510,7 +510,7 @@ func (c *Case) CheckEnqueuingInHandlers() {
 	})
 	c.work(func(ctx context.Context, job *corvo.Job[Text]) error {
 		must(c.client.Enqueue(ctx, corvo.To("plain", 1)))
-		must(c.client.Enqueue(ctx, corvo.To("once", 1), corvo.WithIdempotencyKey(job.ID+":receipt")))
+		must(c.client.Enqueue(ctx, corvo.To("once", 1), corvo.WithIdempotencyKey(job.StableKey+":receipt")))
 		return errBroken
 	})
 	c.reach(c.addTask("", asynq.MaxRetry(2)), c.addJob("", corvo.WithBackoff(corvo.NoBackoff)), "archived dead")

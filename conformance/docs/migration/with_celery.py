@@ -425,7 +425,7 @@ def charge():
 def check_enqueuing_in_a_task(client):
     @corvo.job("charge", backoff="none")
     def charge_job(_: int, job: corvo.SyncJob) -> None:
-        client.enqueue(double_job, 1, idempotency_key=f"{job.id}:receipt")
+        client.enqueue(double_job, 1, idempotency_key=f"{job.stable_key}:receipt")
         if job.attempt == 1:
             raise ConnectionError()
 

@@ -65,3 +65,15 @@
     - fail: { id: $got.jobs.1.id, fence: $got.jobs.1.fence, error: broken }
     - fetch: { queues: [=after], waitMs: 0 }
       gives: { jobs: [{ batch: { id: $batch.batchId, counts: { total: 2, succeeded: 1, failed: 1 } } }] }
+
+- name: a job's stable key is its ID, unless Corvo has created the job
+  tags: [sdk]
+  steps:
+    - { enqueueBatch: { jobs: [{ queue: =q, payload: 1 }], callback: { queue: =after } }, as: batch }
+    - { fetch: { queues: [=q], waitMs: 0 }, as: got }
+    - work: { worker: =w, handlers: [{ queue: =after, echo: true }] }
+    - { job: { id: $got.jobs.0.id }, gives: { stableKey: $got.jobs.0.id } }
+    - { job: { id: $got.jobs.0.id }, gives: { id: $got.jobs.0.stableKey } }
+    - ack: { id: $got.jobs.0.id, fence: $got.jobs.0.fence }
+    - { event: { event: started }, as: started }
+    - { job: { id: $started.job.id }, gives: { stableKey: $started.job.stableKey } }

@@ -11,6 +11,7 @@ import {
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { Verb } from "@corvo/protocol";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { keyOfCause } from "../src/lifecycle/stable-keys.js";
 import { JobCopies } from "./job-copies.js";
 import { Bench } from "./kit.js";
 
@@ -157,4 +158,8 @@ test("MEMORY_FULL says whether jobs or keys take the memory", () => {
 test("a late scheduled run was due at its planned time", () => {
   add({ scheduleSlotMs: 60_000n });
   expect(fetch().dueMs).toBe(60_000n);
+});
+
+test("every version derives the same stable key from a cause, because other systems store it", () => {
+  expect(keyOfCause("schedule", "sch_1", 60_000)).toBe("key_6e5f2f5a8ee364d64ec7b6e4ee");
 });

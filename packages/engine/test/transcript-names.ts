@@ -36,11 +36,11 @@ export class TranscriptNames {
     return name;
   }
 
-  /** `batch1`, `chain2`: kind and number, in the order of their first occurrence. */
+  /** `batch1`, `chain2`, `key1`: kind and number, in the order of their first occurrence. */
   entity(id: string): string {
     const known = [...this.entities].find(([, one]) => one === id)?.[0];
     if (known !== undefined) return known;
-    const kind = id.startsWith("batch_") ? "batch" : "chain";
+    const kind = ["batch", "key"].find((one) => id.startsWith(`${one}_`)) ?? "chain";
     const name = `${kind}${[...this.entities.keys()].filter((one) => one.startsWith(kind)).length + 1}`;
     this.entities.set(name, id);
     return name;
@@ -56,7 +56,7 @@ export class TranscriptNames {
   }
 
   text(given: string): string {
-    const text = given.replace(/(batch|chn)_[0-9a-f]{26}/g, (id) => this.entity(id));
+    const text = given.replace(/(batch|chn|key)_[0-9a-f]{26}/g, (id) => this.entity(id));
     return text.replace(
       /job_[0-9a-f]{26}/g,
       (id) => this.letters.get(id) ?? (this.bench.job(id) === undefined ? id : this.job(id)),

@@ -186,7 +186,7 @@ func deliveryOf(j *corvo.Delivery) object {
 		panic(err)
 	}
 	return clean(object{
-		"id": j.ID, "queue": j.Queue, "attempt": j.Attempt, "maxAttempts": j.MaxAttempts, "leaseSeconds": j.Lease.Seconds(),
+		"id": j.ID, "stableKey": j.StableKey, "queue": j.Queue, "attempt": j.Attempt, "maxAttempts": j.MaxAttempts, "leaseSeconds": j.Lease.Seconds(),
 		"fence": fence(j.Fence), "payload": j.RawPayload, "checkpoint": checkpoint, "tags": tags, "releases": j.Releases,
 		"revisionNote": j.RevisionNote, "agent": encoded(j.Agent), "flow": encoded(j.Flow),
 		"timeLimitMs": j.TimeLimit.Milliseconds(), "idempotencyKey": j.IdempotencyKey, "uniqueKey": j.UniqueKey,

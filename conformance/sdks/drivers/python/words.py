@@ -149,6 +149,7 @@ def delivery(job: corvo.FetchedJob[Any]) -> dict[str, Any]:
             "releases": job.releases,
             "revisionNote": job.revision_note,
             "flow": plain(job.flow),
+            "stableKey": job.stable_key,
             "idempotencyKey": job.idempotency_key,
             "uniqueKey": job.unique_key,
             "batch": plain(job.batch),

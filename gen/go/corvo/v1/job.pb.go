@@ -534,7 +534,10 @@ type Job struct {
 	// The step that this job reverses, if it is an undo job.
 	Undoing *Undoing `protobuf:"bytes,168,opt,name=undoing,proto3" json:"undoing,omitempty"`
 	// The ID of the job that a retry with `as_new` has enqueued in place of this one.
-	RetriedAs     string `protobuf:"bytes,169,opt,name=retried_as,json=retriedAs,proto3" json:"retried_as,omitempty"`
+	RetriedAs string `protobuf:"bytes,169,opt,name=retried_as,json=retriedAs,proto3" json:"retried_as,omitempty"`
+	// The key that the job's handler can send to other systems as an idempotency key. It is the job's ID, unless Corvo has
+	// created or imported the job. If Corvo creates the job again after a restore, it has a new ID but the same key.
+	StableKey     string `protobuf:"bytes,178,opt,name=stable_key,json=stableKey,proto3" json:"stable_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -992,6 +995,13 @@ func (x *Job) GetUndoing() *Undoing {
 func (x *Job) GetRetriedAs() string {
 	if x != nil {
 		return x.RetriedAs
+	}
+	return ""
+}
+
+func (x *Job) GetStableKey() string {
+	if x != nil {
+		return x.StableKey
 	}
 	return ""
 }
@@ -2706,7 +2716,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\x12)\n" +
 	"\x04kind\x18g \x01(\x0e2\x15.corvo.v1.FailureKindR\x04kind\x12\x1d\n" +
 	"\n" +
-	"error_type\x18h \x01(\tR\terrorType\"\xe2\x14\n" +
+	"error_type\x18h \x01(\tR\terrorType\"\x82\x15\n" +
 	"\x03Job\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +
@@ -2785,7 +2795,9 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x12point_of_no_return\x18\xa7\x01 \x01(\tR\x0fpointOfNoReturn\x12,\n" +
 	"\aundoing\x18\xa8\x01 \x01(\v2\x11.corvo.v1.UndoingR\aundoing\x12&\n" +
 	"\n" +
-	"retried_as\x18\xa9\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\tretriedAsB\r\n" +
+	"retried_as\x18\xa9\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\tretriedAs\x12\x1e\n" +
+	"\n" +
+	"stable_key\x18\xb2\x01 \x01(\tR\tstableKeyB\r\n" +
 	"\v_chain_step\"\x80\x01\n" +
 	"\rJobDependency\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x05jobId\x12\x1c\n" +

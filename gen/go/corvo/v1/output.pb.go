@@ -102,7 +102,7 @@ func (OutputKind) EnumDescriptor() ([]byte, []int) {
 // One entry of a job's output. Its text and data may total 64 KiB.
 type OutputEntry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The entry's position in the output, starting at 1. The server sets this field.
+	// The entry's position in the output, which starts at 1 and jumps ahead in a restore. The server sets this field.
 	Seq uint64 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
 	// The kind of entry, which determines the fields that are set.
 	Kind OutputKind `protobuf:"varint,2,opt,name=kind,proto3,enum=corvo.v1.OutputKind" json:"kind,omitempty"`

@@ -394,7 +394,7 @@ type StepRecord struct {
 	StartedAt *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
 	// When the step finished.
 	FinishedAt *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=finished_at,json=finishedAt,proto3" json:"finished_at,omitempty"`
-	// The idempotency key of a function. It never changes.
+	// The idempotency key of a function. It starts with the job's `stable_key`, and never changes.
 	Key string `protobuf:"bytes,12,opt,name=key,proto3" json:"key,omitempty"`
 	// The names of the signals that the step waits for.
 	Signals []string `protobuf:"bytes,13,rep,name=signals,proto3" json:"signals,omitempty"`

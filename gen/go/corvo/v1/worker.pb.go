@@ -841,6 +841,9 @@ type EnqueueRequest struct {
 	// Makes the idempotency key last exactly 24 hours, even if the job is unfinished or deleted, and makes it return a job
 	// of any queue. The codeQ API sets this field.
 	IdempotencyFixed bool `protobuf:"varint,177,opt,name=idempotency_fixed,json=idempotencyFixed,proto3" json:"idempotency_fixed,omitempty"`
+	// The stable key of a job that Corvo creates or imports. Only the server sets this field, and it rejects requests that
+	// contain it.
+	StableKey string `protobuf:"bytes,178,opt,name=stable_key,json=stableKey,proto3" json:"stable_key,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
@@ -1071,6 +1074,13 @@ func (x *EnqueueRequest) GetIdempotencyFixed() bool {
 		return x.IdempotencyFixed
 	}
 	return false
+}
+
+func (x *EnqueueRequest) GetStableKey() string {
+	if x != nil {
+		return x.StableKey
+	}
+	return ""
 }
 
 func (x *EnqueueRequest) GetValidateOnly() bool {
@@ -1984,7 +1994,10 @@ type FetchResponse struct {
 	// Whether someone has retried the job after it had finished, which restarts the count in `attempt`.
 	Retried bool `protobuf:"varint,154,opt,name=retried,proto3" json:"retried,omitempty"`
 	// The step that this job reverses, if it is an undo job.
-	Undoing       *Undoing `protobuf:"bytes,143,opt,name=undoing,proto3" json:"undoing,omitempty"`
+	Undoing *Undoing `protobuf:"bytes,143,opt,name=undoing,proto3" json:"undoing,omitempty"`
+	// The key to send to other systems as an idempotency key, because it is the same whenever this work is repeated, even
+	// after a restore. If this field is empty, the key is `job_id`.
+	StableKey     string `protobuf:"bytes,155,opt,name=stable_key,json=stableKey,proto3" json:"stable_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2185,6 +2198,13 @@ func (x *FetchResponse) GetUndoing() *Undoing {
 		return x.Undoing
 	}
 	return nil
+}
+
+func (x *FetchResponse) GetStableKey() string {
+	if x != nil {
+		return x.StableKey
+	}
+	return ""
 }
 
 // The parameters of `FetchBatch`.
@@ -2393,7 +2413,10 @@ type FetchBatchJob struct {
 	// Whether someone has retried the job after it had finished, which restarts the count in `attempt`.
 	Retried bool `protobuf:"varint,154,opt,name=retried,proto3" json:"retried,omitempty"`
 	// The step that this job reverses, if it is an undo job.
-	Undoing       *Undoing `protobuf:"bytes,143,opt,name=undoing,proto3" json:"undoing,omitempty"`
+	Undoing *Undoing `protobuf:"bytes,143,opt,name=undoing,proto3" json:"undoing,omitempty"`
+	// The key to send to other systems as an idempotency key, because it is the same whenever this work is repeated, even
+	// after a restore. If this field is empty, the key is `job_id`.
+	StableKey     string `protobuf:"bytes,155,opt,name=stable_key,json=stableKey,proto3" json:"stable_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2594,6 +2617,13 @@ func (x *FetchBatchJob) GetUndoing() *Undoing {
 		return x.Undoing
 	}
 	return nil
+}
+
+func (x *FetchBatchJob) GetStableKey() string {
+	if x != nil {
+		return x.StableKey
+	}
+	return ""
 }
 
 // The result of `FetchBatch`.
@@ -3870,6 +3900,9 @@ type LifecycleEnqueueItem struct {
 	// Makes the idempotency key last exactly 24 hours, even if the job is unfinished or deleted, and makes it return a job
 	// of any queue. The codeQ API sets this field.
 	IdempotencyFixed bool `protobuf:"varint,177,opt,name=idempotency_fixed,json=idempotencyFixed,proto3" json:"idempotency_fixed,omitempty"`
+	// The stable key of a job that Corvo creates or imports. Only the server sets this field, and it rejects requests that
+	// contain it.
+	StableKey string `protobuf:"bytes,178,opt,name=stable_key,json=stableKey,proto3" json:"stable_key,omitempty"`
 	// Do not set this field, because `StreamLifecycle` does not support dry runs. The server rejects a job that sets this
 	// field.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
@@ -4124,6 +4157,13 @@ func (x *LifecycleEnqueueItem) GetIdempotencyFixed() bool {
 		return x.IdempotencyFixed
 	}
 	return false
+}
+
+func (x *LifecycleEnqueueItem) GetStableKey() string {
+	if x != nil {
+		return x.StableKey
+	}
+	return ""
 }
 
 func (x *LifecycleEnqueueItem) GetValidateOnly() bool {
@@ -5867,9 +5907,11 @@ func (x *SubscribeRequest) GetFromNow() bool {
 // Something that happened to a job, a queue or another object. An event with no fields set is a keep-alive message.
 type SubscribeEvent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The event's sequence number, which increases by one with each event, even across restarts. Filtered events leave
-	// gaps in the numbers. If you missed events that are no longer stored, you get an event of type `gap`, whose `seq` is
-	// the last missed number and whose data has the fields `from`, `to` and `missed`.
+	// The event's sequence number, which increases by one with each event, even across restarts, and jumps ahead in a
+	// restore. Filtered events leave gaps in the numbers. If you missed events that are no longer stored, you get an event
+	// of type `gap`, whose `seq` is the last missed number and whose data has the fields `from`, `to` and `missed`.
+	// `missed` is absent after a restore. If you resume at a number that the server has not reached, you get such a `gap`
+	// too, followed by all stored events.
 	Seq uint64 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
 	// What happened, for example `enqueued`, `completed` or `queue_paused`. The `EventType` enum describes all types.
 	// This field has their names in lower case and without the `EVENT_TYPE_` prefix. The special type `gap` means that
@@ -6380,7 +6422,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x06\x8a\xb5\x18\x02P\x01R\x04flow\x12L\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B'\x8a\xb5\x18#2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
 	"time_limitR\vtimeLimitMsB\x0e\n" +
-	"\f_max_retries\"\xa2\x10\n" +
+	"\f_max_retries\"\xcc\x10\n" +
 	"\x0eEnqueueRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12.\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\vpayloadJson\x12+\n" +
@@ -6407,7 +6449,9 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rimported_hold\x18\x8a\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\fimportedHold\x12<\n" +
 	"\vcallback_of\x18\xb0\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\n" +
 	"callbackOf\x124\n" +
-	"\x11idempotency_fixed\x18\xb1\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x10idempotencyFixed\x12$\n" +
+	"\x11idempotency_fixed\x18\xb1\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x10idempotencyFixed\x12(\n" +
+	"\n" +
+	"stable_key\x18\xb2\x01 \x01(\tB\b\x8a\xb5\x18\x04 \x01`@R\tstableKey\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x124\n" +
 	"\x0fcheckpoint_json\x18o \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\x0echeckpointJson\x12%\n" +
 	"\tparent_id\x18p \x01(\tB\b\x8a\xb5\x18\x04@\b`@R\bparentId\x129\n" +
@@ -6493,7 +6537,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\apattern\x18q \x01(\tB{\x8a\xb5\x18w`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12:\n" +
 	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x00R\vstopGraceMs\x88\x01\x01\x12@\n" +
 	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsB\x06\x8a\xb5\x18\x02hdR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01B\x10\n" +
-	"\x0e_stop_grace_ms\"\xb8\a\n" +
+	"\x0e_stop_grace_ms\"\xd8\a\n" +
 	"\rFetchResponse\x12\x1c\n" +
 	"\x05found\x18\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x05found\x12\x1d\n" +
 	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
@@ -6521,7 +6565,9 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x05batch\x18\x98\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\x05batch\x12\x1e\n" +
 	"\x06due_ms\x18\x99\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\x05dueMs\x12!\n" +
 	"\aretried\x18\x9a\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\aretried\x12,\n" +
-	"\aundoing\x18\x8f\x01 \x01(\v2\x11.corvo.v1.UndoingR\aundoing:\x06\x9a\xb5\x18\x02\b\x01\"\x91\x05\n" +
+	"\aundoing\x18\x8f\x01 \x01(\v2\x11.corvo.v1.UndoingR\aundoing\x12\x1e\n" +
+	"\n" +
+	"stable_key\x18\x9b\x01 \x01(\tR\tstableKey:\x06\x9a\xb5\x18\x02\b\x01\"\x91\x05\n" +
 	"\x11FetchBatchRequest\x12&\n" +
 	"\x06queues\x18\x01 \x03(\tB\x0e\x8a\xb5\x18\n" +
 	"hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
@@ -6538,7 +6584,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x01R\vstopGraceMs\x88\x01\x01\x12@\n" +
 	"\fjob_defaults\x18t \x03(\v2\x15.corvo.v1.JobDefaultsB\x06\x8a\xb5\x18\x02hdR\vjobDefaults:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
 	"\v_free_slotsB\x10\n" +
-	"\x0e_stop_grace_ms\"\xb8\a\n" +
+	"\x0e_stop_grace_ms\"\xd8\a\n" +
 	"\rFetchBatchJob\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12+\n" +
@@ -6565,7 +6611,9 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x05batch\x18\x98\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\x05batch\x12\x1e\n" +
 	"\x06due_ms\x18\x99\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\x05dueMs\x12!\n" +
 	"\aretried\x18\x9a\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\aretried\x12,\n" +
-	"\aundoing\x18\x8f\x01 \x01(\v2\x11.corvo.v1.UndoingR\aundoing:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
+	"\aundoing\x18\x8f\x01 \x01(\v2\x11.corvo.v1.UndoingR\aundoing\x12\x1e\n" +
+	"\n" +
+	"stable_key\x18\x9b\x01 \x01(\tR\tstableKey:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
 	"\x12FetchBatchResponse\x123\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x17.corvo.v1.FetchBatchJobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs:\x06\x9a\xb5\x18\x02\b\x01\"\xab\x02\n" +
 	"\vUsageReport\x12!\n" +
@@ -6678,7 +6726,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x0fretry_max_delay\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\rretryMaxDelay\x12K\n" +
 	"\rtime_limit_ms\x18\x05 \x01(\x03B'\x8a\xb5\x18#2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
 	"time_limitR\vtimeLimitMs:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
-	"\f_max_retries\"\xb8\r\n" +
+	"\f_max_retries\"\xe2\r\n" +
 	"\x14LifecycleEnqueueItem\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson\x12+\n" +
@@ -6710,7 +6758,9 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rimported_hold\x18\x8a\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\fimportedHold\x12<\n" +
 	"\vcallback_of\x18\xb0\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\n" +
 	"callbackOf\x124\n" +
-	"\x11idempotency_fixed\x18\xb1\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x10idempotencyFixed\x12$\n" +
+	"\x11idempotency_fixed\x18\xb1\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x10idempotencyFixed\x12(\n" +
+	"\n" +
+	"stable_key\x18\xb2\x01 \x01(\tB\b\x8a\xb5\x18\x04 \x01`@R\tstableKey\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12%\n" +
 	"\x05chain\x18t \x01(\v2\x0f.corvo.v1.ChainR\x05chain\x12!\n" +
 	"\bchain_id\x18u \x01(\tB\x06\x8a\xb5\x18\x02@\aR\achainId\x12\"\n" +

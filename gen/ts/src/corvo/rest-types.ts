@@ -591,6 +591,7 @@ export interface FetchResponse {
   steps_cursor?: string;
   attempts_before?: number;
   undoing?: Undoing;
+  stable_key?: string;
 }
 
 export interface FetchBatchResponse {
@@ -695,6 +696,7 @@ export interface Job {
   point_of_no_return?: string;
   undoing?: Undoing;
   retried_as?: string;
+  stable_key?: string;
 }
 
 export interface BulkGetJobsResponse {
@@ -1458,6 +1460,7 @@ export interface FetchBatchJob {
   steps_cursor?: string;
   attempts_before?: number;
   undoing?: Undoing;
+  stable_key?: string;
 }
 
 export interface HeartbeatJobResponse {

@@ -56,7 +56,7 @@ export const run: CommandSpec = {
     { flags: "--headers <file>", description: "file with extra request headers for --url, one on each line" },
   ],
   notes: [
-    "Your program runs in the current directory and receives the job's payload on standard input. Its environment contains CORVO_JOB_ID, CORVO_QUEUE, CORVO_ATTEMPT, CORVO_MAX_ATTEMPTS (also as CORVO_MAX_RETRIES), CORVO_FENCE, CORVO_TAGS and CORVO_CHECKPOINT.",
+    "Your program runs in the current directory and receives the job's payload on standard input. Its environment contains CORVO_JOB_ID, CORVO_STABLE_KEY, CORVO_QUEUE, CORVO_ATTEMPT, CORVO_MAX_ATTEMPTS (also as CORVO_MAX_RETRIES), CORVO_FENCE, CORVO_TAGS and CORVO_CHECKPOINT.",
     "If the program exits with code 0, the job is completed. If its standard output is JSON, that becomes the job's result. If it is larger than 256 KiB, the job is completed without a result.",
 
     "Any other exit code fails the attempt. The last line of standard error becomes the error message, and the last 16 KiB become the backtrace.",

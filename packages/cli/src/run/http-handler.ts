@@ -75,12 +75,13 @@ function connect({ url, secret, headers }: HttpTarget, job: JobContext): Promise
   }).finally(() => clearTimeout(timer));
 }
 
-/** Writes a job as a REST fetch does, apart from the fields for durable steps, which a handler cannot use. */
+/** Writes a job as a REST fetch does, but always with `stable_key`, and without the fields for durable steps. */
 function bodyOf(job: JobContext): string {
   const json = (text = "") => (text === "" ? undefined : new RawJson(text));
   const { undoing } = job;
   return encodeObject({
     job_id: job.id,
+    stable_key: job.stableKey,
     queue: job.queue,
     payload: json(job.payloadJson),
     attempt: job.attempt,

@@ -49,6 +49,7 @@ export function programHandler(session: Session, command: readonly string[]): Jo
 function environmentOf(job: JobContext): Record<string, string> {
   return {
     CORVO_JOB_ID: job.id,
+    CORVO_STABLE_KEY: job.stableKey,
     CORVO_QUEUE: job.queue,
     CORVO_ATTEMPT: String(job.attempt),
     CORVO_MAX_ATTEMPTS: String(job.maxAttempts),

@@ -69,6 +69,7 @@ export function factsIn(d: JobDocumentReader) {
     pointOfNoReturn: copy(d.pointOfNoReturnStart, d.pointOfNoReturnEnd),
     undoing: copy(d.undoingStart, d.undoingEnd),
     retriedAs: copy(d.retriedAsStart, d.retriedAsEnd),
+    jobsCommitted: d.jobsCommitted,
   };
 }
 

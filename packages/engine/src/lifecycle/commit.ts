@@ -17,9 +17,11 @@ import {
   EnqueueBatchRequestReader,
   EnqueueBatchRequestTag,
   EnqueueRequestReader,
+  EnqueueRequestTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, limits, type Refusal, refuse } from "@corvo/protocol";
 import { type Command, dryRun, listTooLong } from "../core/command.js";
+import { readDocument, updateFacts } from "../core/document.js";
 import type { Acknowledged } from "../core/hooks.js";
 import { findClaimedJob, liveJobRow, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
@@ -32,6 +34,7 @@ import { settledState } from "./finish.js";
 import { checkpointRefusal, type ProgressReport, recordHeartbeat, recordUsage, renewLease } from "./heartbeat.js";
 import { Inheritance } from "./inheritance.js";
 import { applyReports, isStaleLease, staleFence } from "./leases.js";
+import { keyOfCause, stableKeyOf } from "./stable-keys.js";
 import { endReportedLease } from "./stopping.js";
 
 const reader = new CommitRequestReader();
@@ -77,7 +80,7 @@ export function commit(s: State, c: Command): Refusal | undefined {
     : dryRun(s, s.logTimeMs, () => refusalOf(s, row, r, c.flags));
   if (refusal !== undefined) return refusal;
   // Add the children first, while their parent still exists.
-  const outcomes = jobs && addChildren(s, jobs, inheritance!);
+  const outcomes = jobs && addChildren(s, row, jobs, inheritance!);
   const acknowledged = r.keep ? undefined : acknowledgeCommit(s, row, r, c.flags);
   if (r.keep) keep(s, row, r);
   if (!s.needsResponse) return undefined;
@@ -119,9 +122,18 @@ function isChild({ buf, parentIdStart, parentIdEnd }: EnqueueRequestReader, { pa
   return parentIdEnd === parentIdStart || textOf(buf, parentIdStart, parentIdEnd) === parentId;
 }
 
-function addChildren(s: State, jobs: CheckedJobs, inheritance: Inheritance): Int32Array {
+function addChildren(s: State, parent: number, jobs: CheckedJobs, inheritance: Inheritance): Int32Array {
   const firstSeq = s.lastSeq + s.idStep;
-  const outcomes = addJobs(s, jobs, CommitResponseTag.jobIds);
+  const parentKey = stableKeyOf(s, parent);
+  let { jobsCommitted } = readDocument(s, parent);
+  // These jobs have no names, and a handler that runs again may add other work in the same position. The queue and the
+  // payload are therefore part of the cause.
+  const outcomes = addJobs(s, jobs, CommitResponseTag.jobIds, (_row, stored, r) => {
+    const queue = textOf(r.buf, r.queueStart, r.queueEnd);
+    const payload = r.buf.subarray(r.payloadJsonStart, r.payloadJsonEnd);
+    putText(stored, EnqueueRequestTag.stableKey, keyOfCause("commit", parentKey, jobsCommitted++, queue, payload));
+  });
+  updateFacts(s, parent, { jobsCommitted });
   for (let seq = firstSeq; seq <= s.lastSeq; seq += s.idStep) {
     const row = liveJobRow(s, seq);
     if (row !== -1 && isChild(s.readRequest(row, job), inheritance)) inheritance.adopt(row);

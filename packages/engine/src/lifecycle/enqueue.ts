@@ -56,7 +56,7 @@ export function enqueue(s: State, c: Command): Refusal | undefined {
 }
 
 /** Lets the caller of `insert` do what the hook `created` does, before those hooks run. */
-export type OnCreated = (row: number, stored: Writer) => void;
+export type OnCreated = (row: number, stored: Writer, request: EnqueueRequestReader) => void;
 
 const stored = new Writer(4096);
 /** The fields that features add to a new job's request. */
@@ -168,7 +168,7 @@ function add(
   else {
     jobs.setQueue(row, queue.number);
     added.reset();
-    onCreated?.(row, added);
+    onCreated?.(row, added, r);
     hooks.created.each(options, s, row, r, queue, added);
     writeRequest(stored.reset(), s, row, r, false);
     putRaw(stored, added.buf, 0, added.pos);

@@ -238,6 +238,7 @@ function putOrigin({ jobs, out: w }: State, row: number, r: EnqueueRequestReader
   if (r.idempotencyKeyEnd > r.idempotencyKeyStart)
     putRange(w, FetchBatchJobTag.idempotencyKey, buf, r.idempotencyKeyStart, r.idempotencyKeyEnd);
   if (r.uniqueKeyEnd > r.uniqueKeyStart) putRange(w, FetchBatchJobTag.uniqueKey, buf, r.uniqueKeyStart, r.uniqueKeyEnd);
+  if (r.stableKeyEnd > r.stableKeyStart) putRange(w, FetchBatchJobTag.stableKey, buf, r.stableKeyStart, r.stableKeyEnd);
   if (r.hasCallbackOf) putRange(w, FetchBatchJobTag.batch, buf, r.callbackOfStart, r.callbackOfEnd);
   else if (r.batchIdEnd > r.batchIdStart) {
     const at = beginMessage(w, FetchBatchJobTag.batch);

@@ -73,6 +73,8 @@ export interface JobRecord {
   retryMaxDelayMs: number;
   uniqueKey: string;
   idempotencyKey: string;
+  /** See `stable-keys.ts`. */
+  stableKey: string;
   /** The URL that receives a POST request when the job finishes. */
   callbackUrl: string;
   /** The W3C trace context of the job's producer. */
@@ -262,8 +264,9 @@ interface Shown {
 function recordOf(shown: Shown, seq: number, createdMs: number, state: number, source: Uint8Array): JobRecord {
   const r = request.read(source, 0, source.length);
   const config = r.hasAgent ? agent.read(source, r.agentStart, r.agentEnd) : undefined;
+  const id = formatJobId(createdMs, seq);
   return {
-    id: formatJobId(createdMs, seq),
+    id,
     seq,
     queue: "",
     state,
@@ -279,6 +282,7 @@ function recordOf(shown: Shown, seq: number, createdMs: number, state: number, s
     retryMaxDelayMs: maxDelayMs(r),
     uniqueKey: textOf(source, r.uniqueKeyStart, r.uniqueKeyEnd),
     idempotencyKey: textOf(source, r.idempotencyKeyStart, r.idempotencyKeyEnd),
+    stableKey: textOf(source, r.stableKeyStart, r.stableKeyEnd) || id,
     callbackUrl: textOf(source, r.callbackUrlStart, r.callbackUrlEnd),
     traceparent: textOf(source, r.traceparentStart, r.traceparentEnd),
     workerId: "",

@@ -135,6 +135,8 @@ function jobViolation(r: EnqueueRequestReader, options: ValidationOptions): Viol
     return aboutField("INVALID_VALUE", "schedule_id", "can only be set by the server. Remove it from the request.");
   if (r.hasCallbackOf && !options.imported)
     return aboutField("INVALID_VALUE", "callback_of", "can only be set by the server. Remove it from the request.");
+  if (r.stableKeyEnd > r.stableKeyStart && !options.imported)
+    return aboutField("INVALID_VALUE", "stable_key", "can only be set by the server. Remove it from the request.");
   if (r.importedHoldEnd > r.importedHoldStart && !options.imported)
     return aboutField("INVALID_VALUE", "imported_hold", "can only be set by the server. Remove it from the request.");
   return (

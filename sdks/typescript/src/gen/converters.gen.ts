@@ -596,6 +596,7 @@ export function decodeJobInfo(message: jobPb.Job): JobInfo {
     pointOfNoReturn: message.pointOfNoReturn,
     undoing: message.undoing === undefined ? undefined : decodeUndoing(message.undoing),
     retriedAs: message.retriedAs,
+    stableKey: message.stableKey,
   };
 }
 
@@ -1391,6 +1392,7 @@ export function emptyEnqueueRequest(): workerPb.EnqueueRequest {
     importedHold: "",
     callbackOf: undefined,
     idempotencyFixed: false,
+    stableKey: "",
     validateOnly: false,
     checkpointJson: "",
     parentId: "",

@@ -1234,6 +1234,12 @@ export interface JobInfo<Result = unknown> {
   undoing: Undoing | undefined;
   /** The ID of the job that a retry with `as_new` has enqueued in place of this one. */
   retriedAs: string;
+  /**
+   * The key that the job's handler can send to other systems as an idempotency key. It is the job's ID, unless
+   * Corvo has created or imported the job. If Corvo creates the job again after a restore, it has a new ID but
+   * the same key.
+   */
+  stableKey: string;
 }
 
 /** The error from one failed attempt. */
@@ -2051,9 +2057,11 @@ export interface EventPage {
  */
 export interface JobEvent {
   /**
-   * The event's sequence number, which increases by one with each event, even across restarts. Filtered events
-   * leave gaps in the numbers. If you missed events that are no longer stored, you get an event of type `gap`,
-   * whose `seq` is the last missed number and whose data has the fields `from`, `to` and `missed`.
+   * The event's sequence number, which increases by one with each event, even across restarts, and jumps ahead
+   * in a restore. Filtered events leave gaps in the numbers. If you missed events that are no longer stored, you
+   * get an event of type `gap`, whose `seq` is the last missed number and whose data has the fields `from`, `to`
+   * and `missed`. `missed` is absent after a restore. If you resume at a number that the server has not reached,
+   * you get such a `gap` too, followed by all stored events.
    */
   seq: number;
   /** What happened. The special type `gap` means that you missed some events. */

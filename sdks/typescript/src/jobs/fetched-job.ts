@@ -17,6 +17,11 @@ import type { AgentPosition, Flow, JobBatch, Undoing } from "../gen/types.gen.js
  */
 export class FetchedJob<Payload = unknown> {
   readonly id: string;
+  /**
+   * Send this key to other systems as an idempotency key. It is the same in every attempt and, unlike `id`, also when
+   * Corvo creates the job again after a restore.
+   */
+  readonly stableKey: string;
   readonly queue: string;
   /** The number of this attempt, starting at 1. */
   readonly attempt: number;
@@ -63,6 +68,7 @@ export class FetchedJob<Payload = unknown> {
 
   constructor(job: FetchBatchJob) {
     this.id = job.jobId;
+    this.stableKey = job.stableKey || job.jobId;
     this.queue = job.queue;
     this.attempt = job.attempt;
     this.maxAttempts = job.maxRetries;

@@ -316,6 +316,7 @@ function decodeJob(r: FetchBatchJobReader, bytes: Buffer): FetchBatchJob {
     undoing: r.hasUndoing ? fromBinary(UndoingSchema, bytes.subarray(r.undoingStart, r.undoingEnd)) : undefined,
     idempotencyKey: text(bytes, r.idempotencyKeyStart, r.idempotencyKeyEnd),
     uniqueKey: text(bytes, r.uniqueKeyStart, r.uniqueKeyEnd),
+    stableKey: text(bytes, r.stableKeyStart, r.stableKeyEnd),
     batch: r.hasBatch ? fromBinary(JobBatchSchema, bytes.subarray(r.batchStart, r.batchEnd)) : undefined,
     dueMs: r.dueMs === 0 ? 0n : BigInt(r.dueMs),
   };

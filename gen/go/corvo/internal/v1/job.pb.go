@@ -99,7 +99,9 @@ type JobDocument struct {
 	// Undo jobs: the step that the job reverses, as a `corvo.v1.Undoing`.
 	Undoing []byte `protobuf:"bytes,84,opt,name=undoing,proto3" json:"undoing,omitempty"`
 	// The ID of the job that a retry has enqueued in place of this one.
-	RetriedAs     []byte `protobuf:"bytes,85,opt,name=retried_as,json=retriedAs,proto3" json:"retried_as,omitempty"`
+	RetriedAs []byte `protobuf:"bytes,85,opt,name=retried_as,json=retriedAs,proto3" json:"retried_as,omitempty"`
+	// How many jobs this job has added with `Commit`. Their stable keys depend on it.
+	JobsCommitted uint32 `protobuf:"varint,86,opt,name=jobs_committed,json=jobsCommitted,proto3" json:"jobs_committed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -384,6 +386,13 @@ func (x *JobDocument) GetRetriedAs() []byte {
 		return x.RetriedAs
 	}
 	return nil
+}
+
+func (x *JobDocument) GetJobsCommitted() uint32 {
+	if x != nil {
+		return x.JobsCommitted
+	}
+	return 0
 }
 
 // What a workflow remembers apart from its steps.
@@ -1611,7 +1620,8 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\xf8\t\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\x9f\n" +
+	"\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
 	"\rprogress_json\x18\x02 \x01(\fR\fprogressJson\x12\x1f\n" +
@@ -1656,7 +1666,8 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\x12point_of_no_return\x18S \x01(\fR\x0fpointOfNoReturn\x12\x18\n" +
 	"\aundoing\x18T \x01(\fR\aundoing\x12\x1d\n" +
 	"\n" +
-	"retried_as\x18U \x01(\fR\tretriedAs:\x06\x9a\xb5\x18\x02\b\x01\"\xe5\x01\n" +
+	"retried_as\x18U \x01(\fR\tretriedAs\x12%\n" +
+	"\x0ejobs_committed\x18V \x01(\rR\rjobsCommitted:\x06\x9a\xb5\x18\x02\b\x01\"\xe5\x01\n" +
 	"\rWorkflowFacts\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\rR\x06reason\x12!\n" +
 	"\ffailed_steps\x18\x02 \x03(\tR\vfailedSteps\x12\x10\n" +

@@ -46,6 +46,7 @@ class JobDocument(_message.Message):
     POINT_OF_NO_RETURN_FIELD_NUMBER: _ClassVar[int]
     UNDOING_FIELD_NUMBER: _ClassVar[int]
     RETRIED_AS_FIELD_NUMBER: _ClassVar[int]
+    JOBS_COMMITTED_FIELD_NUMBER: _ClassVar[int]
     checkpoint_json: bytes
     progress_json: bytes
     result_json: bytes
@@ -82,7 +83,8 @@ class JobDocument(_message.Message):
     point_of_no_return: bytes
     undoing: bytes
     retried_as: bytes
-    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., cancel_cause: _Optional[int] = ..., result_error: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., detached: _Optional[int] = ..., holds: _Optional[bytes] = ..., holds_total: _Optional[int] = ..., holds_index: _Optional[int] = ..., approved_step: _Optional[bytes] = ..., approved_nanos: _Optional[int] = ..., lineage: _Optional[bytes] = ..., exceeded_limits: _Optional[bytes] = ..., totals: _Optional[bytes] = ..., ending: _Optional[int] = ..., undo_count: _Optional[int] = ..., undone_count: _Optional[int] = ..., point_of_no_return: _Optional[bytes] = ..., undoing: _Optional[bytes] = ..., retried_as: _Optional[bytes] = ...) -> None: ...
+    jobs_committed: int
+    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., cancel_cause: _Optional[int] = ..., result_error: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., detached: _Optional[int] = ..., holds: _Optional[bytes] = ..., holds_total: _Optional[int] = ..., holds_index: _Optional[int] = ..., approved_step: _Optional[bytes] = ..., approved_nanos: _Optional[int] = ..., lineage: _Optional[bytes] = ..., exceeded_limits: _Optional[bytes] = ..., totals: _Optional[bytes] = ..., ending: _Optional[int] = ..., undo_count: _Optional[int] = ..., undone_count: _Optional[int] = ..., point_of_no_return: _Optional[bytes] = ..., undoing: _Optional[bytes] = ..., retried_as: _Optional[bytes] = ..., jobs_committed: _Optional[int] = ...) -> None: ...
 
 class WorkflowFacts(_message.Message):
     __slots__ = ()

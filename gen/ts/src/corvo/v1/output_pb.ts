@@ -27,7 +27,7 @@ export const file_corvo_v1_output: GenFile = /*@__PURE__*/
  */
 export type OutputEntry = Message<"corvo.v1.OutputEntry"> & {
   /**
-   * The entry's position in the output, starting at 1. The server sets this field.
+   * The entry's position in the output, which starts at 1 and jumps ahead in a restore. The server sets this field.
    *
    * @generated from field: uint64 seq = 1;
    */

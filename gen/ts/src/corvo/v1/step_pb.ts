@@ -148,7 +148,7 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   finishedAt?: Timestamp | undefined;
 
   /**
-   * The idempotency key of a function. It never changes.
+   * The idempotency key of a function. It starts with the job's `stable_key`, and never changes.
    *
    * @generated from field: string key = 12;
    */

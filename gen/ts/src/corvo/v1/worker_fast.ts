@@ -1029,6 +1029,8 @@ export class EnqueueRequestReader extends Reader {
   callbackOfEnd = 0;
   hasCallbackOf = false;
   idempotencyFixed = false;
+  stableKeyStart = 0;
+  stableKeyEnd = 0;
   validateOnly = false;
   checkpointJsonStart = 0;
   checkpointJsonEnd = 0;
@@ -1123,6 +1125,8 @@ export class EnqueueRequestReader extends Reader {
     this.callbackOfEnd = 0;
     this.hasCallbackOf = false;
     this.idempotencyFixed = false;
+    this.stableKeyStart = 0;
+    this.stableKeyEnd = 0;
     this.validateOnly = false;
     this.checkpointJsonStart = 0;
     this.checkpointJsonEnd = 0;
@@ -1879,6 +1883,24 @@ export class EnqueueRequestReader extends Reader {
           }
           break;
         }
+        case 178: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.stableKeyEnd !== 0) this.hasUnknown = true;
+          this.stableKeyStart = pos;
+          this.stableKeyEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 16) !== 0) this.hasUnknown = true;
@@ -1926,6 +1948,7 @@ export const EnqueueRequestTag = {
   importedHold: 1106,
   callbackOf: 1410,
   idempotencyFixed: 1416,
+  stableKey: 1426,
   validateOnly: 1520,
   checkpointJson: 890,
   parentId: 898,
@@ -1969,6 +1992,7 @@ export interface EnqueueRequestInit {
   importedHold?: string | Uint8Array;
   callbackOf?: JobBatchInit;
   idempotencyFixed?: boolean;
+  stableKey?: string | Uint8Array;
   validateOnly?: boolean;
   checkpointJson?: string | Uint8Array;
   parentId?: string | Uint8Array;
@@ -2055,6 +2079,7 @@ export function encodeEnqueueRequest(w: Writer, init: EnqueueRequestInit): void 
     callbackOfOfEnqueueRequest = endMessage(w, at);
   }
   if (init.idempotencyFixed !== undefined && init.idempotencyFixed) putBool(w, 1416, init.idempotencyFixed);
+  if (init.stableKey !== undefined && init.stableKey.length > 0) putStringOrBytes(w, 1426, init.stableKey);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -3255,6 +3280,8 @@ export class FetchResponseReader extends Reader {
   undoingStart = 0;
   undoingEnd = 0;
   hasUndoing = false;
+  stableKeyStart = 0;
+  stableKeyEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -3309,6 +3336,8 @@ export class FetchResponseReader extends Reader {
     this.undoingStart = 0;
     this.undoingEnd = 0;
     this.hasUndoing = false;
+    this.stableKeyStart = 0;
+    this.stableKeyEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -3751,6 +3780,24 @@ export class FetchResponseReader extends Reader {
           }
           break;
         }
+        case 155: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.stableKeyEnd !== 0) this.hasUnknown = true;
+          this.stableKeyStart = pos;
+          this.stableKeyEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -3786,6 +3833,7 @@ export const FetchResponseTag = {
   dueMs: 1224,
   retried: 1232,
   undoing: 1146,
+  stableKey: 1242,
 } as const;
 
 /** What `encodeFetchResponse` writes. What is absent or zero is not written. */
@@ -3814,6 +3862,7 @@ export interface FetchResponseInit {
   dueMs?: number | bigint;
   retried?: boolean;
   undoing?: UndoingInit;
+  stableKey?: string | Uint8Array;
 }
 
 let agentOfFetchResponse = 0;
@@ -3862,6 +3911,7 @@ export function encodeFetchResponse(w: Writer, init: FetchResponseInit): void {
   }
   if (init.dueMs !== undefined && init.dueMs != 0) putInt64OrBigInt(w, 1224, init.dueMs);
   if (init.retried !== undefined && init.retried) putBool(w, 1232, init.retried);
+  if (init.stableKey !== undefined && init.stableKey.length > 0) putStringOrBytes(w, 1242, init.stableKey);
 }
 
 /** Reads corvo.v1.FetchBatchRequest. */
@@ -4237,6 +4287,8 @@ export class FetchBatchJobReader extends Reader {
   undoingStart = 0;
   undoingEnd = 0;
   hasUndoing = false;
+  stableKeyStart = 0;
+  stableKeyEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -4291,6 +4343,8 @@ export class FetchBatchJobReader extends Reader {
     this.undoingStart = 0;
     this.undoingEnd = 0;
     this.hasUndoing = false;
+    this.stableKeyStart = 0;
+    this.stableKeyEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -4733,6 +4787,24 @@ export class FetchBatchJobReader extends Reader {
           }
           break;
         }
+        case 155: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.stableKeyEnd !== 0) this.hasUnknown = true;
+          this.stableKeyStart = pos;
+          this.stableKeyEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -4768,6 +4840,7 @@ export const FetchBatchJobTag = {
   dueMs: 1224,
   retried: 1232,
   undoing: 1146,
+  stableKey: 1242,
 } as const;
 
 /** What `encodeFetchBatchJob` writes. What is absent or zero is not written. */
@@ -4796,6 +4869,7 @@ export interface FetchBatchJobInit {
   dueMs?: number | bigint;
   retried?: boolean;
   undoing?: UndoingInit;
+  stableKey?: string | Uint8Array;
 }
 
 let agentOfFetchBatchJob = 0;
@@ -4844,6 +4918,7 @@ export function encodeFetchBatchJob(w: Writer, init: FetchBatchJobInit): void {
   }
   if (init.dueMs !== undefined && init.dueMs != 0) putInt64OrBigInt(w, 1224, init.dueMs);
   if (init.retried !== undefined && init.retried) putBool(w, 1232, init.retried);
+  if (init.stableKey !== undefined && init.stableKey.length > 0) putStringOrBytes(w, 1242, init.stableKey);
 }
 
 /** Reads corvo.v1.FetchBatchResponse. */
@@ -7546,6 +7621,8 @@ export class LifecycleEnqueueItemReader extends Reader {
   callbackOfEnd = 0;
   hasCallbackOf = false;
   idempotencyFixed = false;
+  stableKeyStart = 0;
+  stableKeyEnd = 0;
   validateOnly = false;
   chainStart = 0;
   chainEnd = 0;
@@ -7640,6 +7717,8 @@ export class LifecycleEnqueueItemReader extends Reader {
     this.callbackOfEnd = 0;
     this.hasCallbackOf = false;
     this.idempotencyFixed = false;
+    this.stableKeyStart = 0;
+    this.stableKeyEnd = 0;
     this.validateOnly = false;
     this.chainStart = 0;
     this.chainEnd = 0;
@@ -8383,6 +8462,24 @@ export class LifecycleEnqueueItemReader extends Reader {
           }
           break;
         }
+        case 178: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.stableKeyEnd !== 0) this.hasUnknown = true;
+          this.stableKeyStart = pos;
+          this.stableKeyEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 128) !== 0) this.hasUnknown = true;
@@ -8435,6 +8532,7 @@ export const LifecycleEnqueueItemTag = {
   importedHold: 1106,
   callbackOf: 1410,
   idempotencyFixed: 1416,
+  stableKey: 1426,
   validateOnly: 1520,
   chain: 930,
   chainId: 938,
@@ -8478,6 +8576,7 @@ export interface LifecycleEnqueueItemInit {
   importedHold?: string | Uint8Array;
   callbackOf?: JobBatchInit;
   idempotencyFixed?: boolean;
+  stableKey?: string | Uint8Array;
   validateOnly?: boolean;
   chain?: ChainInit;
   chainId?: string | Uint8Array;
@@ -8559,6 +8658,7 @@ export function encodeLifecycleEnqueueItem(w: Writer, init: LifecycleEnqueueItem
     callbackOfOfLifecycleEnqueueItem = endMessage(w, at);
   }
   if (init.idempotencyFixed !== undefined && init.idempotencyFixed) putBool(w, 1416, init.idempotencyFixed);
+  if (init.stableKey !== undefined && init.stableKey.length > 0) putStringOrBytes(w, 1426, init.stableKey);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

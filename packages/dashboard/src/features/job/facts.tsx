@@ -35,6 +35,7 @@ export function JobFacts({ job }: { job: Job }) {
     ["Priority", priorityNames[job.priority] ?? String(job.priority)],
     ["Tags", job.tagsJson.length > 2 && <Tags key="tags" json={job.tagsJson} />],
     ["Creator", job.creator && <span className="mono">{job.creator}</span>],
+    ["Stable key", job.stableKey !== job.id && <span className="mono">{job.stableKey}</span>],
     ["Idempotency key", job.idempotencyKey && <span className="mono">{job.idempotencyKey}</span>],
     ["Unique key", job.uniqueKey && <span className="mono">{job.uniqueKey}</span>],
     ...(job.flow ? flowRows(job.queue, job.flow) : []),

@@ -45,6 +45,7 @@ import { ensure } from "../../core/tables/invariant.js";
 import { noQueueOf, type Tenant, writtenNameFor } from "../../core/tenant.js";
 import { insertFollowUp, type OnCreated } from "../../lifecycle/enqueue.js";
 import { addJobs, checkJobs } from "../../lifecycle/enqueue-list.js";
+import { keyOfCause } from "../../lifecycle/stable-keys.js";
 import {
   checkOutcomes,
   copyOutcomes,
@@ -307,7 +308,8 @@ function announceCompletion(s: State, batch: Batch): void {
   s.setEventData({ batch_id: batch.key, total, succeeded, failed, cancelled, deleted });
   const w = new Writer(batch.byteLength);
   const callbackOf = { id: batch.key, counts: { total, succeeded, failed, cancelled, deleted } };
-  encodeEnqueueRequest(w, { queue, payloadJson: value.callbackPayload, callbackOf });
+  const stableKey = keyOfCause("batch", batch.key);
+  encodeEnqueueRequest(w, { queue, payloadJson: value.callbackPayload, callbackOf, stableKey });
   putRaw(w, value.callbackOptions, 0, value.callbackOptions.length); // JobOptions has the field numbers of EnqueueRequest.
   const job = queue === "" ? undefined : insertFollowUp(s, w.view());
   batch.save({ callbackQueue: queue, callbackJobId: job && formatJobId(job.createdMs, job.seq) });

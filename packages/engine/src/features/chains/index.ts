@@ -27,6 +27,7 @@ import { insertFollowUp } from "../../lifecycle/enqueue.js";
 import { resultErrorOf } from "../../lifecycle/finish.js";
 import { isFinished } from "../../lifecycle/finished-jobs.js";
 import { addWithLineage } from "../../lifecycle/inheritance.js";
+import { keyOfCause, stableKeyOf } from "../../lifecycle/stable-keys.js";
 import { handOverBatch } from "../batches/index.js";
 import { purgeRows } from "../batches/outcomes.js";
 import { chainRefusal, namedChain } from "./admission.js";
@@ -170,7 +171,8 @@ function stepEnded(s: State, row: number, state: number, change: DocumentEdit | 
     passed: JsonFields,
     batch?: ReturnType<typeof handOverBatch>,
   ): void => {
-    const job = stepRequest(r, step.read(r.buf, start, end), number, passed);
+    const stableKey = keyOfCause("chain", stableKeyOf(s, row), number);
+    const job = stepRequest(r, step.read(r.buf, start, end), number, stableKey, passed);
     const { lineage } = readFacts(s, row);
     const run = (): void => {
       addWithLineage(s, lineage, () => insertFollowUp(s, job, batch?.onCreated));
@@ -228,6 +230,7 @@ function stepRequest(
   r: EnqueueRequestReader,
   next: ChainStepReader,
   chainStep: number,
+  stableKey: string,
   passed: JsonFields,
 ): Uint8Array {
   const { buf } = r;
@@ -249,7 +252,7 @@ function stepRequest(
   });
   putRaw(w, buf, next.optionsStart, next.optionsEnd); // JobOptions has the field numbers of EnqueueRequest.
   putRange(w, EnqueueRequestTag.chain, buf, r.chainStart, r.chainEnd);
-  encodeEnqueueRequest(w, { chainId: buf.subarray(r.chainIdStart, r.chainIdEnd), chainStep });
+  encodeEnqueueRequest(w, { chainId: buf.subarray(r.chainIdStart, r.chainIdEnd), chainStep, stableKey });
   return w.view();
 }
 

@@ -25,6 +25,7 @@ import { tenantOf } from "../../core/tenant.js";
 import { requestCancellation } from "../../lifecycle/cancellation.js";
 import { EnqueueOutcome, type Inserted, insertUnattended, jobMemoryRefusal } from "../../lifecycle/enqueue.js";
 import { isHeldForReview } from "../../lifecycle/holds.js";
+import { keyOfCause } from "../../lifecycle/stable-keys.js";
 import { isWorkflow } from "../../lifecycle/suspension.js";
 import { scopeRefusal } from "./scope.js";
 
@@ -254,7 +255,9 @@ export function runSlot(
   if (!byHand) events.actor = content.principal || actor;
   const w = new Writer(content.job.length + 64);
   putRaw(w, content.job, 0, content.job.length);
-  encodeEnqueueRequest(w, { scheduleId: scheduleId(schedule), scheduleSlotMs: slotMs });
+  // A run by hand is new work, even at the moment of a scheduled one.
+  const stableKey = byHand ? undefined : keyOfCause("schedule", scheduleId(schedule), slotMs);
+  encodeEnqueueRequest(w, { scheduleId: scheduleId(schedule), scheduleSlotMs: slotMs, stableKey });
   const job = new EnqueueRequestReader().read(w.view());
   const inserted = jobMemoryRefusal(s, job) ?? insertUnattended(s, job);
   if (!isRefusal(inserted) && inserted.outcome === EnqueueOutcome.pending) {

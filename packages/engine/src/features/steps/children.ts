@@ -1,13 +1,14 @@
 // The jobs that a workflow enqueues: the children of its steps, and its undo jobs. Each knows its parent's ID and a step's
 // name, and reports to that parent when it ends.
 
-import { beginMessage, endMessage, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { beginMessage, endMessage, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import type { StoredUndo } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import {
   EnqueueBatchRequestReader,
   EnqueueBatchRequestTag,
   EnqueueRequestReader,
+  EnqueueRequestTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isRefusal, limits, quoted, type Refusal, refuse } from "@corvo/protocol";
@@ -22,12 +23,13 @@ import { EnqueueOutcome, insertPrevalidated } from "../../lifecycle/enqueue.js";
 import { checkJobs } from "../../lifecycle/enqueue-list.js";
 import { resultErrorOf } from "../../lifecycle/finish.js";
 import { Inheritance } from "../../lifecycle/inheritance.js";
+import { keyOfCause } from "../../lifecycle/stable-keys.js";
 import { markStartedWorkflow, partOfUndo } from "../../lifecycle/workflow-jobs.js";
 import { endDormancy, makeDormant } from "./continuation.js";
 import { advanceSoon, undoJobEnded } from "./ending.js";
 import { failed, finishStep, noteOutcome } from "./outcomes.js";
 import { findOrigin, findParent, noteChild, pinForAncestors, reportToAncestors } from "./pins.js";
-import { addStep, changeStep, countedSize, hasRoom, readStep, type StepFields } from "./records.js";
+import { addStep, changeStep, countedSize, hasRoom, readStep, type StepFields, stepKey } from "./records.js";
 import { obstacleOfChild } from "./retry.js";
 import {
   endingOf,
@@ -79,9 +81,16 @@ export function jobsRefusal(s: State, row: number, starts: Start[]): Refusal | u
 }
 
 /** Enqueues a job that `jobsRefusal` has accepted. Returns its row, or -1 if a bad log entry has asked for no new job. */
-export function enqueueFor(run: Run, inheritance: Inheritance, job: Uint8Array, facts: Partial<JobFacts>): number {
+export function enqueueFor(
+  run: Run,
+  inheritance: Inheritance,
+  job: Uint8Array,
+  stableKey: string,
+  facts: Partial<JobFacts>,
+): number {
   const { s } = run;
   if (inheritance.putChild(w.reset(), job) !== undefined) return -1;
+  putText(w, EnqueueRequestTag.stableKey, stableKey);
   // The job belongs to its workflow. Whoever starts a rollback may be an admin, or have a key for other queues.
   const caller = s.tenant;
   s.tenant = tenantOfJob(s, run.row);
@@ -99,7 +108,8 @@ export function enqueueFor(run: Run, inheritance: Inheritance, job: Uint8Array, 
 /** Records a new `call` or `start` step, and enqueues its child. */
 export function startChild(run: Run, { name, common, child, detached }: Start, inheritance: Inheritance): Step {
   const { s } = run;
-  const row = enqueueFor(run, inheritance, child!, { parentStep: encodeUtf8(name), detached: Number(detached) });
+  const key = keyOfCause("child", stepKey(run, name));
+  const row = enqueueFor(run, inheritance, child!, key, { parentStep: encodeUtf8(name), detached: Number(detached) });
   const state = common.kind === StepKind.START ? StepState.COMPLETED : StepState.OPEN;
   const step = addStep(run, name, { ...common, state, detached, childJobId: row === -1 ? "" : s.jobId(row) });
   if (state === StepState.COMPLETED) noteOutcome(run);

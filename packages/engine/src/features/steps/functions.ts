@@ -3,7 +3,7 @@
 
 import { StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { type DocumentEdit, readDocument } from "../../core/document.js";
+import type { DocumentEdit } from "../../core/document.js";
 import { usdOf } from "../../core/money.js";
 import { storeValue } from "../../core/values.js";
 import { backoffMs } from "../../lifecycle/fail.js";
@@ -12,7 +12,16 @@ import { chargeAttempt } from "./costs.js";
 import { stopListening } from "./listeners.js";
 import { cancelStep, failed, finishStep, wake } from "./outcomes.js";
 import { addPin, reportToAncestors, reviewPins } from "./pins.js";
-import { addStep, changeStep, deadlineOf, readStep, readStepFacts, type StepFields, toTimestamp } from "./records.js";
+import {
+  addStep,
+  changeStep,
+  deadlineOf,
+  readStep,
+  readStepFacts,
+  type StepFields,
+  stepKey,
+  toTimestamp,
+} from "./records.js";
 import { endingOf, openStepsOf, type Run, type Step } from "./tables.js";
 import { addOwnUndo, noteResult } from "./undos.js";
 import type { Finish, Start } from "./update.js";
@@ -50,7 +59,7 @@ export function startFunction(run: Run, start: Start, known: Step | undefined): 
 }
 
 function addFunction(run: Run, { name, common, maxAttempts, reserveNanos }: Start, fields: StepFields): Step {
-  const key = `${run.s.jobId(run.row)}/${Math.max(1, readDocument(run.s, run.row).iteration)}/${name}`;
+  const key = stepKey(run, name);
   return addStep(run, name, Object.assign(fields, common, { key, maxAttempts, reserveNanos }));
 }
 

@@ -18,9 +18,11 @@ import {
 import { StepKind, type StepRecord, StepRecordSchema, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
 import { limits } from "@corvo/protocol";
+import { readDocument } from "../../core/document.js";
 import { decode, fieldEnd, textOf, varintAt } from "../../core/tables/bytes.js";
 import { isReference, parseReference } from "../../core/tables/value-reference.js";
 import { interruptWorker } from "../../lifecycle/leases.js";
+import { stableKeyOf } from "../../lifecycle/stable-keys.js";
 import { markStartedWorkflow } from "../../lifecycle/workflow-jobs.js";
 import { changedSteps, keyOf, openSteps, type Run, type Step, stepTable, workOfRow } from "./tables.js";
 
@@ -180,4 +182,9 @@ function noteChange(run: Run, step: Step): void {
 export function moveCursor({ s, row, journal, isByWorker }: Run): number {
   if (!isByWorker) interruptWorker(s, row);
   return ++journal.version;
+}
+
+/** Returns the idempotency key of a step. An agent job runs steps with the same names in each iteration. */
+export function stepKey({ s, row }: Run, name: string): string {
+  return `${stableKeyOf(s, row)}/${Math.max(1, readDocument(s, row).iteration)}/${name}`;
 }

@@ -1717,6 +1717,9 @@ class JobInfo(Generic[Result]):
             workflow from rolling back.
         undoing: The step that this job reverses, if it is an undo job.
         retried_as: The ID of the job that a retry with `as_new` has enqueued in place of this one.
+        stable_key: The key that the job's handler can send to other systems as an idempotency key. It is the
+            job's ID, unless Corvo has created or imported the job. If Corvo creates the job again after a
+            restore, it has a new ID but the same key.
     """
 
     id: str
@@ -1780,6 +1783,7 @@ class JobInfo(Generic[Result]):
     point_of_no_return: str | None
     undoing: Undoing | None
     retried_as: str | None
+    stable_key: str | None
 
     @property
     def payload(self) -> Any:
@@ -1871,6 +1875,7 @@ def decode_job_info(message: job_pb2.Job) -> JobInfo:
         point_of_no_return=message.point_of_no_return or None,
         undoing=decode_undoing(message.undoing) if message.HasField("undoing") else None,
         retried_as=message.retried_as or None,
+        stable_key=message.stable_key or None,
     )
 
 
@@ -3122,10 +3127,11 @@ class Event:
     message.
 
     Attributes:
-        seq: The event's sequence number, which increases by one with each event, even across restarts.
-            Filtered events leave gaps in the numbers. If you missed events that are no longer stored, you get an
-            event of type `gap`, whose `seq` is the last missed number and whose data has the fields `from`, `to`
-            and `missed`.
+        seq: The event's sequence number, which increases by one with each event, even across restarts, and
+            jumps ahead in a restore. Filtered events leave gaps in the numbers. If you missed events that are no
+            longer stored, you get an event of type `gap`, whose `seq` is the last missed number and whose data
+            has the fields `from`, `to` and `missed`. `missed` is absent after a restore. If you resume at a
+            number that the server has not reached, you get such a `gap` too, followed by all stored events.
         type: What happened. The special type `gap` means that you missed some events.
         job_id: The ID of the job that the event is about. It is empty if the event is not about a single
             job.

@@ -117,6 +117,14 @@ class FetchedJob(Generic[In]):
         return self._message.traceparent or None
 
     @property
+    def stable_key(self) -> str:
+        """The key to send to other systems as an idempotency key.
+
+        It is the same in every attempt and, unlike `id`, also when Corvo creates the job again after a restore.
+        """
+        return self._message.stable_key or self._message.job_id
+
+    @property
     def idempotency_key(self) -> str | None:
         """The idempotency key that the job was enqueued with, or None."""
         return self._message.idempotency_key or None

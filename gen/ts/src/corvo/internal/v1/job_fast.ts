@@ -73,6 +73,7 @@ export class JobDocumentReader extends Reader {
   undoingEnd = 0;
   retriedAsStart = 0;
   retriedAsEnd = 0;
+  jobsCommitted = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -138,6 +139,7 @@ export class JobDocumentReader extends Reader {
     this.undoingEnd = 0;
     this.retriedAsStart = 0;
     this.retriedAsEnd = 0;
+    this.jobsCommitted = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -775,6 +777,21 @@ export class JobDocumentReader extends Reader {
           this.retriedAsEnd = pos += n;
           break;
         }
+        case 86: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 524288) !== 0) this.hasUnknown = true;
+          seen |= 524288;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.jobsCommitted = b;
+          } else {
+            this.pos = pos;
+            this.jobsCommitted = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -822,6 +839,7 @@ export const JobDocumentTag = {
   pointOfNoReturn: 666,
   undoing: 674,
   retriedAs: 682,
+  jobsCommitted: 688,
 } as const;
 
 /** What `encodeJobDocument` writes. What is absent or zero is not written. */
@@ -862,6 +880,7 @@ export interface JobDocumentInit {
   pointOfNoReturn?: string | Uint8Array;
   undoing?: string | Uint8Array;
   retriedAs?: string | Uint8Array;
+  jobsCommitted?: number;
 }
 
 let failuresOfJobDocument = 0;
@@ -909,6 +928,7 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.pointOfNoReturn !== undefined && init.pointOfNoReturn.length > 0) putStringOrBytes(w, 666, init.pointOfNoReturn);
   if (init.undoing !== undefined && init.undoing.length > 0) putStringOrBytes(w, 674, init.undoing);
   if (init.retriedAs !== undefined && init.retriedAs.length > 0) putStringOrBytes(w, 682, init.retriedAs);
+  if (init.jobsCommitted !== undefined && init.jobsCommitted !== 0) putUint32(w, 688, init.jobsCommitted);
 }
 
 /** Reads corvo.internal.v1.StepFacts. */

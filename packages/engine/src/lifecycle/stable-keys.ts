@@ -1,0 +1,39 @@
+// Every job has a stable key, which its handler sends to other systems as an idempotency key, and with which the keys of
+// its steps start. A job that a caller asks for has its ID as its key, and stores nothing. A job that Corvo creates gets
+// a new ID if Corvo creates it again after a restore, so its key is a hash of its cause, and is stored in its request.
+
+import { createHash } from "node:crypto";
+import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import type { State } from "../core/state.js";
+import { textOf } from "../core/tables/bytes.js";
+
+/**
+ * What has made Corvo create a job. The parts must be the same whenever this work is created, and different for all other
+ * work. They always include a job's key or an ID, which no other namespace or shard has.
+ */
+type Cause =
+  | [kind: "child" | "undo", stepKey: string]
+  | [kind: "commit", jobKey: string, position: number, queue: string, payload: Uint8Array]
+  | [kind: "chain", previousJobKey: string, step: number]
+  | [kind: "batch", batchId: string]
+  | [kind: "schedule", scheduleId: string, dueMs: number];
+
+/** A key is as long as a job's ID, which leaves it 104 bits. */
+const keyDigits = 26;
+
+/** Returns the key of a job that Corvo creates. Other systems store these keys, so the formula must never change. */
+export function keyOfCause(...cause: Cause): string {
+  const hash = createHash("sha256");
+  for (const part of cause) {
+    const bytes = part instanceof Uint8Array ? part : Buffer.from(String(part));
+    hash.update(`${bytes.length}:`).update(bytes);
+  }
+  return `key_${hash.digest("hex").slice(0, keyDigits)}`;
+}
+
+const request = new EnqueueRequestReader();
+
+export function stableKeyOf(s: State, row: number): string {
+  const { buf, stableKeyStart, stableKeyEnd } = s.readRequest(row, request);
+  return textOf(buf, stableKeyStart, stableKeyEnd) || s.jobId(row);
+}
