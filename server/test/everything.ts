@@ -129,7 +129,6 @@ const lists = [
   "usage/summary",
   "billing/summary",
   "audit-logs",
-  "cluster/events?limit=1000",
 ];
 /** Fields that depend on the time of the request. */
 const volatile = new Set([
@@ -146,7 +145,7 @@ export function steady<T>(response: T): T {
   );
 }
 
-/** Reads everything that the API returns about the state: every list, every job with its relations, and searches. */
+/** Reads everything that a restore brings back: every list except the events, every job with its relations, and searches. */
 export async function readEverything(rest: Rest, jobs: Record<string, string>): Promise<Record<string, unknown>> {
   const all: Record<string, unknown> = {};
   for (const path of lists) all[path] = await done(rest, "GET", path);

@@ -66,7 +66,7 @@ it.each([
     closing.mockRestore();
     if (what === "a node has joined")
       vi.spyOn(begun.mock.calls[0][0].shards[0], "membership", "get").mockReturnValue({ hasPeers: true } as never);
-    else vi.spyOn(this.engine, "lastFence", "get").mockReturnValue(2 ** 53);
+    else vi.spyOn(this.engine, "lastPosition", "get").mockReturnValue(2 ** 53);
     return close.call(this, refusal);
   });
   const { json } = await rest.post("admin/restore", backup);

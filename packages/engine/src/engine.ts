@@ -7,7 +7,7 @@ import { always } from "./core/hooks.js";
 import { compactBytesMax, entryWorkMax, entryWorkOfEvent, forgetMax } from "./core/limits.js";
 import { rememberedBytesMax } from "./core/memory.js";
 import { tooManyNamespaces } from "./core/resolve.js";
-import { fenceAfter } from "./core/restored-fences.js";
+import { jumpPositions } from "./core/restored-positions.js";
 import { cutState, type SnapshotCut } from "./core/snapshot/cut.js";
 import { restoreState } from "./core/snapshot/restore.js";
 import { type EngineOptions, reachLevel, State } from "./core/state.js";
@@ -287,12 +287,12 @@ export class Engine extends Reads {
 
   /**
    * Call this once after restoring a backup, before the node serves requests. It forgets the original cluster's nodes,
-   * and makes fencing tokens continue above `fenceFloor` (see `fenceFloorAt`), because workers may still hold tokens
-   * that were issued after the backup. `clusterId` is the ID of the cluster that wrote the backup.
+   * and makes all positions, including the log index, continue above `floor` (see `restored-positions.ts`).
+   * `clusterId` is the ID of the cluster that wrote the backup.
    */
-  restoredFromBackup(fenceFloor: number, clusterId: string): void {
+  restoredFromBackup(floor: number, clusterId: string): void {
     const s = this.state;
-    s.lastFence = fenceAfter(s.lastFence, fenceFloor);
+    jumpPositions(s, floor);
     forgetNodes(s);
     s.hooks.restoredFromBackup.each(always, s, clusterId);
     s.hash.mix(Hashed.restored, s.lastFence, s.lastSeq);

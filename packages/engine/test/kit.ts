@@ -100,7 +100,7 @@ export class Bench {
     const bytes = this.entry.finish(undefined, this.clockStepMs, this.freeMemoryBytes);
     this.clockStepMs = 0;
     const answers: Answer[] = commands.map(() => ({}));
-    this.index++;
+    this.index = Math.max(this.index, this.engine.appliedIndex) + 1;
     if (this.keepLog) this.log.push({ entry: bytes, index: this.index });
     this.engine.apply(bytes, this.index, 1, {
       respond: (i, answer, granted, rest) => {

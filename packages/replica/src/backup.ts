@@ -257,8 +257,8 @@ const keyOf = ({ segment, offset }: ArchivePlace): number => segment * archiveSe
 
 /**
  * Restores a backup into an empty data directory, which becomes a new single-node cluster with its own ID. `open` is
- * called after the backup has been checked. New fencing tokens start above `fenceFloor`, which must be higher than any
- * token that the old cluster has issued.
+ * called after the backup has been checked. Fencing tokens, log indexes and event numbers continue above `fenceFloor`,
+ * which must be higher than any that the old cluster has used.
  */
 export async function restoreBackup(
   backup: BackupContent,
@@ -275,8 +275,7 @@ export async function restoreBackup(
     const { archive } = storage;
     await archive.rewindTo({ segment: 1, offset: 0 });
     await copyInto(archive, itemsOf(backup));
-    // The log must be replayed before `writeRestored` raises the fencing tokens, or its acknowledgements would be
-    // stale.
+    // The log must be replayed before `writeRestored` makes the positions jump.
     if (backup.replay !== undefined) {
       archive.skipTo(engine.archiveEnd);
       sink.archive = archive;

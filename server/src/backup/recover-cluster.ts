@@ -146,7 +146,9 @@ async function copyStates(
     await noteSource(target, copies, await readSource(root));
     const ends = opened.map(({ log }) => log.found);
     const term = Math.max(...ends.map(({ lastTerm }) => lastTerm));
-    return { ...together(copies), term, index: ends.reduce((sum, { lastIndex }) => sum + lastIndex, 0) };
+    // Counting from the latest restore keeps the sum a safe integer.
+    const index = ends.reduce((sum, { lastIndex }, i) => sum + (lastIndex - engines[i].events.restoredPosition), 0);
+    return { ...together(copies), term, index };
   } finally {
     for (const stores of opened) await stores.close();
   }

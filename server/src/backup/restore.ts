@@ -104,7 +104,7 @@ export class IncomingBackup {
     try {
       failpoint("restore-received");
       const file = await nodeDisk(dir).open("archive", "read");
-      const fenceFloor = fenceFloorAt(context.clock.nowMs(), lastFenceOf(context));
+      const fenceFloor = fenceFloorAt(context.clock.nowMs(), lastPositionOf(context));
       const asked = {
         cluster: request.cluster,
         shards: context.options.shards,
@@ -130,7 +130,7 @@ export class IncomingBackup {
         // The server kept handling requests during the upload. Now that it has stopped, check again that no other node
         // has joined it, and that it has not issued a fencing token that the restored server would issue again.
         assertAlone(context);
-        if (lastFenceOf(context) > fenceFloor)
+        if (lastPositionOf(context) > fenceFloor)
           throw rejected(
             "WRONG_STATE",
             "The restore was stopped, because workers fetched too many jobs while it was being prepared. Run the restore again.",
@@ -186,8 +186,8 @@ function assertAlone({ shards }: BackupDeps): void {
     );
 }
 
-const lastFenceOf = ({ shards }: BackupDeps): number =>
-  Math.max(...shards.map(({ replica }) => replica.engine.lastFence));
+const lastPositionOf = ({ shards }: BackupDeps): number =>
+  Math.max(...shards.map(({ replica }) => replica.engine.lastPosition));
 
 const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 1048576)} MiB`;
 

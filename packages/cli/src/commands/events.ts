@@ -168,10 +168,11 @@ function printEvent(session: Session, event: SubscribeEvent, data: string): void
   if (session.item(data)) return;
   if (session.output === "name") return session.line(event.job_id ?? String(event.seq));
   const c = session.colors;
-  if (event.type === "gap")
-    return session.line(
-      c.yellow(`— gap: ${plural((event.data as { missed: number }).missed, "event")} missed, up to ${event.seq} —`),
-    );
+  if (event.type === "gap") {
+    const { missed } = event.data as { missed?: number };
+    const what = missed === undefined ? "an unknown number of events missed" : `${plural(missed, "event")} missed`;
+    return session.line(c.yellow(`— gap: ${what}, up to ${event.seq} —`));
+  }
   const more = details(event);
   const words = [
     c.dim(eventTime(session, event)),

@@ -22,6 +22,8 @@ function digest(s: State, seed: number): number {
     s.putBackMs,
     s.lastSeq,
     s.lastFence,
+    s.events.restoredPosition,
+    s.restoredSeq,
     s.archive.next.segment,
     s.archive.next.offset,
     ...s.archive.save(),

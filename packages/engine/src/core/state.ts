@@ -171,6 +171,8 @@ export class State implements TextOwners {
   readonly placement: Placement;
   /** The fencing token of the newest lease. */
   lastFence = 0;
+  /** The sequence number of the newest job at the time of the latest restore, or 0. */
+  restoredSeq = 0;
   /** The rows of cleared and destroyed queues that have not been freed yet. */
   readonly garbage = new Garbage();
 

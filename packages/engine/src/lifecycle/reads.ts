@@ -22,6 +22,7 @@ import {
   queuesMatching,
   unusedQueue,
 } from "../core/resolve.js";
+import { lastPosition } from "../core/restored-positions.js";
 import type { State, UndeliveredJob } from "../core/state.js";
 import type { ArchivePlace, SegmentUsage } from "../core/tables/archive.js";
 import { encodeUtf8, textOf } from "../core/tables/bytes.js";
@@ -543,6 +544,11 @@ export class JobReads {
   /** The durations and counters that this node has measured for Prometheus. */
   get measured(): Measurements {
     return this.state.measured;
+  }
+
+  /** The highest fencing token, log index or event number. */
+  get lastPosition(): number {
+    return lastPosition(this.state);
   }
 
   /** The sequence number of the newest job. */

@@ -92,7 +92,7 @@ func (c *Client) Subscribe(ctx context.Context, request *corvov1.SubscribeReques
 		Client: c, Open: c.Worker.Subscribe, Request: request, isEndless: true,
 	}
 	err := stream.Read(ctx, func(event *corvov1.SubscribeEvent) bool {
-		if event.Seq == 0 { // a keep-alive message
+		if event.Type == "" { // a keep-alive message
 			return true
 		}
 		request.LastEventId = event.Seq

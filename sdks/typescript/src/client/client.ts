@@ -320,7 +320,7 @@ export class CorvoClient extends ClientBase {
     };
     const open = (signal: AbortSignal) => this.rpc.worker.subscribe({ ...request, lastEventId }, { signal });
     for await (const event of this.reconnecting(open, { signal: filter.signal, isEndless: true })) {
-      if (event.seq === 0n) continue; // a keep-alive message
+      if (event.type === "") continue; // a keep-alive message
       lastEventId = event.seq;
       yield decodeEvent(event);
     }

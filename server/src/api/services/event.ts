@@ -8,7 +8,7 @@ import { formatJobId, pageSize } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { principalOf } from "../../auth/principal.js";
 import { revealsOthers } from "../../features/events/budget-data.js";
-import { gapType } from "../../features/events/encode.js";
+import { gapData, gapType } from "../../features/events/encode.js";
 import { EventFilter, type EventView, eventViewOf, filterWarning, splitQuery } from "../../features/events/filter.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
@@ -27,27 +27,29 @@ export const eventService = (deps: ServiceDeps): Handlers<typeof EventService> =
 type EventMessage = MessageInitShape<typeof SubscribeEventSchema>;
 
 /**
- * Returns one page of the matching events that follow `after_seq`. If some events after that position have already been
- * discarded, the page starts with a `gap` event that says how many are missing.
+ * Returns one page of the matching events that follow `after_seq`. If the stored events do not continue from that
+ * position, the page starts with a `gap` event.
  */
 function listEvents(
   { replica }: ServiceDeps,
   call: Call,
   request: ListEventsRequest,
 ): MessageInitShape<typeof ListEventsResponseSchema> {
-  const principal = principalOf(call);
-  const view = eventViewOf(principal);
+  const view = eventViewOf(principalOf(call));
   const query = splitQuery(request, view);
   const warning = filterWarning(query);
   if (warning) call.addHeader("corvo-warning", warning);
   const filter = new EventFilter(query, view);
-  const reader = JSON.stringify([principal?.namespace, principal?.identity.keyHash, query]);
   const log = replica.engine.events;
   const limit = pageSize(request.limit, 100);
   const events: EventMessage[] = [];
-  let after = Math.min(Number(request.afterSeq), log.lastSeq);
-  if (after > 0 && after + 1 < log.firstSeq) events.push(gap(after + 1, log.firstSeq - 1));
-  after = Math.max(log.resumeAfter?.(after, reader) ?? after, log.firstSeq - 1);
+  let after = Math.min(Number(request.afterSeq), Number.MAX_SAFE_INTEGER);
+  if (after < log.firstSeq - 1 || after > log.lastSeq) {
+    const to = log.firstSeq - 1;
+    const dataJson = JSON.stringify(gapData(log, after, to));
+    if (after > 0) events.push({ seq: BigInt(to), type: gapType, dataJson });
+    after = to;
+  }
   const last = Math.min(log.lastSeq, after + scannedEventsMax);
   for (; after < last && events.length < limit; after++) {
     const at = log.slot(after + 1);
@@ -56,15 +58,7 @@ function listEvents(
     if (!filter.passes(type, log.jobSeqAt(at), queue)) continue;
     events.push(eventMessage(log.record(after + 1), eventTypes[type], view));
   }
-  log.pageEnded?.(after, reader);
-  // Some clients request the next page from the last event that they received instead of from `next_after_seq`, so we
-  // record that position as the end of a page too.
-  if (events.length > 0) log.pageEnded?.(Number(events[events.length - 1].seq), reader);
   return { events, nextAfterSeq: BigInt(after), firstSeq: BigInt(log.firstSeq), lastSeq: BigInt(log.lastSeq) };
-}
-
-function gap(from: number, to: number): EventMessage {
-  return { seq: BigInt(to), type: gapType, dataJson: JSON.stringify({ from, missed: to - from + 1, to }) };
 }
 
 /**

@@ -25,6 +25,15 @@ export const envelopeBytes = 5;
 
 export const gapType = "gap";
 
+/**
+ * Returns the data of a `gap` event that moves a reader from `after` to `to`. Nobody knows how many events the reader has
+ * missed if its position is from before a restore, or from a server with other data.
+ */
+export function gapData({ restoredPosition }: EventLog, after: number, to: number) {
+  const isCounted = after >= restoredPosition && after < to;
+  return { from: after + 1, missed: isCounted ? to - after : undefined, to };
+}
+
 interface Texts {
   /** The text escaped as a JSON string, without the quotes. */
   json: Uint8Array;

@@ -5,7 +5,7 @@ import { performance as hooks } from "node:perf_hooks";
 import type { EventLog } from "@corvo/engine";
 import { type Clock, ConditionWaits, repeat, systemClock } from "@corvo/protocol";
 import { blockEvents, EventBlock } from "./block.js";
-import { EventEncoder, type EventForm, gapMessage, gapType } from "./encode.js";
+import { EventEncoder, type EventForm, gapData, gapMessage, gapType } from "./encode.js";
 import type { EventFilter } from "./filter.js";
 import { IdleSubscribers } from "./idle-subscribers.js";
 
@@ -169,10 +169,7 @@ export class EventHub {
    */
   subscribe(filter: EventFilter, after: number | undefined, sink: EventSink): Subscription {
     const nowMs = this.clock.monotonicMs();
-    // Cap the requested position at the last event. A higher position must come from a server with a different data
-    // directory, and the subscriber would wait forever for it.
-    const given = after === undefined ? this.events.lastSeq : Math.min(after, this.events.lastSeq);
-    const position = this.events.resumeAfter?.(given) ?? given;
+    const position = after ?? this.events.lastSeq;
     const { quiet } = this;
     const reader: Reader = {
       // Position 0 asks for all events that are still stored, so older events that were discarded are not reported as a
@@ -192,6 +189,8 @@ export class EventHub {
       },
       close: () => this.remove(reader),
     };
+    // A position above the newest event is from a server with other data. `serve` reports all other gaps.
+    if (reader.position > this.events.lastSeq) this.gap(reader, this.events.firstSeq - 1);
     this.all.add(reader);
     this.readers.push(reader);
     this.counters.subscribers++;
@@ -339,12 +338,12 @@ export class EventHub {
   }
 
   private gap(reader: Reader, to: number): void {
-    const from = reader.position + 1;
+    const gap = gapData(this.events, reader.position, to);
     reader.position = to;
     this.counters.gaps++;
-    this.counters.missed += to - from + 1;
+    this.counters.missed += gap.missed ?? 0;
     this.gapEncoder.pos = 0;
-    const data = `{"from":${from},"missed":${to - from + 1},"to":${to}}`;
+    const data = JSON.stringify(gap);
     if (reader.sink.form === "sse")
       this.gapEncoder.addSseText(
         `id: ${to}\nevent: ${gapType}\ndata: {"at_ns":${this.clock.nowMs()}000000,"seq":${to},"type":"${gapType}","data":${data}}\n\n`,

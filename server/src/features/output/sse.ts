@@ -141,7 +141,7 @@ function queryOf(req: NodeRequest): OutputQuery {
   // position that it started from. The header therefore takes precedence.
   const lastEventId = headerOf(req)("last-event-id");
   const after = lastEventId || (searchParams.get("after") ?? "0");
-  if (!/^\d{1,15}$/.test(after))
+  if (!/^\d{1,16}$/.test(after))
     throw invalid(lastEventId ? "Last-Event-ID" : "after", after, "the seq of the last entry that you received");
   return { jobId: outputJobId(req.url!)!, after: Number(after), follow: follow === "true" };
 }

@@ -77,6 +77,8 @@ class Cut implements SnapshotCut, ObjectCut {
       putBackMs: s.putBackMs,
       lastSeq: s.lastSeq,
       lastFence: s.lastFence,
+      restoredPosition: s.events.restoredPosition,
+      restoredSeq: s.restoredSeq,
       hashLow: s.hash.low,
       hashHigh: s.hash.high,
       queueSerial: s.queues.lastSerial,

@@ -50,6 +50,8 @@ export const headerFields = [
   "putBackMs",
   "lastSeq",
   "lastFence",
+  "restoredPosition",
+  "restoredSeq",
   "hashLow",
   "hashHigh",
   "queueSerial",

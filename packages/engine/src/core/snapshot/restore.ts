@@ -165,6 +165,8 @@ class Restore {
     s.putBackMs = h.putBackMs;
     s.lastSeq = h.lastSeq;
     s.lastFence = h.lastFence;
+    s.events.restoredPosition = h.restoredPosition;
+    s.restoredSeq = h.restoredSeq;
     s.hash.restore(h.hashLow, h.hashHigh);
     s.hash.keep(h.appliedIndex);
     s.queues.lastSerial = h.queueSerial;
@@ -178,7 +180,7 @@ class Restore {
       this.numbers(NumberList.archive),
       s.queues.byNumber.filter((queue) => queue !== undefined),
     );
-    s.events.restored(h.lastEvent);
+    s.events.skipTo(h.lastEvent);
     const { garbage } = s;
     garbage.lists = this.numbers(NumberList.garbage);
     garbage.rows = h.garbageRows;

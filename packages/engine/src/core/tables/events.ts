@@ -24,7 +24,7 @@ export interface EventExtra {
 
 /** One event, as readers get it. */
 export interface EventRecord {
-  /** Events are numbered consecutively, and the numbering continues after a restart. */
+  /** Events are numbered consecutively, and the numbering continues after a restart. It jumps in a restore. */
   readonly seq: number;
   /** The index of the log entry that caused the event. */
   readonly index: number;
@@ -68,6 +68,7 @@ export type EventLog = Pick<
   Events,
   | "firstSeq"
   | "lastSeq"
+  | "restoredPosition"
   | "slot"
   | "typeAt"
   | "jobSeqAt"
@@ -80,14 +81,7 @@ export type EventLog = Pick<
   | "actorAt"
   | "extraAt"
   | "record"
-> & {
-  /**
-   * Returns the number after which a reader continues once it has seen all events up to `seq`. The default is `seq`.
-   */
-  resumeAfter?(seq: number, reader?: string): number;
-  /** Records where a page of events ended. `reader` must be the same for all pages that one client reads. */
-  pageEnded?(seq: number, reader: string): void;
-};
+>;
 
 /** The memory that an event takes in the ring, without its `EventExtra`. */
 const eventBytes = 1 + 4 * 8 + 4 + 4 * 8;
@@ -107,6 +101,8 @@ export class Events {
   lastSeq = 0;
   /** The number of the oldest event that is still stored. */
   firstSeq = 1;
+  /** The position to which the latest restore has jumped, or 0. */
+  restoredPosition = 0;
   /** The index of the log entry that is being applied. */
   index = 0;
   /** The caller of the command that is being applied. */
@@ -335,9 +331,10 @@ export class Events {
     };
   }
 
-  /** Makes the numbering continue after `lastSeq`, even if the snapshot contained no events. */
-  restored(lastSeq: number): void {
+  /** Makes the numbering continue after `lastSeq`. If that skips numbers, the stored events are dropped. */
+  skipTo(lastSeq: number): void {
     if (this.lastSeq === lastSeq) return;
+    while (this.firstSeq <= this.lastSeq) this.dropOldest();
     this.lastSeq = lastSeq;
     this.firstSeq = lastSeq + 1;
   }

@@ -18,7 +18,7 @@ import { encode, noBytes } from "../../core/tables/bytes.js";
 import { jobStateNames } from "../../core/tables/job-table.js";
 import { bytesOfValues, referencesOfOwnedRecord, releaseValues, storeValue } from "../../core/values.js";
 
-/** Marks the jobs that have a tail. */
+/** Marks the jobs that have a tail, and those that were unfinished in a restore. */
 export const hasOutput = jobFlag(14);
 
 /** A job with output has one record here, an `OutputTail`. */
@@ -67,6 +67,22 @@ export class OutputWriter {
 
   /** Gives an entry its number. By default, it also gets the current time and attempt. */
   add(entry: OutputEntryInit): this {
+    return this.skipLostNumbers().append(entry);
+  }
+
+  /** Stores the `end` entry of a job that runs again, under the number that its readers have seen. */
+  addEnd(ending: Ending): this {
+    return this.append(endEntry(ending));
+  }
+
+  /** A job from before a restore may have written entries that the backup lacks. Their numbers are not used again. */
+  skipLostNumbers(): this {
+    const { s, row } = this;
+    if (s.jobs.seq(row) <= s.restoredSeq) tail.lastSeq = Math.max(tail.lastSeq, s.events.restoredPosition);
+    return this;
+  }
+
+  private append(entry: OutputEntryInit): this {
     const { s, row } = this;
     const start = beginMessage(entries, entryTag);
     encodeOutputEntry(entries, {

@@ -12,7 +12,7 @@ import { sameBytes } from "../../core/tables/hash-index.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { isFinished } from "../../lifecycle/finished-jobs.js";
 import { staleFence } from "../../lifecycle/leases.js";
-import { blocks, endEntry, hasOutput, OutputWriter, tails } from "./entries.js";
+import { blocks, hasOutput, OutputWriter, tails } from "./entries.js";
 import { archivedOutput, liveOutput, watchOutput } from "./read.js";
 
 const workerKinds = [OutputKind.LOG, OutputKind.TEXT, OutputKind.DATA];
@@ -41,11 +41,15 @@ export const output = defineFeature({
     },
     // The tail becomes part of the job's archive record, which `GetJob` and the search index read.
     jobEnded(s, row, state) {
-      if (state !== 0) new OutputWriter(s, row).seal().save();
+      if (state !== 0) new OutputWriter(s, row).seal().skipLostNumbers().save();
     },
     // Readers may have seen the `end` entry, so it must keep its number.
     revived(s, row, _request, job) {
-      if (isFinished(job.state)) new OutputWriter(s, row).add(endEntry(job)).save();
+      if (isFinished(job.state)) new OutputWriter(s, row).addEnd(job).save();
+    },
+    // Even a job without output has an `end` entry, which must come after the entries that the restore has lost.
+    restoredFromBackup(s) {
+      for (let row = 0; row < s.jobs.rows; row++) if (s.jobs.state(row) !== 0) s.jobs.setFlag(row, hasOutput);
     },
   },
 });

@@ -102,10 +102,11 @@ function outputOf(
   return { pages, isFinished: ending !== undefined };
 }
 
-/** Decodes only the entries above `after`, because a follower usually needs just the last one. */
-function entriesInTail({ buf, entriesStart, entriesEnd, sealedSeq }: OutputTailReader, after: number): OutputEntry[] {
-  let start = entriesStart;
-  for (let seq = sealedSeq; seq < after; seq++) start = fieldEnd(buf, start, entriesEnd);
+/** Decodes only the entries that can be above `after`, because a follower usually needs just the last one. */
+function entriesInTail({ buf, entriesStart, entriesEnd, lastSeq }: OutputTailReader, after: number): OutputEntry[] {
+  const starts: number[] = [];
+  for (let at = entriesStart; at < entriesEnd; at = fieldEnd(buf, at, entriesEnd)) starts.push(at);
+  const start = starts[Math.max(0, starts.length - (lastSeq - after))] ?? entriesEnd;
   return decode(ReadOutputResponseSchema, buf.subarray(start, entriesEnd)).entries;
 }
 

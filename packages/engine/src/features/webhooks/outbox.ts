@@ -8,7 +8,7 @@ import {
   WebhookDeliveryTextReader,
 } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
 import { WebhookTextSchema } from "@corvo/gen/corvo/internal/v1/webhook_pb.js";
-import { entityId, namespaceIn } from "@corvo/protocol";
+import { entityId, jobIdSequences, namespaceIn } from "@corvo/protocol";
 import { perEngine } from "../../core/feature.js";
 import { hasRoomForData } from "../../core/memory.js";
 import type { State } from "../../core/state.js";
@@ -148,7 +148,9 @@ const w = new Writer(1024);
 export function addDelivery(s: State, webhook: WebhookRow, delivery: Delivery): DeliveryRow {
   delivery.index = s.events.index;
   encodeWebhookDeliveryText(w.reset(), delivery);
-  const id = entityId(delivery.type === "gap" ? "gap_" : "evt_", delivery.atMs, delivery.seq * s.idStep + s.idOffset);
+  // An ID has only the low bits of the number. After a restore, the whole product would not be a safe integer.
+  const serial = (delivery.seq % jobIdSequences) * s.idStep + s.idOffset;
+  const id = entityId(delivery.type === "gap" ? "gap_" : "evt_", delivery.atMs, serial);
   const row = deliveryTable.add(s, webhook.namespace, id, w.view());
   row.webhook = webhook.serial;
   row.jobSeq = delivery.jobSeq ?? 0;

@@ -105,7 +105,7 @@ class JobCalls(ClientBase):
             try:
                 async for one in stream:
                     failures = 0
-                    if one.seq:  # otherwise it is a keep-alive message
+                    if one.type:  # otherwise it is a keep-alive message
                         after = one.seq
                         yield decode_event(one)
             except CorvoError as error:
