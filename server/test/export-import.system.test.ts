@@ -43,7 +43,7 @@ const fates: Record<keyof JobRecord, "same" | "related" | "history"> = {
   ...{ queue: "same", state: "same", payload: "same", priority: "same", tags: "same", checkpoint: "same" },
   ...{ maxRetries: "same", retryBackoff: "same", retryBaseDelayMs: "same", retryMaxDelayMs: "same", agent: "same" },
   ...{ uniqueKey: "same", callbackUrl: "same", traceparent: "same", scheduledMs: "same", expireMs: "same" },
-  ...{ idempotencyKey: "same", chainStep: "same", chainConfig: "same", parentId: "same" },
+  ...{ idempotencyKey: "same", stableKey: "same", chainStep: "same", chainConfig: "same", parentId: "same" },
   ...{ id: "related", seq: "related", chainId: "related", dependsOn: "related", waits: "related", batchId: "related" },
   ...{ attempt: "history", workerId: "history", hostname: "history", hasWorker: "history", progress: "history" },
   ...{ result: "history", leaseExpiresMs: "history", createdMs: "history", startedMs: "history", fence: "history" },
@@ -66,6 +66,7 @@ it("everything that an enqueue can say about a job comes back, at any depth that
     retry_base_delay: "0s",
     retry_max_delay: "0s",
     unique_key: "only",
+    idempotency_key: "once",
     unique_period: 60,
     callback_url: "https://example.com/done",
     traceparent: `00-${"1".repeat(32)}-${"2".repeat(16)}-01`,
@@ -77,7 +78,7 @@ it("everything that an enqueue can say about a job comes back, at any depth that
   const options = { priority: "high", max_retries: 0, delay_ms: 5, tags: full.tags, agent: full.agent };
   const steps = [{ queue: full.queue }, { queue: "b", payload: nested(128), options }];
   await source.add(full.queue, { ...full, chain: { steps, on_failure: { queue: "f" }, on_exit: { queue: "e" } } });
-  await source.add("empty", { payload: null });
+  await source.add("empty", { payload: null, idempotency_key: "empty" });
   const read = vi.spyOn(allReads, "liveFrom");
   onTestFinished(() => read.mockRestore());
   const { text } = await exported(source);
@@ -94,11 +95,6 @@ it("everything that an enqueue can say about a job comes back, at any depth that
   expect(after).toEqual(before);
   const { unique_period, callback_url, traceparent } = full;
   expect(again.json.jobs[0]).toMatchObject({ unique_period, callback_url, traceparent });
-
-  expect((await target.post("admin/restore", text)).json).toMatchObject({
-    restored_jobs: 1,
-    warnings: ["jobs[0]: skipped because another job has the same unique key or idempotency key"],
-  });
 });
 
 it.each([undefined, "auto"])("an imported job still takes its worker's options (%s)", async (retry_backoff) => {
@@ -179,13 +175,31 @@ it("an imported queue gets its limits, unless it has limits of its own", async (
   ]);
 });
 
-it("an import that stops halfway says that a second one would repeat jobs", async () => {
-  const { target } = await servers();
+it("after an import has stopped halfway, a second run adds only the rest", async () => {
+  const { source, target } = await servers();
+  await source.post("enqueue/batch", { jobs: Array(501).fill({ queue: "q" }) });
+  const { text } = await exported(source);
   await target.post("queues/q/depth", { max: 500 });
-  const { status, json } = await target.post("admin/restore", { jobs: Array(501).fill({ queue: "q" }) });
+  const { status, json } = await target.post("admin/restore", text);
   // Clients retry the status of a full queue, which is 429.
   expect([status, json.reason]).toEqual([409, "WRONG_STATE"]);
-  expect(json.error).toMatch(/^The import stopped after it had added 500 jobs\. .*a second time.*jobs\[500\]/);
+  expect(json.error).toMatch(/^The import stopped after it had added 500 jobs\. .*same file again.*jobs\[500\]/);
+  await complete(target, "q");
+  expect((await target.post("admin/restore", text)).json).toMatchObject({
+    restored_jobs: 1,
+    warnings: [expect.stringContaining("jobs[0] and 499 more: skipped because it was already imported")],
+  });
+});
+
+it("a job keeps its stable key through any number of imports", async () => {
+  const { source, target } = await servers();
+  const id = await source.add("q");
+  await target.post("admin/restore", (await exported(source)).text);
+  await source.post("admin/restore", (await exported(target)).text);
+  expect((await jobsIn(source, "q")).map(({ stable_key }: Record<string, string>) => stable_key)).toEqual([
+    undefined,
+    id,
+  ]);
 });
 
 it("the answer says what is not imported as it was, and which job is wrong", async () => {

@@ -202,6 +202,7 @@ function jobText(job: JobRecord, reads: Reads): string {
       r.retryMaxDelayMs > 0 || r.retryMaxDelayEnd > r.retryMaxDelayStart ? job.retryMaxDelayMs : undefined,
     unique_key: job.uniqueKey === "" ? undefined : job.uniqueKey,
     idempotency_key: job.idempotencyKey || undefined,
+    stable_key: job.stableKey === job.id ? undefined : job.stableKey,
     parent_id: job.parentId === "" ? undefined : job.parentId,
     batch_id: job.batchId || undefined,
     chain_id: job.chainId || undefined,

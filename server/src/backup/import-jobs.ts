@@ -361,12 +361,13 @@ class Import {
 }
 
 /**
- * Tells the caller not to simply repeat an import that has failed after it added some jobs. Clients and proxies retry
- * temporary errors by themselves, so every cause except a loss of access becomes `WRONG_STATE`.
+ * Tells the caller how to finish an import that has failed after it added some jobs. Clients and proxies retry temporary
+ * errors by themselves, which would repeat jobs that have no ID. Every cause except a loss of access therefore becomes
+ * `WRONG_STATE`.
  */
 function stoppedHalfway({ code, reason, message, more }: RpcError, added: number): RpcError {
   const advice =
-    "Importing the whole file again would run them a second time, unless they still hold a unique key or an idempotency key.";
+    "To add the rest, import the same file again within 24 hours. Corvo skips the jobs that it recognizes by their IDs.";
   const text = `The import stopped after it had added ${added} jobs. ${advice} The cause was: ${message}`;
   const hasLostAccess = code === "unauthenticated" || code === "permission_denied";
   return hasLostAccess ? new RpcError(code, reason, text, more) : rejected("WRONG_STATE", text, { field: more.field });

@@ -16,7 +16,7 @@ const jobFields = new Set([
   ...copiedOptions.map(({ name }) => name),
   ...["scheduled_at", "expire_at", "started_at", "step_count", "hold_reason", "parent_step", "workflow"],
   ...["parent_id", "batch_id", "chain_id", "chain_step", "chain_config", "unmet_dependencies", "sequence_position"],
-  "inherits_cost_limit",
+  ...["inherits_cost_limit", "stable_key"],
 ]);
 const configFields = new Set(["steps", "on_failure", "on_exit", "depends_on"]);
 const flowFields = new Set(["sequence"]);

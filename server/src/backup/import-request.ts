@@ -53,6 +53,9 @@ export class ImportRequests {
     if (!job.isFinished && (fields.number("attempt") ?? 0) > 0) this.warnings.add("attempts", value.field);
     if (fields.string("batch_id") !== "") this.warnings.add("batch", value.field);
     if (job.isFinished && fields.string("idempotency_key") !== "") this.warnings.add("idempotency", value.field);
+    // In a hand-written file, an ID such as "1" may mean different jobs in different files.
+    const originalId = isJobIdText(fields.string("id")) ? fields.string("id").trim() : "";
+    const ownKey = job.isFinished ? "" : fields.string("idempotency_key");
     return {
       ...copiedOptionsOf(fields),
       queue: fields.string("queue"),
@@ -64,7 +67,9 @@ export class ImportRequests {
       // A finished job has released its unique key and idempotency key. It is imported without them, because another
       // job may be using the same keys now.
       uniqueKey: job.isFinished ? "" : fields.string("unique_key"),
-      idempotencyKey: job.isFinished ? "" : fields.string("idempotency_key"),
+      // Either key lets a second run of the import recognize the job.
+      idempotencyKey: ownKey || (originalId && `import:${originalId}`),
+      stableKey: fields.string("stable_key") || originalId,
       agent: await this.agentOf(job),
       parentId: fields.string("parent_id"),
       ...retriesOf(fields),
@@ -175,7 +180,7 @@ function retriesOf(fields: JsonFields): JobRequest {
 const texts = {
   expired: "skipped because the job has expired",
   notPlain: "skipped because it is not a plain job, so only a full backup can move it",
-  duplicate: "skipped because another job has the same unique key or idempotency key",
+  duplicate: "skipped because it was already imported, or another job has its unique key or idempotency key",
   held: "was held or rejected, so it was imported as held and needs an approval",
   attempts: "earlier attempts and their errors were not imported, so the attempt count starts again",
   agent: "the agent's iteration count and cost were reset to zero",
