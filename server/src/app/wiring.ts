@@ -129,7 +129,7 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
     mayBeRevoked: firstCopy && mayBeRevoked,
   });
   const codeqMetrics = new CodeqMetrics(engines);
-  const nowMs = nowOf(options);
+  const nowMs = nowOf({ ...options, clock: membership?.clock ?? clock });
   const diskUsage = new DiskUsageMeter(shards, options);
   await diskUsage.measure();
   const node: NodeDeps = { options, log, clock, shards, namespaces, membership, reports, diskUsage };

@@ -90,8 +90,8 @@ export class Membership implements Cluster {
   private hasDeletedFormerData = false;
   private opened: OpenedReplica | undefined;
   /**
-   * A clock that follows the median of all nodes' clocks, so that one node with a wrong clock cannot distort the
-   * timestamps in the log.
+   * A clock that follows the majority of the voters, so that one node with a wrong clock cannot distort the timestamps
+   * in the log.
    */
   readonly clock: ClusterClock;
   private clusterNodes: ClusterNodes | undefined;
@@ -137,7 +137,10 @@ export class Membership implements Cluster {
     /** The URL at which clients reach this node. */
     clientUrl: string,
   ) {
-    this.clock = new ClusterClock(options.clock);
+    this.clock = new ClusterClock(options.clock, file.member, {
+      voters: () => this.opened?.raft.nodes.voters ?? [],
+      logTimeMs: () => this.opened?.replica.engine.logTimeMs ?? 0,
+    });
     this.leaderPoll = new SharedPoll(options.clock, () => this.takesWrites || this.nodes.leader?.id);
     const { electionTimeoutMs } = options.cluster.timing;
     this.leaseTimes.consider(electionTimeoutMs);
@@ -167,6 +170,9 @@ export class Membership implements Cluster {
       settings: options.sharedFlags,
       get engineLevel() {
         return level();
+      },
+      get wallTimeMs() {
+        return BigInt(options.clock.nowMs());
       },
       acknowledgedBy: (id) => this.acknowledgements?.by(id),
     };
@@ -478,6 +484,7 @@ export class Membership implements Cluster {
   private onHelloReceived(hello: PeerHello): void {
     this.stopped.delete(Number(hello.sender));
     this.reports.onHelloReceived(Number(hello.sender), hello.bootId);
+    this.clock.observe(Number(hello.sender), Number(hello.wallTimeMs));
     this.leaseTimes.consider(hello.electionTimeoutMs);
     try {
       this.acknowledgements?.assertHeld(hello.acknowledged);

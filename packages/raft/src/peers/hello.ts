@@ -38,6 +38,8 @@ export interface Self {
   readonly electionTimeoutMs?: number;
   /** The values of the flags that all nodes should share, by flag name. */
   readonly settings?: Readonly<Record<string, string>>;
+  /** This node's wall clock, in Unix milliseconds. */
+  readonly wallTimeMs?: bigint;
   /** Returns what another node has acknowledged, as far as this one knows. */
   acknowledgedBy?(node: number): Acknowledged | undefined;
 }

@@ -1,52 +1,76 @@
-// Protects the cluster from one node's wrong clock.
+// Protects the cluster from the wrong clocks of a minority of its voters.
 
 import type { Clock, TimerOptions } from "@corvo/protocol";
 
 /** Synchronized clocks differ by less than this, including the time that a report takes to arrive. */
 const toleranceMs = 50;
-/**
- * A node's reported time is forgotten after this long, before the monotonic clocks can drift apart by more than the
- * tolerance. Nodes report every second.
- */
-const forgetMs = 60_000;
+/** Log time can be slightly ahead of the cluster's time, and must not pull it along. */
+const logAheadMsMax = 1000;
+
+/** What the clock needs to know about its cluster. Both values are empty until the node has loaded its data. */
+export interface ClockContext {
+  voters(): readonly number[];
+  logTimeMs(): number;
+}
 
 /**
- * A clock whose wall time follows the median of all nodes' wall clocks. One wrong clock therefore never determines the
- * log's time, even on the leader. With fewer than three nodes, this is simply the local clock.
+ * A clock whose wall time advances with monotonic time, and moves further only as far as a majority of the voters' wall
+ * clocks demand. When all voters of an odd number have reported, that is their median. For a single voter, it is simply
+ * the local clock.
+ *
+ * Clocks are compared as offsets, which are their wall time minus this node's monotonic time.
  */
 export class ClusterClock implements Clock {
-  /** For each other node, this holds its wall time minus this node's monotonic time, and when it last reported. */
-  private readonly ahead = new Map<number, { ms: number; lastSeenMs: number }>();
-  /** The wall time is kept between the monotonic time plus `lowestMs` and the monotonic time plus `highestMs`. */
-  private lowestMs = Number.NEGATIVE_INFINITY;
-  private highestMs = Number.POSITIVE_INFINITY;
+  /** The offset that each other node has reported last. */
+  private readonly reported = new Map<number, number>();
+  /** The offset of the cluster's time. It is undefined until a majority has reported. */
+  private agreedMs: number | undefined;
 
-  constructor(private readonly clock: Clock) {}
+  constructor(
+    private readonly clock: Clock,
+    private readonly id: number,
+    private readonly context: ClockContext,
+  ) {}
 
   /** Records another node's wall clock. */
   observe(from: number, wallMs: number): void {
-    const lastSeenMs = this.clock.monotonicMs();
-    this.ahead.set(from, { ms: wallMs - lastSeenMs, lastSeenMs });
-    for (const [id, one] of [...this.ahead]) if (lastSeenMs - one.lastSeenMs > forgetMs) this.ahead.delete(id);
-    const others = [...this.ahead.values()].map(({ ms }) => ms).sort((a, b) => a - b);
-    // Whatever this node's own clock says, the median of all clocks lies between these two bounds.
-    this.lowestMs = (others[Math.floor(others.length / 2) - 1] ?? Number.NEGATIVE_INFINITY) - toleranceMs;
-    this.highestMs = (others[Math.ceil(others.length / 2)] ?? Number.POSITIVE_INFINITY) + toleranceMs;
+    const monotonicMs = this.clock.monotonicMs();
+    this.reported.set(from, wallMs - monotonicMs);
+    this.agree(this.clock.nowMs(), monotonicMs);
   }
 
-  /** How far this node's clock is from the median, or 0 if it is within the tolerance. */
+  /** How far this node's clock is from the cluster's time, or 0 if it is within the tolerance. */
   get offsetMs(): number {
     return this.clock.nowMs() - this.nowMs();
   }
 
   nowMs(): number {
     const wallMs = this.clock.nowMs();
-    if (this.ahead.size === 0) return wallMs;
+    if (this.reported.size === 0) return wallMs;
     const monotonicMs = this.clock.monotonicMs();
-    if (wallMs < monotonicMs + this.lowestMs) return Math.ceil(monotonicMs + this.lowestMs);
-    if (wallMs > monotonicMs + this.highestMs) return Math.floor(monotonicMs + this.highestMs);
-    return wallMs;
+    if (Math.abs(wallMs - monotonicMs - (this.agreedMs ?? Infinity)) < toleranceMs) return wallMs;
+    this.agree(wallMs, monotonicMs);
+    if (this.agreedMs === undefined) return wallMs;
+    const agreedMs = monotonicMs + this.agreedMs;
+    return clamp(wallMs, Math.ceil(agreedMs - toleranceMs), Math.floor(agreedMs + toleranceMs));
   }
+
+  private agree(wallMs: number, monotonicMs: number): void {
+    const voters = this.context.voters();
+    const offsets: number[] = [];
+    for (const id of voters) {
+      const offsetMs = id === this.id ? wallMs - monotonicMs : this.reported.get(id);
+      if (offsetMs !== undefined) offsets.push(offsetMs);
+    }
+    const majority = Math.floor(voters.length / 2) + 1;
+    if (offsets.length < majority) return;
+    offsets.sort((a, b) => a - b);
+    // A node that has just started remembers no agreement, so it continues from the time in its log.
+    const keptMs = Math.max(this.agreedMs ?? -Infinity, this.context.logTimeMs() - logAheadMsMax - monotonicMs);
+    // A majority says that it is at least the first time, and a majority says that it is at most the second.
+    this.agreedMs = clamp(keptMs, offsets[offsets.length - majority], offsets[majority - 1]);
+  }
+
   monotonicMs(): number {
     return this.clock.monotonicMs();
   }
@@ -56,4 +80,8 @@ export class ClusterClock implements Clock {
   soon(run: () => void): void {
     this.clock.soon(run);
   }
+}
+
+function clamp(value: number, lowest: number, highest: number): number {
+  return Math.min(Math.max(value, lowest), highest);
 }

@@ -122,7 +122,14 @@ export class Machine {
     const { world, links, core, options } = this.cluster;
     const incarnation = ++this.incarnation;
     const alive = () => incarnation === this.incarnation;
-    const clock = new ClusterClock(this.clockOf(alive));
+    let opened: OpenedReplica | undefined;
+    const clock = new ClusterClock(this.clockOf(alive), this.id, {
+      voters: () => opened?.raft.nodes.voters ?? [],
+      logTimeMs: () => opened?.replica.engine.logTimeMs ?? 0,
+    });
+    const observe = (from: number, wallTimeMs: bigint): void => {
+      if (options.bug !== "wall clock as log time") clock.observe(from, Number(wallTimeMs));
+    };
     this.fatal = undefined;
     links.powerOn(this.name);
     const end = (cause: unknown) => this.cluster.ended(this, alive(), cause);
@@ -138,7 +145,6 @@ export class Machine {
       onFailure: end,
     });
     this.log = storage.log;
-    let opened: OpenedReplica | undefined;
     const heard = new Map<number, NodeInfo>();
     const peers = new Peers({
       links: links.of(this.name),
@@ -152,14 +158,15 @@ export class Machine {
       }),
       onReport: (from, { stateHashes, wallTimeMs, acknowledged }) => {
         this.process?.acknowledgements.observe(acknowledged);
-        if (options.bug !== "wall clock as log time") clock.observe(from, Number(wallTimeMs));
+        observe(from, wallTimeMs);
         this.process?.agreement.compare(from, stateHashes);
       },
       onGoodbye: (_, { reason, message }) => {
         if (reason === Reason.TOO_OLD) this.tooOld = message;
       },
       hasLeader: () => (opened?.raft.leaderId ?? 0) !== 0,
-      onHello: ({ sender, name, peerAddress, clientUrl, version, engineLevelMax, acknowledged }) => {
+      onHello: ({ sender, name, peerAddress, clientUrl, version, engineLevelMax, acknowledged, wallTimeMs }) => {
+        observe(Number(sender), wallTimeMs);
         try {
           this.process?.acknowledgements.assertHeld(acknowledged);
         } catch (cause) {
@@ -323,10 +330,14 @@ export class Machine {
     const bootId = new Uint8Array(16);
     this.cluster.world.rng.fill(bootId);
     const level = () => this.engine?.level ?? 1;
+    const wallMs = () => this.wallMs();
     return {
       ...{ clusterId, shard: 0, shardCount: 1, bootId, ...this.facts },
       get engineLevel() {
         return level();
+      },
+      get wallTimeMs() {
+        return BigInt(wallMs());
       },
       acknowledgedBy: (node) => this.process?.acknowledgements.by(node),
     };

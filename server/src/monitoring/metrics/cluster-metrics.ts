@@ -58,7 +58,7 @@ export function clusterMetrics(registry: Registry, membership: Membership, deps:
   );
   gauge(
     "corvo_cluster_clock_offset_seconds",
-    "Difference between this node's clock and the median clock of all nodes, in seconds.",
+    "Difference between this node's clock and the cluster's time, in seconds.",
     () => clock.offsetMs / 1000,
   );
   counter(

@@ -251,7 +251,9 @@ type PeerHello struct {
 	// 0 means 1,000.
 	ElectionTimeoutMs uint32 `protobuf:"varint,23,opt,name=election_timeout_ms,json=electionTimeoutMs,proto3" json:"election_timeout_ms,omitempty"`
 	// The sender's values of the flags that should be equal on all nodes, by flag name. Durations are in milliseconds, and sizes in bytes.
-	Settings      map[string]string `protobuf:"bytes,34,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Settings map[string]string `protobuf:"bytes,34,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The sender's wall clock, in Unix milliseconds, so that a new leader knows the clocks of the nodes that elected it.
+	WallTimeMs    uint64 `protobuf:"varint,35,opt,name=wall_time_ms,json=wallTimeMs,proto3" json:"wall_time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -403,6 +405,13 @@ func (x *PeerHello) GetSettings() map[string]string {
 		return x.Settings
 	}
 	return nil
+}
+
+func (x *PeerHello) GetWallTimeMs() uint64 {
+	if x != nil {
+		return x.WallTimeMs
+	}
+	return 0
 }
 
 // A member has had all entries of a leader's log up to one of them on its disk.
@@ -909,7 +918,7 @@ var File_corvo_internal_v1_peer_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1ccorvo/internal/v1/peer.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/cluster.proto\"\xb6\x05\n" +
+	"\x1ccorvo/internal/v1/peer.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/cluster.proto\"\xe2\x05\n" +
 	"\tPeerHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12/\n" +
 	"\x04lane\x18\x02 \x01(\x0e2\x1b.corvo.internal.v1.PeerLaneR\x04lane\x12\x1d\n" +
@@ -931,7 +940,9 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\x10engine_level_max\x18\x0e \x01(\rR\x0eengineLevelMax\x12G\n" +
 	"\facknowledged\x18\x0f \x01(\v2#.corvo.internal.v1.PeerAcknowledgedR\facknowledged\x12.\n" +
 	"\x13election_timeout_ms\x18\x17 \x01(\rR\x11electionTimeoutMs\x12F\n" +
-	"\bsettings\x18\" \x03(\v2*.corvo.internal.v1.PeerHello.SettingsEntryR\bsettings\x1a;\n" +
+	"\bsettings\x18\" \x03(\v2*.corvo.internal.v1.PeerHello.SettingsEntryR\bsettings\x12*\n" +
+	"\fwall_time_ms\x18# \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\n" +
+	"wallTimeMs\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"T\n" +

@@ -57,6 +57,7 @@ class PeerHello(_message.Message):
     ACKNOWLEDGED_FIELD_NUMBER: _ClassVar[int]
     ELECTION_TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
     SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    WALL_TIME_MS_FIELD_NUMBER: _ClassVar[int]
     protocol: int
     lane: PeerLane
     cluster_id: str
@@ -74,7 +75,8 @@ class PeerHello(_message.Message):
     acknowledged: PeerAcknowledged
     election_timeout_ms: int
     settings: _containers.ScalarMap[str, str]
-    def __init__(self, protocol: _Optional[int] = ..., lane: _Optional[_Union[PeerLane, str]] = ..., cluster_id: _Optional[str] = ..., shard: _Optional[int] = ..., shard_count: _Optional[int] = ..., sender: _Optional[int] = ..., receiver: _Optional[int] = ..., boot_id: _Optional[bytes] = ..., name: _Optional[str] = ..., peer_address: _Optional[str] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., acknowledged: _Optional[_Union[PeerAcknowledged, _Mapping]] = ..., election_timeout_ms: _Optional[int] = ..., settings: _Optional[_Mapping[str, str]] = ...) -> None: ...
+    wall_time_ms: int
+    def __init__(self, protocol: _Optional[int] = ..., lane: _Optional[_Union[PeerLane, str]] = ..., cluster_id: _Optional[str] = ..., shard: _Optional[int] = ..., shard_count: _Optional[int] = ..., sender: _Optional[int] = ..., receiver: _Optional[int] = ..., boot_id: _Optional[bytes] = ..., name: _Optional[str] = ..., peer_address: _Optional[str] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., acknowledged: _Optional[_Union[PeerAcknowledged, _Mapping]] = ..., election_timeout_ms: _Optional[int] = ..., settings: _Optional[_Mapping[str, str]] = ..., wall_time_ms: _Optional[int] = ...) -> None: ...
 
 class PeerAcknowledged(_message.Message):
     __slots__ = ()
