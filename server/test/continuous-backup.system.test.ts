@@ -59,7 +59,7 @@ test.each([
   if (ends.length > 1) await expect(bucket.restore({ atMs })).rejects.toThrow(/does not contain .*; it covers .* to /);
 });
 
-test("an idle server uploads no log, and the ticks of a lease wait for the next status", async () => {
+test("the ticks of an idle server and of a lease wait for the next status", async () => {
   const bucket = new TestBucket();
   const server = await bucket.serve();
   await addAndUpload(server);
@@ -69,7 +69,7 @@ test("an idle server uploads no log, and the ticks of a lease wait for the next 
     for (let i = 0; i < 15; i++) await server.advance(1000);
     return bucket.paths("/log/").length - before;
   };
-  expect(await uploadsIn15Seconds()).toBe(0);
+  expect(await uploadsIn15Seconds()).toBe(1);
   await server.rest.take("mail", 600);
   expect(await uploadsIn15Seconds()).toBe(1);
 });

@@ -75,7 +75,8 @@ test.each(["segments", "level"])(
     const index = await logIndex();
     expect(Number(index)).toBeGreaterThan(0);
     await pass(server, 4, 60 * minuteMs);
-    expect(await logIndex()).toBe(index);
+    // The log gains only the ticks that record the time.
+    expect(Number(await logIndex())).toBe(Number(index) + 4);
 
     expect(server.lines.filter((line) => /could not erase/.test(JSON.stringify(line)))).toEqual([]);
     await server.stop();

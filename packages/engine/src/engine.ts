@@ -123,8 +123,11 @@ export class Engine extends Reads {
     if (reader.clockStepMs !== 0) stepClock(s, reader.clockStepMs);
     if (reader.logTimeMs > s.logTimeMs) s.logTimeMs = reader.logTimeMs;
     s.counters.advance(s.logTimeMs, s.queueBySerial);
-    s.requestIds.forget(s.logTimeMs, forgetMax);
-    s.hooks.beforeEntry.each(always, s);
+    // Serving time is too high until a pause has been applied, which is always the first command of its entry.
+    if (reader.count === 0 || reader.command(0).verb !== Verb.LEADERSHIP) {
+      s.requestIds.forget(s.servingMs, forgetMax);
+      s.hooks.beforeEntry.each(always, s);
+    }
     const rememberedBefore = s.requestIds.used;
     for (let i = 0; i < reader.count; i++) {
       this.applyCommand(i, sink);

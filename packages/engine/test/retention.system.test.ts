@@ -197,7 +197,7 @@ test("segments, marks and tombstones go although an older job stays", () => {
   const { marks, deleted } = server.state;
   expect([marks.used, deleted.used > 1]).toEqual([25, true]);
   server.expire(2 * hourMs);
-  server.send(Verb.PURGE, PurgeCommandSchema, { forgetBeforeMs: BigInt(server.nowMs) });
+  server.send(Verb.PURGE, PurgeCommandSchema, { forgetAfterMs: 0n });
   expect([marks.used, deleted.used, server.engine.archiveSegments.length]).toEqual([0, 0, 1]);
   expect(server.exist(kept)).toEqual([true]);
 });
@@ -290,7 +290,7 @@ test("with default settings, more segments stop adding cohorts, and the memory i
   const fillSegments = (count: number) => {
     for (let i = 0; i < count; i++, archive.seal())
       for (const queue of queues.bySerial.values())
-        archive.append(1, new Uint8Array(1), server.nowMs, queue, JobState.dead);
+        archive.append(1, new Uint8Array(1), server.nowMs, server.nowMs, queue, JobState.dead);
     return { cohorts: server.cohortsOf("q0"), bytes: server.engine.stateBytes };
   };
   const [empty, some, more] = [0, 40, 40].map(fillSegments);

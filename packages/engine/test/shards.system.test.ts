@@ -493,7 +493,7 @@ describe("splitting one shard into several", () => {
     const transcript = new Transcript();
     const play = (lines: string) => transcript.run(lines.replaceAll("; ", "\n"));
     play("enqueue queue=old as=acme agent=9 max_cost=5; fetch queue=old as=acme; write A detach:one:acme::older");
-    play("cancel A force=true; release A; cancel B; purge before=5 keep_jobs=1 now=10");
+    play("cancel A force=true; release A; cancel B; purge forget_after=5 now=10");
     play("enqueue queue=a as=acme agent=9 max_cost=5; fetch queue=a as=acme; write C call:one:acme::b");
     play("fetch queue=b as=acme; write D run:llm:1:4; cancel C force=true; release C; release D");
     play("retry C; fetch queue=a as=acme");

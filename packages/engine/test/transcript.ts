@@ -141,9 +141,12 @@ export class Transcript {
         return `next timer ${this.timer()}`;
       case "purge":
         given(Verb.PURGE, (w) =>
-          encodePurgeCommand(w, {
-            [args.has("keep_jobs") ? "forgetBeforeMs" : "endedBeforeMs"]: epochMs + Number(args.get("before")),
-          }),
+          encodePurgeCommand(
+            w,
+            args.has("forget_after")
+              ? { forgetAfterMs: Number(args.get("forget_after")) }
+              : { endedBeforeMs: epochMs + Number(args.get("before")) },
+          ),
         );
         return "done";
       case "expire-finished": {

@@ -12,7 +12,7 @@ interface Timer {
 export class ManualClock implements Clock {
   /** The monotonic time does not start at 0, because some code uses 0 to mean "never". */
   #monotonicMs = 1000;
-  readonly #wallOffsetMs: number;
+  #wallOffsetMs: number;
   /** The timers that have not fired, in the order in which they were set. */
   readonly #timers = new Set<Timer>();
   readonly #timerWaits = new Set<{ delayMs: number; resolve: () => void }>();
@@ -62,6 +62,11 @@ export class ManualClock implements Clock {
   jump(ms: number): void {
     this.#monotonicMs += ms;
     this.#runUntil(this.#monotonicMs);
+  }
+
+  /** Moves only the wall clock, in either direction, as if someone had set it. No time passes. */
+  shiftWallClock(ms: number): void {
+    this.#wallOffsetMs += ms;
   }
 
   /** Resolves when a timer with exactly this delay is pending. Use it to move the clock only after the timer is set. */

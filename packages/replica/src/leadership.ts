@@ -1,5 +1,5 @@
 // Prepares a newly elected leader to serve requests. Its first command, LEADERSHIP, tells the engine how long the
-// cluster had no leader, so that leases do not expire because of that time.
+// cluster had no leader, so that leases and retention do not count that time.
 
 import type { Engine } from "@corvo/engine";
 import { Verb } from "@corvo/protocol";

@@ -53,6 +53,8 @@ export interface ReplicaOptions {
    * Called when a fetch has left out a job because one of its values was unreadable. The replica ends the job's lease.
    */
   onUndelivered?: (problem: ValueUnreadable) => void;
+  /** Called when this node, as the leader, logs that the wall clock has jumped by `ms`. */
+  onClockStep?: (ms: number) => void;
   /** Called when storage, Raft or the engine has failed. The process must exit without responding to any caller. */
   onFatal: (cause: unknown) => void;
 }

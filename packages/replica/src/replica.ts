@@ -31,6 +31,10 @@ import { Ticker } from "./ticker.js";
 import { commandForUndelivered } from "./unreadable-values.js";
 import { waitUntil } from "./wait-until.js";
 
+/** An idle leader records the time at intervals that grow from the first to the second of these. */
+const idleMsMin = 10_000;
+const idleMsMax = 60_000;
+
 /**
  * Executes commands: stamps them with the time, proposes them, applies committed entries, responds to callers and wakes
  * waiting fetches.
@@ -80,6 +84,9 @@ export class Replica {
   private readonly hashes: StateHashes;
   private raft: RaftNode | undefined;
   private membersVersion = 0;
+  /** The monotonic times at which this node last began to serve, and last applied an entry. */
+  private servesSinceMs = 0;
+  private appliedAtMs = 0;
   private readonly waits = new ConditionWaits();
 
   constructor(
@@ -95,6 +102,7 @@ export class Replica {
     this.hashes = new StateHashes(engine, options.stateHashEntries);
     const add = (command: Command, reply: Reply | undefined): void => this.add(command, reply);
     const onConfirmed = (): void => {
+      this.servesSinceMs = clock.monotonicMs();
       this.cronScheduler?.start();
       this.calls.propose();
       this.membershipChanged();
@@ -192,6 +200,11 @@ export class Replica {
     return { leases: since(leaseMs), scheduled: since(scheduledMs) };
   }
 
+  /** The engine's serving time. On the leader, it includes the time since the last entry. */
+  get servingMs(): number {
+    return this.engine.servingMs + (this.serving ? Math.floor(this.clock.monotonicMs() - this.appliedAtMs) : 0);
+  }
+
   /** Resolves once this node is the leader and accepts commands. */
   whenServing(): Promise<void> {
     return this.serving ? Promise.resolve() : this.leadership.whenConfirmed();
@@ -255,6 +268,7 @@ export class Replica {
     } catch (cause) {
       return this.stopNow(cause);
     }
+    this.appliedAtMs = this.clock.monotonicMs();
     this.longPolls.wakeReady();
     if (this.membersVersion !== this.engine.membersVersion) this.membershipChanged();
     if (this.engine.appliedTerm === this.raft?.term) this.leadership.propose();
@@ -442,6 +456,7 @@ export class Replica {
     if (place) {
       if (batch.mayStopFetches) this.stopsFetchesIndex = place.index;
       this.clock.step(stepMs);
+      if (stepMs !== 0) this.options.onClockStep?.(stepMs);
       this.pauses.lastEntryMs = nowMs + stepMs;
       this.inFlight.push({ index: place.index, batch, term: place.term, sinceMs: this.gatheringSinceMs });
     } else batch.rejectAll(notLeader());
@@ -450,7 +465,7 @@ export class Replica {
   }
 
   /**
-   * Pauses the leases if the leader has stalled since its last entry. The pause gets an entry of its own, because it
+   * Pauses serving time if the leader has stalled since its last entry. The pause gets an entry of its own, because it
    * must be applied before the commands that were collected during the stall.
    */
   private proposePause(raft: RaftNode, nowMs: number): void {
@@ -513,6 +528,17 @@ export class Replica {
     if (!this.serving) return;
     this.counters.ticks++;
     this.add(internalCommand(Verb.TICK), undefined);
+  }
+
+  /**
+   * Logs a tick if the clock has jumped, or if the log has been idle for a while, because the next leader counts the
+   * time after the last entry as an outage. Call it every second. A new leader waits less, so that serving time also
+   * advances on a server that restarts often.
+   */
+  recordTime(): void {
+    const waitMs = Math.min(Math.max(this.appliedAtMs - this.servesSinceMs, idleMsMin), idleMsMax);
+    const isDue = this.clock.monotonicMs() - this.appliedAtMs >= waitMs && !this.engine.unused;
+    if (this.isDrained && (isDue || this.clock.stepMs() !== 0)) this.tick();
   }
 
   /** Proposes a command that has no caller and needs no reply. It does nothing unless this node is serving. */

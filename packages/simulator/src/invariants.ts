@@ -57,8 +57,6 @@ export class Invariants {
     // A job that is already due stays due.
     for (const job of this.#jobs.values()) if (job.dueMs <= this.#nowMs) job.dueMs = 0;
     this.#nowMs += ms;
-    this.#requests.shift(ms);
-    for (const one of this.#held.values()) if (one.untilMs !== undefined) one.untilMs += ms;
     for (const queue of this.#queues.values()) queue.grantsMs = queue.grantsMs.map((at) => at + ms);
     for (const job of this.#jobs.values())
       for (const due of ["dueMs", "heldDueMs"] as const)
@@ -85,7 +83,7 @@ export class Invariants {
   observe(command: Command, outcome: Outcome): void {
     this.#namespace = command.namespace ?? "";
     for (const { jobId } of reportsIn(command)) if (this.#jobs.has(jobId)) this.#job(jobId).revokedIn = undefined;
-    if (this.#requests.isReplay(command, outcome, this.#nowMs) || outcome.kind === "refused") return;
+    if (this.#requests.isReplay(command, outcome, this.#servingMs) || outcome.kind === "refused") return;
     switch (command.verb) {
       case "enqueue":
         if (outcome.kind === "enqueued") this.#added(command.job, outcome.jobId, outcome.status);
@@ -190,13 +188,13 @@ export class Invariants {
     for (const [i, job] of jobs.entries()) {
       if (statuses[i] === "refused") continue;
       const jobId = ids.shift() ?? "";
-      if (this.#requests.isKnownItem(this.#namespace, job, jobId, this.#nowMs)) continue;
+      if (this.#requests.isKnownItem(this.#namespace, job, jobId, this.#servingMs)) continue;
       this.#added(job, jobId, statuses[i], batch);
     }
   }
 
   #added(given: NewJob, jobId: string, status: string, batch?: string): void {
-    if (this.#requests.isRepeated(given, jobId, this.#nowMs, this.#jobs)) return;
+    if (this.#requests.isRepeated(given, jobId, this.#servingMs, this.#jobs)) return;
     if (status === "merged")
       return assert(this.#jobs.has(jobId), `integrity: a request was merged into the unknown ${jobId}`);
     // A later request of the sequence can make such a job due earlier.
@@ -205,7 +203,7 @@ export class Invariants {
     const key = uniqueKey ? `${queue} ${uniqueKey}` : undefined;
     const holder = key ? this.#held.get(key) : undefined;
     if (status === "duplicate") {
-      const held = holder !== undefined && this.#nowMs < (holder.untilMs ?? Infinity);
+      const held = holder !== undefined && this.#servingMs < (holder.untilMs ?? Infinity);
       return assert(
         held && holder.jobId === jobId,
         `unique keys: ${jobId} should hold key ${key}, which ${held ? `${holder.jobId} has` : "is free"}`,
@@ -233,7 +231,7 @@ export class Invariants {
   #has({ jobId, untilMs }: { jobId: string; untilMs?: number }): boolean {
     const job = this.#jobs.get(jobId);
     if (job?.mayLackKey) return false;
-    if (untilMs !== undefined) return this.#nowMs < untilMs;
+    if (untilMs !== undefined) return this.#servingMs < untilMs;
     return job?.active === true && !job.maybe && job.leaseEndsMs >= this.#servingMs && !this.#cancelled.has(jobId);
   }
 
@@ -351,7 +349,7 @@ export class Invariants {
     this.#workflows.completed(jobId);
     if (job.keyMs === 0) this.#releaseKey(jobId);
     else if (job.key && this.#held.get(job.key)?.jobId === jobId)
-      this.#held.set(job.key, { jobId, untilMs: this.#nowMs + job.keyMs });
+      this.#held.set(job.key, { jobId, untilMs: this.#servingMs + job.keyMs });
   }
 
   #failed(jobId: string, fence: number, outcome: Outcome, final: boolean): void {

@@ -245,13 +245,14 @@ function checkReady(ready: readonly string[], shut: readonly { name: string }[],
 function checkPurge(subject: Subject, player: ProgramRunner, olderByMs: number): RunningCut["since"][number] {
   const { index, clockMs } = player.again([]);
   player.model.begin(index, clockMs);
-  const endedBeforeMs = player.model.state.nowMs - olderByMs;
+  const { state } = player.model;
+  const endedBeforeMs = state.nowMs - olderByMs;
   const isByState = index % 2 === 0;
   const deadMs = isByState ? 10 * olderByMs : olderByMs;
   const what = isByState
     ? {
         retention: { completedMs: olderByMs, deadMs, cancelledMs: olderByMs },
-        forgetBeforeMs: endedBeforeMs,
+        forgetAfterMs: olderByMs,
         erase: true,
       }
     : { endedBeforeMs };
@@ -261,7 +262,9 @@ function checkPurge(subject: Subject, player: ProgramRunner, olderByMs: number):
     if (subject.job(job.id)) continue;
     const endedMs =
       { completed: job.completedMs, dead: job.failedMs, cancelled: job.cancelledMs }[job.state as string] ?? Infinity;
-    if (endedMs >= player.model.state.nowMs - (job.state === "dead" ? deadMs : olderByMs))
+    // Retention counts only serving time. An operator's purge also goes by the time that the job shows.
+    const servedMs = state.servingMs - (state.jobs.get(job.id)!.endedServingMs ?? Infinity);
+    if (servedMs <= (job.state === "dead" ? deadMs : olderByMs) && (isByState || endedMs >= endedBeforeMs))
       throw new Error(`retention of what ended before ${endedBeforeMs} took ${job.id}, ${job.state} since ${endedMs}`);
     purged.push(job.id);
   }

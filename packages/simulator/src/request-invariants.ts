@@ -10,12 +10,12 @@ export class RequestInvariants {
   readonly #items = new Map<string, { hash: string; jobId: string; atMs: number }>();
 
   /** Reports whether a command is a retry, and if so checks that it got the first response. */
-  isReplay(command: Command, outcome: Outcome, nowMs: number): boolean {
+  isReplay(command: Command, outcome: Outcome, servingMs: number): boolean {
     const { verb, requestId } = command;
     if (!requestId) return false;
     const key = `${command.namespace ?? ""} ${verb === "revise" ? "reject" : verb} ${requestId.id}`;
     const known = this.#requests.get(key);
-    if (known && nowMs - known.atMs <= 3_600_000) {
+    if (known && servingMs - known.atMs <= 3_600_000) {
       if (known.hash === requestId.hash)
         assert(
           repeats(outcome, known.response),
@@ -35,17 +35,18 @@ export class RequestInvariants {
       (outcome.kind === "frame" &&
         command.verb === "lifecycle" &&
         outcome.jobs.length + command.acks.length + command.enqueues.length === 0);
-    if (!nothing) this.#requests.set(key, { hash: requestId.hash, response: structuredClone(outcome), atMs: nowMs });
+    if (!nothing)
+      this.#requests.set(key, { hash: requestId.hash, response: structuredClone(outcome), atMs: servingMs });
     return false;
   }
 
   /** Reports whether an earlier request added this item, and if so checks that it got the same job. */
-  isKnownItem(namespace: string, { requestId }: NewJob, jobId: string, nowMs: number): boolean {
+  isKnownItem(namespace: string, { requestId }: NewJob, jobId: string, servingMs: number): boolean {
     if (!requestId) return false;
     const key = `${namespace} ${requestId.id}`;
     const known = this.#items.get(key);
-    if (known === undefined || nowMs - known.atMs > 3_600_000) {
-      this.#items.set(key, { hash: requestId.hash, jobId, atMs: nowMs });
+    if (known === undefined || servingMs - known.atMs > 3_600_000) {
+      this.#items.set(key, { hash: requestId.hash, jobId, atMs: servingMs });
       return false;
     }
     assert(
@@ -69,7 +70,7 @@ export class RequestInvariants {
   isRepeated(
     { queue, idempotencyKey }: NewJob,
     jobId: string,
-    nowMs: number,
+    servingMs: number,
     jobs: ReadonlyMap<string, JobHistory>,
   ): boolean {
     if (!idempotencyKey) return false;
@@ -80,17 +81,12 @@ export class RequestInvariants {
     const holder = known && jobs.get(known.jobId);
     // Deleting a job that has never started releases its key.
     const mayBeReleased = holder?.mayBeDeleted && holder.fence === 0;
-    const isHeld = known !== undefined && nowMs - known.atMs < idempotencyMs && !mayBeReleased;
+    const isHeld = known !== undefined && servingMs - known.atMs < idempotencyMs && !mayBeReleased;
     assert(!isHeld, `unique keys: ${jobId} was added although ${known?.jobId} has its idempotency key`);
     if (this.#keyedJobs.has(`${jobId} ${idempotencyKey}`)) return true;
-    this.#keys.set(key, { jobId, atMs: nowMs });
+    this.#keys.set(key, { jobId, atMs: servingMs });
     this.#keyedJobs.add(`${jobId} ${idempotencyKey}`);
     return false;
-  }
-
-  /** Shifts the stored times after the clock was set. */
-  shift(ms: number): void {
-    for (const one of [...this.#requests.values(), ...this.#items.values(), ...this.#keys.values()]) one.atMs += ms;
   }
 }
 

@@ -15,6 +15,9 @@ import { toRpcError } from "../util/messages.js";
 import { nodeRandom } from "../util/random.js";
 import { archiveRunbook } from "./archive-health.js";
 
+/** Smaller jumps of the clock are not logged, because a time service or a stalled node can cause them. */
+const largeJumpMs = 5000;
+
 let compiledCore: Promise<WebAssembly.Module> | undefined;
 
 /**
@@ -79,6 +82,13 @@ export async function startReplica(
         job_id: problem.jobId,
         error: problem.message,
         runbook: archiveRunbook,
+      });
+    },
+    onClockStep(ms) {
+      if (Math.abs(ms) < largeJumpMs) return;
+      log.warn("the clock has jumped; scheduled jobs and schedules follow it, but retention does not", {
+        seconds: Math.round(ms / 1000),
+        hint: "check the time, and synchronize the clock with a time service such as chrony",
       });
     },
     onDamagedSnapshot: (cause) =>

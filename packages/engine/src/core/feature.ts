@@ -192,6 +192,8 @@ export class Registry {
   readonly hooks = createHookLists();
   /** The kinds of the tables whose memory is charged to namespaces. */
   readonly meteredKinds = new Set<number>();
+  /** The kinds of the tables with `servingTimers`. */
+  readonly servingKinds = new Set<number>();
   /** The job flags of the features that link jobs. */
   readonly linkFlags: number = 0;
   /** For each field number of `EnqueueRequest`, one bit for each feature that handles the field. */
@@ -218,6 +220,7 @@ export class Registry {
         this.tables.push(table);
         if (table.spec.valueFields !== undefined) this.tablesWithValues.push(table);
         if (table.spec.owner !== "server" && !table.spec.unmetered) this.meteredKinds.add(table.kind);
+        if (table.spec.servingTimers) this.servingKinds.add(table.kind);
       }
       for (const name of Object.keys({ ...feature.queries, ...feature.properties })) claim(`the query ${name}`);
       for (const { kind, run } of feature.timers ?? []) this.timers.set(kind, run);

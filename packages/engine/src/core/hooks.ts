@@ -261,7 +261,7 @@ export interface EngineHooks {
   queueCreated(s: State, queue: Queue): void;
   /** The queue is about to be deleted with its gates. Its jobs are removed later. */
   queueDestroyed(s: State, queue: Queue): void;
-  /** The feature should forget what ended before this time, because the server's retention has passed. */
+  /** The feature should forget what ended before this serving time, because the server's retention has passed. */
   purged(s: State, endedBeforeMs: number): void;
   /** Lists the archive records that the feature still has to read. No purge deletes them. */
   listNeededRecords(s: State, needed: NeededRecord[]): void;
@@ -277,6 +277,7 @@ export interface EngineHooks {
   /** Returns true if namespaces have been set up, even if they have no queues yet. Memory is then shared between them. */
   hasNamespaces(s: State): true | undefined;
 
+  /** Is called before the commands of each entry, unless the entry pauses serving time. */
   beforeEntry(s: State): void;
   afterCommand(s: State): void;
   /** The system clock was set by `ms`, and log time has already been changed with it. */

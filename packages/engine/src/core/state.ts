@@ -237,7 +237,7 @@ export class State implements TextOwners {
     this.workers = new Workers(seed, options.workersMax ?? limits.workersMax);
     this.requestIds = new RequestIdTable(this.arena, seed, options.requestIdsMax ?? limits.requestIdsMax);
     const counts = new EntityCounts(this.memory, registry.meteredKinds);
-    this.entities = new EntityTable(this.arena, seed, this.hash, counts, this.idOffset, this.idStep);
+    this.entities = new EntityTable(this.arena, seed, this.hash, counts, shard, shards, registry.servingKinds);
     this.pagedTables = registry.pagedTables.map((table, slot) => table.create(this, slot));
     this.marks = new ArchiveMarks(seed);
     this.deleted = new DeletedJobs(seed);
@@ -253,11 +253,16 @@ export class State implements TextOwners {
   }
 
   /**
-   * The log time minus all outages. Leases are measured in serving time, so they do not expire while the server is
-   * down.
+   * The log time minus all outages and jumps of the clock. It measures leases, and every period that ends in
+   * forgetting, so neither a stopped server nor a wrong clock can end them.
    */
   get servingMs(): number {
     return this.logTimeMs - this.pausedMs;
+  }
+
+  /** Estimates the serving time of a past log time that comes from a backup. Outages since then count as served. */
+  servingMsAt(logTimeMs: number): number {
+    return Math.min(logTimeMs, this.logTimeMs) - this.pausedMs;
   }
 
   emitQueueEvent(type: number, queue: EventQueue | undefined): void {

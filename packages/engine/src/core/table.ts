@@ -38,6 +38,8 @@ export interface TableSpec<R = AnyRow> {
   readonly administrative?: boolean;
   /** Timers measure a duration, so they are shifted when the system clock is set. By default they are points in time. */
   readonly relativeTimers?: boolean;
+  /** Timers are in serving time. Use this if they make the engine forget something. */
+  readonly servingTimers?: boolean;
   /** Overrides which shard keeps a row of the whole server when a restore splits the state. Return undefined to keep it in all shards. */
   shard?(row: R, shardOfNamespace: (name: string) => number | undefined): number | undefined;
 }
@@ -64,7 +66,7 @@ export class Row<D extends DescMessage = DescMessage> {
     return textOf(this.entities.keyOf(this.at));
   }
 
-  /** The log time at which the row's timer fires, or 0 if it is not set. */
+  /** The time at which the row's timer fires, or 0 if it is not set. */
   get dueMs(): number {
     return this.entities.dueMs(this.at);
   }

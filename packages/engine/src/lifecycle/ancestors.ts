@@ -29,7 +29,7 @@ export const hasAncestors = jobFlag(20);
 /**
  * The key is the ancestor's sequence number. Amounts are in billionths of a dollar.
  *
- * - `unfinished` counts the descendants that are in memory, and `lastEndedMs` is when one of them or the ancestor last left it.
+ * - `unfinished` counts the descendants that are in memory, and `lastEndedMs` is the serving time at which one of them or the ancestor last left it.
  * - `archivedNanos` is the part of `descendantNanos` that the ancestor's archived record has too.
  * - `costNanos`, `agentCostNanos`, `maxCostNanos` and the value describe the ancestor when it finished.
  *   So does `wasLimited`, which says that more than global budgets can have limited its cost.
@@ -53,7 +53,7 @@ export const totalsTable = defineTable({
 });
 export type Totals = RowIn<typeof totalsTable>;
 
-/** Has at most one row, with the latest `lastEndedMs` of all totals that retention has purged. */
+/** Has at most one row, with a log time by which all totals that retention has purged had ended. */
 export const purgedTotalsTable = defineTable({
   kind: 57,
   owner: "server",
@@ -122,10 +122,10 @@ function canRunAlone(s: State, row: number): boolean {
 
 export function leaveFamily(s: State, row: number): void {
   const own = totalsOf(s, row);
-  if (own !== undefined) own.lastEndedMs = Math.max(own.lastEndedMs, s.logTimeMs);
+  if (own !== undefined) own.lastEndedMs = s.servingMs;
   for (const totals of ancestorsOf(s, row)) {
     totals.unfinished--;
-    totals.lastEndedMs = Math.max(totals.lastEndedMs, s.logTimeMs);
+    totals.lastEndedMs = s.servingMs;
   }
 }
 

@@ -65,8 +65,8 @@ export function deleteLostJob(s: State, c: Command): Refusal | undefined {
   for (const [queue, cohort] of cohorts) {
     s.touchQueue(queue);
     s.archive.countMark(cohort);
-    s.deleted.add(seq, s.logTimeMs, cohort.id);
-    s.deleted.add(-seq, s.logTimeMs, cohort.id); // See `isWrittenOff`.
+    s.deleted.add(seq, s.servingMs, cohort.id);
+    s.deleted.add(-seq, s.servingMs, cohort.id); // See `isWrittenOff`.
   }
   const mark = s.marks.find(seq);
   if (mark !== -1) s.marks.remove(mark);

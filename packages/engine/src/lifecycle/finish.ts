@@ -62,7 +62,7 @@ export function finish(s: State, row: number, state: FinishedState, change: Docu
   }
   const record = w.view();
   const values = jobs.hasValues(row) ? handOverValues(s, row, valuesBefore, record) : undefined;
-  const place = s.archive.append(seq, record, s.logTimeMs, queue, state, values);
+  const place = s.archive.append(seq, record, s.logTimeMs, s.servingMs, queue, state, values);
   s.work.archivedBytes += w.pos;
   if (jobs.revived(row)) markAsCurrent(s, seq, queue, state, place);
   s.hash.mix(state, seq, s.logTimeMs);
@@ -110,7 +110,7 @@ export function markAsCurrent(s: State, seq: number, queue: Queue, state: Finish
 
 /** Remembers that a job was deleted, and that the nodes must erase it from their files. */
 export function addTombstone(s: State, seq: number): void {
-  s.deleted.add(seq, s.logTimeMs);
+  s.deleted.add(seq, s.servingMs);
   s.archive.noteDeletion(s.logTimeMs);
 }
 

@@ -51,21 +51,25 @@ export function queueOfRecord(s: State): Queue {
 
 /**
  * Invalidates the record of `archivedJob`. Its values then count as those of an unfinished job of its queue, so the caller
- * must keep, move or release them.
+ * must keep, move or release them. Its retention had begun by `servingMs`.
  */
-export function voidRecord(s: State, c: Command): { queue: Queue; values: readonly ValueReference[] } {
+export function voidRecord(
+  s: State,
+  c: Command,
+): { queue: Queue; values: readonly ValueReference[]; servingMs: number } {
   const { buf, seq, state, start, end } = archivedJob;
   const values = referencesOfRecord(s, buf.subarray(start, end));
   const queue = queueOfRecord(s);
   const cohort = s.archive.cohorts.find(queue, state, c.segment, c.offset)!;
+  const servingMs = cohort.newestMs;
   s.touchQueue(queue);
   s.archive.countMark(cohort);
-  s.deleted.add(seq, s.logTimeMs, cohort.id);
+  s.deleted.add(seq, s.servingMs, cohort.id);
   const mark = s.marks.find(seq);
   if (mark !== -1) s.marks.remove(mark);
   s.archive.uncount(queue, cohort, c.segment, end - start, values);
   s.hash.mix(Hashed.recordVoided, seq, state);
-  return { queue, values };
+  return { queue, values, servingMs };
 }
 
 /**
@@ -133,13 +137,13 @@ export function addRowOf(
 
 /** Writes a new record for `archivedJob`, which moves it to another queue or replaces its document. */
 export function rearchive(s: State, c: Command, target: Queue, newDocument?: Uint8Array): void {
-  const { queue, values } = voidRecord(s, c);
+  const { queue, values, servingMs } = voidRecord(s, c);
   s.archive.moveValues(queue, target, values);
   const r = archivedJob;
   const state = r.state as FinishedState;
   let moved = replaceField(r.buf.subarray(r.start, r.end), ArchivedJobTag.queue, target.nameBytes);
   if (newDocument !== undefined) moved = replaceField(moved, ArchivedJobTag.document, newDocument);
-  markAsCurrent(s, r.seq, target, state, s.archive.append(r.seq, moved, r.endedMs, target, state, values));
+  markAsCurrent(s, r.seq, target, state, s.archive.append(r.seq, moved, r.endedMs, servingMs, target, state, values));
   s.hash.mix(Hashed.recordMoved, r.seq, target.serial);
 }
 

@@ -10,15 +10,15 @@ import { tick } from "./time.js";
 
 export const leaderCommands = [
   rawCommand(Verb.TICK, (s) => void tick(s)),
-  internalCommand(Verb.LEADERSHIP, LeadershipCommandSchema, (s, { pauseMs }) => pauseLeases(s, Number(pauseMs))),
+  internalCommand(Verb.LEADERSHIP, LeadershipCommandSchema, (s, { pauseMs }) => pause(s, Number(pauseMs))),
   internalCommand(Verb.STATE_HASH, StateHashCommandSchema, (s, { index, hashLow, hashHigh }) => {
     // If the hashes differ, one of the two states is wrong, so this replica stops.
     ensure(s.hash.agrees(Number(index), hashLow, hashHigh), `the state after index ${index} differs from the leader's`);
   }),
 ];
 
-/** Pauses all leases for the duration of an outage or a stall of the leader. Serving time never goes backwards. */
-function pauseLeases(s: State, pauseMs: number): void {
+/** Stops serving time for the duration of an outage or a stall of the leader. It never goes backwards. */
+function pause(s: State, pauseMs: number): void {
   s.pausedMs = Math.max(s.pausedMs, Math.min(s.pausedMs + pauseMs, s.logTimeMs - s.servingBeforeMs));
   s.hash.mix(Hashed.leadership, s.pausedMs, pauseMs);
 }

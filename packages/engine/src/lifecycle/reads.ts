@@ -208,6 +208,10 @@ export class JobReads {
     return this.state.logTimeMs;
   }
 
+  get servingMs(): number {
+    return this.state.servingMs;
+  }
+
   /** The hash of all changes so far. All replicas have the same hash at the same log index. */
   get stateHash(): { low: number; high: number } {
     return { low: this.state.hash.low, high: this.state.hash.high };

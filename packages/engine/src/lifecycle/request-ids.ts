@@ -58,7 +58,7 @@ export class RequestKeys {
       response,
       0,
       response.length,
-      s.logTimeMs,
+      s.servingMs,
     );
     s.hash.mix(Hashed.answerKept, s.appliedIndex, response.length);
   }
@@ -92,7 +92,7 @@ export function findOrReserve(s: State, verb: number, id: Uint8Array, response: 
   if (keyBytes === 0) return -1;
   const entry = s.requestIds.find(key, keyBytes);
   if (entry !== -1) return entry;
-  s.requestIds.add(namespace, key, keyBytes, noRequestHash, 0, response, 0, response.length, s.logTimeMs);
+  s.requestIds.add(namespace, key, keyBytes, noRequestHash, 0, response, 0, response.length, s.servingMs);
   s.hash.mix(Hashed.answerKept, s.appliedIndex, 0);
   return -1;
 }
@@ -180,7 +180,7 @@ export const ItemKeys = {
     answerNumbers[0] = outcome;
     answerNumbers[1] = createdMs;
     answerNumbers[2] = seq;
-    s.requestIds.add(s.tenant.namespace, key, keyBytes, hash, 0, answer, 0, answer.length, s.logTimeMs);
+    s.requestIds.add(s.tenant.namespace, key, keyBytes, hash, 0, answer, 0, answer.length, s.servingMs);
     s.hash.mix(Hashed.itemKept, seq, outcome);
   },
 };

@@ -1,6 +1,6 @@
 // Retention deletes finished jobs that are too old or take too much space. The leader logs a `PurgeCommand` whenever a
-// dry run shows that it would change something, so an idle server logs nothing. The `PurgeIndex` names the queues that
-// have something to delete, so the cost of a purge follows what it deletes.
+// dry run shows that it would change something. Ages are in serving time. The `PurgeIndex` names the queues that have
+// something to delete, so the cost of a purge follows what it deletes.
 
 import { type PurgeCommand, PurgeCommandSchema, PurgeResultSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { StorageService } from "@corvo/gen/corvo/v1/storage_pb.js";
@@ -89,7 +89,7 @@ const nothingToDo = refuse("WRONG_STATE", "There is nothing to purge.");
  * `endedBeforeMs`, those are the jobs whose retention has passed.
  */
 export function previewPurge(s: State, _tenant: Tenant, nowMs: number, endedBeforeMs?: number): number[] {
-  const isDeleted = endedBeforeMs === undefined ? expiredAt(s, nowMs) : endedBefore(endedBeforeMs);
+  const isDeleted = endedBeforeMs === undefined ? expiredAt(s, nowMs - s.pausedMs) : endedBefore(s, endedBeforeMs);
   const counts = [0, 0, 0];
   for (const [, cohort] of new Deletion(s).oldest(s.queues.bySerial.values(), isDeleted))
     counts[finishedIndex(cohort.state)] += cohort.jobs;
@@ -101,16 +101,17 @@ function purge(s: State, request: PurgeCommand): number[] {
   const { archive } = s;
   const deletion = new Deletion(s);
   const endedBeforeMs = Number(request.endedBeforeMs);
-  if (endedBeforeMs > 0) deletion.removeOldest(s.queues.bySerial.values(), endedBefore(endedBeforeMs));
+  if (endedBeforeMs > 0) deletion.removeOldest(s.queues.bySerial.values(), endedBefore(s, endedBeforeMs));
   if (request.retention !== undefined) {
     const { generalMs, completedMs, deadMs, cancelledMs, maxBytes, shardMaxBytes } = request.retention;
     const keepMs = [completedMs, deadMs, cancelledMs].map(Number);
     setDefaults(s, { generalMs: Number(generalMs), keepMs, maxBytes: Number(maxBytes) });
-    deletion.removeOldest(archive.purgeIndex.dueQueues(s.logTimeMs), expiredAt(s, s.logTimeMs));
+    deletion.removeOldest(archive.purgeIndex.dueQueues(s.servingMs), expiredAt(s, s.servingMs));
     for (const queue of archive.purgeIndex.queuesAboveLimit()) deletion.shrinkQueue(queue);
     if (shardMaxBytes > 0) enforceShardLimit(s, deletion, Number(shardMaxBytes));
   }
-  forgetBefore(s, Math.max(endedBeforeMs, Number(request.forgetBeforeMs)));
+  if (endedBeforeMs > 0) forgetBefore(s, endedBeforeMs - s.pausedMs);
+  if (request.forgetAfterMs !== undefined) forgetBefore(s, s.servingMs - Number(request.forgetAfterMs));
   releaseSegments(s, request.erase);
   if (request.erase) {
     s.change();
@@ -172,12 +173,13 @@ function setDefaults(s: State, settings: ServerRetentionSettings): void {
 
 type CohortFilter = (cohort: Cohort, queue: Queue) => boolean;
 
-function endedBefore(ms: number): CohortFilter {
-  return (cohort) => cohort.newestMs < ms;
+/** Jobs that finished while the clock was ahead show a wrong time, but are at least as old as serving time says. */
+function endedBefore(s: State, ms: number): CohortFilter {
+  return (cohort) => Math.min(cohort.endedMs, cohort.newestMs + s.pausedMs) < ms;
 }
 
-function expiredAt(s: State, nowMs: number): CohortFilter {
-  return (cohort, queue) => s.archive.expiryMs(queue, cohort) < nowMs;
+function expiredAt(s: State, servingMs: number): CohortFilter {
+  return (cohort, queue) => s.archive.expiryMs(queue, cohort) < servingMs;
 }
 
 export function neededRecords(s: State): NeededRecord[] {
@@ -196,9 +198,8 @@ export function pinnedSegments(s: State): Set<number> {
   );
 }
 
-/** Forgets the batches, chains and deletions that ended before this time. */
+/** Forgets the batches, chains and deletions that ended before this serving time. */
 function forgetBefore(s: State, ms: number): void {
-  if (ms === 0) return;
   const rowsBefore = s.entities.used;
   s.hooks.purged.each(always, s, ms);
   if (s.entities.used < rowsBefore) s.archive.noteDeletion(s.logTimeMs);
@@ -224,7 +225,7 @@ class Deletion {
   remove(queue: Queue, cohort: Cohort): void {
     const { s } = this;
     this.counts[finishedIndex(cohort.state)] += cohort.jobs;
-    this.newestMs = Math.max(this.newestMs, cohort.newestMs);
+    this.newestMs = Math.max(this.newestMs, cohort.endedMs);
     s.archive.removeCohort(queue, cohort);
     s.archive.noteDeletion(s.logTimeMs);
   }

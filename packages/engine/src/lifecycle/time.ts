@@ -42,8 +42,10 @@ export function tick(s: State): void {
     else if (dueMs <= expiryMs) promote(s, s.due.next);
     else expire(s, s.expiries.next);
   }
-  for (; left > 0 && !isWorkSpent(s) && s.entities.due.nextMs <= s.logTimeMs; left--) {
-    const at = s.entities.due.next;
+  const { due, servingDue } = s.entities;
+  for (; left > 0 && !isWorkSpent(s); left--) {
+    const at = servingDue.nextMs <= s.servingMs ? servingDue.next : due.nextMs <= s.logTimeMs ? due.next : -1;
+    if (at === -1) break;
     const handle = s.registry.timers.get(s.entities.kind(at));
     s.entities.setDue(at, 0);
     if (handle === undefined) s.entities.remove(at);
@@ -118,24 +120,24 @@ export function failWaitingJob(s: State, row: number, kind: FailureKind, error: 
 /** Returns the log time at which the next tick is needed, or Infinity. */
 export function nextTimerMs(s: State): number {
   if (s.garbage.rows > 0) return s.logTimeMs;
-  return Math.min(s.leases.nextMs + s.pausedMs + 1, s.due.nextMs, s.expiries.nextMs + 1, s.entities.due.nextMs);
+  const servingMs = Math.min(s.leases.nextMs + 1, s.entities.servingDue.nextMs);
+  return Math.min(servingMs + s.pausedMs, s.due.nextMs, s.expiries.nextMs + 1, s.entities.due.nextMs);
 }
 
 const request = new EnqueueRequestReader();
 
 /**
- * Shifts log time after the leader's clock was set by `ms`. Running durations keep their remaining length: leases,
- * back-offs, delays, expiry, unique keys, request IDs and rate limits. Points in time, such as `scheduled_at`,
- * schedules and the days of budgets, follow the new clock.
+ * Shifts log time after the leader's clock was set by `ms`. Running durations keep their remaining length: back-offs,
+ * delays, expiry and rate limits. Points in time, such as `scheduled_at`, schedules and the days of budgets, follow the
+ * new clock.
  */
 export function stepClock(s: State, ms: number): void {
   s.hash.mix(Hashed.clockStep, Math.abs(ms), ms < 0 ? 1 : 0);
   s.logTimeMs += ms;
   s.putBackMs += Math.max(0, -ms);
-  s.pausedMs += ms; // This keeps serving time, and therefore all leases, unchanged.
+  s.pausedMs += ms; // This keeps serving time unchanged.
   moveJobs(s, ms);
 
-  s.requestIds.move(ms);
   s.counters.move(ms);
   s.archive.deletedSinceMs = moved(s.archive.deletedSinceMs, ms);
   for (const queue of s.queues.bySerial.values()) {

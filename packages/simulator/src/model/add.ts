@@ -32,7 +32,7 @@ export function addItem(
   const known = key && state.recall(state.items, key);
   if (known) return known.hash === requestId?.hash ? known.response : undefined;
   const response = addJob(state, batchId ? { ...given, batchId } : given);
-  if (key) state.items.set(key, { hash: requestId!.hash, response, atMs: state.nowMs });
+  if (key) state.items.set(key, { hash: requestId!.hash, response, atMs: state.servingMs });
   return response;
 }
 
@@ -44,12 +44,13 @@ export function addJob(state: State, given: NewJob, of?: JobOrigin): { jobId: st
   const lock = given.uniqueKey ? lockName(given.queue, given.uniqueKey) : "";
   const holder = state.holder(lock);
   if (holder) {
-    if (again) state.locks.set(again, { jobId: holder, untilMs: state.nowMs + idempotencyMs, queue: given.queue });
+    if (again) state.locks.set(again, { jobId: holder, untilMs: state.servingMs + idempotencyMs, queue: given.queue });
     return { jobId: holder, status: "duplicate" };
   }
   if (willMerge(state, given)) {
     const target = merge(state, given);
-    if (again) state.locks.set(again, { jobId: target.id, untilMs: state.nowMs + idempotencyMs, queue: given.queue });
+    if (again)
+      state.locks.set(again, { jobId: target.id, untilMs: state.servingMs + idempotencyMs, queue: given.queue });
     return { jobId: target.id, status: "merged" };
   }
   const queue = state.queue(given.queue);

@@ -57,6 +57,7 @@ function addTotals(state: State, job: Job, endedMs: number): void {
 
 export function leaveFamily(state: State, job: Job): void {
   job.endedMs = state.nowMs;
+  job.endedServingMs = state.servingMs;
   const own = state.totals.get(job);
   if (own) {
     const account = accountOf(state, job);
@@ -67,7 +68,7 @@ export function leaveFamily(state: State, job: Job): void {
   for (const one of [...(job.lineage?.ancestors ?? []), ...(own ? [job] : [])]) {
     const totals = state.totals.get(one)!;
     totals.unfinished.delete(job);
-    totals.endedMs = Math.max(totals.endedMs, state.nowMs);
+    totals.endedMs = state.servingMs;
     if (isOver(totals) && !hasSomethingToRemember(state, one)) state.totals.delete(one);
   }
 }
@@ -88,7 +89,7 @@ function globalLimits(state: State, job: Job): Budget[] {
 export function forgetTotals(state: State, endedBeforeMs: number): void {
   for (const [job, totals] of state.totals) {
     if (!isOver(totals) || totals.endedMs >= endedBeforeMs) continue;
-    state.totalsForgottenUntilMs = Math.max(state.totalsForgottenUntilMs, totals.endedMs);
+    state.totalsForgottenUntilMs = Math.max(state.totalsForgottenUntilMs, totals.endedMs + state.pausedMs);
     state.totals.delete(job);
   }
 }

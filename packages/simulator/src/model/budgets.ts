@@ -44,6 +44,8 @@ export interface Bucket {
   names: string;
   startMs: number;
   spanMs: number;
+  /** `startMs` in serving time. */
+  servingMs: number;
 }
 
 const strictness: readonly OnExceed[] = ["alert_only", "hold", "reject"];
@@ -214,22 +216,22 @@ export function exceedsSharedBudget(state: State, job: Job): boolean {
 function bucket(state: State, names: string, atMs: number, spanMs: number): void {
   const startMs = Math.floor(atMs / spanMs) * spanMs;
   if (!state.buckets.some((one) => one.names === names && one.startMs === startMs && one.spanMs === spanMs))
-    state.buckets.push({ names, startMs, spanMs });
+    state.buckets.push({ names, startMs, spanMs, servingMs: Math.min(startMs, state.nowMs) - state.pausedMs });
 }
 
 /**
- * Returns when a bucket is merged into a longer one: a minute after 25 hours, an hour after 35 days, and a day never.
+ * Returns the serving time at which a bucket is merged into a longer one: a minute after 25 hours, an hour after 35 days, and a day never.
  */
-function foldsMs({ startMs, spanMs }: Bucket): number {
+function foldsMs({ servingMs, spanMs }: Bucket): number {
   const keptMs = new Map([
     [minuteMs, 25 * hourMs],
     [hourMs, 35 * dayMs],
   ]).get(spanMs);
-  return keptMs === undefined ? Infinity : startMs + spanMs + keptMs;
+  return keptMs === undefined ? Infinity : servingMs + spanMs + keptMs;
 }
 
 export function nextFoldMs(state: State): number {
-  return Math.min(...state.buckets.map(foldsMs));
+  return Math.min(...state.buckets.map(foldsMs)) + state.pausedMs;
 }
 
 /** Makes the next tick review the jobs that budgets hold. */
@@ -246,9 +248,9 @@ export function budgetDue(state: State, budget: Budget): void {
 
 export function foldBuckets(state: State): void {
   for (
-    let old = state.buckets.find((one) => foldsMs(one) <= state.nowMs);
+    let old = state.buckets.find((one) => foldsMs(one) <= state.servingMs);
     old;
-    old = state.buckets.find((one) => foldsMs(one) <= state.nowMs)
+    old = state.buckets.find((one) => foldsMs(one) <= state.servingMs)
   ) {
     state.buckets.splice(state.buckets.indexOf(old), 1);
     bucket(state, old.names, old.startMs, old.spanMs === minuteMs ? hourMs : dayMs);

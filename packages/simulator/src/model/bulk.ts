@@ -20,8 +20,7 @@ export interface BulkTask {
   /** When the task last made progress. */
   stepMs: number;
   endedMs?: number;
-  /** By how much the clock has been set since the task ended. */
-  clockSetMs?: number;
+  endedServingMs?: number;
 }
 
 const runningMax = 32;
@@ -126,11 +125,12 @@ export function nextBlock({ words }: BulkTask): number {
 function end(state: State, task: BulkTask, how: "completed" | "cancelled"): void {
   task.state = how;
   task.endedMs = task.stepMs = state.nowMs;
+  task.endedServingMs = state.servingMs;
 }
 
 /** Returns when a finished task is deleted. */
-export function bulkTaskDueMs({ endedMs, clockSetMs = 0 }: BulkTask): number {
-  return endedMs === undefined ? Infinity : endedMs + keptMs + clockSetMs;
+export function bulkTaskDueMs(state: State, { endedServingMs = Infinity }: BulkTask): number {
+  return endedServingMs + keptMs + state.pausedMs;
 }
 
 export function forgetBulkTask(state: State, task: BulkTask): void {

@@ -129,7 +129,7 @@ export class Model {
       (outcome.kind === "fetched" && !outcome.job) ||
       (outcome.kind === "fetchedBatch" && outcome.jobs.length === 0) ||
       idleFrame(command, outcome);
-    if (!empty) this.state.requests.set(key, { hash: requestId.hash, response: outcome, atMs: this.state.nowMs });
+    if (!empty) this.state.requests.set(key, { hash: requestId.hash, response: outcome, atMs: this.state.servingMs });
     return outcome;
   }
 
@@ -301,7 +301,7 @@ export class Model {
    */
   purged(ids: Iterable<string>, endedBeforeMs: number): void {
     for (const id of ids) this.state.jobs.delete(id);
-    forget(this.state, endedBeforeMs);
+    forget(this.state, endedBeforeMs - this.state.pausedMs);
   }
 }
 

@@ -29,13 +29,10 @@ export function setClock(state: State, ms: number): void {
   for (const lease of state.revoked) lease.timerMs += ms;
   for (const key of allKeys(state)) key.pausedUntilMs += ms;
   for (const queue of state.queues.values()) queue.grantsMs = queue.grantsMs.map((at) => at + ms);
-  for (const lock of state.locks.values()) if (lock.untilMs !== undefined) lock.untilMs += ms;
-  for (const one of [...state.requests.values(), ...state.items.values()]) one.atMs += ms;
   for (const worker of state.workers.values()) {
     worker.lastHeartbeatMs += ms;
     worker.startedMs += ms;
   }
-  for (const task of state.bulkTasks) if (task.endedMs !== undefined) task.clockSetMs = (task.clockSetMs ?? 0) + ms;
   if (ms > 0) return;
   if (state.releaseMs !== undefined) state.releaseMs += ms;
   for (const budget of state.budgets)

@@ -121,6 +121,7 @@ export interface Job {
   hasDescendants?: boolean;
   /** When the job last finished, and the totals that it had then. */
   endedMs?: number;
+  endedServingMs?: number;
   archivedTotals?: Totals;
   /** Whether a person approved the job although a budget held it. That lasts until the end of its next lease. */
   overruled: boolean;
@@ -263,7 +264,7 @@ export class State {
   chains: Chain[] = [];
   /** The totals of the jobs that have descendants. */
   readonly totals = new Map<Job, Totals>();
-  /** The latest `endedMs` of the totals that retention has forgotten. */
+  /** A log time by which the totals that retention has forgotten had ended. */
   totalsForgottenUntilMs = 0;
   /** The outcomes of each parent's children, by `familyOf`. The parent need not exist. */
   readonly families = new Map<string, { outcomes: JobOutcomes; endedMs: number }>();
@@ -380,11 +381,11 @@ export class State {
     const held = this.locks.get(lock);
     const job = held?.followsJob ? this.jobs.get(held.jobId) : undefined;
     if (job && !ended(job)) return job.id;
-    return held && this.nowMs < (held.untilMs ?? Infinity) ? held.jobId : undefined;
+    return held && this.servingMs < (held.untilMs ?? Infinity) ? held.jobId : undefined;
   }
 
   takeIdempotencyKey({ id: jobId, queue, addedTo, idempotencyKey }: Job): void {
-    const held = { jobId, untilMs: this.nowMs + idempotencyMs, followsJob: true, queue: addedTo };
+    const held = { jobId, untilMs: this.servingMs + idempotencyMs, followsJob: true, queue: addedTo };
     if (idempotencyKey) this.locks.set(idempotencyLock(queue, idempotencyKey), held);
   }
 
@@ -410,14 +411,14 @@ export class State {
   ended(job: Job, outcome: JobOutcome, { error = "", result = "", exit = false } = {}): void {
     job.overruled = false;
     if (outcome === "succeeded" && job.uniquePeriodMs > 0 && this.holder(job.lock) === job.id)
-      this.locks.set(job.lock, { jobId: job.id, untilMs: this.nowMs + job.uniquePeriodMs });
+      this.locks.set(job.lock, { jobId: job.id, untilMs: this.servingMs + job.uniquePeriodMs });
     else this.release(job);
     const next = moveChain(this, job, outcome, { error, result, exit });
     const batch = this.batches.get(job.batchId);
     for (const outcomes of outcomesOf(this, job))
       if (!next?.isStep || outcomes !== batch?.outcomes) outcomes.set(job.id, outcome);
     const family = this.families.get(familyOf(job));
-    if (family?.outcomes.has(job.id)) family.endedMs = this.nowMs;
+    if (family?.outcomes.has(job.id)) family.endedMs = this.servingMs;
     freed(this, job);
     this.endings.push({ job, outcome, next, last: batch && isDone(batch) ? batch : undefined });
     leaveSequence(this, job);
@@ -448,7 +449,7 @@ export class State {
   /** Returns the stored outcome for a request ID, unless it has expired. */
   recall<T>(memory: ReadonlyMap<string, IdempotencyRecord<T>>, key: string): IdempotencyRecord<T> | undefined {
     const found = memory.get(key);
-    return found && this.nowMs - found.atMs <= requestIdKeepMs ? found : undefined;
+    return found && this.servingMs - found.atMs <= requestIdKeepMs ? found : undefined;
   }
 }
 

@@ -94,7 +94,7 @@ function moments(state: State): Moment[] {
       come: () => scheduleDue(state, one),
     })),
     ...state.bulkTasks.map((task) => ({
-      atMs: bulkTaskDueMs(task),
+      atMs: bulkTaskDueMs(state, task),
       made: task.made,
       come: () => forgetBulkTask(state, task),
     })),

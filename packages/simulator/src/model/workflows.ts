@@ -30,6 +30,7 @@ export interface Batch extends BatchCallback {
   callbackJobId: string;
   createdMs: number;
   completedMs?: number;
+  endedServingMs?: number;
 }
 
 /** A chain has the definition of its first job, although later jobs can have their own. */
@@ -45,6 +46,7 @@ export interface Chain extends ChainSpec {
   createdMs: number;
   /** When the chain stopped, or undefined while it is running. */
   endedMs?: number;
+  endedServingMs?: number;
 }
 
 /** How a job finished: its error or result, and whether its ack ends the chain. */
@@ -122,6 +124,7 @@ export function isDone({ sealed, completedMs, outcomes }: Batch): boolean {
 export function completeWhenDone(state: State, batch: Batch): void {
   if (!isDone(batch)) return;
   batch.completedMs = state.nowMs;
+  batch.endedServingMs = state.servingMs;
   if (batch.callbackQueue)
     batch.callbackJobId = addJob(state, { queue: batch.callbackQueue, payload: batch.callbackPayload }).jobId;
   batch.callbackPayload = "";
@@ -169,6 +172,7 @@ export function moveChain(
   const stop = (how: Chain["state"], handler?: number, left?: object): Next | undefined => {
     chain.state = how;
     chain.endedMs = state.nowMs;
+    chain.endedServingMs = state.servingMs;
     const next = handler === onExit ? spec.onExit : spec.onFailure;
     if (handler === undefined || !left || !next || chain.handled.has(handler)) return undefined;
     chain.handled.add(handler);
@@ -328,17 +332,17 @@ export function cannotJoin(
 }
 
 /**
- * Retention removes finished batches and chains a certain time after their last job ended. A batch or parent with
+ * Retention removes finished batches and chains a certain serving time after their last job ended. A batch or parent with
  * unfinished jobs stays.
  */
 export function forget(state: State, endedBeforeMs: number): void {
   const over = (outcomes: JobOutcomes, endedMs: number | undefined): boolean =>
     ![...outcomes.values()].includes("pending") && (endedMs ?? Infinity) < endedBeforeMs;
-  for (const [id, { outcomes, completedMs }] of state.batches)
-    if (over(outcomes, completedMs)) state.batches.delete(id);
+  for (const [id, { outcomes, endedServingMs }] of state.batches)
+    if (over(outcomes, endedServingMs)) state.batches.delete(id);
   for (const [id, { outcomes, endedMs }] of state.families) if (over(outcomes, endedMs)) state.families.delete(id);
   forgetTotals(state, endedBeforeMs);
-  state.chains = state.chains.filter(({ endedMs }) => (endedMs ?? Infinity) >= endedBeforeMs);
+  state.chains = state.chains.filter((chain) => chain.endedMs === undefined || chain.endedServingMs! >= endedBeforeMs);
 }
 
 export function countsOf(outcomes: JobOutcomes): CountsRecord {

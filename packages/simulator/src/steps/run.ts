@@ -110,7 +110,7 @@ export class EngineRun implements Scene {
     const entry = { index: ++this.#index, clockMs: this.world.clock.nowMs(), commands: [] };
     const keptMs = this.world.rng.pick([1, 1_000]);
     const retention = { completedMs: keptMs, deadMs: keptMs, cancelledMs: keptMs };
-    this.#subject.purge(entry.index, entry.clockMs, { retention, forgetBeforeMs: entry.clockMs - keptMs, erase: true });
+    this.#subject.purge(entry.index, entry.clockMs, { retention, forgetAfterMs: keptMs, erase: true });
     this.promises.check(this.#subject, entry, [], true);
   }
 

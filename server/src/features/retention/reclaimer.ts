@@ -21,8 +21,7 @@ export function startReclaiming(shards: readonly ShardDeps[]): { reclaimer: Recl
   const [{ clock }] = shards;
   for (const deps of shards) deps.shard.eraseQuotes = () => eraseQuotes(deps, shards);
   const retentions = shards.map(
-    ({ replica, options, nowMs }) =>
-      new Retention({ options, shards: shards.map(({ shard }) => shard), nowMs }, replica),
+    ({ replica, options }) => new Retention({ options, shards: shards.map(({ shard }) => shard) }, replica),
   );
   const reclaimer = new Reclaimer(shards.map((deps) => ({ deps, rebuildAfterMs: 0 })));
   const stop = repeat(clock, checkIntervalMs, () => {

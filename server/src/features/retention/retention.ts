@@ -9,14 +9,13 @@ import type { Shard } from "../../shards/shard.js";
 export interface RetentionDeps {
   readonly options: ServerOptions;
   readonly shards: readonly Pick<Shard, "replica" | "membership">[];
-  nowMs(): number;
 }
 
 /**
  * Returns the default retention periods, which apply to queues without their own settings, and the size limit for the
  * finished jobs of all queues together.
  */
-export function defaultRetention(deps: Omit<RetentionDeps, "nowMs">) {
+export function defaultRetention(deps: RetentionDeps) {
   const settings = deletionSettings(deps);
   return {
     generalMs: settings.retention,
@@ -41,8 +40,7 @@ function expiredJobs({ options, shards }: RetentionDeps, replica: Replica): Purg
 
 /** Builds the request to delete everything whose retention period has passed: jobs, job batches and job chains. */
 export function everythingExpired(deps: RetentionDeps, replica: Replica): Purge {
-  const forgetBeforeMs = Math.max(0, Math.floor(deps.nowMs() - deletionSettings(deps).retention));
-  return { ...expiredJobs(deps, replica), forgetBeforeMs };
+  return { ...expiredJobs(deps, replica), forgetAfterMs: deletionSettings(deps).retention };
 }
 
 /** Deletes one shard's expired finished jobs while this node is the shard's leader. */
@@ -58,13 +56,11 @@ export class Retention {
     private readonly replica: Replica,
   ) {}
 
-  /**
-   * Purges the shard's expired jobs, and should be called every second. It adds no log entry if there is nothing to
-   * delete.
-   */
+  /** Keeps serving time up to date, and purges the shard's expired jobs. Call it every second. */
   check(): void {
     const { deps, replica } = this;
     const { clock, retentionIntervalMs } = deps.options;
+    replica.recordTime();
     if (!replica.serving || replica.engine.unused) return;
     if (clock.monotonicMs() < this.nextFullPurgeMs) return replica.purge(expiredJobs(deps, replica));
     this.nextFullPurgeMs = clock.monotonicMs() + Math.min(retentionIntervalMs, deletionSettings(deps).retention / 10);

@@ -503,10 +503,10 @@ func (x *ServerSetting) GetCreatedMs() uint64 {
 	return 0
 }
 
-// First command of a new leader, and of a leader that has stalled.
+// First command of a new leader, and of a leader that has stalled. It is always the first command of its entry.
 type LeadershipCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Time since the last entry during which no server took heartbeats, in milliseconds. Lease deadlines move by it.
+	// Time since the last entry during which no server took heartbeats, in milliseconds. It is not serving time.
 	PauseMs       uint64 `protobuf:"varint,1,opt,name=pause_ms,json=pauseMs,proto3" json:"pause_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -794,8 +794,8 @@ type PurgeCommand struct {
 	EndedBeforeMs uint64 `protobuf:"varint,1,opt,name=ended_before_ms,json=endedBeforeMs,proto3" json:"ended_before_ms,omitempty"`
 	// Stores the server's settings, and deletes the jobs that are beyond them or beyond the settings of their queue.
 	Retention *ServerRetention `protobuf:"bytes,2,opt,name=retention,proto3" json:"retention,omitempty"`
-	// Deletes the batches and chains that ended before this time. Unix milliseconds.
-	ForgetBeforeMs uint64 `protobuf:"varint,3,opt,name=forget_before_ms,json=forgetBeforeMs,proto3" json:"forget_before_ms,omitempty"`
+	// Deletes the batches and chains that ended more than this much serving time ago, in milliseconds.
+	ForgetAfterMs *uint64 `protobuf:"varint,3,opt,name=forget_after_ms,json=forgetAfterMs,proto3,oneof" json:"forget_after_ms,omitempty"`
 	// Asks every node to erase from its files everything that has been deleted so far.
 	Erase bool `protobuf:"varint,4,opt,name=erase,proto3" json:"erase,omitempty"`
 	// The engine's count of deletions when the leader looked for quotes of deleted jobs. If the count differs by now,
@@ -849,9 +849,9 @@ func (x *PurgeCommand) GetRetention() *ServerRetention {
 	return nil
 }
 
-func (x *PurgeCommand) GetForgetBeforeMs() uint64 {
-	if x != nil {
-		return x.ForgetBeforeMs
+func (x *PurgeCommand) GetForgetAfterMs() uint64 {
+	if x != nil && x.ForgetAfterMs != nil {
+		return *x.ForgetAfterMs
 	}
 	return 0
 }
@@ -1587,13 +1587,14 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x10StateHashCommand\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x19\n" +
 	"\bhash_low\x18\x02 \x01(\rR\ahashLow\x12\x1b\n" +
-	"\thash_high\x18\x03 \x01(\rR\bhashHigh:\x06\x9a\xb5\x18\x02\b\x01\"\x9c\x02\n" +
+	"\thash_high\x18\x03 \x01(\rR\bhashHigh:\x06\x9a\xb5\x18\x02\b\x01\"\xb3\x02\n" +
 	"\fPurgeCommand\x120\n" +
 	"\x0fended_before_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\rendedBeforeMs\x12@\n" +
-	"\tretention\x18\x02 \x01(\v2\".corvo.internal.v1.ServerRetentionR\tretention\x122\n" +
-	"\x10forget_before_ms\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x0eforgetBeforeMs\x12\x14\n" +
+	"\tretention\x18\x02 \x01(\v2\".corvo.internal.v1.ServerRetentionR\tretention\x125\n" +
+	"\x0fforget_after_ms\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02msH\x00R\rforgetAfterMs\x88\x01\x01\x12\x14\n" +
 	"\x05erase\x18\x04 \x01(\bR\x05erase\x120\n" +
-	"\x11checked_deletions\x18\x05 \x01(\x04H\x00R\x10checkedDeletions\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\x14\n" +
+	"\x11checked_deletions\x18\x05 \x01(\x04H\x01R\x10checkedDeletions\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\x12\n" +
+	"\x10_forget_after_msB\x14\n" +
 	"\x12_checked_deletions\"|\n" +
 	"\x12EraseQuotesCommand\x12\x19\n" +
 	"\bjob_seqs\x18\x01 \x03(\x04R\ajobSeqs\x12&\n" +

@@ -161,15 +161,15 @@ class PurgeCommand(_message.Message):
     __slots__ = ()
     ENDED_BEFORE_MS_FIELD_NUMBER: _ClassVar[int]
     RETENTION_FIELD_NUMBER: _ClassVar[int]
-    FORGET_BEFORE_MS_FIELD_NUMBER: _ClassVar[int]
+    FORGET_AFTER_MS_FIELD_NUMBER: _ClassVar[int]
     ERASE_FIELD_NUMBER: _ClassVar[int]
     CHECKED_DELETIONS_FIELD_NUMBER: _ClassVar[int]
     ended_before_ms: int
     retention: ServerRetention
-    forget_before_ms: int
+    forget_after_ms: int
     erase: bool
     checked_deletions: int
-    def __init__(self, ended_before_ms: _Optional[int] = ..., retention: _Optional[_Union[ServerRetention, _Mapping]] = ..., forget_before_ms: _Optional[int] = ..., erase: _Optional[bool] = ..., checked_deletions: _Optional[int] = ...) -> None: ...
+    def __init__(self, ended_before_ms: _Optional[int] = ..., retention: _Optional[_Union[ServerRetention, _Mapping]] = ..., forget_after_ms: _Optional[int] = ..., erase: _Optional[bool] = ..., checked_deletions: _Optional[int] = ...) -> None: ...
 
 class EraseQuotesCommand(_message.Message):
     __slots__ = ()

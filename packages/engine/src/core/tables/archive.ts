@@ -153,23 +153,25 @@ export class Archive {
 
   /**
    * Stores a finished job, and returns its position. The returned object is reused by the next call. `values` must be
-   * counted as values of an unfinished job of this queue, and from now on belong to the job's cohort.
+   * counted as values of an unfinished job of this queue, and from now on belong to the job's cohort. Its retention
+   * counts from `servingMs`.
    */
   append(
     seq: number,
     bytes: Uint8Array,
     endedMs: number,
+    servingMs: number,
     queue: Queue,
     state: FinishedState,
     values = noValues,
   ): ArchivePlace {
     this.touchQueue(queue);
     const place = this.write(seq, bytes, false);
-    const cohort = this.cohortFor(queue, state, endedMs);
+    const cohort = this.cohortFor(queue, state, endedMs, servingMs);
     const bytesBefore = cohort.bytes;
     const ledger = this.ledgerOf(cohort);
-    cohort.extend(place.segment, this.next.offset, endedMs);
-    if (endedMs > ledger.newestMs) ledger.newestMs = endedMs;
+    cohort.extend(place.segment, this.next.offset, endedMs, servingMs);
+    if (servingMs > ledger.newestMs) ledger.newestMs = servingMs;
     this.count(cohort, ledger, 1, place.segment, bytes.length + this.overheadBytes);
     for (let i = 0; i < values.length; i++) {
       this.count(cohort, ledger, 0, values[i].segment, this.sizeOf(values[i]));
@@ -240,7 +242,7 @@ export class Archive {
   }
 
   /**
-   * Returns the time after which a cohort expires. It waits for the other cohorts of its ledger as long as it may, so
+   * Returns the serving time after which a cohort expires. It waits for the other cohorts of its ledger as long as it may, so
    * that their segments can be dropped instead of compacted.
    */
   expiryMs(queue: Queue, cohort: Cohort): number {
@@ -250,7 +252,7 @@ export class Archive {
     return keepMs + Math.max(cohort.newestMs, Math.min(newestMs, latestMs));
   }
 
-  /** Returns the time after which the queue's next cohort expires. The cohorts of a state expire in their order. */
+  /** Returns the serving time after which the queue's next cohort expires. The cohorts of a state expire in their order. */
   nextExpiryMs(queue: Queue): number {
     return Math.min(...this.cohorts.firstOf(queue).map((cohort) => this.expiryMs(queue, cohort)));
   }
@@ -368,30 +370,33 @@ export class Archive {
   }
 
   /** Returns the cohort for the record that was just written. */
-  private cohortFor(queue: Queue, state: FinishedState, endedMs: number): Cohort {
+  private cohortFor(queue: Queue, state: FinishedState, endedMs: number, servingMs: number): Cohort {
     const keepMs = this.keepMs(queue, state);
     const last = this.cohorts.lastOf(queue, state);
-    if (last !== undefined && !this.isComplete(last, queue, keepMs, endedMs)) return last;
+    // A cohort does not span a long outage, because an operator's purge goes by the times that the jobs show.
+    if (last && endedMs - last.endedMs < spanMs(keepMs) && !this.isComplete(last, queue, keepMs, servingMs))
+      return last;
     const id = ++this.lastCohortId;
-    const ledger = this.ledgerFor(id, queue, keepMs, endedMs);
+    const ledger = this.ledgerFor(id, queue, keepMs, servingMs);
     return this.cohorts.add(id, ledger.id, queue, state, this.place.segment, this.place.offset);
   }
 
   /** Returns the ledger for a new cohort with this ID. */
-  private ledgerFor(id: number, queue: Queue, keepMs: number, endedMs: number): Ledger {
+  private ledgerFor(id: number, queue: Queue, keepMs: number, servingMs: number): Ledger {
     const { cohorts, ledgers } = this;
-    if (cohorts.used + ledgers.entries < this.sharedLedgersFrom) return ledgers.add(id, notShared, endedMs);
+    if (cohorts.used + ledgers.entries < this.sharedLedgersFrom) return ledgers.add(id, notShared, servingMs);
     const group = groupOf(keepMs, queue.retention.maxBytes > 0);
     const open = ledgers.open.get(group);
-    const canJoin = open !== undefined && endedMs - open.firstMs < spanMs(keepMs) && !this.fillsServerShare(open.bytes);
-    return canJoin ? open : ledgers.add(id, group, endedMs);
+    const canJoin =
+      open !== undefined && servingMs - open.firstMs < spanMs(keepMs) && !this.fillsServerShare(open.bytes);
+    return canJoin ? open : ledgers.add(id, group, servingMs);
   }
 
   /** Reports whether the next job needs a new cohort. Few cohorts end with their segment, which keeps their number small. */
-  private isComplete(cohort: Cohort, queue: Queue, keepMs: number, endedMs: number): boolean {
+  private isComplete(cohort: Cohort, queue: Queue, keepMs: number, servingMs: number): boolean {
     const { bytes } = cohort;
     const ledger = this.ledgerOf(cohort);
-    if (cohort.isClosed || endedMs - ledger.firstMs >= spanMs(keepMs)) return true;
+    if (cohort.isClosed || servingMs - ledger.firstMs >= spanMs(keepMs)) return true;
     const { maxBytes } = queue.retention;
     const scaled = bytes * cohortsPerLimit;
     if (bytes >= cohortBytesMin && scaled >= queue.finishedBytes) return true;

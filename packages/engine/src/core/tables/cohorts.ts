@@ -29,6 +29,7 @@ enum F {
   ledger = 1,
   newestMs = 2,
   bytes = 3,
+  endedMs = 8,
 }
 enum I {
   /** The queue's number. It also links the free rows. */
@@ -45,7 +46,7 @@ enum B {
   isClosed = 61,
   isScattered = 62,
 }
-const strideBytes = 64;
+const strideBytes = 72;
 /** The memory of a row's number in its queue's list, including the list's spare capacity. */
 const listedBytes = 12;
 
@@ -98,9 +99,13 @@ export class Cohort {
   get endOffset(): number {
     return this.i32[(this.at >>> 2) + I.endOffset];
   }
-  /** When the newest job finished, in Unix milliseconds. */
+  /** When the newest job finished, in serving time. */
   get newestMs(): number {
     return this.f64[(this.at >>> 3) + F.newestMs];
+  }
+  /** The latest finish time that its jobs show, in Unix milliseconds. */
+  get endedMs(): number {
+    return this.f64[(this.at >>> 3) + F.endedMs];
   }
   /** The number of valid records. A cohort is removed when it has none left. */
   get jobs(): number {
@@ -124,11 +129,12 @@ export class Cohort {
   }
 
   /** Extends the range to the end of a new record. */
-  extend(segment: number, offset: number, endedMs: number): void {
+  extend(segment: number, offset: number, endedMs: number, servingMs: number): void {
     this.table.touch(this.row);
     this.i32[(this.at >>> 2) + I.endSegment] = segment;
     this.i32[(this.at >>> 2) + I.endOffset] = offset;
-    if (endedMs > this.newestMs) this.f64[(this.at >>> 3) + F.newestMs] = endedMs;
+    if (servingMs > this.newestMs) this.f64[(this.at >>> 3) + F.newestMs] = servingMs;
+    if (endedMs > this.endedMs) this.f64[(this.at >>> 3) + F.endedMs] = endedMs;
   }
 
   /** Adds jobs, and bytes in a segment. Both numbers can be negative. */

@@ -42,7 +42,7 @@ export class DeletedJobs extends Pages {
     return row !== -1 && (this.int(row, bitsAt + (bit >>> 5)) & (1 << (bit & 31))) !== 0;
   }
 
-  add(seq: number, nowMs: number, cohort = noCohort): void {
+  add(seq: number, servingMs: number, cohort = noCohort): void {
     const block = Math.floor(seq / span);
     let row = this.find(block, cohort);
     if (row === -1) {
@@ -54,7 +54,7 @@ export class DeletedJobs extends Pages {
       this.index.add(this.hash(block, cohort), row);
     } else this.touch(row);
     const bit = seq - block * span;
-    this.setNum(row, F.changedMs, nowMs);
+    this.setNum(row, F.changedMs, servingMs);
     this.setInt(row, bitsAt + (bit >>> 5), this.int(row, bitsAt + (bit >>> 5)) | (1 << (bit & 31)));
   }
 
@@ -80,7 +80,7 @@ export class DeletedJobs extends Pages {
     this.removeIf((row) => this.cohort(row) !== noCohort && !cohorts.has(this.cohort(row)));
   }
 
-  /** Removes the tombstones without a cohort whose row last changed before this time. */
+  /** Removes the tombstones without a cohort whose row last changed before this serving time. */
   forgetBefore(ms: number): void {
     this.removeIf((row) => this.cohort(row) === noCohort && this.num(row, F.changedMs) < ms);
   }

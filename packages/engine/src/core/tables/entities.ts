@@ -50,6 +50,8 @@ const Change = { added: 112, removed: 113, text: 114, number: 115, integer: 116,
 export class EntityTable extends Pages {
   /** The entities that have a timer, ordered by time and then by serial. */
   readonly due = new TimerHeap(this, I.timer);
+  /** The same for the `servingKinds`, whose timers are in serving time. */
+  readonly servingDue = new TimerHeap(this, I.timer);
   /** The serial of the newest entity. Serials increase in steps of `serialStep`. */
   lastSerial: number;
   private readonly index = new KeyIndex(this);
@@ -67,6 +69,7 @@ export class EntityTable extends Pages {
     readonly counts: EntityCounts,
     serialOffset: number,
     private readonly serialStep: number,
+    private readonly servingKinds: ReadonlySet<number>,
   ) {
     super(120, I.next);
     this.lastSerial = serialOffset;
@@ -78,7 +81,7 @@ export class EntityTable extends Pages {
   }
 
   override get bytes(): number {
-    return super.bytes + this.index.bytes + this.due.bytes + this.bySerials.bytes;
+    return super.bytes + this.index.bytes + this.due.bytes + this.servingDue.bytes + this.bySerials.bytes;
   }
 
   /** Adds an entity whose columns are 0, and returns its row. Several entities can have the same key. */
@@ -145,7 +148,7 @@ export class EntityTable extends Pages {
     const kind = this.kind(row);
     ensure(kind !== 0, `entity row ${row} is free`);
     this.touch(row);
-    this.due.remove(row);
+    this.timersOf(row).remove(row);
     this.counts.add(kind, this.namespace(row), -1, this.bytesOf(row));
     const key = this.keyAddress(row);
     this.index.remove(this.withKey(row, this.hashOf), row);
@@ -294,12 +297,15 @@ export class EntityTable extends Pages {
   dueMs(row: number): number {
     return this.num(row, F.dueMs);
   }
-  /** Sets the timer to a log time in Unix milliseconds. Pass 0 to cancel it. */
+  timersOf(row: number): TimerHeap {
+    return this.servingKinds.has(this.kind(row)) ? this.servingDue : this.due;
+  }
+  /** Sets the timer. Pass 0 to cancel it. */
   setDue(row: number, ms: number): void {
     this.touch(row);
-    this.due.remove(row);
+    this.timersOf(row).remove(row);
     super.setNum(row, F.dueMs, ms);
-    if (ms !== 0) this.due.add(row, ms, this.serial(row));
+    if (ms !== 0) this.timersOf(row).add(row, ms, this.serial(row));
     this.hash.mix(Change.due, this.serial(row), ms);
   }
 
@@ -352,11 +358,12 @@ export class EntityTable extends Pages {
       this.counts.add(kind, this.namespace(row), 1, this.bytesOf(row));
       if (this.int(row, I.prev) === -1) this.heads[kind] = row;
       if (this.int(row, I.next) === -1) this.tails[kind] = row;
-      if (this.dueMs(row) !== 0) this.due.addUnordered(row, this.dueMs(row), this.serial(row));
+      if (this.dueMs(row) !== 0) this.timersOf(row).addUnordered(row, this.dueMs(row), this.serial(row));
     }
     for (const row of sharing.sort((a, b) => this.serial(a) - this.serial(b)))
       this.index.add(this.withKey(row, this.hashOf), row, this.withKey(row, this.find));
     this.due.order();
+    this.servingDue.order();
   }
 
   freeRows(): number {
@@ -427,7 +434,7 @@ export function checkEntities(e: EntityTable): void {
         for (const one of e.all(kind, e.namespace(row), key, 0, key.length)) found[one] = 1;
       }
       ensure(found[row] === 1, `entity row ${row} is not found by its key`);
-      ensure(e.due.has(row) === (e.dueMs(row) !== 0), `entity row ${row} has the wrong timer`);
+      ensure(e.timersOf(row).has(row) === (e.dueMs(row) !== 0), `entity row ${row} has the wrong timer`);
       before = row;
       count++;
     }
@@ -438,5 +445,5 @@ export function checkEntities(e: EntityTable): void {
     listed += count;
   }
   ensure(listed === e.used && e.freeRows() + e.used === e.rows, `${e.used} entities, ${listed} in lists`);
-  e.due.check("entities", (row) => e.dueMs(row));
+  for (const timers of [e.due, e.servingDue]) timers.check("entities", (row) => e.dueMs(row));
 }

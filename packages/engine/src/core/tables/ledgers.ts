@@ -14,7 +14,7 @@ export class Ledger {
   bytes = 0;
   /** The bytes of removed cohorts that `bySegment` still counts, because their segments are unknown. */
   unplacedBytes = 0;
-  /** When the newest job finished, in Unix milliseconds. */
+  /** When the newest job finished, in serving time. */
   newestMs = 0;
   /** Rises with `unplacedBytes`, to a number above that of all other ledgers. It differs between nodes. */
   revision = 0;
@@ -24,7 +24,7 @@ export class Ledger {
     readonly id: number,
     /** Cohorts can share a ledger if they have the same group, which stands for similar retention settings. */
     readonly group: number,
-    /** When the first job finished, in Unix milliseconds. */
+    /** When the first job finished, in serving time. */
     readonly firstMs: number,
   ) {}
 

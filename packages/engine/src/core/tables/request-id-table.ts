@@ -219,14 +219,7 @@ export class RequestIdTable extends Pages {
     this.release(entry);
   }
 
-  /** Shifts the times of all entries after the system clock was set. */
-  move(ms: number): void {
-    for (let entry = this.oldest; entry !== -1; entry = this.following(entry)) {
-      this.touch(entry);
-      this.setNum(entry, F.atMs, this.atMs(entry) + ms);
-    }
-  }
-
+  /** The serving time at which an entry was added. */
   atMs(entry: number): number {
     return this.num(entry, F.atMs);
   }

@@ -36,3 +36,14 @@ test("100,000 sign-outs of keys keep nobody else from signing out", () => {
   bench.applyAll([signOut("person"), signOut("person", laterMs + 1)]);
   expect(bench.engine.signOuts("person")).toEqual({ ids: [expect.any(String)], allUntilMs: laterMs });
 });
+
+test("a sign-out outlasts a clock that is ahead, and is forgotten when its session's time has been served", () => {
+  const bench = new Bench();
+  bench.applyAll([signOut("person", bench.nowMs + 1000)]);
+  bench.setClock(5000);
+  bench.applyAll([signOut("other")]);
+  expect(bench.engine.signOuts("person").ids).toHaveLength(1);
+  bench.nowMs += 1000;
+  bench.applyAll([signOut("other")]);
+  expect(bench.engine.signOuts("person").ids).toHaveLength(0);
+});

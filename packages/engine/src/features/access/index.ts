@@ -46,7 +46,7 @@ const namespaces = defineTable({
   numbers: ["createdMs"],
 });
 /** The key is the user, and the value is the session's ID. The user's sessions that expire by `allUntilMs` are over too. */
-const signOuts = defineTable({ kind: 53, ...server, numbers: ["expiresAtMs", "allUntilMs"] });
+const signOuts = defineTable({ kind: 53, ...server, numbers: ["expiresAtMs", "allUntilMs", "pausedMs"] });
 /**
  * The rows are "sso", "auth_secret", and a `deletedMark` for each deleted namespace. After the first enabled API key,
  * `hadKeys` requires authentication permanently.
@@ -285,7 +285,8 @@ const sessionsMax = 300_000;
 function endSession(s: State, { id, user, expiresAtMs }: EndSessionCommand): Refusal | undefined {
   const neededUntilMs = (row: RowIn<typeof signOuts>): number => Math.max(row.expiresAtMs, row.allUntilMs);
   for (const row of signOuts.rows(s)) {
-    if (neededUntilMs(row) > s.logTimeMs) break;
+    // The rest of the session must also have passed in serving time, because the clock may be ahead.
+    if (neededUntilMs(row) > Math.min(s.logTimeMs, s.servingMs + row.pausedMs)) break;
     row.remove();
   }
   const isKey = user.length === keyHashChars; // Other users have shorter names.
@@ -298,7 +299,7 @@ function endSession(s: State, { id, user, expiresAtMs }: EndSessionCommand): Ref
       `The server already tracks ${sessionsMax} signed-out sessions, which is the limit. Try again after some of them have expired.`,
     );
   const row = signOuts.add(s, noNamespace, user, id);
-  row.expiresAtMs = Number(expiresAtMs);
+  Object.assign(row, { expiresAtMs: Number(expiresAtMs), pausedMs: s.pausedMs });
   if (replaced !== undefined) row.allUntilMs = neededUntilMs(replaced);
   replaced?.remove();
   noteChange(s, "sign-out", textOf(user));

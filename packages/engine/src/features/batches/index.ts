@@ -52,7 +52,6 @@ import {
   countJoined,
   countOutcome,
   type OutcomeCounts,
-  outcomeColumns,
   purgeRows,
   undoOutcome,
 } from "./outcomes.js";
@@ -62,7 +61,9 @@ const batchTable = defineTable({
   kind: 1,
   owner: "namespace",
   value: BatchFactsSchema,
-  numbers: [...outcomeColumns, "createdMs", "completedMs"],
+  // `servingMs` is `completedMs` in serving time. A row has room for only eight numbers.
+  numbers: ["total", "pending", "succeeded", "failed", "deleted", "createdMs", "completedMs", "servingMs"],
+  integers: ["cancelled"],
   flags: ["sealed", "completed"],
   // A key's queue scope must include the queue of the callback, if the batch has one.
   allows(s, tenant, batch) {
@@ -169,7 +170,7 @@ export const batches = defineFeature({
       if (batch !== undefined && undoOutcome(batch, job.state)) attach(s, row, batch);
     },
     purged: (s, endedBeforeMs) =>
-      purgeRows(s, batchTable, (batch) => batch.completed && batch.pending === 0 && batch.completedMs < endedBeforeMs),
+      purgeRows(s, batchTable, (batch) => batch.completed && batch.pending === 0 && batch.servingMs < endedBeforeMs),
     restored(s) {
       openBatches(s).clear();
       for (const batch of batchTable.rows(s)) if (!batch.sealed) countOpen(s, batch, 1);
@@ -288,6 +289,7 @@ function completeIfDone(s: State, batch: Batch): void {
   if (!batch.sealed || batch.completed || batch.pending !== 0) return;
   batch.completed = true;
   batch.completedMs = s.logTimeMs;
+  batch.servingMs = s.servingMs;
   defer(s, {
     namespace: batch.namespace,
     rank: batch.serial,

@@ -100,7 +100,7 @@ export function purgeTotals(s: State, endedBeforeMs: number): void {
     (totals) => totals.unfinished === 0 && totals.lastEndedMs < endedBeforeMs && rowOfAncestor(s, totals) === -1,
     (totals) => {
       const purged = purgedTotalsTable.findOrAdd(s, noNamespace, "");
-      purged.lastEndedMs = Math.max(purged.lastEndedMs, totals.lastEndedMs);
+      purged.lastEndedMs = Math.max(purged.lastEndedMs, totals.lastEndedMs + s.pausedMs);
       totals.remove();
     },
   );

@@ -41,6 +41,7 @@ export const usageTable = defineTable({
   kind: 6,
   owner: "namespace",
   unmetered: true,
+  servingTimers: true,
   numbers: ["startMs", "periodMs", ...sums],
 });
 type UsageRow = RowIn<typeof usageTable>;
@@ -111,7 +112,7 @@ function periodRow(s: State, namespace: number, names: Names, atMs: number, peri
   const row = usageTable.findOrAdd(s, namespace, key);
   row.startMs = startMs;
   row.periodMs = periodMs;
-  if (periodMs in merges) row.dueMs = startMs + periodMs + merges[periodMs].afterMs;
+  if (periodMs in merges) row.dueMs = s.servingMsAt(startMs) + periodMs + merges[periodMs].afterMs;
   return row;
 }
 

@@ -134,7 +134,7 @@ const tasks = defineTable({
   kind: 8,
   owner: "namespace",
   unmetered: true,
-  relativeTimers: true,
+  servingTimers: true,
   value: BulkTaskTextSchema,
   numbers: ["processed", "affected", "notFound", "wrongState", "refused", "nextBlock", "endedMs", "stepMs"],
   integers: ["state"],
@@ -333,7 +333,7 @@ function bulkOutcome(refusal: Refusal | undefined): number {
 }
 
 function endTask(s: State, task: Task, state: number): void {
-  Object.assign(task, { state, endedMs: s.logTimeMs, stepMs: s.logTimeMs, dueMs: s.logTimeMs + keptMs });
+  Object.assign(task, { state, endedMs: s.logTimeMs, stepMs: s.logTimeMs, dueMs: s.servingMs + keptMs });
 }
 
 function removeTask(s: State, task: Task): void {

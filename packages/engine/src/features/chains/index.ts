@@ -121,7 +121,7 @@ export const chains = defineFeature({
       purgeRows(
         s,
         chainTable,
-        (chain) => chain.endedMs !== 0 && chain.endedMs < endedBeforeMs,
+        (chain) => chain.endedMs !== 0 && chain.servingMs < endedBeforeMs,
         (chain) => removeChain(s, chain),
       ),
     check: checkChainJobs,
@@ -154,6 +154,7 @@ function joinChain(s: State, row: number, r: EnqueueRequestReader, _queue: Queue
 function setState(s: State, chain: ChainRow, state: ChainState): void {
   chain.state = chainStates.indexOf(state);
   chain.endedMs = state === "running" ? 0 : s.logTimeMs;
+  chain.servingMs = s.servingMs;
 }
 
 /** Continues or ends the chain when the job of its newest step ends. */

@@ -29,7 +29,8 @@ export const chainTable = defineTable({
   kind: 21,
   owner: "namespace",
   value: ChainFactsSchema,
-  numbers: ["createdMs", "endedMs", "nextJob"],
+  // `servingMs` is `endedMs` in serving time.
+  numbers: ["createdMs", "endedMs", "nextJob", "servingMs"],
   integers: ["step", "state"],
   flags: ["addedOnExit", "addedOnFailure"],
   allows: (s, tenant, chain) =>

@@ -21,6 +21,7 @@ import {
  * The key is the `parent_id`. `firstSeq` is the sequence number of the first child that the row counts. Any older child
  * was counted in an earlier row, which retention has removed.
  */
+/** `lastEndedMs` is in serving time. */
 const families = defineTable({ kind: 19, owner: "namespace", numbers: [...outcomeColumns, "lastEndedMs", "firstSeq"] });
 const hasParent = jobFlag(3);
 const request = new EnqueueRequestReader();
@@ -58,7 +59,7 @@ export const children = defineFeature({
       const family = familyOfJob(s, row);
       if (family === undefined) return;
       countOutcome(family, state);
-      family.lastEndedMs = s.logTimeMs;
+      family.lastEndedMs = s.servingMs;
     },
     revived(s, row, r, job) {
       const family = families.find(s, s.tenant.namespace, parentIdIn(r));

@@ -190,7 +190,7 @@ export function keepOwnPart(s: State, plan: SplitPlan): FinishedJobsOfPart {
       if (queue === undefined || !isFinished(state)) return;
       const values = referencesOfRecord(s, record);
       archive.adoptValues(queue, values);
-      const place = archive.append(seq, record, endedMs, queue, state, values);
+      const place = archive.append(seq, record, endedMs, s.servingMsAt(endedMs), queue, state, values);
       for (const moved of onMove) moved(oldPlace, place);
     },
     finish: () => archive.dropUnused(new Set()),

@@ -139,7 +139,13 @@ function undeleteJob(s: State, copy: Copy, isOutdated: boolean): Outcome {
   s.events.add(EventType.undeleted, seq, createdMs, queue, s.logTimeMs);
   if (isFinished(state)) {
     const record = isOutdated && state !== JobState.completed ? withOutdatedHold(job) : copy.record;
-    markAsCurrent(s, seq, queue, state, s.archive.append(seq, record, job.endedMs, queue, state, values));
+    markAsCurrent(
+      s,
+      seq,
+      queue,
+      state,
+      s.archive.append(seq, record, job.endedMs, s.servingMsAt(job.endedMs), queue, state, values),
+    );
     s.endedNow!.set(seq, { state, createdMs, namespace: queue.namespace });
     const notes = returnKeys(s, job, queue, isOutdated) ? [] : [takenKeyNote];
     if (state === JobState.completed) releaseDependents(s, jobId);

@@ -118,8 +118,8 @@ export function returnIdempotencyKey(
   const own = ownLock(s, job.seq, r, queue);
   // A key that has outlived the deletion knows whether a retry has started its day again.
   const hasSurvived = own !== undefined && isInFirstDay(s, own);
-  const untilMs = hasSurvived ? table.untilMs(own) : job.createdMs + dayMs;
-  const isOver = untilMs <= s.logTimeMs;
+  const untilMs = hasSurvived ? table.untilMs(own) : s.servingMsAt(job.createdMs) + dayMs;
+  const isOver = untilMs <= s.servingMs;
   const keepsKey = (lock: number): boolean => isHeld(s, lock) || (isOver && table.seq(lock) > job.seq);
   if (!hasSurvived && rivalLocks(s, job, r, queue).some(keepsKey)) return isOver;
   const marks =
@@ -130,7 +130,7 @@ export function returnIdempotencyKey(
     (mayHaveRun ? Mark.mayHaveRun : 0);
   const lock = own ?? put(s, job, r, queue, marks);
   table.keepUntil(lock, untilMs, marks);
-  if (isOver) table.remember(lock, Math.max(untilMs, job.endedMs));
+  if (isOver) table.remember(lock, Math.max(untilMs, s.servingMsAt(job.endedMs)));
   return true;
 }
 
@@ -152,7 +152,7 @@ export function retakeIdempotencyKey(
   const hasStarted = table.has(lock, Mark.started) || !table.has(lock, Mark.followsJob | Mark.remembered);
   table.keepUntil(
     lock,
-    s.logTimeMs + dayMs,
+    s.servingMs + dayMs,
     marks | (hasStarted ? Mark.started : 0) | (table.marks(lock) & Mark.mayHaveRun),
   );
 }
@@ -161,7 +161,7 @@ export function finishIdempotencyKey(s: State, row: number, r: EnqueueRequestRea
   const table = locks.of(s);
   const lock = ownLock(s, s.jobs.seq(row), r, s.queueOfJob(row));
   if (lock === undefined) return;
-  if (!isInFirstDay(s, lock)) table.remember(lock, s.logTimeMs, hasFailed);
+  if (!isInFirstDay(s, lock)) table.remember(lock, s.servingMs, hasFailed);
   else if (hasFailed) table.update(lock, table.marks(lock) | Mark.failed);
 }
 
@@ -194,7 +194,7 @@ export function dropIdempotencyKey(
 export function expireIdempotencyKey(s: State, lock: number): void {
   const table = locks.of(s);
   if (!table.has(lock, Mark.followsJob)) table.remove(lock);
-  else if (isHeld(s, lock)) table.update(lock, table.marks(lock) | Mark.overdue, s.logTimeMs + dayMs);
+  else if (isHeld(s, lock)) table.update(lock, table.marks(lock) | Mark.overdue, s.servingMs + dayMs);
   else table.remember(lock, table.untilMs(lock));
 }
 
@@ -205,7 +205,7 @@ function put(s: State, job: JobRef, r: EnqueueRequestReader, queue: Queue, marks
   if (marks & Mark.allQueues) for (const lock of locksOf(s, namespace, key)) if (!isHeld(s, lock)) table.remove(lock);
   const text = Buffer.concat([key, separatorBytes, encodeUtf8(addedTo(s, namespace, r))]);
   const lock = table.put(namespaceScope(namespace), namespace, text, job);
-  table.keepUntil(lock, s.logTimeMs + dayMs, marks);
+  table.keepUntil(lock, s.servingMs + dayMs, marks);
   return lock;
 }
 
@@ -213,7 +213,7 @@ const separatorBytes = Uint8Array.of(separator);
 
 function isInFirstDay(s: State, lock: number): boolean {
   const table = locks.of(s);
-  return !table.has(lock, Mark.overdue | Mark.remembered) && table.untilMs(lock) > s.logTimeMs;
+  return !table.has(lock, Mark.overdue | Mark.remembered) && table.untilMs(lock) > s.servingMs;
 }
 
 function isInScope(s: State, tenant: Tenant, lock: number): boolean {

@@ -75,12 +75,12 @@ export const uniqueKeys = defineFeature({
       const lock = lockOfJob(s, row);
       const { uniquePeriod } = s.readRequest(row, request);
       if (lock === -1 || uniquePeriod <= 0) return;
-      locks.of(s).keepUntil(lock, endOfPeriod(s.logTimeMs, uniquePeriod));
+      locks.of(s).keepUntil(lock, endOfPeriod(s.servingMs, uniquePeriod));
       s.jobs.clearFlag(row, holdsKey);
     },
     jobArchived(s, row, state) {
       const lock = lockOfJob(s, row);
-      if (lock !== -1) locks.of(s).remember(lock, s.logTimeMs, state !== JobState.completed);
+      if (lock !== -1) locks.of(s).remember(lock, s.servingMs, state !== JobState.completed);
       s.jobs.clearFlag(row, holdsKey);
     },
     jobRemoved: releaseUniqueKey,
@@ -109,7 +109,6 @@ export const uniqueKeys = defineFeature({
       if (lock !== -1 && table.seq(lock) === job.seq) table.remove(lock);
     },
     beforeEntry: (s) => locks.of(s).sweep(s, expire),
-    clockStepped: (s, ms) => locks.of(s).move(ms),
     beforeSplit(s, split) {
       // An admin can move a job to another namespace while it holds its key.
       for (let row = 0; row < s.jobs.rows; row++) {
@@ -170,7 +169,7 @@ function holderOf(s: State, scope: number, key: Uint8Array): JobRef | undefined 
   if (lock === -1 || table.has(lock, Mark.remembered)) return undefined;
   const untilMs = table.untilMs(lock);
   // A job that was cleared, or deleted with its queue, no longer holds its key.
-  const holds = untilMs === 0 ? isVisible(s, liveJobRow(s, table.seq(lock))) : untilMs > s.logTimeMs;
+  const holds = untilMs === 0 ? isVisible(s, liveJobRow(s, table.seq(lock))) : untilMs > s.servingMs;
   return holds ? table.job(lock) : undefined;
 }
 
@@ -214,8 +213,9 @@ function returnUniqueKey(s: State, job: ArchivedJobReader, r: EnqueueRequestRead
   if (queue === undefined) return true;
   const table = locks.of(s);
   const hasCompleted = job.state === JobState.completed;
-  const untilMs = endOfPeriod(job.endedMs, hasCompleted && job.startedMs !== 0 ? Math.max(0, r.uniquePeriod) : 0);
-  const isOver = untilMs <= s.logTimeMs;
+  const period = hasCompleted && job.startedMs !== 0 ? Math.max(0, r.uniquePeriod) : 0;
+  const untilMs = endOfPeriod(s.servingMsAt(job.endedMs), period);
+  const isOver = untilMs <= s.servingMs;
   const holder = holderOfKey(s, queue, uniqueKey(r));
   if (holder !== undefined) return isOver || holder.seq === job.seq;
   const remembered = table.find(queue.serial, uniqueKey(r));

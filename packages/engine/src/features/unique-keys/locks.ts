@@ -164,7 +164,7 @@ export class UniqueLocks extends Pages implements PagedTable {
       const isRemembered = heap !== this.expiries;
       const max = !isRemembered ? Infinity : s.freeBytes === Infinity ? rememberedMax : rememberedMaxWithLowMemory;
       const countMax = forgetMax + (isRemembered ? Math.max(0, heap.size - rememberedMax) : 0);
-      for (let count = 0; count < countMax && (heap.nextMs <= s.logTimeMs || heap.size > max); ) {
+      for (let count = 0; count < countMax && (heap.nextMs <= s.servingMs || heap.size > max); ) {
         // Replicas can order the locks of one job and time differently, so these are handled together.
         const { nextMs } = heap;
         for (const seq = this.seq(heap.next); heap.nextMs === nextMs && this.seq(heap.next) === seq; count++)
@@ -199,7 +199,7 @@ export class UniqueLocks extends Pages implements PagedTable {
   createdMs(lock: number): number {
     return this.num(lock, F.createdMs);
   }
-  /** Returns when the key becomes free in Unix milliseconds, or 0 while its job is unfinished. */
+  /** Returns the serving time at which the key becomes free, or 0 while its job is unfinished. */
   untilMs(lock: number): number {
     return this.num(lock, F.untilMs);
   }
@@ -229,15 +229,6 @@ export class UniqueLocks extends Pages implements PagedTable {
   setTextAddress(lock: number, address: number): void {
     this.touch(lock);
     this.setInt(lock, I.key, address | 0);
-  }
-  /** Moves the end of all locks with a time by this much. */
-  move(ms: number): void {
-    for (let lock = 0; lock < this.rows; lock++) {
-      if (this.isFree(lock) || this.untilMs(lock) === 0) continue;
-      this.touch(lock);
-      this.setNum(lock, F.untilMs, Math.max(1, this.untilMs(lock) + ms));
-    }
-    for (const heap of this.heaps) heap.reorder((lock) => this.untilMs(lock));
   }
   isFree(lock: number): boolean {
     return this.int(lock, I.key) === 0;

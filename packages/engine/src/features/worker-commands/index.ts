@@ -17,7 +17,7 @@ const workerOrdersMax = 10_000;
 const workerOrderMs = 7 * 86_400_000;
 
 /** The key is the worker's ID. */
-const orders = defineTable({ kind: 40, owner: "namespace", relativeTimers: true, flags: ["stop"] });
+const orders = defineTable({ kind: 40, owner: "namespace", servingTimers: true, flags: ["stop"] });
 const { method } = ClusterService;
 
 export const workerCommands = defineFeature({
@@ -63,6 +63,6 @@ function setOrder(s: State, id: string, order: WorkerOrder): Refusal | undefined
   if (refusal !== undefined) return refusal;
   const row = known ?? orders.add(s, namespace, id);
   row.stop = order === "stop";
-  row.dueMs = s.logTimeMs + workerOrderMs;
+  row.dueMs = s.servingMs + workerOrderMs;
   return undefined;
 }

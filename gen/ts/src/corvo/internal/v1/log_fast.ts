@@ -760,9 +760,10 @@ export class PurgeCommandReader extends Reader {
   retentionStart = 0;
   retentionEnd = 0;
   hasRetention = false;
-  forgetBeforeMs = -0;
-  forgetBeforeMsLo = -0;
-  forgetBeforeMsHi = -0;
+  forgetAfterMs = -0;
+  forgetAfterMsLo = -0;
+  forgetAfterMsHi = -0;
+  hasForgetAfterMs = false;
   erase = false;
   checkedDeletions = -0;
   checkedDeletionsLo = -0;
@@ -780,9 +781,10 @@ export class PurgeCommandReader extends Reader {
     this.retentionStart = 0;
     this.retentionEnd = 0;
     this.hasRetention = false;
-    this.forgetBeforeMs = 0;
-    this.forgetBeforeMsLo = 0;
-    this.forgetBeforeMsHi = 0;
+    this.forgetAfterMs = 0;
+    this.forgetAfterMsLo = 0;
+    this.forgetAfterMsHi = 0;
+    this.hasForgetAfterMs = false;
     this.erase = false;
     this.checkedDeletions = 0;
     this.checkedDeletionsLo = 0;
@@ -849,16 +851,17 @@ export class PurgeCommandReader extends Reader {
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
-            this.forgetBeforeMs = this.forgetBeforeMsLo = short >> 2;
-            this.forgetBeforeMsHi = 0;
+            this.forgetAfterMs = this.forgetAfterMsLo = short >> 2;
+            this.forgetAfterMsHi = 0;
           } else {
             this.pos = pos;
             this.varint64();
-            this.forgetBeforeMs = this.hi * 4294967296 + this.lo;
-            this.forgetBeforeMsLo = this.lo;
-            this.forgetBeforeMsHi = this.hi;
+            this.forgetAfterMs = this.hi * 4294967296 + this.lo;
+            this.forgetAfterMsLo = this.lo;
+            this.forgetAfterMsHi = this.hi;
             pos = this.pos;
           }
+          this.hasForgetAfterMs = true;
           break;
         }
         case 4: {
@@ -909,7 +912,7 @@ export class PurgeCommandReader extends Reader {
 export const PurgeCommandTag = {
   endedBeforeMs: 8,
   retention: 18,
-  forgetBeforeMs: 24,
+  forgetAfterMs: 24,
   erase: 32,
   checkedDeletions: 40,
 } as const;
@@ -918,7 +921,7 @@ export const PurgeCommandTag = {
 export interface PurgeCommandInit {
   endedBeforeMs?: number | bigint;
   retention?: ServerRetentionInit;
-  forgetBeforeMs?: number | bigint;
+  forgetAfterMs?: number | bigint;
   erase?: boolean;
   checkedDeletions?: number | bigint;
 }
@@ -932,7 +935,7 @@ export function encodePurgeCommand(w: Writer, init: PurgeCommandInit): void {
     encodeServerRetention(w, init.retention);
     retentionOfPurgeCommand = endMessage(w, at);
   }
-  if (init.forgetBeforeMs !== undefined && init.forgetBeforeMs != 0) putInt64OrBigInt(w, 24, init.forgetBeforeMs);
+  if (init.forgetAfterMs !== undefined) putInt64OrBigInt(w, 24, init.forgetAfterMs);
   if (init.erase !== undefined && init.erase) putBool(w, 32, init.erase);
   if (init.checkedDeletions !== undefined) putInt64OrBigInt(w, 40, init.checkedDeletions);
 }
