@@ -123,7 +123,7 @@ test.runIf(hasOpenssl).concurrent("over TLS, the signed body has the fields of a
 
   const [{ body, headers }] = requests;
   const { fence, releases: _, ...sent } = JSON.parse(body);
-  expect({ ...sent, fence: fetched.fence }).toEqual(fetched);
+  expect({ ...sent, fence: fetched.fence }).toEqual({ ...fetched, stable_key: id });
   expect(body).toContain('"payload":12345678901234567890');
   expect(headers).toMatchObject({ "webhook-id": `${id}_${fence}`, "x-token": "hidden", connection: "close" });
   expect(() => new Webhook(secret).verify(body.replace("7890", "7891"), headers)).toThrow("signature");

@@ -75,7 +75,7 @@ export const systemRows: readonly Row[] = [
         status: 200,
         answers: { events: [{ seq: int, type: text, at_ns: int }] },
       },
-      { what: "none", at: "/cluster/events?after_seq=9000000000000000", status: 200, answers: { events: [] } },
+      { what: "none", at: "/cluster/events?queues=without-events", status: 200, answers: { events: [] } },
     ],
   },
   {

@@ -23,6 +23,8 @@ const optionBytesMax = 6 * limits.webhookUrlBytesMax;
  * JSON.
  */
 const holdReasonBytesMax = 32 * 1024;
+/** Every key of a job's steps contains its stable key. */
+const stableKeyBytesMax = 64;
 
 /**
  * Returns the size and depth limits for an imported payload. They are higher than for a normal enqueue to allow for
@@ -69,7 +71,7 @@ export class ImportRequests {
       uniqueKey: job.isFinished ? "" : fields.string("unique_key"),
       // Either key lets a second run of the import recognize the job.
       idempotencyKey: ownKey || (originalId && `import:${originalId}`),
-      stableKey: fields.string("stable_key") || originalId,
+      stableKey: fields.string("stable_key", stableKeyBytesMax) || originalId,
       agent: await this.agentOf(job),
       parentId: fields.string("parent_id"),
       ...retriesOf(fields),

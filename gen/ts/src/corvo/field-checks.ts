@@ -41,7 +41,7 @@ export function checkEnqueueRequest<O, V>(r: EnqueueRequestReader, c: FieldCheck
   if (r.scheduleIdEnd > r.scheduleIdStart && (v = c.text(buf, r.scheduleIdStart, r.scheduleIdEnd, "schedule_id", noRules, o)) !== undefined) return v;
   if (r.importedHoldEnd > r.importedHoldStart && (v = c.text(buf, r.importedHoldStart, r.importedHoldEnd, "imported_hold", noRules, o)) !== undefined) return v;
   if (r.hasCallbackOf && (v = checkJobBatch(sharedJobBatch.read(buf, r.callbackOfStart, r.callbackOfEnd), c, o)) !== undefined) return c.within("callback_of", v);
-  if (r.stableKeyEnd > r.stableKeyStart && (v = c.text(buf, r.stableKeyStart, r.stableKeyEnd, "stable_key", EnqueueRequestRules.stableKey, o)) !== undefined) return v;
+  if (r.stableKeyEnd > r.stableKeyStart && (v = c.text(buf, r.stableKeyStart, r.stableKeyEnd, "stable_key", noRules, o)) !== undefined) return v;
   if (r.checkpointJsonEnd > r.checkpointJsonStart && (v = c.text(buf, r.checkpointJsonStart, r.checkpointJsonEnd, "checkpoint_json", EnqueueRequestRules.checkpointJson, o)) !== undefined) return v;
   if (r.parentIdEnd > r.parentIdStart && (v = c.text(buf, r.parentIdStart, r.parentIdEnd, "parent_id", EnqueueRequestRules.parentId, o)) !== undefined) return v;
   if (r.expireAfterMs !== 0 && (v = c.number(r.expireAfterMs, "expire_after_ms", EnqueueRequestRules.expireAfterMs)) !== undefined) return v;
@@ -367,7 +367,7 @@ export function checkLifecycleEnqueueItem<O, V>(r: LifecycleEnqueueItemReader, c
   if (r.scheduleIdEnd > r.scheduleIdStart && (v = c.text(buf, r.scheduleIdStart, r.scheduleIdEnd, "schedule_id", noRules, o)) !== undefined) return v;
   if (r.importedHoldEnd > r.importedHoldStart && (v = c.text(buf, r.importedHoldStart, r.importedHoldEnd, "imported_hold", noRules, o)) !== undefined) return v;
   if (r.hasCallbackOf && (v = checkJobBatch(sharedJobBatch.read(buf, r.callbackOfStart, r.callbackOfEnd), c, o)) !== undefined) return c.within("callback_of", v);
-  if (r.stableKeyEnd > r.stableKeyStart && (v = c.text(buf, r.stableKeyStart, r.stableKeyEnd, "stable_key", LifecycleEnqueueItemRules.stableKey, o)) !== undefined) return v;
+  if (r.stableKeyEnd > r.stableKeyStart && (v = c.text(buf, r.stableKeyStart, r.stableKeyEnd, "stable_key", noRules, o)) !== undefined) return v;
   if (r.hasChain && (v = checkChain(sharedChain.read(buf, r.chainStart, r.chainEnd), c, o)) !== undefined) return c.within("chain", v);
   if (r.chainIdEnd > r.chainIdStart && (v = c.text(buf, r.chainIdStart, r.chainIdEnd, "chain_id", LifecycleEnqueueItemRules.chainId, o)) !== undefined) return v;
   if (r.chainConfigJsonEnd > r.chainConfigJsonStart && (v = c.text(buf, r.chainConfigJsonStart, r.chainConfigJsonEnd, "chain_config_json", LifecycleEnqueueItemRules.chainConfigJson, o)) !== undefined) return v;

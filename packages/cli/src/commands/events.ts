@@ -80,9 +80,9 @@ async function newestEvents(
   limit: number,
   filtered: boolean,
 ): Promise<ApiResponse> {
-  const last = ((await call(1, undefined)).body as ListEventsResponse).last_seq;
+  const { first_seq, last_seq } = (await call(1, undefined)).body as ListEventsResponse;
   let events: string[] = [];
-  for (let from: string | undefined = String(filtered ? 0 : Math.max(0, last - limit)); ; ) {
+  for (let from: string | undefined = String(filtered ? 0 : Math.max(first_seq - 1, last_seq - limit)); ; ) {
     const response = await call(1000, from);
     const all = objectFields(response.text) ?? new Map<string, string>();
     events = [...events, ...(elements(all.get("events") ?? "[]") ?? [])].slice(-limit);
