@@ -2,9 +2,14 @@
 // directories that the CLI runs in its own process. Start with `runServer` in app/run-server.ts.
 
 export { type RunningServer, type RunOptions, runServer, startServer, withVirtualClock } from "./app/run-server.js";
-export { listBackupPeriods, restoreFromBucket } from "./backup/continuous/commands.js";
+export {
+  type DirectoryRequest,
+  listBackupPeriods,
+  restoreDirectory,
+  restoreFromBucket,
+} from "./backup/continuous/commands.js";
 export { type RecoveredCluster, recoverCluster } from "./backup/recover-cluster.js";
-export { examineBackupFile, RestoreRejected, restoreDirectory } from "./backup/restore.js";
+export { examineBackupFile, RestoreRejected } from "./backup/restore.js";
 export { RestoreWarnings } from "./backup/restore-warnings.js";
 export { type LiveServer, Undelete, type UndeleteSelection } from "./backup/undelete/undelete.js";
 export { type BucketOptions, resolveBucket, wrongBucket } from "./config/backup-flags.js";

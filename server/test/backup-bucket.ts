@@ -1,7 +1,7 @@
 // A bucket in memory, and servers that back up to it.
 import { join } from "node:path";
 import { ManualClock } from "@corvo/protocol";
-import type { BucketRestore } from "../src/backup/continuous/commands.js";
+import type { BucketRestore, DirectoryRequest } from "../src/backup/continuous/commands.js";
 import type { BackupOptions, BucketOptions } from "../src/config/backup-flags.js";
 import { listBackupPeriods, RestoreWarnings, restoreFromBucket } from "../src/index.js";
 import type { ListedObject, ObjectStore } from "../src/util/object-store.js";
@@ -81,6 +81,17 @@ export class TestBucket implements ObjectStore {
         backup: backup && { ...backup, ...this.options, ...limits },
       }),
     });
+  }
+
+  /** Restores like `corvo restore --take-over`. The wait for a running server passes at once, unless `onWait` is given. */
+  takeOver(request: Partial<BucketRestore> = {}) {
+    return this.restore({ ...this.takeover, ...request });
+  }
+
+  get takeover(): DirectoryRequest {
+    const clock = new ManualClock();
+    clock.jump(this.clock.nowMs() - clock.nowMs());
+    return { takeOver: this.options, clock, onWait: (ms) => queueMicrotask(() => clock.jump(ms)) };
   }
 
   async restore(request: Partial<BucketRestore> = {}) {

@@ -19,7 +19,7 @@ test.each(["restart", "corvo restore", "--restore-if-empty"])(
 
     const second = await (how === "--restore-if-empty"
       ? bucket.serve({ "restore-if-empty": "true" })
-      : bucket.serve({}, how === "restart" ? { dir } : { dir: (await bucket.restore()).dir }));
+      : bucket.serve({}, how === "restart" ? { dir } : { dir: (await bucket.takeOver()).dir }));
     for (const ms of [1000, 3_600_000, 3_600_000]) await second.advance(ms);
     expect(await oldestDay()).toBe(0);
     expect((await second.rest.get("cluster/status")).json.setting_differences).toMatchObject([

@@ -32,7 +32,7 @@ test.each(["1", "2"])(
     await server.stop();
     const { meta: _, ...expected } = await examineBackupFile(file);
     const shares: number[] = [];
-    const restored = await bucket.restore({ atMs, onProgress: (share) => shares.push(share) });
+    const restored = await bucket.takeOver({ atMs, onProgress: (share) => shares.push(share) });
     expect(restored).toMatchObject(expected);
     expect([shares, shares.at(-1)]).toEqual([shares.toSorted((a, b) => a - b), 1]);
     const there = (await bucket.serve(flags, { dir: restored.dir })).rest.with({ "x-api-key": "secret" });
@@ -53,7 +53,7 @@ test("a moment within an object can be restored, before a queue was cleared and 
   for (let i = 0; i < 6; i++) await server.advance(5000);
   expect(await bucket.restore({ atMs })).toMatchObject({ liveJobs: 2, finishedJobs: 1, timeMs: atMs, warnings: [] });
   await server.stop();
-  const latest = await bucket.restore();
+  const latest = await bucket.takeOver();
   expect(latest).toMatchObject({ liveJobs: 0, finishedJobs: 0 });
   await expect(bucket.restore({ atMs: atMs + dayMs })).rejects.toThrow("it covers");
   const restored = await bucket.serve({}, { dir: latest.dir });

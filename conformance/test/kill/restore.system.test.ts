@@ -87,20 +87,16 @@ test("a restore over HTTP that nothing ends", { tags: ["proof"] }, async () => {
   await hasAll(dir);
 });
 
-test.each(["restore-before-rename", "restore-after-rename"])(
-  "corvo restore that dies at %s leaves the whole directory or none",
-  async (place) => {
-    const dir = join(temporaryDirectory(), "data");
-    const died = await corvo(["restore", backup, "--data-dir", dir], { CORVO_FAILPOINT: `${place}:1` });
-    expect(died.code).toBe("SIGKILL");
-    expect(existsSync(dir)).toBe(place === "restore-after-rename");
-    if (place === "restore-before-rename")
-      expect(await corvo(["restore", backup, "--data-dir", dir])).toMatchObject({ code: 0 });
-    expect(readdirSync(join(dir, ".."))).toEqual(["data"]);
-    await verified(dir);
-    await hasAll(dir);
-  },
-);
+test.each(["restore-made", "restore-ready"])("corvo restore that dies at %s can be finished", async (place) => {
+  const dir = join(temporaryDirectory(), "data");
+  const died = await corvo(["restore", backup, "--data-dir", dir], { CORVO_FAILPOINT: `${place}:1` });
+  expect(died.code).toBe("SIGKILL");
+  // Complete data is moved into place by the next start.
+  if (place === "restore-made") expect(await corvo(["restore", backup, "--data-dir", dir])).toMatchObject({ code: 0 });
+  expect(readdirSync(join(dir, ".."))).toEqual(["data"]);
+  await hasAll(dir);
+  await verified(dir);
+});
 
 test("a backup whose server dies in the middle fails, and leaves no file", async () => {
   const folder = temporaryDirectory();

@@ -35,8 +35,6 @@ export const operatorFailpoints = [
   "restore-made", // the data directory is restored, but not marked as complete
   "restore-ready", // it is ready for the next start
   "restore-step", // after a step of replacing the data directory
-  "restore-before-rename", // `corvo restore`: the data directory is complete, with its temporary name
-  "restore-after-rename",
   "view-opened", // the file of a new read view exists and is empty
   "view-filled", // it contains all jobs, but is not marked as complete
   "view-ready", // it is marked as complete; the old one still exists

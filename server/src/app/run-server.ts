@@ -2,6 +2,7 @@
 // restarts. `startServer` opens the server's parts in this order: the data directory, the cluster, the shards, the
 // background work and finally the network port. The parts are closed in reverse order.
 
+import { existsSync } from "node:fs";
 import type { AddressInfo } from "node:net";
 import { createServer } from "node:net";
 import { constants } from "node:os";
@@ -15,14 +16,14 @@ import { assertNodeInternals, collectBuffersEarly } from "@corvo/transport";
 import { ExitGate } from "@corvo/view";
 import { openPort } from "../api/open-port.js";
 import { noteUsedKeys } from "../auth/key-use.js";
+import { checkBucketAtStart } from "../backup/continuous/before-start.js";
 import { ContinuousBackup } from "../backup/continuous/continuous-backup.js";
-import { prepareEmptyDirectory } from "../backup/continuous/empty-directory.js";
 import { BackupError } from "../backup/continuous/errors.js";
-import { checkSourceAtStart } from "../backup/continuous/source.js";
 import { restoreCopiedSnapshots } from "../backup/copied-snapshots.js";
 import { countJobs } from "../backup/count-jobs.js";
-import { applyPendingRestore, staging } from "../backup/restore.js";
+import { applyPendingRestore, assertNoUnfinishedRestore, staging } from "../backup/restore.js";
 import { mayHavePeers, prepareRejoin, startsAlone } from "../cluster/bootstrap.js";
+import { hasData } from "../cluster/data-files.js";
 import { MustReopen, NodeTooOld } from "../cluster/membership.js";
 import { assertOwnCluster, watchOtherClusters } from "../cluster/other-clusters.js";
 import { respondWhileStarting } from "../cluster/startup-responses.js";
@@ -217,7 +218,6 @@ export async function startServer(
         "--inspect cannot open a cluster's node",
         "restore a backup into a new directory, and inspect that without cluster flags",
       );
-    if (options.backup) await checkSourceAtStart(options, options.backup, signal);
     if (isMember) port ??= await openPort(options, log);
     const startup =
       port && isMember ? closers.add(respondWhileStarting(port, options, log, await startsAlone(options))) : undefined;
@@ -225,8 +225,9 @@ export async function startServer(
     if (port) await assertOwnCluster(options, port.address.port, countJobs, signal);
     const found = port && startup && (await findClusters(options, port.address.port, log, signal, startup, damaged));
     const cluster = port && found && { port: port.address.port, found };
-    const wasEmpty =
-      options.backup !== undefined && (await prepareEmptyDirectory(options, options.backup, log, signal));
+    const bucketCheck =
+      options.backup &&
+      (await checkBucketAtStart({ options, backup: options.backup, mayHavePeers: isMember, log, signal }));
     const { shards } = closers.add(
       await openShards({
         options,
@@ -243,7 +244,7 @@ export async function startServer(
     await whenReady(memberships);
     await wiring.node.namespaces.catchUp();
     const backup = options.backup && closers.add(new ContinuousBackup(wiring.node, options.backup));
-    await backup?.start(wasEmpty, signal);
+    if (bucketCheck) await backup?.start(bucketCheck, signal);
     const observers = closers.add(await observe(wiring));
     closers.add(startTimers(wiring));
     closers.add(await forecastDisk(wiring.node));
@@ -314,10 +315,12 @@ function nextSignal(): Promise<NodeJS.Signals> {
  * Throws if the data directory was written by an incompatible version of Corvo. Otherwise, if a restored backup is
  * waiting in the staging folder, swaps it in for the old data. Call this before reading any file in the data directory.
  */
-async function checkAndActivate({ dataDir, levels }: ServerOptions, log: Log): Promise<void> {
+async function checkAndActivate({ dataDir, levels, backup }: ServerOptions, log: Log): Promise<void> {
   for (const directory of [dataDir, join(dataDir, staging, "data")])
     await assertDirectoryVersion(directory, levels?.max ?? engineLevel);
-  await applyPendingRestore(dataDir, log, () => failpoint("restore-step"));
+  if (!backup?.restoresIfEmpty) await assertNoUnfinishedRestore(dataDir);
+  if (existsSync(join(dataDir, staging, "ready")) || hasData(dataDir))
+    await applyPendingRestore(dataDir, log, () => failpoint("restore-step"));
 }
 
 /**

@@ -9,9 +9,7 @@ import { type BackupContent, openReplica, type RestoredBackup, restoreBackup } f
 import {
   assertDirectoryVersion,
   type BackupStep,
-  DataDirectoryError,
   type LogStore,
-  lockDirectory,
   nodeDisk,
   openStorage,
   type Storage,
@@ -21,9 +19,9 @@ import { directoryOfShard, noteShards, shardsOf } from "../config/shard-director
 import { compileCore } from "../shards/replica.js";
 import { nodeRandom } from "../util/random.js";
 import { serverVersion } from "../util/version.js";
-import { applyPendingRestore, previousData, RestoreRejected, staging, writeSynced } from "./restore.js";
-import { openFresh, together } from "./restore-parts.js";
-import { noteSource, readSource } from "./source-file.js";
+import { type DirectoryRequest, writeCluster } from "./continuous/commands.js";
+import { applyPendingRestore, lockForRestore, previousData, RestoreRejected, staging, writeSynced } from "./restore.js";
+import { newClusterId, openFresh, type RestoredShards, together } from "./restore-parts.js";
 
 /** Describes the data that `recoverCluster` has recovered. */
 export interface RecoveredCluster extends Omit<RestoredBackup, "meta"> {
@@ -61,7 +59,7 @@ class RecoveryFailed extends Error {
  */
 export async function recoverCluster(
   dataDir: string,
-  { examine = false }: { examine?: boolean } = {},
+  { examine = false, ...request }: { examine?: boolean } & DirectoryRequest = {},
 ): Promise<RecoveredCluster> {
   const root = resolve(dataDir);
   // The path must be the whole data directory and not one shard's folder. The server locks only the whole directory,
@@ -76,23 +74,30 @@ export async function recoverCluster(
   const missing = dirs.find((dir) => !existsSync(join(dir, "identity")));
   if (missing !== undefined)
     throw new RestoreRejected(`${missing} contains no Corvo data. Check the path of the data directory.`);
-  const unlock = await lockDirectory(root).catch((cause) => {
-    throw cause instanceof DataDirectoryError ? new RestoreRejected(cause.message) : cause;
-  });
+  const unlock = await lockForRestore(root);
   try {
     assertNoPendingData(root); // A server may have prepared a restore before it released the lock.
     await assertDirectoryVersion(root, engineLevel);
     await rm(join(root, staging), { recursive: true, force: true });
     await mkdir(join(root, staging));
-    const { meta: _, ...found } = await copyStates(root, dirs, join(root, staging, "data")).catch(async (cause) => {
+    const target = join(root, staging, "data");
+    const copy = (clusterId = newClusterId()) =>
+      copyStates(dirs, target, clusterId).catch((cause) => {
+        throw new RecoveryFailed(root, cause);
+      });
+    const {
+      meta: _,
+      ends: __,
+      ...found
+    } = await writeCluster(target, request, copy).catch(async (cause) => {
       await rm(join(root, staging), { recursive: true, force: true });
-      throw new RecoveryFailed(root, cause);
+      throw cause;
     });
     if (examine) await rm(join(root, staging), { recursive: true });
     else {
       await writeSynced(join(root, staging, "keep"));
       await writeSynced(join(root, staging, "ready"));
-      await applyPendingRestore(root, { info: () => {} });
+      await applyPendingRestore(root);
     }
     return { ...found, previous: join(root, previousData) };
   } finally {
@@ -116,10 +121,10 @@ function assertNoPendingData(root: string): void {
  * restore from a backup.
  */
 async function copyStates(
-  root: string,
   dirs: readonly string[],
   target: string,
-): Promise<RestoredBackup & Pick<RecoveredCluster, "term" | "index">> {
+  clusterId: string,
+): Promise<RestoredShards & Pick<RecoveredCluster, "term" | "index">> {
   const opened: Storage[] = [];
   try {
     for (const dir of dirs)
@@ -129,21 +134,16 @@ async function copyStates(
     engines[0].reconcile(engines.map(({ holdings }) => holdings));
     const copies: RestoredBackup[] = [];
     const fenceFloor = fenceFloorAt(systemClock.nowMs());
-    let clusterId: string | undefined;
     for (const [shard, stores] of opened.entries()) {
       const open = async (): Promise<Storage> => {
-        const { log } = stores.identity;
-        if (dirs.length === 1) return openFresh(target, log);
-        await mkdir(directoryOfShard(target, shard), { recursive: true });
-        const fresh = await openFresh(directoryOfShard(target, shard), log, { shard, clusterId });
-        ({ clusterId } = fresh.identity);
-        return fresh;
+        const directory = dirs.length === 1 ? target : directoryOfShard(target, shard);
+        await mkdir(directory, { recursive: true });
+        return openFresh(directory, stores.identity.log, { shard, clusterId });
       };
       const place = dirs.length === 1 ? undefined : { shard, shards: dirs.length };
       copies.push(await restoreBackup({ ...contentOf(stores, engines[shard]), place }, open, fenceFloor));
     }
     if (dirs.length > 1) await noteShards(target, dirs.length);
-    await noteSource(target, copies, await readSource(root));
     const ends = opened.map(({ log }) => log.found);
     const term = Math.max(...ends.map(({ lastTerm }) => lastTerm));
     // Counting from the latest restore keeps the sum a safe integer.

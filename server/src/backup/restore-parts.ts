@@ -1,5 +1,6 @@
 // Restores a backup, which has one part per shard, into an empty data directory. A backup with a single shard can also
 // be split into several shards.
+import { randomBytes } from "node:crypto";
 import { mkdir } from "node:fs/promises";
 import { fenceFloorAt, type Holdings } from "@corvo/engine";
 import { systemClock } from "@corvo/protocol";
@@ -21,6 +22,8 @@ import { RestoreWarnings } from "./restore-warnings.js";
 export interface RestoreRequest {
   /** If this cluster ID is set, a backup of any other cluster is rejected. */
   cluster?: string;
+  /** The ID of the new cluster. It is random by default. */
+  clusterId?: string;
   logBackend?: "segments" | "level";
   /** The number of shards that the restored server will have. It defaults to the number of shards in the backup. */
   shards?: number;
@@ -32,24 +35,33 @@ export interface RestoreRequest {
   warnings?: RestoreWarnings;
 }
 
+export interface RestoredShards extends RestoredBackup {
+  /** The last log entry of each shard in the backup. */
+  ends: { index: number; term: number }[];
+}
+
+export const newClusterId = (): string => randomBytes(16).toString("hex");
+
 /**
  * Restores a backup into an empty directory. A backup of a single shard can be split into several shards. Any other
  * change in the number of shards throws `RestoreImpossible`.
  */
-export async function restoreInto(root: string, file: BackupFile, request: RestoreRequest): Promise<RestoredBackup> {
-  const { cluster, logBackend = "segments", fenceFloor = fenceFloorAt(systemClock.nowMs()) } = request;
+export async function restoreInto(root: string, file: BackupFile, request: RestoreRequest): Promise<RestoredShards> {
+  const {
+    cluster,
+    clusterId = newClusterId(),
+    logBackend = "segments",
+    fenceFloor = fenceFloorAt(systemClock.nowMs()),
+  } = request;
   const parts = await partsOfBackup(file);
   const shards = shardsFor(parts, request);
   const contents = contentsOf(parts, request);
-  if (shards === 1) return restoreBackup(contents[0], () => openFresh(root, logBackend), fenceFloor, cluster);
-  let clusterId: string | undefined;
   const open = async (shard: number): Promise<Storage> => {
-    const directory = directoryOfShard(root, shard);
+    const directory = shards === 1 ? root : directoryOfShard(root, shard);
     await mkdir(directory, { recursive: true });
-    const stores = await openFresh(directory, logBackend, { shard, clusterId });
-    ({ clusterId } = stores.identity);
-    return stores;
+    return openFresh(directory, logBackend, { shard, clusterId });
   };
+  if (shards === 1) return together([await restoreBackup(contents[0], () => open(0), fenceFloor, cluster)]);
   const restored: RestoredBackup[] = [];
   if (parts.length === 1) restored.push(await divideBackup(contents[0], shards, open, fenceFloor, cluster));
   else {
@@ -105,10 +117,11 @@ function contentsOf(
 }
 
 /** Adds up the results of all shards into one summary. */
-export function together(parts: readonly RestoredBackup[]): RestoredBackup {
+export function together(parts: readonly RestoredBackup[]): RestoredShards {
   const sum = (of: (part: RestoredBackup) => number): number => parts.reduce((all, part) => all + of(part), 0);
   return {
     meta: { ...parts[0].meta, index: sum(({ meta }) => meta.index) },
+    ends: parts.map(({ meta: { index, term } }) => ({ index, term })),
     contentDigest: parts.map(({ contentDigest }) => contentDigest).join("-"),
     liveJobs: sum(({ liveJobs }) => liveJobs),
     finishedJobs: sum(({ finishedJobs }) => finishedJobs),

@@ -2,7 +2,7 @@
 // staging folder, and replaces the old data with it at the next start. The replacement is crash-safe.
 
 import { createReadStream, existsSync } from "node:fs";
-import { type FileHandle, mkdir, mkdtemp, open, readdir, rename, rm, writeFile } from "node:fs/promises";
+import { type FileHandle, mkdir, mkdtemp, open, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { fenceFloorAt } from "@corvo/engine";
@@ -21,12 +21,14 @@ import {
   nodeDisk,
 } from "@corvo/storage";
 import { type RpcError, rejected } from "@corvo/transport";
-import { isDataFile } from "../cluster/data-files.js";
+import { Conflict, moveAside, shellWord } from "../cluster/conflict.js";
+import { hasData, isDataFile } from "../cluster/data-files.js";
 import { assertCaller, type Caller, callerFacts, hasChosenTenant } from "../rpc/admin-caller.js";
 import { killAtFailpoint } from "../util/failpoints.js";
 import { syncDirectory } from "../util/files.js";
 import type { Log } from "../util/log.js";
 import { ArchiveInJson } from "./complete-backup.js";
+import { countJobs } from "./count-jobs.js";
 import type { BackupDeps } from "./deps.js";
 import { examine, type RestoreRequest, restoreInto } from "./restore-parts.js";
 import { RestoreWarnings } from "./restore-warnings.js";
@@ -68,6 +70,11 @@ export class IncomingBackup {
     const { frozen } = context.shards[0].replica;
     if (frozen !== undefined) throw rejected(frozen.reason, frozen.message);
     assertAlone(context);
+    if (context.options.backup !== undefined)
+      throw rejected(
+        "WRONG_STATE",
+        `You cannot restore a backup into a running server that has --backup-url. Stop it, run corvo restore FILE --data-dir DIR --take-over --backup-url ${context.options.backup.url} with a new directory, and start it there.`,
+      );
     const leave = context.admin.restore.enter();
     const dir = join(resolve(context.options.dataDir), staging);
     try {
@@ -217,100 +224,68 @@ export function asRefusal(cause: unknown): unknown {
   return rejected("BACKUP_DAMAGED", cause.message);
 }
 
-/**
- * Implements `corvo restore` for a backup file. The directory must be new or empty, and an error leaves no data behind.
- */
-export function restoreDirectory(path: string, dataDir: string, request: RestoreRequest = {}): Promise<RestoredBackup> {
-  return fillDirectory(dataDir, (root, scratch) =>
-    withArchive(path, scratch, (file) => restoreInto(root, file, request)),
-  );
-}
-
 /** Writes a data directory at `root`. It may use the path `scratch` for a temporary file. */
 type Fill<T> = (root: string, scratch: string) => Promise<T>;
 
 /**
- * Calls `fill` to write the content of a new or empty data directory, atomically. If `fill` fails or the process
- * crashes, the directory gets none of the data.
+ * Calls `fill` to write the content of a data directory that has no data, atomically. `command` repeats the restore if
+ * it is killed. The directory itself is never replaced, because it may be a mount point, and must keep its owner.
  */
-export async function fillDirectory<T>(dataDir: string, fill: Fill<T>): Promise<T> {
+export async function fillDirectory<T>(dataDir: string, command: string | undefined, fill: Fill<T>): Promise<T> {
   killAtFailpoint(process.env.CORVO_FAILPOINT);
   const target = resolve(dataDir);
-  await assertEmpty(target);
-  if (existsSync(target)) return fillInside(target, fill);
-  const made = `${target}.restoring`;
-  const unlock = await lockForRestore(made);
-  try {
-    // A restore that was killed may have left files here.
-    for (const name of await readdir(made)) if (name !== lockFile) await rm(join(made, name), { recursive: true });
-    const found = await fill(made, `${made}-archive`);
-    failpoint("restore-before-rename");
-    await renameOverEmpty(made, target);
-    failpoint("restore-after-rename");
-    await syncDirectory(resolve(target, ".."));
-    return found;
-  } finally {
-    await rm(made, { recursive: true, force: true });
-    unlock();
-  }
-}
-
-/**
- * Writes the data into an existing directory. The directory itself is not replaced, because it may be a mount point or
- * a symbolic link, and it must keep its owner and mode.
- */
-async function fillInside<T>(target: string, fill: Fill<T>): Promise<T> {
-  const dir = join(target, staging);
+  const isNew = !existsSync(target);
   const unlock = await lockForRestore(target);
   try {
-    // The directory is checked again, because a server may have written to it before the lock was acquired.
-    await assertEmpty(target);
-    await rm(dir, { recursive: true, force: true });
-    await mkdir(dir);
-    try {
-      const found = await fill(join(dir, "data"), join(dir, "archive"));
-      await writeSynced(join(dir, "ready"));
-      return found;
-    } finally {
-      // This moves the restored data into place if it was marked as ready, and otherwise deletes it.
-      await applyPendingRestore(target, { info: () => {} });
-    }
+    // An earlier restore may have been killed while it moved its complete data into place.
+    if (existsSync(join(target, staging, "ready"))) await applyPendingRestore(target);
+    if (hasData(target))
+      throw new RestoreRejected(
+        `${target} already has data. Restore into another directory, or ${moveAside(target, await countJobs(target))}.`,
+      );
+    return await fillStaging(target, fill, command);
   } finally {
+    if (isNew && !hasData(target) && !existsSync(join(target, staging))) await rm(target, { recursive: true });
     unlock();
   }
 }
 
-/** Throws unless a directory is empty. Files left by a restore that was killed before it completed are ignored. */
-async function assertEmpty(directory: string): Promise<void> {
-  if (!existsSync(directory)) return;
-  const names = (await readdir(directory)).filter((name) => ![lockFile, lostAndFound, "artifacts"].includes(name));
-  const left = names.includes(staging) ? await readdir(join(directory, staging)) : [];
-  if (names.some((name) => name !== staging) || left.some((name) => name !== "archive" && name !== "data"))
-    throw new RestoreRejected(`${directory} is not empty. Restore into a new data directory.`);
+/** Does the work of `fillDirectory` for a caller that has locked the directory. */
+export async function fillStaging<T>(dataDir: string, fill: Fill<T>, command?: string): Promise<T> {
+  const dir = join(resolve(dataDir), staging);
+  // The folder of a killed restore is emptied but never removed, because it keeps a server from starting without data.
+  await mkdir(dir, { recursive: true });
+  if (command !== undefined) await writeSynced(join(dir, "command"), command);
+  for (const name of await readdir(dir)) if (name !== "command") await rm(join(dir, name), { recursive: true });
+  try {
+    const found = await fill(join(dir, "data"), join(dir, "archive"));
+    failpoint("restore-made");
+    await writeSynced(join(dir, "ready"));
+    failpoint("restore-ready");
+    return found;
+  } finally {
+    // This moves the restored data into place if it was marked as ready, and otherwise deletes it.
+    await applyPendingRestore(dataDir);
+  }
 }
 
-async function lockForRestore(directory: string): Promise<() => void> {
+/** Throws if the directory has no data because a restore into it was killed. */
+export async function assertNoUnfinishedRestore(dataDir: string): Promise<void> {
+  const dir = join(resolve(dataDir), staging);
+  if (!existsSync(dir) || existsSync(join(dir, "ready")) || hasData(dataDir)) return;
+  const command = await readFile(join(dir, "command"), "utf8").catch(() => "");
+  throw new Conflict(
+    `a restore into ${resolve(dataDir)} did not finish, so the directory has none of its data`,
+    `repeat the restore${command && ` with \`${command}\``}; or, to start without that data, delete ${shellWord(dir)}`,
+  );
+}
+
+export async function lockForRestore(directory: string): Promise<() => void> {
   try {
     return await lockDirectory(directory);
   } catch (cause) {
     throw cause instanceof DataDirectoryError ? new RestoreRejected(cause.message) : cause;
   }
-}
-
-/**
- * Renames the directory `made` to `target`, which must be absent or contain only a lock file. Fails if a server has
- * started in `target` in the meantime.
- */
-async function renameOverEmpty(made: string, target: string): Promise<void> {
-  if (existsSync(join(target, lockFile))) {
-    const unlock = await lockForRestore(target);
-    await rm(join(target, lockFile));
-    unlock();
-  }
-  await rename(made, target).catch(async (cause) => {
-    await assertEmpty(target);
-    throw cause;
-  });
 }
 
 /** Implements `corvo verify FILE`. Throws `BackupDamaged` if the backup is not intact. */
@@ -381,7 +356,7 @@ function openForReading(path: string): Promise<DiskFile> {
  */
 export async function applyPendingRestore(
   dataDir: string,
-  log: Pick<Log, "info">,
+  log?: Pick<Log, "info">,
   stepDone: () => void = () => {},
 ): Promise<void> {
   const root = resolve(dataDir);
@@ -412,7 +387,7 @@ export async function applyPendingRestore(
   await syncDirectory(dir);
   stepDone();
   await rm(dir, { recursive: true, force: true });
-  log.info("switched to the data from the restored backup", {
+  log?.info("switched to the data from the restored backup", {
     data_dir: root,
     ...(keep ? { previous_data: join(root, previousData) } : {}),
   });
@@ -427,10 +402,10 @@ async function move(names: readonly string[], from: string, to: string, moved: (
 }
 
 /**
- * Creates an empty marker file in the staging folder, and syncs it to disk. It also syncs the staging folder and the
+ * Creates a marker file in the staging folder, and syncs it to disk. It also syncs the staging folder and the
  * data directory, so that the marker survives a crash even if the staging folder is new.
  */
-export async function writeSynced(path: string): Promise<void> {
-  await writeFile(path, "");
+export async function writeSynced(path: string, text = ""): Promise<void> {
+  await writeFile(path, text);
   for (const one of [".", "..", "../.."]) await syncDirectory(resolve(path, one));
 }

@@ -33,17 +33,18 @@ export function stopServing(shards: Shards, { message, hint }: Conflict, log: Pi
 export const jobsIn = (shards: Shards): number =>
   shards.reduce((sum, { replica: { engine } }) => sum + engine.liveJobs + engine.finishedJobs, 0);
 
-/** Returns the part of a hint that tells the operator to move the data directory aside. It ends with the command. */
-export function moveAside(dataDir: string, jobs: number | undefined): string {
+/** Returns the part of a hint that tells the operator to move the data directory aside. `next` runs after the move. */
+export function moveAside(dataDir: string, jobs: number | undefined, next?: string): string {
   const root = resolve(dataDir);
   const held = jobs === undefined ? "its jobs could not be counted" : `it holds ${jobs} ${jobs === 1 ? "job" : "jobs"}`;
   const advice = `move the data directory aside (${held})`;
   const aside = `aside-${Date.now()}`;
+  const then = next === undefined ? "" : ` && ${next}`;
   if (statSync(root).dev === statSync(join(root, "..")).dev)
-    return `${advice} with \`mv ${shellWord(root)} ${shellWord(`${root}.${aside}`)}\``;
+    return `${advice} with \`mv ${shellWord(root)} ${shellWord(`${root}.${aside}`)}${then}\``;
   // A mount point cannot be renamed, so its files move into a folder inside it.
   const names = readdirSync(root).filter(isDataFile).join(" ");
-  return `${advice} with \`(cd ${shellWord(root)} && mkdir ${aside} && mv ${names} ${aside})\``;
+  return `${advice} with \`(cd ${shellWord(root)} && mkdir ${aside} && mv ${names} ${aside})${then}\``;
 }
 
 /** Quotes a path or a URL if a shell would otherwise split or expand it. */

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 
 const dataFilePattern =
-  /^(identity|hard-state|log|log-level|snapshots|view|shards\.json|source\.json|shard-\d+|cluster\.json)(\.(copy|tmp|damaged))*$/;
+  /^(identity|hard-state|log|log-level|snapshots|view|shards\.json|shard-\d+|cluster\.json)(\.(copy|tmp|damaged))*$/;
 
 /**
  * Reports whether a file or directory with this name holds the server's own data. The server may move or delete only

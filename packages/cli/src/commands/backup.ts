@@ -1,16 +1,21 @@
 // `corvo backup create` saves a server's data to a file, and `corvo restore` loads it into a server or a data directory.
 
+import { resolve } from "node:path";
 import type { GetClusterStatusResponse } from "@corvo/gen/corvo/rest-types.js";
 import { type CommandSpec, type Flags, flagValue } from "../core/command.js";
 import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
-import { jobStates, parseChoice } from "../input/values.js";
+import { jobStates, parseChoice, requireFlag } from "../input/values.js";
 import { plural } from "../text/format.js";
 import {
+  asFailure,
   continuousBackupFlags,
   continuousBackupNote,
   isContinuousBackup,
+  repeatedRestore,
   restoreContinuous,
+  takeOverFlags,
+  takeOverOf,
 } from "./continuous-backup.js";
 
 const shardingNote =
@@ -148,6 +153,7 @@ export const restore: CommandSpec = {
     "corvo restore corvo.backup --data-dir data --raft-shards 4",
     "corvo restore corvo.backup --server http://10.0.0.1:8080 --yes",
     "corvo restore jobs.json",
+    "corvo restore s3://acme/corvo --data-dir data --take-over",
     "corvo restore s3://acme/corvo --data-dir past --at 2027-01-05T14:03:00Z",
   ],
   flags: [
@@ -177,6 +183,7 @@ export const restore: CommandSpec = {
       description:
         "for a JSON export, skip jobs that have steps, signals, a parent step or an unmet dependency, instead of failing",
     },
+    ...takeOverFlags,
     ...continuousBackupFlags,
   ],
   notes: [
@@ -187,6 +194,7 @@ export const restore: CommandSpec = {
     continuousBackupNote,
   ],
   async run(session, [path], flags) {
+    requireFlag(flags, "data-dir", "take-over", "backup-url");
     if (isContinuousBackup(path, flags)) return await restoreContinuous(session, path, flags);
     if (!(await session.io.isFile(path))) throw new Failure(exitCodes.notFound, `there is no file ${path}`);
     const cluster = flagValue(flags, "clusterId");
@@ -200,7 +208,7 @@ export const restore: CommandSpec = {
       );
     const accepts = flags.acceptInconsistent === true;
     if (directory !== undefined)
-      return await restoreOffline(session, path, directory, { cluster, shards: shardsGiven(shards) }, accepts);
+      return await restoreOffline(session, path, directory, { cluster, shards: shardsGiven(shards) }, flags);
     if (accepts)
       throw usageFailure(
         "--accept-inconsistent needs --data-dir",
@@ -254,11 +262,18 @@ async function restoreOffline(
   path: string,
   directory: string,
   request: { cluster: string | undefined; shards: number | undefined },
-  acceptsInconsistent: boolean,
+  flags: Flags,
 ): Promise<void> {
   const { restoreDirectory, examineBackupFile, RestoreWarnings } = await session.io.load.backups();
+  const takeover = await takeOverOf(session, flags);
+  const command = repeatedRestore(resolve(path), directory, flags);
   try {
-    const asked = { ...request, warnings: new RestoreWarnings(acceptsInconsistent) };
+    const asked = {
+      ...request,
+      ...takeover,
+      command,
+      warnings: new RestoreWarnings(flags.acceptInconsistent === true),
+    };
     const found = session.dryRun
       ? await examineBackupFile(path, asked)
       : await restoreDirectory(path, directory, asked);
@@ -277,10 +292,8 @@ async function restoreOffline(
     const shards = request.shards === undefined ? "" : ` --raft-shards ${request.shards}`;
     if (!session.dryRun && session.io.stdoutIsTty) session.hint(`corvo server --data-dir ${directory}${shards}`);
   } catch (error) {
-    if (error instanceof Error && error.name === "BackupDamaged")
-      throw new Failure(exitCodes.failed, error.message, { hint: "nothing was changed" });
-    if (error instanceof Error && ["RestoreRefused", "RestoreImpossible"].includes(error.name))
+    if (error instanceof Error && error.name === "RestoreImpossible")
       throw new Failure(exitCodes.wrongState, error.message);
-    throw error;
+    asFailure(error as Error);
   }
 }

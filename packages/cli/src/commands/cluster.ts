@@ -9,6 +9,7 @@ import { backupChecks } from "../doctor/backup-checks.js";
 import { requireFlag } from "../input/values.js";
 import { printTable } from "../output/table.js";
 import { byteText, plural } from "../text/format.js";
+import { asFailure, endpointFlag, takeOverFlags, takeOverOf } from "./continuous-backup.js";
 import { declared, rpcCommand } from "./rpc-command.js";
 
 const pauseMs = 250;
@@ -215,26 +216,33 @@ const recover: CommandSpec = {
   examples: [
     "corvo cluster recover --data-dir data --examine",
     "corvo cluster recover --data-dir data",
-    "corvo cluster recover --data-dir /var/lib/corvo --yes",
+    "corvo cluster recover --data-dir /var/lib/corvo --take-over --backup-url s3://acme/corvo --yes",
   ],
   flags: [
     { flags: "--data-dir <directory>", description: "data directory of the stopped node (required)" },
     { flags: "--examine", description: "show the node's term, log index and job counts without changing anything" },
+    ...takeOverFlags,
+    endpointFlag,
   ],
   notes: [
     "Use this only as a last resort. If you can still start more than half of the voting nodes, do that instead, and you will lose no data.",
     "Otherwise, stop the surviving nodes and run this command with --examine on each. The output shows each node's term, a number that rises with every leader election. Recover the node with the highest term. If several have that term, choose the one with the highest index. Changes that were stored only on the lost nodes cannot be recovered.",
-    "Then start the recovered node with its usual flags. Start the other nodes with --join and empty data directories. The previous data is kept in the before-restore subdirectory.",
+    "If the cluster has a continuous backup, add --take-over. Then start the recovered node with its usual flags. Start the other nodes with --join and empty data directories. The previous data is kept in the before-restore subdirectory.",
   ],
   async run(session, _, flags) {
     const dataDir = flagValue(flags, "dataDir");
     if (dataDir === undefined) throw usageFailure("--data-dir is missing", "corvo cluster recover --data-dir data");
     const examine = flags.examine === true;
+    if (examine && flags.takeOver) throw usageFailure("--examine changes nothing", "leave out --take-over");
+    requireFlag(flags, "take-over", "backup-endpoint");
+    const takeover = await takeOverOf(session, flags);
     const question = `Create a new cluster from ${dataDir}? You must never start the old cluster again.`;
     if (!examine && !(await session.confirm(question, { preview: "--examine" }))) return exitCodes.failed;
-    const { recoverCluster } = await session.io.load.backups();
+    const { recoverCluster, RestoreWarnings } = await session.io.load.backups();
+    const warnings = new RestoreWarnings();
     try {
-      const found = await recoverCluster(dataDir, { examine });
+      const found = await recoverCluster(dataDir, { examine, warnings, ...takeover });
+      for (const warning of warnings.sentences()) session.note(warning);
       if (found.damagedRecords > 0)
         session.note(
           `warning: this node has ${plural(found.damagedRecords, "damaged record")}. If another node has the same term and index, recover that one instead.`,
@@ -249,7 +257,7 @@ const recover: CommandSpec = {
       if (!(error instanceof Error)) throw error;
       if (error.name === "RecoveryFailed")
         throw new Failure(exitCodes.failed, error.message, { hint: (error as Error & { hint: string }).hint });
-      if (error.name !== "RestoreRefused") throw error;
+      if (error.name !== "RestoreRefused") asFailure(error);
       throw new Failure(exitCodes.wrongState, error.message, {
         hint: "stop the node first, and check that --data-dir is its data directory",
       });

@@ -1,11 +1,12 @@
 // `corvo backup list` lists what a continuous backup contains. `corvo restore` and `corvo verify` come here when they get a URL
 // instead of a file. None of them needs a running server.
 
-import type { BucketOptions } from "@corvo/server/bundle";
+import { resolve } from "node:path";
+import type { BucketOptions, DirectoryRequest } from "@corvo/server/bundle";
 import { type CommandSpec, type Flags, flagValue } from "../core/command.js";
 import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
-import { integerFlag, timeFlag } from "../input/values.js";
+import { camelCase, integerFlag, requireFlag, timeFlag } from "../input/values.js";
 import { printTable } from "../output/table.js";
 import { plural, progressBar } from "../text/format.js";
 
@@ -13,6 +14,18 @@ export const endpointFlag = {
   flags: "--backup-endpoint <url>",
   description: "for an s3: URL, the S3-compatible service to use (default: CORVO_BACKUP_ENDPOINT, or Amazon S3)",
 };
+
+export const takeOverFlags = [
+  {
+    flags: "--take-over",
+    description:
+      "make the new data the owner of the continuous backup, so that its server can write there and the previous one cannot",
+  },
+  {
+    flags: "--backup-url <url>",
+    description: "with --take-over, the continuous backup to take over (default: CORVO_BACKUP_URL)",
+  },
+];
 
 export const continuousBackupFlags = [
   {
@@ -38,7 +51,7 @@ export const backups: CommandSpec = {
   flags: [endpointFlag],
   notes: [
     continuousBackupNote,
-    "Each row is a period of time that you can restore. Every restored server starts a separate backup history, and the TIMELINE column shows the number of that history. The END column shows 'gap' if the time after the row's period cannot be restored. It shows 'stopped' if a single server has shut down cleanly, and 'open' otherwise. To check the backup's data itself, run corvo verify.",
+    "Each row is a period of time that you can restore. Every takeover starts a separate backup history, and the TIMELINE column shows the number of that history. The END column shows 'gap' if the time after the row's period cannot be restored. It shows 'stopped' if a single server has shut down cleanly, and 'open' otherwise. To check the backup's data itself, run corvo verify.",
   ],
   async run(session, [url], flags) {
     const { listBackupPeriods } = await session.io.load.backups();
@@ -69,13 +82,38 @@ export const backups: CommandSpec = {
 };
 
 /** Reports whether an argument is a URL. If it is not, this rejects the flags that only a continuous backup has. */
-export function isContinuousBackup(source: string, { at, timeline, backupEndpoint }: Flags): boolean {
+export function isContinuousBackup(source: string, { at, timeline, backupEndpoint, takeOver }: Flags): boolean {
   if (/^(\w+:\/\/|s3:|file:)/.test(source)) return true;
-  if ((at ?? timeline ?? backupEndpoint) === undefined) return false;
+  if ((at ?? timeline ?? (takeOver ? undefined : backupEndpoint)) === undefined) return false;
   throw usageFailure(
     "--at, --timeline and --backup-endpoint can only be used with a continuous backup",
     "pass its URL, such as s3://acme/corvo or file:///mnt/backup",
   );
+}
+
+/** Reads `--take-over` and its flags. `source` is the URL of the continuous backup that is being restored, if any. */
+export async function takeOverOf(session: Session, flags: Flags, source?: string): Promise<DirectoryRequest> {
+  const given = flagValue(flags, "backupUrl");
+  requireFlag(flags, "take-over", "backup-url");
+  if (flags.takeOver !== true) return {};
+  if (source !== undefined && (given ?? source) !== source)
+    throw usageFailure(`a restore of ${source} cannot take over another backup`, "leave out --backup-url");
+  const url = source ?? given ?? session.io.env.CORVO_BACKUP_URL;
+  if (!url) throw usageFailure("--take-over needs --backup-url", "pass the same URL as to corvo server");
+  const onWait = (ms: number): void =>
+    session.note(`The previous server may still be running. Waiting ${Math.ceil(ms / 1000)} s for it to stop.`);
+  return { takeOver: await bucketOf(session, url, flags), signal: session.io.interruption(), onWait };
+}
+
+/** Returns a command that repeats a restore from any directory. A server prints it if the restore was killed. */
+export function repeatedRestore(source: string, dataDir: string, flags: Flags): string {
+  const words = ["corvo", "restore", source, "--data-dir", resolve(dataDir)];
+  const names = "at timeline cluster-id raft-shards accept-inconsistent take-over backup-url backup-endpoint";
+  for (const name of names.split(" ")) {
+    const value = flags[camelCase(name)];
+    if (value) words.push(`--${name}`, ...(value === true ? [] : [String(value)]));
+  }
+  return words.map((word) => (/^[\w./:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(" ");
 }
 
 export async function restoreContinuous(session: Session, url: string, flags: Flags): Promise<void> {
@@ -113,15 +151,17 @@ async function restore(session: Session, url: string, flags: Flags, dataDir?: st
   const atMs = at === undefined ? undefined : Date.parse(timeFlag("--at", at));
   const timeline = number === undefined ? undefined : integerFlag("--timeline", number, 1);
   const bucket = await bucketOf(session, url, flags);
+  const takeover = await takeOverOf(session, flags, url);
   const { restoreFromBucket, RestoreWarnings } = await session.io.load.backups();
   const warnings = new RestoreWarnings(flags.acceptInconsistent === true);
   const signal = session.io.interruption();
   const { onProgress, clear } = showProgress(session, dataDir === undefined ? "verifying" : "restoring");
   const request = { dataDir, atMs, timeline, cluster: flagValue(flags, "clusterId"), warnings, signal, onProgress };
-  const restored = await restoreFromBucket(bucket, request)
+  const command = dataDir && repeatedRestore(url, dataDir, flags);
+  const restored = await restoreFromBucket(bucket, { ...takeover, ...request, command })
     .finally(clear)
     .catch((error) =>
-      asFailure(signal.aborted ? new Failure(exitCodes.failed, "interrupted; nothing was changed") : error),
+      asFailure(signal.aborted ? new Failure(exitCodes.failed, "interrupted; nothing was restored") : error),
     );
   for (const warning of warnings.sentences()) session.note(warning);
   const { liveJobs, finishedJobs, queues, timeMs, meta } = restored;

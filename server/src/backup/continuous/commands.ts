@@ -1,15 +1,19 @@
-// Implements `corvo backup list`, `corvo restore` and `corvo verify` for a continuous backup. They only read the bucket.
+// Implements `corvo backup list`, `corvo restore` into a directory, and `corvo verify` for a continuous backup. Only a
+// takeover writes to the bucket.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { systemClock } from "@corvo/protocol";
+import { type Clock, systemClock } from "@corvo/protocol";
 import type { BucketOptions } from "../../config/backup-flags.js";
-import { fillDirectory } from "../restore.js";
+import { fillDirectory, withArchive } from "../restore.js";
+import { type RestoredShards, type RestoreRequest, restoreInto } from "../restore-parts.js";
+import { RestoreWarnings } from "../restore-warnings.js";
 import { Bucket } from "./bucket.js";
 import { BackupError } from "./errors.js";
 import type { Period } from "./history.js";
+import { takeOver } from "./owner.js";
 import { chooseTimeline, type RestoredTimeline, restoreTimeline, type TimelineRestore } from "./restore-timeline.js";
-import { noBackup, periodsOf, readTimeline, readTimelines, timelineNumbers } from "./timelines.js";
+import { listTimelines, noBackup, periodsOf, readTimeline, readTimelines } from "./timelines.js";
 
 export interface BackupPeriod extends Period {
   timeline: number;
@@ -38,14 +42,55 @@ export async function listBackupPeriods(options: BucketOptions): Promise<BackupP
   return all;
 }
 
-export interface BucketRestore extends Omit<TimelineRestore, "nowMs"> {
+/** What all commands that write a data directory have in common. */
+export interface DirectoryRequest {
+  /** The bucket of which the new cluster becomes the owner. */
+  takeOver?: BucketOptions;
+  warnings?: RestoreWarnings;
+  /** The shell command that repeats this request. */
+  command?: string;
+  /** Aborting this signal stops all use of the bucket. The request then fails and deletes what it has written. */
+  signal?: AbortSignal;
+  /** Called before a takeover waits for a previous owner that may still be running. */
+  onWait?(ms: number): void;
+  clock?: Clock;
+}
+
+/** Calls `write` to fill the directory `root`, as part of a takeover if the request asks for one. */
+export async function writeCluster<T extends RestoredShards>(
+  root: string,
+  request: DirectoryRequest,
+  write: (clusterId?: string) => Promise<T>,
+  followsBucket = false,
+): Promise<T> {
+  if (request.takeOver === undefined) return write();
+  const { clock = systemClock, signal = new AbortController().signal, warnings = new RestoreWarnings() } = request;
+  const bucket = new Bucket(request.takeOver, clock);
+  signal.addEventListener("abort", () => bucket.close());
+  try {
+    const timelines = await readTimelines(bucket);
+    bucket.isPatient = true;
+    return await takeOver(bucket, root, { ...request, clock, signal, warnings, timelines, write, followsBucket });
+  } finally {
+    bucket.close();
+  }
+}
+
+/** Restores a backup file into a directory without data. An error leaves no data behind. */
+export function restoreDirectory(path: string, dataDir: string, request: RestoreRequest & DirectoryRequest = {}) {
+  return fillDirectory(dataDir, request.command, (root, scratch) =>
+    withArchive(path, scratch, (file) =>
+      writeCluster(root, request, (clusterId) => restoreInto(root, file, { ...request, clusterId })),
+    ),
+  );
+}
+
+export interface BucketRestore extends Omit<TimelineRestore, "nowMs">, Omit<DirectoryRequest, "warnings"> {
   /** The new or empty directory to restore into. Without it, the backup is only verified, in a temporary directory. */
   dataDir?: string;
   timeline?: number;
   /** If this cluster ID is set, a backup of any other cluster is rejected. */
   cluster?: string;
-  /** Aborting this signal stops the download. The restore then fails and deletes what it has written. */
-  signal?: AbortSignal;
 }
 
 /**
@@ -55,21 +100,25 @@ export interface BucketRestore extends Omit<TimelineRestore, "nowMs"> {
 export async function restoreFromBucket(options: BucketOptions, request: BucketRestore): Promise<RestoredTimeline> {
   const bucket = new Bucket(options, systemClock);
   request.signal?.addEventListener("abort", () => bucket.close());
-  const restore = async (root: string): Promise<RestoredTimeline> => {
-    const { timeline: number, cluster } = request;
+  const { timeline: number, cluster, atMs } = request;
+  const write = async (root: string, clusterId?: string): Promise<RestoredTimeline> => {
     const listHint = `list the timelines with corvo backup list ${bucket.url}`;
-    if (number !== undefined && !(await timelineNumbers(bucket)).includes(number))
+    if (number !== undefined && !(await listTimelines(bucket)).some((one) => one.number === number))
       throw new BackupError(`the backup has no timeline ${number}`, listHint);
     const all = number === undefined ? await readTimelines(bucket) : [await readTimeline(bucket, number)];
-    const timeline = await chooseTimeline(bucket, all, request);
+    // A takeover restores a second time if the previous owner has uploaded more, and by then has its own timeline.
+    const others = all.filter(({ claim }) => claim.clusterId !== clusterId);
+    const timeline = await chooseTimeline(bucket, others, request);
     if (cluster !== undefined && cluster !== timeline.claim.clusterId)
       throw new BackupError(`the backup belongs to cluster ${timeline.claim.clusterId}, not to ${cluster}`, listHint);
-    return restoreTimeline(timeline, root, { ...request, nowMs: systemClock.nowMs() });
+    return restoreTimeline(timeline, root, { ...request, clusterId, nowMs: systemClock.nowMs() });
   };
+  const restore = (root: string) =>
+    writeCluster(root, request, (clusterId) => write(root, clusterId), (atMs ?? number) === undefined);
   try {
-    if (request.dataDir !== undefined) return await fillDirectory(request.dataDir, restore);
+    if (request.dataDir !== undefined) return await fillDirectory(request.dataDir, request.command, restore);
     const scratch = await mkdtemp(join(tmpdir(), "corvo-verify-"));
-    return await restore(scratch).finally(() => rm(scratch, { recursive: true, force: true }));
+    return await write(scratch).finally(() => rm(scratch, { recursive: true, force: true }));
   } finally {
     bucket.close();
   }

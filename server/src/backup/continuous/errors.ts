@@ -34,16 +34,10 @@ export class UploadLost extends BackupError {
   }
 }
 
-/**
- * Thrown when this node's data is older than the backup. Either the bucket has log entries that this node lacks, or a
- * restored cluster has since replaced this cluster.
- */
-export class HistoryDiffers extends BackupError {
-  constructor(number: number, kind: "log entry" | "timeline" = "log entry", how = "rolled back or copied") {
-    super(
-      `the backup has changes that this data directory lacks (${kind} ${number}), so the directory was ${how}`,
-      "restore the backup into an empty data directory; to continue with this directory instead, give --backup-url a new prefix",
-    );
+/** Thrown when the bucket has log entries that this node lacks or contradicts. */
+export class HistoryDiffers extends Error {
+  constructor(readonly index: number) {
+    super(`the backup has changes that this node lacks (log entry ${index})`);
   }
 }
 

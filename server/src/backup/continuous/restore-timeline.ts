@@ -1,84 +1,67 @@
 // Chooses which timeline (one cluster's history in the bucket) to restore, and restores all of its shards into a
 // directory.
-import { randomBytes } from "node:crypto";
 import { fenceFloorAt, type Holdings } from "@corvo/engine";
 import { type BackupContent, backupFile, type RestoredBackup, restoreBackup } from "@corvo/replica";
 import { directoryOfShard, noteShards } from "../../config/shard-directories.js";
 import { isoTime } from "../../util/times.js";
-import { openFresh, together } from "../restore-parts.js";
+import { newClusterId, openFresh, type RestoredShards, together } from "../restore-parts.js";
 import type { RestoreWarnings } from "../restore-warnings.js";
-import { noteSource } from "../source-file.js";
 import type { Bucket } from "./bucket.js";
 import { BackupError, ObjectDamaged } from "./errors.js";
 import { ShardRestore } from "./restore-shard.js";
-import { hasBases, noBackup, overlap, periodsOf, type Timeline } from "./timelines.js";
+import { newestRestorable, noBackup, periodsOf, type Timeline } from "./timelines.js";
 
 export interface TimelineRestore {
   /** The point in time to restore, in Unix milliseconds. By default, the latest state of each shard is restored. */
   atMs?: number;
   /** The current time in Unix milliseconds. The restored server's fencing tokens start from a value derived from it. */
   nowMs: number;
+  /** The ID of the new cluster. It is random by default. */
+  clusterId?: string;
   logBackend?: "segments" | "level";
   warnings: RestoreWarnings;
   /** Receives the fraction of the work that is done, from 0 to 1. */
   onProgress?: (share: number) => void;
 }
 
-export interface RestoredTimeline extends RestoredBackup {
+export interface RestoredTimeline extends RestoredShards {
   timeline: number;
   shards: number;
   /** All changes up to this time, in Unix milliseconds, were restored in every shard. */
   timeMs: number;
-  /** The ID of the new cluster. */
-  clusterId: string;
   /** An error message for each damaged object that the restore was able to work around. */
   damagedObjects: string[];
 }
 
 /**
- * Chooses which timeline (one cluster's history in the bucket) to restore. If `atMs` is set, it is the timeline that
- * covers that time. Otherwise it is the newest timeline whose server has accepted requests. Throws `BackupError` if no
- * timeline fits, or if several do.
+ * Chooses which timeline (one cluster's history in the bucket) to restore. It is the newest one that covers `atMs`, or
+ * else the owner's. Throws `BackupError` if no timeline fits.
  */
 export async function chooseTimeline(
   bucket: Bucket,
   all: readonly Timeline[],
   { atMs, warnings }: Pick<TimelineRestore, "atMs" | "warnings">,
 ): Promise<Timeline> {
-  const usable: Timeline[] = [];
-  for (const one of all) if (await hasBases(one)) usable.push(one);
-  const newest = usable.at(-1);
+  const newest = await newestRestorable(all);
   if (newest === undefined) throw noBackup(bucket);
-  if (atMs === undefined)
-    for (const { claim } of all.slice(all.indexOf(newest) + 1)) {
-      const problem = `timeline ${claim.number} is the newest, but cannot be restored because it has no complete base`;
-      if (!claim.isStarting)
-        throw new BackupError(
-          problem,
-          `if its server is running, wait for the upload; to do without its changes, use corvo restore --timeline ${newest.claim.number}`,
-        );
-      warnings.add(`timeline ${claim.number} was skipped, because its server has not finished starting`);
-    }
-  const candidates =
-    atMs === undefined
-      ? usable.filter((one) => one === newest || overlap(one, newest))
-      : await containing(usable, atMs);
-  if (candidates.length === 1) return candidates[0];
-  throw new BackupError(
-    `timelines ${candidates.map(({ claim }) => claim.number).join(" and ")} were written at the same time by different servers`,
-    `compare them with corvo backup list ${bucket.url}, and choose one with corvo restore --timeline`,
-  );
+  if (atMs !== undefined) return containing(all, atMs);
+  const owner = all.at(-1)!;
+  if (newest !== owner)
+    warnings.add(
+      `warning: timeline ${owner.claim.number} has taken over, but has not uploaded its data, so this is the last state of timeline ${newest.claim.number}`,
+    );
+  return newest;
 }
 
-async function containing(timelines: readonly Timeline[], atMs: number): Promise<Timeline[]> {
-  const found = new Set<Timeline>();
+async function containing(timelines: readonly Timeline[], atMs: number): Promise<Timeline> {
+  let found: Timeline | undefined;
   const texts: string[] = [];
   for (const one of timelines)
     for (const { fromMs, toMs } of await periodsOf(one)) {
-      if (fromMs <= atMs && atMs <= toMs) found.add(one);
+      if (fromMs <= atMs && atMs <= toMs) found = one;
       texts.push(`${isoTime(fromMs)} to ${isoTime(toMs)} (timeline ${one.claim.number})`);
     }
-  if (found.size > 0) return [...found];
+  if (found !== undefined) return found;
   throw new BackupError(
     `the backup does not contain ${isoTime(atMs)}; it covers ${texts.join(", ") || "no period yet"}`,
     "choose a time within a period, or omit --at to restore the latest state",
@@ -94,11 +77,10 @@ export async function restoreTimeline(
   root: string,
   request: TimelineRestore,
 ): Promise<RestoredTimeline> {
-  const { atMs = Infinity, logBackend = "segments", warnings } = request;
+  const { atMs = Infinity, logBackend = "segments", clusterId = newClusterId(), warnings } = request;
   const { number, shards } = timeline.claim;
   const [{ bucket }] = timeline.shards;
   bucket.isPatient = true;
-  const clusterId = randomBytes(16).toString("hex");
   const holdings: Holdings[] = [];
   const restored: RestoredBackup[] = [];
   const damagedObjects: string[] = [];
@@ -133,13 +115,8 @@ export async function restoreTimeline(
     damagedObjects.push(...restore.damage.map(({ message }) => message));
     timeMs = Math.min(timeMs, restore.timeMs);
   }
-  // From here on, requests must fail during a bucket outage instead of being retried. `--restore-if-empty` is about to
-  // check that the previous server has stopped, by looking for new uploads from it. Right after an outage, even a
-  // running server would have no new uploads, so a retried check could wrongly pass.
-  bucket.isPatient = false;
   if (shards > 1) await noteShards(root, shards);
-  if (request.atMs === undefined) await noteSource(root, restored);
-  return { ...together(restored), timeline: number, shards, timeMs, clusterId, damagedObjects };
+  return { ...together(restored), timeline: number, shards, timeMs, damagedObjects };
 }
 
 /**

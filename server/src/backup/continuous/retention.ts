@@ -2,7 +2,7 @@
 // full backup's manifest is deleted before its data, so an interrupted deletion never leaves an incomplete backup that
 // looks complete.
 import { type Base, type ShardHistory, sortable } from "./history.js";
-import { claimPath, overlap, type Timeline } from "./timelines.js";
+import { claimPath, type Timeline } from "./timelines.js";
 
 export const dayMs = 86_400_000;
 
@@ -43,9 +43,6 @@ export async function pruneShard(history: ShardHistory, nowMs: number, retention
  *
  * An earlier timeline is deleted entirely once it is no longer needed. That is the case when each of our shards has a
  * full backup that was taken after that timeline's last write and before the retention period began.
- *
- * Later timelines are never touched, because this server may have been started by mistake on an outdated data
- * directory.
  */
 export async function pruneEarlier(
   own: Timeline,
@@ -59,12 +56,8 @@ export async function pruneEarlier(
   const bases = await Promise.all(own.shards.map(completeBases));
   for (const other of others) {
     const replacesOther = ({ timeMs }: Base): boolean => other.writtenMs <= timeMs && timeMs <= startMs;
-    // Delete expired objects from another cluster's backup history (`other`) only if its server has stopped, because a
-    // running server does that itself. The server counts as stopped if it has written nothing since our own history
-    // began, and it either shut down cleanly or has been silent like this for `silenceMs`.
-    const hasEnded = !overlap(own, other) && (other.isStopped || nowMs >= own.claim.createdMs + other.silenceMs);
     if (bases.every((ofShard) => ofShard.some(replacesOther))) await deleteTimeline(other);
-    else if (hasEnded) for (const shard of other.shards) await pruneShard(shard, nowMs, retentionMs);
+    else for (const shard of other.shards) await pruneShard(shard, nowMs, retentionMs);
   }
 }
 

@@ -81,6 +81,8 @@ interface ReadOptions {
  * restores them to the live server.
  */
 export class Undelete {
+  /** The cluster from which the server was restored, if the bucket still has its backup. */
+  private formerClusterId: string | undefined;
   /**
    * The deleted jobs that were selected for restoring. Until `send` has run, the outcome stored with each job is only a
    * prediction.
@@ -194,14 +196,14 @@ export class Undelete {
     const bucket = new Bucket(source, systemClock);
     signal.addEventListener("abort", () => bucket.close());
     try {
-      const { shards, claim } = await this.findTimeline(bucket);
+      const { shards } = await this.findTimeline(bucket);
       bucket.isPatient = true;
       for (const [shard, history] of shards.entries()) {
         const restore = new ShardRestore({
           history,
           directory,
           atMs: selection.atMs ?? Infinity,
-          baseIndexMax: selection.deleted && (await this.baseBefore(history, selection.deleted.sinceMs, claim)),
+          baseIndexMax: selection.deleted && (await this.baseBefore(history, selection.deleted.sinceMs)),
           write: (base, replay) => this.readShard(base, shard, shards.length, replay),
           onProgress: (share) => this.reportReading((shard + share) / shards.length),
           onWarning: (warning) => this.warnings.add(warning),
@@ -227,6 +229,8 @@ export class Undelete {
     if (all.length === 0) throw noBackup(bucket);
     const timeline = all.find(({ claim }) => claim.clusterId === this.clusterId);
     if (timeline === undefined) throw this.otherCluster(all.map(({ claim }) => claim.clusterId));
+    const earlier = all.slice(0, all.indexOf(timeline)).map(({ claim }) => claim.clusterId);
+    this.formerClusterId = earlier.findLast((id) => live.formerClusterIds.includes(id));
     if (selection.deleted !== undefined && this.clusterId === live.clusterId) {
       // An idle shard uploads its log only with each status, so this waits for two of them.
       const untilMs = systemClock.monotonicMs() + timeline.silenceMs / 2;
@@ -244,11 +248,11 @@ export class Undelete {
    * Returns the log index of the full backup from which the Raft log must be replayed in order to see all deletions
    * since `sinceMs`.
    */
-  private async baseBefore(history: ShardHistory, sinceMs: number, claim: Timeline["claim"]) {
+  private async baseBefore(history: ShardHistory, sinceMs: number) {
     const bases = await history.bases();
     const base = bases.findLast(({ timeMs }) => timeMs < sinceMs) ?? bases.at(0);
     if (base === undefined || base.timeMs < sinceMs) return base?.index;
-    const former = claim.formerClusterIds.findLast((id) => this.options.live.formerClusterIds.includes(id));
+    const former = this.formerClusterId;
     const advice = former ? `; for those before the server's last restore, add --cluster-id ${former}` : "";
     this.warnings.add(`the backup begins at ${isoTime(base.timeMs)}, so it shows no earlier deletions${advice}`);
     return base.index;

@@ -1,0 +1,112 @@
+// Real servers refuse to start on the wrong directory for their backup, and the commands in their errors resolve that.
+import { execFile } from "node:child_process";
+import { cpSync, readdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { afterAll, beforeEach, expect, test, vi } from "vitest";
+import { backupKey } from "../../../server/test/backup-bucket.js";
+import { cleanUpFromHere } from "../../../server/test/clean-up.js";
+import { temporaryDirectory } from "../../../server/test/harness.js";
+import { corvoArgs } from "../../../server/test/process.js";
+import { type ClusterNode, documentedWithoutSearch, leaderOf, nodesOf, threeVoters, until } from "./nodes.js";
+
+let url: string;
+let backup: string;
+beforeEach(() => {
+  const cleanUp = cleanUpFromHere();
+  url = `file://${temporaryDirectory()}`;
+  backup = `--backup-url ${url} --backup-interval 100ms`;
+  vi.stubEnv("CORVO_BACKUP_KEY", backupKey);
+  return cleanUp;
+});
+afterAll(() => void vi.unstubAllEnvs());
+
+const shell = (command: string, env = {}) =>
+  promisify(execFile)("sh", ["-c", `corvo() { ${process.execPath} ${corvoArgs.join(" ")} "$@"; }; ${command}`], {
+    env: { ...process.env, ...env },
+  });
+
+const commandsIn = (line: string): string[] => Array.from(line.matchAll(/`(.+?)`/g), ([, command]) => command);
+
+/** Expects the node not to start, and returns the commands in its hint. */
+async function refusal(node: ClusterNode, message: string): Promise<string[]> {
+  await expect(node.start()).rejects.toThrow();
+  await expect.poll(() => node.process.lines.at(-1)).toMatch(/^hint:/);
+  expect(node.process.lines.slice(-2).join("\n")).toContain(message);
+  return commandsIn(node.process.lines.at(-1)!);
+}
+
+test("a replacement server gets the backup by following its errors, after any mistake", async () => {
+  const plain = "corvo server --bind :8080 --raft-bind :9000 --raft-shards 2 --data-dir data --read-view=false";
+  const [node] = await nodesOf([plain]);
+  const [withoutBackup, withBackup, dir] = [node.command, `${node.command} ${backup}`, join(node.folder, "data")];
+  const run = async (command: string, work: () => Promise<unknown>): Promise<void> => {
+    node.command = command;
+    await node.start();
+    await work();
+    await node.process.signal("SIGTERM");
+    node.command = withBackup;
+  };
+  const ids: string[] = [];
+  const checkAndAdd = async (): Promise<void> => {
+    for (const id of ids) expect((await node.rest.job(id)).state).toBe("pending");
+    ids.push(await node.rest.add("mail"));
+  };
+  await run(withBackup, checkAndAdd);
+
+  rmSync(dir, { recursive: true });
+  const [restore] = await refusal(node, "contains a backup");
+  expect(readdirSync(dir)).toEqual(["lock"]);
+  await expect(shell(restore, { CORVO_FAILPOINT: "restore-made:1" })).rejects.toThrow();
+  node.command = withoutBackup;
+  await shell((await refusal(node, "did not finish"))[0]);
+  await run(withBackup, checkAndAdd);
+
+  rmSync(dir, { recursive: true });
+  await run(withoutBackup, () => node.rest.add("other"));
+  await shell((await refusal(node, "it holds 1 job"))[0]);
+  await run(withBackup, checkAndAdd);
+
+  await shell(`corvo cluster recover --data-dir ${dir} --yes`);
+  await run(withoutBackup, checkAndAdd);
+  await shell((await refusal(node, "belongs to cluster"))[1]);
+  await run(withBackup, checkAndAdd);
+  expect((await shell(`corvo verify ${url}`)).stdout).toContain(`intact  ${ids.length} live`);
+});
+
+test("no node serves after all three were rolled back, and the restore in their error has the later jobs", async () => {
+  const nodes = await threeVoters(
+    undefined,
+    documentedWithoutSearch.map((command) => `${command} ${backup}`),
+  );
+  const [data, copy] = ["data", "copy"].map((name) => join(nodes[0].folder, name));
+  const killAll = () => Promise.all(nodes.map((node) => node.kill()));
+  await killAll();
+  cpSync(data, copy, { recursive: true });
+  await Promise.all(nodes.map((node) => node.start()));
+  const id = await (await leaderOf(nodes)).rest.add("mail");
+  await until(async () => (await shell(`corvo verify ${url}`).catch(() => {}))?.stdout.includes("1 live"));
+  await killAll();
+  rmSync(data, { recursive: true });
+  cpSync(copy, data, { recursive: true });
+
+  const served = nodes.map(async (node) => {
+    if (
+      !(await node.start().then(
+        () => true,
+        () => false,
+      ))
+    )
+      return false;
+    const accepted = await node.rest.add("mail").catch(() => undefined);
+    await until(async () => (await fetch(`${node.url}/readyz`)).status === 503);
+    return accepted !== undefined;
+  });
+  expect(await Promise.all(served)).toEqual([false, false, false]);
+  await killAll();
+  const hintOf = ({ process }: ClusterNode) => process.lines.find((line) => line.includes("corvo restore"));
+  const node = nodes.find(hintOf)!;
+  await shell(commandsIn(hintOf(node)!)[0]);
+  await node.start();
+  expect((await node.rest.job(id)).state).toBe("pending");
+});

@@ -1,0 +1,150 @@
+// Compares the data directory with the bucket before a server opens the directory, so that a refused start changes
+// neither. An empty directory needs an empty prefix or `--restore-if-empty`, and any other must belong to the owner.
+import { readdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { repeat, sleepOrAbort } from "@corvo/protocol";
+import { decodeIdentity, nodeDisk, readWholeFile } from "@corvo/storage";
+import { Conflict } from "../../cluster/conflict.js";
+import { hasData, isDataFile } from "../../cluster/data-files.js";
+import type { BackupOptions } from "../../config/backup-flags.js";
+import type { ServerOptions } from "../../config/options.js";
+import { directoryOfShard, shardsOf } from "../../config/shard-directories.js";
+import type { Log } from "../../util/log.js";
+import { isoTime } from "../../util/times.js";
+import { countJobs } from "../count-jobs.js";
+import { fillStaging } from "../restore.js";
+import { RestoreWarnings } from "../restore-warnings.js";
+import { Bucket } from "./bucket.js";
+import { BackupError } from "./errors.js";
+import { otherOwner, readOwner, restoreCommand, takeOver } from "./owner.js";
+import { chooseTimeline, restoreTimeline } from "./restore-timeline.js";
+import { newestRestorable, noBackup, readTimelines, type Timeline } from "./timelines.js";
+
+const pollMs = 2000;
+
+/**
+ * How long a node with data waits at startup for a slow bucket, in milliseconds. It then serves, and keeps asking. A
+ * cluster's node hardly waits, because the others may need its vote.
+ */
+export const startMsMax = { alone: 60_000, withPeers: 1000 };
+
+/** `new` means that the directory was empty, and `unanswered` that the bucket could not be read in time. */
+export type StartCheck = "new" | "passed" | "unanswered";
+
+export interface Starting {
+  options: ServerOptions;
+  backup: BackupOptions;
+  mayHavePeers: boolean;
+  log: Log;
+  signal: AbortSignal;
+}
+
+/** Throws if the server must not start. Call it after the node has tried to join its cluster. */
+export async function checkBucketAtStart(starting: Starting): Promise<StartCheck> {
+  const { options, backup, signal } = starting;
+  const bucket = new Bucket(backup, options.clock);
+  const close = (): void => bucket.close();
+  signal.addEventListener("abort", close);
+  try {
+    if (hasData(options.dataDir)) return await checkOwner(bucket, starting);
+    // The number of shards may already have been recorded, which a refused start must not leave behind.
+    for (const name of (await readdir(options.dataDir)).filter(isDataFile))
+      await rm(join(options.dataDir, name), { recursive: true });
+    await prepareEmptyDirectory(bucket, starting);
+    return "new";
+  } finally {
+    signal.removeEventListener("abort", close);
+    close();
+  }
+}
+
+async function checkOwner(bucket: Bucket, { options, backup, mayHavePeers, signal }: Starting): Promise<StartCheck> {
+  const { clock, dataDir } = options;
+  const clusterId = await readClusterId(dataDir);
+  const cancel = clock.after(startMsMax[mayHavePeers ? "withPeers" : "alone"], () => bucket.close());
+  // The running server asks again, and reports the error.
+  const owner = await readOwner(bucket, clusterId).catch(() => "unanswered" as const);
+  cancel();
+  signal.throwIfAborted();
+  if (owner === "unanswered") return owner;
+  if (owner === undefined || clusterId === undefined || owner.clusterId === clusterId) return "passed";
+  throw otherOwner(backup, owner, { dataDir, clusterId, jobs: await countJobs(dataDir) });
+}
+
+/** Returns undefined if the directory has no readable identity. Its cluster is then checked after it has been opened. */
+async function readClusterId(dataDir: string): Promise<string | undefined> {
+  const directory = (await shardsOf(dataDir)) === 1 ? dataDir : directoryOfShard(dataDir, 0);
+  const bytes = await readWholeFile(nodeDisk(directory), "identity");
+  const identity = bytes && decodeIdentity(bytes);
+  return typeof identity === "object" ? identity.clusterId : undefined;
+}
+
+async function prepareEmptyDirectory(bucket: Bucket, starting: Starting): Promise<void> {
+  const { options, backup } = starting;
+  const timelines = await readTimelines(bucket);
+  const owner = timelines.at(-1)?.claim;
+  const restorable = (await newestRestorable(timelines))?.claim;
+  if (owner !== undefined && restorable === undefined) throw noBackup(bucket);
+  if (owner !== undefined && !backup.restoresIfEmpty)
+    throw new Conflict(
+      `the data directory is empty, but ${bucket.url} contains a backup of cluster ${owner.clusterId}`,
+      `if this server replaces that cluster, run \`${restoreCommand(backup, options.dataDir)}\` on one node; or, to start without its jobs, give --backup-url a new prefix`,
+    );
+  if (restorable !== undefined && restorable.shards !== options.shards)
+    throw new Conflict(
+      `the backup was written with --raft-shards ${restorable.shards}, not ${options.shards}`,
+      `start the server with --raft-shards ${restorable.shards}`,
+    );
+  // This write also reveals a bucket without write access while the directory is still empty.
+  if (!(await bucket.hasConditionalWrites()) && backup.restoresIfEmpty)
+    throw new BackupError(
+      `${bucket.url} ignores conditional writes, so --restore-if-empty could start two servers from one backup`,
+      "leave out --restore-if-empty, and use corvo restore --take-over when you need the backup",
+    );
+  if (owner !== undefined) await restoreLatest(bucket, await whenAbandoned(bucket, starting), starting);
+}
+
+const activityOf = (timelines: readonly Timeline[]): string =>
+  JSON.stringify(timelines.map(({ claim, statuses }) => [claim.number, statuses]));
+
+/**
+ * Returns the bucket's timelines once its owner has shut down cleanly, or has written nothing for its `silenceMs`.
+ * Without this wait, a second server that is started by mistake would replace a healthy one.
+ */
+async function whenAbandoned(bucket: Bucket, { options: { clock }, log, signal }: Starting): Promise<Timeline[]> {
+  let seen = { activity: "", sinceMs: 0 };
+  for (;;) {
+    const timelines = await readTimelines(bucket);
+    if (timelines.at(-1)?.isStopped) return timelines;
+    const silenceMs = timelines.findLast(({ statuses }) => statuses.some(Boolean))?.silenceMs ?? 0;
+    if (activityOf(timelines) !== seen.activity) {
+      seen = { activity: activityOf(timelines), sinceMs: clock.monotonicMs() };
+      log.warn("waiting until the backup's previous server has stopped or has been silent for a minute");
+    } else if (clock.monotonicMs() - seen.sinceMs >= silenceMs) return timelines;
+    await sleepOrAbort(clock, pollMs, signal);
+  }
+}
+
+async function restoreLatest(bucket: Bucket, timelines: Timeline[], { options, log, signal }: Starting): Promise<void> {
+  const { clock, dataDir, logBackend } = options;
+  const warnings = new RestoreWarnings(false, clock);
+  const timeline = await chooseTimeline(bucket, timelines, { warnings });
+  let percent = 0;
+  const onProgress = (share: number): void => {
+    percent = Math.floor(100 * share);
+  };
+  const report = (): void => log.info("restoring the backup", { timeline: timeline.claim.number, percent });
+  const stopReporting = repeat(clock, 10_000, report);
+  report();
+  const restored = await fillStaging(dataDir, (root) => {
+    const write = (clusterId: string) =>
+      restoreTimeline(timeline, root, { clusterId, nowMs: clock.nowMs(), logBackend, warnings, onProgress });
+    return takeOver(bucket, root, { clock, signal, warnings, timelines, write, followsBucket: true });
+  }).finally(stopReporting);
+  for (const warning of [...restored.damagedObjects, ...warnings.sentences()]) log.warn(warning);
+  log.info("restored the backup", {
+    at: isoTime(restored.timeMs),
+    live_jobs: restored.liveJobs,
+    finished_jobs: restored.finishedJobs,
+  });
+}

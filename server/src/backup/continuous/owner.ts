@@ -1,0 +1,160 @@
+// Decides which cluster may write to a bucket. The owner is the cluster of the highest timeline. A server may become the
+// owner of an empty prefix, and after that only `takeOver` changes the owner.
+import { rm } from "node:fs/promises";
+import { resolve } from "node:path";
+import { type Clock, sleepOrAbort } from "@corvo/protocol";
+import type { TermSpan } from "@corvo/raft";
+import { Conflict, moveAside, shellWord } from "../../cluster/conflict.js";
+import type { BucketOptions } from "../../config/backup-flags.js";
+import { shardsOf } from "../../config/shard-directories.js";
+import { isoTime } from "../../util/times.js";
+import { newClusterId, type RestoredShards } from "../restore-parts.js";
+import type { RestoreWarnings } from "../restore-warnings.js";
+import type { Bucket } from "./bucket.js";
+import { BackupError, ignoreDamage, ObjectDamaged, UploadLost } from "./errors.js";
+import { decodeLog, type ShardHistory } from "./history.js";
+import { type Claim, claimPath, listTimelines, newestRestorable, readTimelines, type Timeline } from "./timelines.js";
+
+export interface Owner {
+  number: number;
+  clusterId: string;
+  /** It is undefined if the record cannot be read. */
+  claim?: Claim;
+}
+
+/** Returns the bucket's owner, or undefined if the prefix is empty. `ownId` is the ID of the cluster that asks. */
+export async function readOwner(bucket: Bucket, ownId: string | undefined): Promise<Owner | undefined> {
+  const last = (await listTimelines(bucket)).at(-1);
+  if (last === undefined) return undefined;
+  const { number, clusterId } = last;
+  try {
+    const claim = await bucket.getJson<Claim>(claimPath(number));
+    return { number, clusterId: claim.clusterId, claim };
+  } catch (cause) {
+    // The names of the objects reveal another owner even if it has another key. The owner itself can replace a damaged
+    // record, but must not write with a wrong key.
+    if (clusterId === undefined || (clusterId === ownId && !(cause instanceof ObjectDamaged))) throw cause;
+    return { number, clusterId };
+  }
+}
+
+/** Writes the record unless its number is taken, and returns the owner that the bucket has afterwards. */
+export async function tryClaim(bucket: Bucket, claim: Claim): Promise<Owner> {
+  // The result of the write is ignored, because another node of this cluster or a repeated request may have won.
+  await bucket.putJson(claimPath(claim.number), claim, true);
+  const owner = await readOwner(bucket, claim.clusterId);
+  if (owner === undefined || owner.number < claim.number) throw new UploadLost(claimPath(claim.number));
+  return owner;
+}
+
+export interface Takeover<T> {
+  clock: Clock;
+  signal: AbortSignal;
+  warnings: RestoreWarnings;
+  /** The bucket's timelines before anything was restored. The takeover fails if another one has happened since. */
+  timelines: readonly Timeline[];
+  /** Writes the data of a new cluster with this ID into the directory. */
+  write(clusterId: string): Promise<T>;
+  /** Whether `write` restores the bucket's latest state, so that calling it again picks up later uploads. */
+  followsBucket?: boolean;
+  onWait?(ms: number): void;
+}
+
+/**
+ * Writes a new cluster into the directory `root`, and makes it the owner of the bucket. The bucket changes only after
+ * the data has been written, so a damaged backup does not stop the previous owner. Nothing is deleted.
+ */
+export async function takeOver<T extends RestoredShards>(bucket: Bucket, root: string, how: Takeover<T>): Promise<T> {
+  const { clock, timelines } = how;
+  const clusterId = newClusterId();
+  let restored = await how.write(clusterId);
+  const owner = await tryClaim(bucket, {
+    number: (timelines.at(-1)?.claim.number ?? 0) + 1,
+    clusterId,
+    shards: await shardsOf(root),
+    createdMs: clock.nowMs(),
+    // The new owner also deletes the expired objects of the earlier timelines.
+    retentionMs: Math.max(0, ...timelines.map(({ claim }) => claim.retentionMs)),
+  });
+  if (owner.clusterId !== clusterId)
+    throw new BackupError(
+      `cluster ${owner.clusterId} has taken over ${bucket.url} in the meantime`,
+      "find out who started it; to replace it, run this command again",
+    );
+  const waitMs = Math.max(0, ...(await readTimelines(bucket)).map((one) => noticeMs(one, clock.nowMs())));
+  if (waitMs > 0) {
+    how.onWait?.(waitMs);
+    await sleepOrAbort(clock, waitMs, how.signal);
+  }
+  const previous = await newestRestorable(await readTimelines(bucket));
+  if (previous === undefined || (await contains(restored, previous))) return restored;
+  if (how.followsBucket) {
+    await rm(root, { recursive: true });
+    restored = await how.write(clusterId);
+    if (await contains(restored, previous)) return restored;
+  }
+  const { claim, writtenMs } = previous;
+  how.warnings.add(
+    `warning: the new data lacks changes that timeline ${claim.number} had at ${isoTime(writtenMs)}, so jobs can be missing or run again. To get them back before the backup's retention ends, run corvo restore ${bucket.url} --timeline ${claim.number} with another --data-dir`,
+  );
+  return restored;
+}
+
+/**
+ * Returns how long a server that may still be running needs to notice a takeover and to stop uploading. It asks for the
+ * owner four times within its `silenceMs`.
+ */
+function noticeMs({ statuses, isStopped, writtenMs, silenceMs }: Timeline, nowMs: number): number {
+  return statuses.some(Boolean) && !isStopped && nowMs - writtenMs < silenceMs ? Math.ceil(silenceMs / 3) : 0;
+}
+
+/** Reports whether restored data has all log entries of a timeline. */
+async function contains({ meta, ends }: RestoredShards, { claim, shards }: Timeline): Promise<boolean> {
+  if (meta.clusterId !== claim.clusterId) return false;
+  for (const [shard, history] of shards.entries()) {
+    const span = await newestSpan(history, true);
+    // A former leader's log can be longer than the bucket's, and still lack the entries of a later term.
+    if (span !== undefined && (span.lastIndex > ends[shard].index || span.term > ends[shard].term)) return false;
+  }
+  return true;
+}
+
+/** Returns the Raft term and the entries with which a shard's backup ends, as of its status or of its uploaded log. */
+export async function newestSpan(history: ShardHistory, readsLog: boolean): Promise<TermSpan | undefined> {
+  const status = await history.status().catch(ignoreDamage);
+  const later = readsLog ? await history.log((status?.span?.lastIndex ?? 0) + 1) : [];
+  const last = later.sort((a, b) => a.index - b.index).at(-1);
+  const bytes = last && (await history.bucket.get(last.path).catch(ignoreDamage));
+  return (bytes && decodeLog(last, bytes).span) ?? status?.span;
+}
+
+/** A data directory that conflicts with a bucket. */
+export interface Directory {
+  dataDir: string;
+  clusterId: string;
+  jobs: number | undefined;
+}
+
+const flagsFor = ({ endpoint }: BucketOptions, dataDir: string): string =>
+  `--data-dir ${shellWord(resolve(dataDir))} --take-over${endpoint && ` --backup-endpoint ${shellWord(endpoint)}`}`;
+
+export const restoreCommand = (backup: BucketOptions, dataDir: string): string =>
+  `corvo restore ${shellWord(backup.url)} ${flagsFor(backup, dataDir)}`;
+
+const restoreInstead = (backup: BucketOptions, { dataDir, jobs }: Directory): string =>
+  `${moveAside(dataDir, jobs, restoreCommand(backup, dataDir))}, which also restores the backup (in a cluster, restore on one node, and only move the directories of the others)`;
+
+export function otherOwner(backup: BucketOptions, owner: Owner, own: Directory): Conflict {
+  const recover = `corvo cluster recover ${flagsFor(backup, own.dataDir)} --backup-url ${shellWord(backup.url)} --yes`;
+  return new Conflict(
+    `${backup.url} belongs to cluster ${owner.clusterId} (timeline ${owner.number}), but the data directory belongs to cluster ${own.clusterId}`,
+    `if this server is not meant to replace that cluster, give --backup-url a new prefix or leave it out; or, to continue from the backup, ${restoreInstead(backup, own)}; or, to continue from this directory without the changes that only the backup has, run \`${recover}\``,
+  );
+}
+
+export function behindBackup(backup: BucketOptions, index: number, own: Directory): Conflict {
+  return new Conflict(
+    `${backup.url} has changes of cluster ${own.clusterId} that its data directory lacks (log entry ${index}), so the directory was rolled back or copied`,
+    `${restoreInstead(backup, own)}; or, to continue without those changes, give --backup-url a new prefix`,
+  );
+}
