@@ -217,7 +217,7 @@ test("events keep their numbers when old ones go", () => {
     [25, 25],
   ]);
   expect(events.since(18, 2).map((event) => event.seq)).toEqual([19, 20]);
-  events.restored(30);
+  events.skipTo(30);
   expect(events.since(0, 100)).toEqual([]);
   events.add(0, 31, 0, queue, 31);
   expect(events.since(0, 100).map((event) => [event.seq, event.jobSeq])).toEqual([[31, 31]]);
