@@ -46,7 +46,7 @@ it("an online restore continues above the server's fences even if they are ahead
   await first.stop();
   const [file, dir] = [join(temporaryDirectory(), "backup"), temporaryDirectory()];
   writeFileSync(file, first.backup);
-  await restoreDirectory(file, dir, { fenceFloor: 2 ** 52 });
+  await restoreDirectory(file, dir, { positionFloor: 2 ** 52 });
   const server = await serve(withoutSearch, dir);
   const before = await fenceOf(server);
   await server.rest.post("admin/restore", first.backup);

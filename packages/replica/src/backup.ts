@@ -257,13 +257,13 @@ const keyOf = ({ segment, offset }: ArchivePlace): number => segment * archiveSe
 
 /**
  * Restores a backup into an empty data directory, which becomes a new single-node cluster with its own ID. `open` is
- * called after the backup has been checked. Fencing tokens, log indexes and event numbers continue above `fenceFloor`,
+ * called after the backup has been checked. Fencing tokens, log indexes and event numbers continue above `positionFloor`,
  * which must be higher than any that the old cluster has used.
  */
 export async function restoreBackup(
   backup: BackupContent,
   open: () => Promise<Storage>,
-  fenceFloor: number,
+  positionFloor: number,
   cluster?: string,
 ): Promise<RestoredBackup> {
   const sink = new ReplaySink();
@@ -290,7 +290,7 @@ export async function restoreBackup(
     if (backup.holdings !== undefined) engine.reconcile(backup.holdings);
     archive.skipTo(engine.archiveEnd);
     await archive.sync();
-    await writeRestored(engine, storage, fenceFloor, found.meta.clusterId);
+    await writeRestored(engine, storage, positionFloor, found.meta.clusterId);
   } finally {
     await storage.close();
   }
@@ -330,7 +330,7 @@ export async function divideBackup(
   backup: BackupContent,
   shards: number,
   open: (shard: number) => Promise<Storage>,
-  fenceFloor: number,
+  positionFloor: number,
   cluster?: string,
 ): Promise<RestoredBackup> {
   const { engine, ...found } = await examineBackup(backup, cluster);
@@ -367,7 +367,7 @@ export async function divideBackup(
       await archive.sync();
       // Check the shard now, because no later backup of an inconsistent shard could be restored.
       part.examine(backup.onInconsistent ?? rejectDivision);
-      await writeRestored(part, storage, fenceFloor, found.meta.clusterId);
+      await writeRestored(part, storage, positionFloor, found.meta.clusterId);
     } finally {
       await storage.close();
     }
@@ -408,8 +408,13 @@ async function* chunksOfCut(engine: Engine): AsyncIterable<Uint8Array> {
 }
 
 /** Writes the state from which the restored server starts. */
-async function writeRestored(engine: Engine, storage: Storage, fenceFloor: number, clusterId: string): Promise<void> {
-  engine.restoredFromBackup(fenceFloor, clusterId);
+async function writeRestored(
+  engine: Engine,
+  storage: Storage,
+  positionFloor: number,
+  clusterId: string,
+): Promise<void> {
+  engine.restoredFromBackup(positionFloor, clusterId);
   await storage.noteEngineLevel(engine.level);
   const cut = engine.cut();
   const writer = await storage.snapshots.create({

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { mkdir, readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { fenceFloorAt } from "@corvo/engine";
+import { positionFloorAt } from "@corvo/engine";
 import { copiedContent, restoreBackup } from "@corvo/replica";
 import { BackupDamaged, copiedSnapshots, lockFile, nodeDisk, SnapshotDamaged } from "@corvo/storage";
 import type { ServerOptions } from "../config/options.js";
@@ -36,7 +36,7 @@ export async function restoreCopiedSnapshots(
         const { liveJobs, finishedJobs, queues } = await restoreBackup(
           { ...content, onWarning: (warning) => log.warn(warning) },
           () => openFresh(join(dir, "data"), options.logBackend),
-          fenceFloorAt(options.clock.nowMs()),
+          positionFloorAt(options.clock.nowMs()),
         );
         log.info("restored from a copied snapshot", {
           snapshot: name,

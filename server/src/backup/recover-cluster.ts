@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { mkdir, rm } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
-import { type Engine, fenceFloorAt } from "@corvo/engine";
+import { type Engine, positionFloorAt } from "@corvo/engine";
 import { engineLevel, systemClock } from "@corvo/protocol";
 import { type BackupContent, openReplica, type RestoredBackup, restoreBackup } from "@corvo/replica";
 import {
@@ -133,7 +133,7 @@ async function copyStates(
     for (const stores of opened) engines.push(await replayed(stores, dirs.length));
     engines[0].reconcile(engines.map(({ holdings }) => holdings));
     const copies: RestoredBackup[] = [];
-    const fenceFloor = fenceFloorAt(systemClock.nowMs());
+    const positionFloor = positionFloorAt(systemClock.nowMs());
     for (const [shard, stores] of opened.entries()) {
       const open = async (): Promise<Storage> => {
         const directory = dirs.length === 1 ? target : directoryOfShard(target, shard);
@@ -141,7 +141,7 @@ async function copyStates(
         return openFresh(directory, stores.identity.log, { shard, clusterId });
       };
       const place = dirs.length === 1 ? undefined : { shard, shards: dirs.length };
-      copies.push(await restoreBackup({ ...contentOf(stores, engines[shard]), place }, open, fenceFloor));
+      copies.push(await restoreBackup({ ...contentOf(stores, engines[shard]), place }, open, positionFloor));
     }
     if (dirs.length > 1) await noteShards(target, dirs.length);
     const ends = opened.map(({ log }) => log.found);

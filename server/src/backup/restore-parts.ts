@@ -2,7 +2,7 @@
 // be split into several shards.
 import { randomBytes } from "node:crypto";
 import { mkdir } from "node:fs/promises";
-import { fenceFloorAt, type Holdings } from "@corvo/engine";
+import { type Holdings, positionFloorAt } from "@corvo/engine";
 import { systemClock } from "@corvo/protocol";
 import {
   type BackupContent,
@@ -28,10 +28,10 @@ export interface RestoreRequest {
   /** The number of shards that the restored server will have. It defaults to the number of shards in the backup. */
   shards?: number;
   /**
-   * All fencing tokens that the restored server issues are higher than this value. By default, it is derived from the
+   * All positions that the restored server issues are higher than this value. By default, it is derived from the
    * current time.
    */
-  fenceFloor?: number;
+  positionFloor?: number;
   warnings?: RestoreWarnings;
 }
 
@@ -51,7 +51,7 @@ export async function restoreInto(root: string, file: BackupFile, request: Resto
     cluster,
     clusterId = newClusterId(),
     logBackend = "segments",
-    fenceFloor = fenceFloorAt(systemClock.nowMs()),
+    positionFloor = positionFloorAt(systemClock.nowMs()),
   } = request;
   const parts = await partsOfBackup(file);
   const shards = shardsFor(parts, request);
@@ -61,14 +61,14 @@ export async function restoreInto(root: string, file: BackupFile, request: Resto
     await mkdir(directory, { recursive: true });
     return openFresh(directory, logBackend, { shard, clusterId });
   };
-  if (shards === 1) return together([await restoreBackup(contents[0], () => open(0), fenceFloor, cluster)]);
+  if (shards === 1) return together([await restoreBackup(contents[0], () => open(0), positionFloor, cluster)]);
   const restored: RestoredBackup[] = [];
-  if (parts.length === 1) restored.push(await divideBackup(contents[0], shards, open, fenceFloor, cluster));
+  if (parts.length === 1) restored.push(await divideBackup(contents[0], shards, open, positionFloor, cluster));
   else {
     const holdings: Holdings[] = [];
     for (const part of contents) holdings.push(await holdingsOf(part, cluster));
     for (const [shard, part] of contents.entries())
-      restored.push(await restoreBackup({ ...part, holdings }, () => open(shard), fenceFloor, cluster));
+      restored.push(await restoreBackup({ ...part, holdings }, () => open(shard), positionFloor, cluster));
   }
   await noteShards(root, shards);
   return together(restored);

@@ -5,7 +5,7 @@ import { createReadStream, existsSync } from "node:fs";
 import { type FileHandle, mkdir, mkdtemp, open, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
-import { fenceFloorAt } from "@corvo/engine";
+import { positionFloorAt } from "@corvo/engine";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { failpoint, refuse } from "@corvo/protocol";
 import { OtherVersion } from "@corvo/protocol/formats";
@@ -111,7 +111,7 @@ export class IncomingBackup {
     try {
       failpoint("restore-received");
       const file = await nodeDisk(dir).open("archive", "read");
-      const fenceFloor = fenceFloorAt(context.clock.nowMs(), lastPositionOf(context));
+      const positionFloor = positionFloorAt(context.clock.nowMs(), lastPositionOf(context));
       const asked = {
         cluster: request.cluster,
         shards: context.options.shards,
@@ -123,7 +123,7 @@ export class IncomingBackup {
         if (request.validateOnly) return { ...(await examine(file, asked)), warnings: warned() };
         await assertRoom(context, this.at);
         const { logBackend } = context.options;
-        found = await restoreInto(join(dir, "data"), file, { ...asked, logBackend, fenceFloor });
+        found = await restoreInto(join(dir, "data"), file, { ...asked, logBackend, positionFloor });
       } finally {
         await file.close();
       }
@@ -135,9 +135,9 @@ export class IncomingBackup {
       await Promise.all(shards.map(({ replica }) => replica.close(restarting)));
       try {
         // The server kept handling requests during the upload. Now that it has stopped, check again that no other node
-        // has joined it, and that it has not issued a fencing token that the restored server would issue again.
+        // has joined it, and that it has not issued a position that the restored server would issue again.
         assertAlone(context);
-        if (lastPositionOf(context) > fenceFloor)
+        if (lastPositionOf(context) > positionFloor)
           throw rejected(
             "WRONG_STATE",
             "The restore was stopped, because workers fetched too many jobs while it was being prepared. Run the restore again.",

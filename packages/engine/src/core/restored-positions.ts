@@ -20,7 +20,7 @@ const positionsSkipped = 2 ** 32;
  * a backup does not know how often it has been restored. `used` is the last position of the server that is being
  * replaced, if there is one.
  */
-export function fenceFloorAt(nowMs: number, used = 0): number {
+export function positionFloorAt(nowMs: number, used = 0): number {
   return floorAbove(used, Math.min(Math.floor(nowMs) * positionsPerMs, floorMax));
 }
 

@@ -1,6 +1,6 @@
 // Chooses which timeline (one cluster's history in the bucket) to restore, and restores all of its shards into a
 // directory.
-import { fenceFloorAt, type Holdings } from "@corvo/engine";
+import { type Holdings, positionFloorAt } from "@corvo/engine";
 import { type BackupContent, backupFile, type RestoredBackup, restoreBackup } from "@corvo/replica";
 import { directoryOfShard, noteShards } from "../../config/shard-directories.js";
 import { isoTime } from "../../util/times.js";
@@ -14,7 +14,7 @@ import { newestRestorable, noBackup, periodsOf, type Timeline } from "./timeline
 export interface TimelineRestore {
   /** The point in time to restore, in Unix milliseconds. By default, the latest state of each shard is restored. */
   atMs?: number;
-  /** The current time in Unix milliseconds. The restored server's fencing tokens start from a value derived from it. */
+  /** The current time in Unix milliseconds. The restored server's positions start from a value derived from it. */
   nowMs: number;
   /** The ID of the new cluster. It is random by default. */
   clusterId?: string;
@@ -104,7 +104,7 @@ export async function restoreTimeline(
           },
         };
         const open = () => openFresh(directory, logBackend, { shard, clusterId });
-        return restoreBackup(content, open, fenceFloorAt(request.nowMs), timeline.claim.clusterId);
+        return restoreBackup(content, open, positionFloorAt(request.nowMs), timeline.claim.clusterId);
       },
       onProgress: (share) => request.onProgress?.((shards - 1 - shard + share) / shards),
       onWarning: (warning) => warnings.add(warning),
