@@ -1,4 +1,5 @@
 // A wrong clock moves points in time, but deletes nothing. The simulator's `forgetting.system.test.ts` covers clusters.
+import { ManualClock } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { serve, type TestServer } from "./harness.js";
 import { withoutSearch } from "./small-files.js";
@@ -39,6 +40,25 @@ test("a clock that is a month ahead for six seconds purges nothing, and the serv
   expect(await statesOf(server, later, before, meanwhile)).toEqual(["pending", "completed", "completed"]);
   await server.advance(6.1 * dayMs);
   expect(await statesOf(server, before, meanwhile)).toEqual(["gone", "gone"]);
+});
+
+test("a schedule that has run early runs again on its real date, with the same stable key", async () => {
+  const server = await serve(withoutSearch, undefined, { clock: new ManualClock(Date.UTC(2030, 0, 15)) });
+  await server.rest.post("schedules", { name: "monthly", cron: "0 0 1 * *", job: { queue: "reports" } });
+  const nextRun = async () => {
+    await server.advance(1000);
+    const id = (await server.rest.take("reports")).job_id;
+    await server.rest.post(`ack/${id}`, {});
+    return (await server.rest.get(`jobs/${id}`)).json;
+  };
+  await server.idle();
+  server.clock.shiftWallClock(30 * dayMs);
+  const early = await nextRun();
+  server.clock.shiftWallClock(-30 * dayMs);
+  await server.advance(1000);
+  await server.advance(17 * dayMs);
+  const real = await nextRun();
+  expect([real.id === early.id, real.stable_key]).toEqual([false, early.stable_key]);
 });
 
 test("retention does not count an outage, but counts an idle server that restarts often", async () => {

@@ -143,3 +143,26 @@ test("found: a new leader that takes the time since the last entry for serving t
     ),
   ).finally(() => spy.mockRestore());
 });
+
+test.each([2, 3])("with two of %i nodes running, a leader whose clock is ahead keeps the time", async (founders) => {
+  const cluster = new Cluster({ seed: 1, core: await core, founders });
+  const { world } = cluster;
+  await cluster.form(founders);
+  const wrong = await cluster.serving();
+  const [right, down] = cluster.machines.filter((machine) => machine !== wrong);
+  down?.end("kill");
+  await world.run(() => false, 70_000);
+  wrong.wallOffsetMs = 30 * dayMs;
+  const expectTrueTime = async (): Promise<void> => {
+    const { node, opened } = (await cluster.serving()).process as Process;
+    await world.await(node.call({ verb: "enqueue", job: { queue: "q" } }));
+    expect(Math.abs(opened.replica.engine.logTimeMs - world.clock.nowMs())).toBeLessThan(250);
+  };
+  await expectTrueTime();
+  // After a restart, the node has no time of its own to keep, and may be elected before the first report arrives.
+  for (let elected = 0; elected < 3; elected += Number(cluster.leader === wrong)) {
+    for (const machine of [wrong, right]) machine.end("kill");
+    await world.await(Promise.all([wrong.start(), right.start()]));
+    await expectTrueTime();
+  }
+});
