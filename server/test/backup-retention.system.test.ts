@@ -1,4 +1,4 @@
-// Which retention period a continuous backup uses after a restart or a restore with other flags.
+// Which retention period a continuous backup uses after a restart or a restore with other flags, and how it is counted.
 import { beforeEach, expect, test } from "vitest";
 import { dayMs, TestBucket } from "./backup-bucket.js";
 import { cleanUpFromHere } from "./clean-up.js";
@@ -14,6 +14,7 @@ test.each(["restart", "corvo restore", "--restore-if-empty"])(
     const { dir, stop } = await bucket.serve();
     await stop();
     const first = await bucket.serve({ "backup-retention": "30d" }, { dir });
+    await first.rest.add("mail"); // A server that was never used does not record its serving time.
     for (const ms of [1000, 5 * dayMs, 1000, 10 * dayMs, 1000]) await first.advance(ms);
     await first.stop();
 
@@ -33,5 +34,26 @@ test.each(["restart", "corvo restore", "--restore-if-empty"])(
     await third.stop();
     const fourth = await bucket.serve({}, { dir: second.dir });
     expect((await fourth.rest.get("cluster/status")).json.setting_differences ?? []).toEqual([]);
+  },
+);
+
+test.each(["while the server runs", "at a restart", "at a takeover"])(
+  "a clock that jumps a month ahead %s removes no base, and its own base goes in the end",
+  async (when) => {
+    const bucket = new TestBucket();
+    let server = await bucket.serve();
+    for (const ms of [1000, dayMs, 1000]) await server.advance(ms);
+    const before = bucket.paths("/bases/");
+    if (when !== "while the server runs") await server.stop();
+    bucket.clock.shiftWallClock(30 * dayMs);
+    if (when === "at a restart") server = await bucket.serve({}, { dir: server.dir });
+    if (when === "at a takeover") server = await bucket.serve({ "restore-if-empty": "true" });
+    for (const ms of [1000, 3_600_000, 3_600_000]) await server.advance(ms);
+    const meanwhile = bucket.paths("/bases/");
+    expect(meanwhile).toEqual([...before, expect.any(String)]);
+
+    bucket.clock.shiftWallClock(-30 * dayMs);
+    for (let day = 0; day < 9; day++) for (const ms of [1000, dayMs]) await server.advance(ms);
+    expect(bucket.paths("/bases/").filter((path) => meanwhile.includes(path))).toEqual([]);
   },
 );

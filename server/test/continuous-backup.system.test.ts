@@ -101,6 +101,7 @@ test("a full bucket loses the parts of a failed base and its expired objects, al
   const bucket = new TestBucket();
   await (await bucket.serve()).stop();
   const first = await bucket.serve({ "restore-if-empty": "true" });
+  await addAndUpload(first);
   await first.advance(dayMs);
   bucket.full = /bases\/./;
   await first.advance(dayMs);
@@ -111,7 +112,7 @@ test("a full bucket loses the parts of a failed base and its expired objects, al
   await server.advance(7 * dayMs);
   expect(bucket.paths("/parts/")).toHaveLength(1);
   bucket.full = undefined;
-  await addAndUpload(server, 5);
+  await addAndUpload(server, 4);
   expect((await bucket.restore()).liveJobs).toBe(5);
 });
 

@@ -533,7 +533,7 @@ export class Replica {
   /**
    * Logs a tick if the clock has jumped, or if the log has been idle for a while, because the next leader counts the
    * time after the last entry as an outage. Call it every second. A new leader waits less, so that serving time also
-   * advances on a server that restarts often.
+   * advances on a server that restarts often. An unused server has nothing to forget.
    */
   recordTime(): void {
     const waitMs = Math.min(Math.max(this.appliedAtMs - this.servesSinceMs, idleMsMin), idleMsMax);

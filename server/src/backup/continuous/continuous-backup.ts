@@ -249,8 +249,9 @@ export class ContinuousBackup implements BackgroundWork {
     const all = await readTimelines(this.bucket);
     const retentionMs = await this.readRetentionMs();
     const own = all.find(({ claim }) => claim.number === this.claim!.number);
+    const servingMs = this.node.shards.map(({ replica }) => replica.servingMs);
     try {
-      if (own !== undefined) await pruneEarlier(own, all, this.node.clock.nowMs(), retentionMs);
+      if (own !== undefined) await pruneEarlier(own, all, this.node.clock.nowMs(), servingMs, retentionMs);
     } finally {
       // Rewrite the record that registers this cluster's backup in the bucket. Unlike other objects, that record never
       // expires, so it would otherwise stay encrypted with the old key after a key rotation. This also stores the

@@ -1,7 +1,7 @@
 // Reads and writes the objects that make up one shard's continuous backup. Their names contain enough to plan a restore
 // from a listing of the bucket. TIMELINE identifies the backup history of one cluster.
-// - `TIMELINE/shard-N/bases/INDEX-TIME-PARTS-DAMAGED-ID` is the manifest of a base backup (a full copy of the shard).
-//   It is written after the backup's parts.
+// - `TIMELINE/shard-N/bases/INDEX-TIME-SERVING-PARTS-DAMAGED-ID` is the manifest of a base backup (a full copy of the
+//   shard). It is written after the backup's parts.
 // - `TIMELINE/shard-N/parts/ID-NUMBER` is one part of a base backup. Together, the parts form a backup file.
 // - `TIMELINE/shard-N/log/LAST-FIRST-TIME-RANDOM` holds consecutive committed log entries.
 // - `status/TIMELINE-shard-N` records how far the backup reaches. It is rewritten regularly.
@@ -32,6 +32,8 @@ export interface Moment {
 export interface Base extends Moment {
   /** The base backup's ID, which consists of the time at which its upload began, a dot, and random digits. */
   id: string;
+  /** The shard's serving time at `timeMs`. Retention counts from it, so a wrong clock cannot expire the backup. */
+  servingMs: number;
   parts: number;
   /** How many damaged sections of the archive of finished jobs had to be left out of this backup. */
   damaged: number;
@@ -139,8 +141,8 @@ export class ShardHistory {
       throw new UploadLost(this.statusPath);
   }
 
-  manifestPath({ index, timeMs, parts, damaged, id }: Base): string {
-    return `${this.folder}/bases/${sortable(index)}-${timeMs}-${parts}-${damaged}-${id}`;
+  manifestPath({ index, timeMs, servingMs, parts, damaged, id }: Base): string {
+    return `${this.folder}/bases/${sortable(index)}-${timeMs}-${servingMs}-${parts}-${damaged}-${id}`;
   }
 
   partPath(id: string, part: number): string {
@@ -173,10 +175,10 @@ export class ShardHistory {
    */
   async bases(): Promise<Base[]> {
     return (await this.bucket.list(`${this.folder}/bases`)).flatMap(({ name }) => {
-      const match = /^(\d{16})-(\d+)-(\d{1,7})-(\d+)-(\d+\.\w+)$/.exec(name);
+      const match = /^(\d{16})-(\d+)-(\d+)-(\d{1,7})-(\d+)-(\d+\.\w+)$/.exec(name);
       if (match === null) return [];
-      const [index, timeMs, parts, damaged] = match.slice(1).map(Number);
-      return { index, timeMs, parts, damaged, id: match[5] };
+      const [index, timeMs, servingMs, parts, damaged] = match.slice(1).map(Number);
+      return { index, timeMs, servingMs, parts, damaged, id: match[6] };
     });
   }
 

@@ -19,12 +19,13 @@ export async function completeBases(history: ShardHistory): Promise<Base[]> {
 
 /**
  * Deletes a shard's expired objects from the bucket. It keeps the newest complete full backup from before the retention
- * period, and everything after it. Parts left by an unfinished upload are deleted a day after that upload began.
+ * period, which began at the serving time `startMs`, and everything after it. Parts left by an unfinished upload are
+ * deleted a day after that upload began.
  */
-export async function pruneShard(history: ShardHistory, nowMs: number, retentionMs: number): Promise<void> {
+export async function pruneShard(history: ShardHistory, nowMs: number, startMs: number): Promise<void> {
   const { bucket } = history;
   const complete = await completeBases(history);
-  const oldest = complete.findLast(({ timeMs }) => timeMs <= nowMs - retentionMs);
+  const oldest = complete.findLast(({ servingMs }) => servingMs <= startMs);
   const bases = await history.bases();
   if (oldest !== undefined) {
     const expired = bases.filter((base) => history.manifestPath(base) < history.manifestPath(oldest));
@@ -42,22 +43,27 @@ export async function pruneShard(history: ShardHistory, nowMs: number, retention
  * part of the bucket, called a timeline, and `own` is ours.
  *
  * An earlier timeline is deleted entirely once it is no longer needed. That is the case when each of our shards has a
- * full backup that was taken after that timeline's last write and before the retention period began.
+ * full backup from before the retention period. `servingMs` has the current serving time of each of our shards.
  */
 export async function pruneEarlier(
   own: Timeline,
   all: readonly Timeline[],
   nowMs: number,
+  servingMs: readonly number[],
   retentionMs: number,
 ): Promise<void> {
   const others = all.filter(({ claim }) => claim.number < own.claim.number);
   if (others.length === 0) return;
-  const startMs = nowMs - retentionMs;
   const bases = await Promise.all(own.shards.map(completeBases));
+  const servedMs = Math.min(...bases.map(([first], shard) => (first ? servingMs[shard] - first.servingMs : 0)));
   for (const other of others) {
-    const replacesOther = ({ timeMs }: Base): boolean => other.writtenMs <= timeMs && timeMs <= startMs;
-    if (bases.every((ofShard) => ofShard.some(replacesOther))) await deleteTimeline(other);
-    else for (const shard of other.shards) await pruneShard(shard, nowMs, retentionMs);
+    if (servedMs >= retentionMs) await deleteTimeline(other);
+    else
+      for (const shard of other.shards) {
+        // The serving times of two clusters cannot be compared, but theirs has ended before ours began.
+        const endMs = (await shard.bases()).at(-1)?.servingMs ?? 0;
+        await pruneShard(shard, nowMs, endMs + servedMs - retentionMs);
+      }
   }
 }
 

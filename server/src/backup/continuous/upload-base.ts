@@ -15,7 +15,8 @@ export async function uploadBase(
 ): Promise<{ base: Base; omitsRepairable: boolean }> {
   const { bucket } = history;
   const startMs = nowMs();
-  const base: Base = { id: `${startMs}.${randomBytes(4).toString("hex")}`, index: 0, timeMs: 0, parts: 0, damaged: 0 };
+  const id = `${startMs}.${randomBytes(4).toString("hex")}`;
+  const base: Base = { id, index: 0, timeMs: 0, servingMs: 0, parts: 0, damaged: 0 };
   const backup = shard.beginBackup({ nowMs: startMs, serverVersion }, () => base.damaged++);
   let isComplete = false;
   try {
@@ -23,6 +24,7 @@ export async function uploadBase(
     // The backup is stamped with the time at which its snapshot began, because it does not include log entries that
     // were applied while the snapshot was being written.
     base.timeMs = Math.max(startMs, shard.snapshotter.cutLogTimeMs);
+    base.servingMs = shard.replica.servingMs;
     while (piece !== undefined) {
       const buffer = Buffer.allocUnsafeSlow(objectBytes);
       let length = 0;

@@ -472,6 +472,8 @@ export class Uploader {
 
   private async prune(): Promise<void> {
     const { position } = this;
-    if (position !== undefined) await pruneShard(position.history, this.nowMs(), await this.deps.retentionMs());
+    if (position === undefined) return;
+    const startMs = this.deps.shard.replica.servingMs - (await this.deps.retentionMs());
+    await pruneShard(position.history, this.nowMs(), startMs);
   }
 }
