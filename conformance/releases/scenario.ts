@@ -189,7 +189,7 @@ async function addRunningJobs(api: Api, { jobs, leases }: Scenario): Promise<voi
   await api.post("workers/w1/quiet");
 }
 
-/** Deletes a parent and its child, and brings back only the parent, which is then held. */
+/** Deletes a parent and its child, and brings both back, so that they are held. */
 async function addUndeletedJobs(api: Api, { jobs }: Scenario, backupFile: string): Promise<void> {
   jobs.undeleted = await api.add("mistake");
   const start = [{ name: "child", kind: "call", child: { queue: "mistake.child", payload: {} } }];
@@ -207,10 +207,10 @@ async function addUndeletedJobs(api: Api, { jobs }: Scenario, backupFile: string
       findMissing: async (_namespace, copies) => ({ missing: [...copies.keys()], expired: [] }),
       async sendCopies(_namespace, copies) {
         const sent = await api.post("admin/undelete", { copies: copies.map((c) => Buffer.from(c).toString("base64")) });
-        return { handled: sent.handled, jobs: [], knownIndex: 0 };
+        return { handled: sent.handled, jobs: [] };
       },
     },
-    selection: { namespace: "default", queues: [], ids: [jobs.undeleted], states: [] },
+    selection: { namespace: "default", queues: [], ids: [jobs.undeleted, child], states: [] },
     signal: new AbortController().signal,
     onProgress() {},
   });

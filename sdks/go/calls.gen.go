@@ -1436,7 +1436,7 @@ const (
 	// The job was held or rejected when it was exported, and has since been imported.
 	HoldKindImported HoldKind = "imported"
 
-	// `corvo undelete` has brought the job back, and it may not be safe to run. The hold's reason says why.
+	// `corvo undelete` has brought the job back, and its work may have been done in the meantime.
 	HoldKindUndeleted HoldKind = "undeleted"
 )
 

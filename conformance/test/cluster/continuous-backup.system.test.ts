@@ -147,7 +147,7 @@ test("three nodes with three shards lose their leader, undo a delete, and lose a
     async ({ rest }) => {
       for (const name of namespaces.slice(1)) await rest.post("namespaces", { name });
     },
-    documentedWithoutSearch.map((command) => `${command} --raft-shards 3 --backup-url ${url}`),
+    documentedWithoutSearch.map((command) => `${command} --raft-shards 3 --backup-url ${url} --backup-interval 300ms`),
   );
   const payload = randomBytes(20_000).toString("base64");
   const jobs: { namespace: string; id: string }[] = [];
@@ -176,11 +176,13 @@ test("three nodes with three shards lose their leader, undo a delete, and lose a
   const undelete = () => corvo("undelete", url, "--since", "1h", "--yes", "--server", others[1].url);
   // If a moving leader interrupts the command, its next run finishes the work.
   await expect.poll(undelete, { timeout: 120_000 }).toMatch(/^0 /);
-  const acknowledgedMs = Date.now() + 1000; // The cluster's clock can be slightly ahead.
-  await until(
-    async () => (await listBackupPeriods(bucketAt(url)).catch(() => [])).some(({ toMs }) => toMs > acknowledgedMs),
-    1000,
-  );
+  // Each node's lag covers all shards, also those that it does not lead.
+  const acknowledgedMs = performance.now();
+  await until(async () => {
+    const waitedMs = performance.now() - acknowledgedMs;
+    const { problem, lag_ms } = await backupStatus(others[0]);
+    return !problem && lag_ms < waitedMs;
+  });
   await Promise.all(others.map((node) => node.kill()));
   rmSync(join(leader.folder, "data"), { recursive: true }); // This folder has the directories of all nodes.
   await expect(nodes[0].start()).rejects.toThrow();

@@ -45,6 +45,11 @@ async function impatientProxy({ port }: TestServer) {
   return { url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` };
 }
 
+/** Runs the command with which the output of `corvo undelete` ends. */
+async function approveAsPrinted({ err }: { err: string }): Promise<void> {
+  expect(await runCli(shellWords(/corvo (bulk approve .*)\n$/.exec(err)![1]))).toMatchObject({ code: 0 });
+}
+
 function whenFound(rest: Rest, filter: object, jobs: number): Promise<void> {
   return expect.poll(async () => (await rest.post("jobs/search", filter)).json.total, { timeout: 30_000 }).toBe(jobs);
 }
@@ -71,15 +76,16 @@ test("a cleared queue comes back in its order, once, and without the jobs that w
   await rest.post("queues/mail/clear");
   const command = `${url} --queue mail --since 1h`;
 
-  expect((await undelete(live, `${command} --dry-run`)).out).toMatch(
-    /mail\s+1200\s+pending\s+pending.*Would undelete/s,
-  );
+  expect((await undelete(live, `${command} --dry-run`)).out).toMatch(/mail\s+1200\s+pending\s+held.*Would undelete/s);
   let nowMs = Date.now();
   const slow = await undelete(await impatientProxy(live), `${command} --dry-run`, { nowMs: () => (nowMs += 10_000) });
-  expect(slow.err).toMatch(/jobs found: 1000.*comparing with the server \S+ 41%.*preparing the preview \S+ 100%/s);
+  expect(slow.err).toMatch(/jobs found: 1000.*comparing with the server \S+ 41%/s);
   expect(await undelete(live, command)).toMatchObject({ code: 2, err: expect.stringContaining("--yes") });
   expect(await undelete(live, `${command} --until 30m --yes`)).toMatchObject({ code: 3 });
-  expect(await undelete(live, `${command} --yes -o name`)).toMatchObject({ code: 0, out: `${ids.join("\n")}\n` });
+  const undeleted = await undelete(live, `${command} --yes -o name`);
+  expect(undeleted).toMatchObject({ code: 0, out: `${ids.join("\n")}\n` });
+  expect((await rest.job(ids[0])).state).toBe("held");
+  await approveAsPrinted(undeleted);
 
   await whenFound(rest, { tags: { half: "1" } }, 600);
   expect((await rest.take("mail", 60)).job_id).toBe(ids[0]);
@@ -111,7 +117,7 @@ test("a backup that is behind says so, and --at brings back the jobs of one mome
   expect(await fromBehind(late)).toMatchObject({ code: 7, err: expect.stringContaining("no matching jobs yet") });
   const atMoment = await undelete(live, `${url} --at ${preview.groups[0].last_deleted_at} --yes -o name`);
   expect(atMoment).toMatchObject({ code: 0, out: `${late}\n` });
-  expect([(await rest.job(early)).state, (await rest.job(late)).state]).toEqual(["pending", "held"]);
+  expect([(await rest.job(early)).state, (await rest.job(late)).state]).toEqual(["held", "held"]);
 });
 
 test("a tenant's deleted queue comes back with its dead jobs and its steps, and its backup still works after a restore", async () => {
@@ -126,7 +132,7 @@ test("a tenant's deleted queue comes back with its dead jobs and its steps, and 
     code: 3,
     err: expect.stringContaining("in queue acme::orders at"),
   });
-  expect(await undelete(live, `${url} --namespace acme --since 1h --yes`)).toMatchObject({ code: 0 });
+  await approveAsPrinted(await undelete(live, `${url} --namespace acme --since 1h --yes`));
 
   expect([await rest.job(dead), await rest.job(waiting)]).toEqual(before);
   expect((await rest.get(`jobs/${waiting}/steps`)).text).toContain(large);
@@ -138,7 +144,6 @@ test("a tenant's deleted queue comes back with its dead jobs and its steps, and 
   const dir = join(temporaryDirectory(), "data");
   const source = JSON.parse((await runCli(["restore", url, "--data-dir", dir, "-o", "json"], around)).out);
 
-  // The old cluster's history does not show what the restored server has done, so the job comes back held.
   const restored = await serveInRealTime({}, dir);
   const command = `${url} --since 1h --yes`;
   expect((await undelete(restored, command)).err).toContain(`add --cluster-id ${source.cluster_id}`);
@@ -164,11 +169,8 @@ test("a backup file brings unfinished jobs back held, and only to its own cluste
   const { out, err } = await undelete(live, `${file} --yes`, around);
 
   expect(out).toMatch(/dead\s+dead.*waiting\s+held.*Undeleted 2 jobs/s);
-  expect(err).toContain(`${waiting}: The backup does not show what happened`);
   expect(await rest.job(dead)).toMatchObject({ state: "dead", payload: large });
-  const filter = { hold_kind: ["undeleted"] };
-  await whenFound(rest, filter, 1);
-  expect((await rest.post("jobs/bulk", { action: "approve", filter })).json).toMatchObject({ affected: 1 });
+  await approveAsPrinted({ err });
   expect(await rest.job(waiting)).toMatchObject({ state: "waiting", step_count: 2 });
 });
 
@@ -185,7 +187,7 @@ test("a job just below 12 MiB comes back, and a larger or expired one is left ou
   expect(await undelete(live, `${file} --yes`, around)).toMatchObject({
     code: 7,
     out: expect.stringContaining("Undeleted 1 job (1 skipped)"),
-    err: expect.stringContaining(`${tooLarge}: The job is larger than the limit of 12 MiB.`),
+    err: expect.stringContaining(`${tooLarge}: The job or its workflow is larger than the limit of 12 MiB.`),
   });
   expect((await rest.job(fitting)).state).toBe("held");
   expect(await undelete(live, `${file} --id ${expired} --id ${fitting} --yes`, around)).toMatchObject({
@@ -203,9 +205,7 @@ test("queues that were cleared or destroyed by a pattern come back", async () =>
   expect((await corvo("clear --pattern t.* --yes")).out).toContain("Cleared 2 queues");
   expect((await corvo("destroy --pattern u.* --confirm")).out).toContain("Destroyed 1 queue");
   await corvo("pause --pattern t.*");
-  expect(await undelete(live, `${url} --queue t.a --queue t.b --queue u.a --since 1h --yes`)).toMatchObject({
-    code: 0,
-  });
+  await approveAsPrinted(await undelete(live, `${url} --queue t.a --queue t.b --queue u.a --since 1h --yes`));
   expect((await corvo("queues --pattern *")).out).toMatch(
     /t\.a .* t\.\* .*3 queues: 3 pending.*Paused patterns: t\.\*/s,
   );
@@ -242,25 +242,57 @@ async function chargedOrder() {
   const child: string = (await live.rest.get(`jobs/${parent}/steps`)).json.steps[1].child_job_id;
   return {
     ...{ parent, child, effects, rest: live.rest },
-    undeleteAll: () => undelete(live, `${url} --since 1h --yes`),
+    undeleteAll: (flags = "") => undelete(live, `${url} --since 1h --yes${flags}`),
     corvo: (line: string, stdin?: string) => runCli([...shellWords(line), "--server", live.url], { stdin }),
     until: (id: string, state: string) =>
       expect.poll(async () => (await live.rest.job(id)).state, { timeout: 30_000 }).toBe(state),
   };
 }
 
-test("a deleted order whose child has rolled back comes back, and can run again only as a new job", async () => {
+test("a deleted order whose child has rolled back is skipped, even if that child is deleted too", async () => {
   const { parent, child, effects, rest, undeleteAll, corvo, until } = await chargedOrder();
   await corvo(`job delete ${parent} --force`);
   await until(child, "cancelled");
 
-  await undeleteAll();
-  await until(parent, "parked");
-  await corvo(`cancel ${parent}`);
-  await until(parent, "cancelled");
-  expect((await corvo(`retry ${parent}`)).err).toContain("--as-new");
-  await corvo(`retry ${parent} --as-new`);
+  expect(await undeleteAll()).toMatchObject({ code: 7, err: expect.stringContaining(`job ${child} still exists`) });
+  await corvo(`job delete ${child} --force`);
+  expect(await undeleteAll()).toMatchObject({ code: 7, err: expect.stringContaining(`job ${child} has run`) });
+  expect([(await rest.get(`jobs/${parent}`)).status, effects]).toEqual([404, ["reserve", "charge", "refund"]]);
+});
 
-  await until((await rest.job(parent)).retried_as, "completed");
-  expect(effects).toEqual(["reserve", "charge", "refund", "release", "reserve", "charge"]);
+test.each([false, true])(
+  "an order whose child was deleted first comes back whole, unless it has run: %s",
+  async (runs) => {
+    const { parent, child, effects, rest, undeleteAll, corvo, until } = await chargedOrder();
+    if (!runs) await corvo("pause orders");
+    await corvo(`job delete ${child} --force`);
+    if (runs) await expect.poll(async () => (await rest.job(parent)).state, { timeout: 30_000 }).toMatch(/dead|parked/);
+    await corvo(`job delete ${parent} --force`);
+
+    expect((await undeleteAll(" --queue charges")).err).toContain(`job ${parent} still exists, or does not match`);
+    const result = await undeleteAll();
+    if (runs) return expect(result).toMatchObject({ code: 7, err: expect.stringContaining(`job ${parent} has run`) });
+    await approveAsPrinted(result);
+    for (const id of [parent, child]) await until(id, "waiting");
+    expect(effects).toEqual(["reserve", "charge"]);
+  },
+);
+
+test("a parent comes back with the child that its deletion has cancelled, once that child is deleted too", async () => {
+  const { url, live } = await serveWithBackup();
+  const { rest } = live;
+  const parent = await rest.add("orders");
+  const start = [{ name: "ship", kind: "call", child: { queue: "shipping", payload: {} } }];
+  const { job_id, fence } = await rest.take("orders", 60);
+  await rest.post("steps", { updates: [{ job_id, fence, start, suspend: { count: 1 } }] });
+  const child = (await rest.get(`jobs/${parent}/steps`)).json.steps[0].child_job_id;
+  const { stable_key } = await rest.job(child);
+  await rest.delete(`jobs/${parent}?force=true`);
+  expect((await rest.job(child)).state).toBe("cancelled");
+  await rest.delete(`jobs/${child}`);
+
+  await approveAsPrinted(await undelete(live, `${url} --since 1h --yes`));
+  expect([(await rest.job(child)).stable_key, stable_key === child]).toEqual([stable_key, false]);
+  await rest.post(`ack/${child}`, { fence: (await rest.take("shipping", 60)).fence });
+  expect((await rest.take("orders", 60)).job_id).toBe(parent);
 });

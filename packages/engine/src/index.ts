@@ -52,7 +52,6 @@ export type { ScheduleAwaitingSlots, ScheduleRecord } from "./features/schedules
 export { slotJitterMs } from "./features/schedules/schedule.js";
 export { type Holdings, SplitImpossible, type SplitPlan } from "./features/shards/split.js";
 export type { JobCollector, OfferedJob } from "./features/undelete/copies.js";
-export { undeleteHoldReasons } from "./features/undelete/holds.js";
 export type { WebhookDeliveryRecord, WebhookRecord } from "./features/webhooks/index.js";
 export type { WorkerOrder } from "./features/worker-commands/index.js";
 export { AckOutcome } from "./lifecycle/ack.js";

@@ -7,13 +7,11 @@ import { decode, encode, textOf } from "../src/core/tables/bytes.js";
 import type { JobCollector, OfferedJob } from "../src/index.js";
 import type { Answer, Bench } from "./kit.js";
 
-type Copies = Map<number, { id: string; rank: number; index: number; copy: Uint8Array }>;
+type Copies = Map<number, { id: string; rank: number; copy: Uint8Array }>;
 
 export class JobCopies implements JobCollector {
   private deleted: Copies = new Map();
   private backup: Copies = new Map();
-  /** The copies of the jobs that have been brought back already. */
-  private readonly used: Copies = new Map();
 
   constructor(private readonly bench: Bench) {
     bench.options.collector = this;
@@ -23,13 +21,15 @@ export class JobCopies implements JobCollector {
     return [...this.deleted.values()].map(({ id }) => id);
   }
 
-  offer({ seq, createdMs, endedMs, copy }: OfferedJob): void {
-    const rank = endedMs === 0 ? seq + 1e9 : seq;
-    this.deleted.set(seq, { id: formatJobId(createdMs, seq), rank, index: this.bench.index, copy: copy()! });
+  offer(job: OfferedJob): void {
+    if (this.deleted.has(job.seq)) return;
+    const workflow = job.copyWorkflow();
+    const rank = workflow[0].seq + (job.endedMs === 0 ? 1e9 : 0);
+    for (const { seq, createdMs, copy } of workflow)
+      if (!this.deleted.has(seq)) this.deleted.set(seq, { id: formatJobId(createdMs, seq), rank, copy: copy! });
   }
 
   undeleted(seq: number): void {
-    if (this.deleted.has(seq)) this.used.set(seq, this.deleted.get(seq)!);
     this.deleted.delete(seq);
   }
 
@@ -47,22 +47,20 @@ export class JobCopies implements JobCollector {
     this.deleted = deleted;
   }
 
-  /** Brings back the jobs with these IDs, or all jobs. `from` can choose the copies of the `backup`, or the `used` ones. */
+  /** Brings back the jobs with these IDs, or all jobs. `from` can choose the copies of the `backup`. */
   undelete(ids: string[], { namespace, from }: { namespace?: string; from?: string } = {}): Answer {
-    const all = from === "backup" ? this.backup : from === "used" ? this.used : this.deleted;
+    const all = from === "backup" ? this.backup : this.deleted;
     const chosen = [...all.values()].filter(({ id }) => ids.length === 0 || ids.includes(id));
     const copies = chosen.sort((a, b) => a.rank - b.rank).map(({ copy }) => copy);
-    const knownIndex = BigInt(from === "backup" ? 0 : from === "used" ? chosen[0].index : this.bench.index);
-    const body = encode(UndeleteJobsRequestSchema, { copies, knownIndex });
+    const body = encode(UndeleteJobsRequestSchema, { copies });
     return this.bench.apply({ verb: Verb.UNDELETE, body, namespace });
   }
 }
 
-/** Shows the last outcome of each job, with the first clause of each note. */
+/** Shows the outcome of each job, with the first clause of each note. */
 export function showOutcomes(response: Uint8Array): string {
-  const latest = new Map(decode(UndeleteJobsResponseSchema, response).jobs.map((job) => [job.jobId, job]));
   const show = (note: string): string => ` (${note.split(/[,.]/)[0]})`;
-  const shown = [...latest.values()].map(
+  const shown = decode(UndeleteJobsResponseSchema, response).jobs.map(
     (job) => `${job.jobId} ${job.state || "skipped"}${job.notes.map(show).join("")}`,
   );
   return shown.join(" | ") || "nothing";

@@ -112,6 +112,7 @@ test("an undeleted job takes its keys again, unless another job holds its idempo
   expect([bench.job(id), findOnce()]).toEqual([undefined, other]);
   act(Verb.DELETE, other);
   copies.undelete([id]);
+  act(Verb.APPROVE, id);
   passDays(2);
   expect([find("u"), add(once)]).toEqual([id, id]);
 });

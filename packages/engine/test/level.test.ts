@@ -41,7 +41,11 @@ test("a snapshot has the level of the moment when it was taken", async () => {
 
 test.each([1, 2])("a copy for undelete has the level %i of its data, whatever the program supports", (level) => {
   const copies: Uint8Array[] = [];
-  const collector = { offer: ({ copy }: OfferedJob) => void copies.push(copy()!), undeleted() {}, recordsOf: () => [] };
+  const collector = {
+    offer: (job: OfferedJob) => void copies.push(job.copyWorkflow()[0].copy!),
+    undeleted() {},
+    recordsOf: () => [],
+  };
   const engine = new Engine({ ...optionsOf(2), collector });
   const entry = new EntryWriter().start(1, level);
   const body = encode(EnqueueRequestSchema, { queue: "mail" });

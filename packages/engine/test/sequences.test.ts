@@ -59,6 +59,7 @@ test("undeleted jobs go ahead of a long sequence in their order, within the work
   copies.undelete([]);
   expect(copies.ids).toHaveLength(0);
   for (let n = 0; n < 6; n++) {
+    bench.apply(command(Verb.APPROVE, encodeRetryJobRequest, { jobId: ids[n] }));
     expect(payloads(bench)).toEqual([`${n}`]);
     bench.apply(command(Verb.ACK, encodeAckRequest, { jobId: ids[n] }));
   }

@@ -5,7 +5,6 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { commandTable } from "@corvo/gen/corvo/commands.js";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeContinueCallCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import {
   encodeApproveJobRequest,
   encodeDeleteJobRequest,
@@ -376,7 +375,7 @@ test("random commands leave no job waiting forever, and dry runs, replicas and s
     expect(bench.replayed().stateHash).toEqual(bench.engine.stateHash);
   }));
 
-test("jobs that are deleted at random come back as they were, and outdated copies break no invariant", () =>
+test("jobs that are deleted at random come back as they were once they are approved, and outdated copies break no invariant", () =>
   forEachSeed([1, 2], 0.2, async (seed) => {
     const dice = new Dice(seed);
     const others = new Commands(dice, 2000);
@@ -388,6 +387,7 @@ test("jobs that are deleted at random come back as they were, and outdated copie
       const { values, request, waits, dueMs, ...job } = bench.job(id) as unknown as Record<string, unknown>;
       return JSON.stringify([job, bench.allSteps(id)], (_, value) => (typeof value === "bigint" ? `${value}` : value));
     };
+    const approve = (jobId: string) => bench.apply(commandOf(Verb.APPROVE, encodeDeleteJobRequest, { jobId }));
     let compared = 0;
     bench.keepLog = true;
     for (let i = 0; i < 600; i++) {
@@ -397,19 +397,27 @@ test("jobs that are deleted at random come back as they were, and outdated copie
       if (dice.chance(2)) copies.backUp();
       const jobs = dice.chance(25) ? engine.liveFrom(0, 1000).jobs : [];
       if (jobs.length === 0) continue;
-      const { id, state, parentStep, queue } = dice.one(jobs);
+      const { id, state, parentStep, queue, scheduledMs } = dice.one(jobs);
+      // An approval makes a job pending at once if its time has come.
+      const isOverdue = scheduledMs > 0 && scheduledMs <= bench.nowMs;
       const isAlone = state !== JobState.active && !parentStep && !bench.allSteps(id).some((step) => step.childJobId);
-      const before = describe(id);
-      bench.apply(commandOf(Verb.DELETE, encodeDeleteJobRequest, { jobId: id, force: true }));
-      if (isAlone && !queue.includes("::") && dice.chance(50)) {
+      const [before, isKnown] = [describe(id), copies.ids.includes(id)];
+      const remove = (jobId: string) =>
+        bench.apply(commandOf(Verb.DELETE, encodeDeleteJobRequest, { jobId, force: true }));
+      remove(id);
+      if (isAlone && !isOverdue && !isKnown && state !== JobState.held && !queue.includes("::") && dice.chance(50)) {
         copies.undelete([id]);
-        const isHeld = bench.job(id)?.holds.some(({ kind }) => kind === HoldKind.UNDELETED);
-        if (isHeld === false && ++compared) expect(JSON.parse(describe(id))).toEqual(JSON.parse(before));
-      } else if (dice.chance(40))
-        copies.undelete(
-          copies.ids.filter(() => dice.chance(70)),
-          { from: dice.chance(20) ? "backup" : undefined },
-        );
+        approve(id);
+        if (bench.job(id)?.holds.length === 0 && ++compared)
+          expect(JSON.parse(describe(id))).toEqual(JSON.parse(before));
+      } else if (dice.chance(40)) {
+        // The copies include the relatives of the deleted jobs, without which a workflow does not come back.
+        const ids = copies.ids.filter(() => dice.chance(95));
+        for (const one of ids) remove(one);
+        copies.undelete(ids, { from: dice.chance(20) ? "backup" : undefined });
+        engine.checkInvariants();
+        for (const one of ids) if (dice.chance(80)) approve(one);
+      }
       engine.checkInvariants();
     }
     expect(compared).toBeGreaterThan(0);

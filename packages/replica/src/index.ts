@@ -1,7 +1,7 @@
 // The public interface of the replica package, which connects the engine to Raft and storage. Start with `openReplica`
 // and `Replica`.
 
-export { type FinishedJobs, finishedCommand, finishedFacts } from "./archive-lookup.js";
+export { type FinishedJobs, finishedFacts } from "./archive-lookup.js";
 export type { KnownDamage } from "./archive-repair.js";
 export {
   type BackupContent,

@@ -57,7 +57,7 @@ const (
 	HoldKind_HOLD_KIND_REJECTED HoldKind = 12
 	// The job was held or rejected when it was exported, and has since been imported.
 	HoldKind_HOLD_KIND_IMPORTED HoldKind = 13
-	// `corvo undelete` has brought the job back, and it may not be safe to run. The hold's reason says why.
+	// `corvo undelete` has brought the job back, and its work may have been done in the meantime.
 	HoldKind_HOLD_KIND_UNDELETED HoldKind = 15
 )
 
@@ -126,85 +126,6 @@ func (HoldKind) EnumDescriptor() ([]byte, []int) {
 	return file_corvo_v1_hold_proto_rawDescGZIP(), []int{0}
 }
 
-// Why `corvo undelete` has held a job. The cause determines how the hold ends.
-type UndeleteCause int32
-
-const (
-	// The hold does not come from `corvo undelete`.
-	UndeleteCause_UNDELETE_CAUSE_UNSPECIFIED UndeleteCause = 0
-	// The job may have run after the backup was taken.
-	UndeleteCause_UNDELETE_CAUSE_OUTDATED UndeleteCause = 1
-	// The job was running when it was deleted.
-	UndeleteCause_UNDELETE_CAUSE_RUNNING UndeleteCause = 2
-	// The job's queue was paused or limited, and lost those settings when it was deleted.
-	UndeleteCause_UNDELETE_CAUSE_QUEUE_DELETED UndeleteCause = 3
-	// The job's parent no longer waits for it.
-	UndeleteCause_UNDELETE_CAUSE_ORPHANED UndeleteCause = 4
-	// The job was interrupted, failed or was cancelled during the time that its parent was deleted. Approve it to run it
-	// again, or reject it to fail its parent's step.
-	UndeleteCause_UNDELETE_CAUSE_STOPPED_CHILD UndeleteCause = 5
-	// A later job of the same sequence or schedule may have taken this job's place. Approve this job if it still has to
-	// run, and otherwise delete it.
-	UndeleteCause_UNDELETE_CAUSE_SUPERSEDED UndeleteCause = 6
-	// The job depends on a job that no longer exists.
-	UndeleteCause_UNDELETE_CAUSE_MISSING_DEPENDENCY UndeleteCause = 7
-	// The job waits for children that are still deleted.
-	UndeleteCause_UNDELETE_CAUSE_MISSING_CHILDREN UndeleteCause = 8
-)
-
-// Enum value maps for UndeleteCause.
-var (
-	UndeleteCause_name = map[int32]string{
-		0: "UNDELETE_CAUSE_UNSPECIFIED",
-		1: "UNDELETE_CAUSE_OUTDATED",
-		2: "UNDELETE_CAUSE_RUNNING",
-		3: "UNDELETE_CAUSE_QUEUE_DELETED",
-		4: "UNDELETE_CAUSE_ORPHANED",
-		5: "UNDELETE_CAUSE_STOPPED_CHILD",
-		6: "UNDELETE_CAUSE_SUPERSEDED",
-		7: "UNDELETE_CAUSE_MISSING_DEPENDENCY",
-		8: "UNDELETE_CAUSE_MISSING_CHILDREN",
-	}
-	UndeleteCause_value = map[string]int32{
-		"UNDELETE_CAUSE_UNSPECIFIED":        0,
-		"UNDELETE_CAUSE_OUTDATED":           1,
-		"UNDELETE_CAUSE_RUNNING":            2,
-		"UNDELETE_CAUSE_QUEUE_DELETED":      3,
-		"UNDELETE_CAUSE_ORPHANED":           4,
-		"UNDELETE_CAUSE_STOPPED_CHILD":      5,
-		"UNDELETE_CAUSE_SUPERSEDED":         6,
-		"UNDELETE_CAUSE_MISSING_DEPENDENCY": 7,
-		"UNDELETE_CAUSE_MISSING_CHILDREN":   8,
-	}
-)
-
-func (x UndeleteCause) Enum() *UndeleteCause {
-	p := new(UndeleteCause)
-	*p = x
-	return p
-}
-
-func (x UndeleteCause) String() string {
-	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
-}
-
-func (UndeleteCause) Descriptor() protoreflect.EnumDescriptor {
-	return file_corvo_v1_hold_proto_enumTypes[1].Descriptor()
-}
-
-func (UndeleteCause) Type() protoreflect.EnumType {
-	return &file_corvo_v1_hold_proto_enumTypes[1]
-}
-
-func (x UndeleteCause) Number() protoreflect.EnumNumber {
-	return protoreflect.EnumNumber(x)
-}
-
-// Deprecated: Use UndeleteCause.Descriptor instead.
-func (UndeleteCause) EnumDescriptor() ([]byte, []int) {
-	return file_corvo_v1_hold_proto_rawDescGZIP(), []int{1}
-}
-
 // A reason why a job is in the state `held`, in which no worker can fetch it. A job can have several holds, and runs
 // when all of them have ended.
 type Hold struct {
@@ -224,9 +145,7 @@ type Hold struct {
 	// if `kind` is `reservation`.
 	AmountUsd float64 `protobuf:"fixed64,6,opt,name=amount_usd,json=amountUsd,proto3" json:"amount_usd,omitempty"`
 	// When the hold began.
-	CreatedAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
-	// Why `corvo undelete` held the job when it restored it. It is set only if `kind` is `undeleted`.
-	UndeleteCause UndeleteCause `protobuf:"varint,8,opt,name=undelete_cause,json=undeleteCause,proto3,enum=corvo.v1.UndeleteCause" json:"undelete_cause,omitempty"`
+	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -310,18 +229,11 @@ func (x *Hold) GetCreatedAt() *timestamppb.Timestamp {
 	return nil
 }
 
-func (x *Hold) GetUndeleteCause() UndeleteCause {
-	if x != nil {
-		return x.UndeleteCause
-	}
-	return UndeleteCause_UNDELETE_CAUSE_UNSPECIFIED
-}
-
 var File_corvo_v1_hold_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_hold_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/hold.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb6\x02\n" +
+	"\x13corvo/v1/hold.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xee\x01\n" +
 	"\x04Hold\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x01R\x02id\x12.\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x12.corvo.v1.HoldKindB\x06\x8a\xb5\x18\x02\x18\x01R\x04kind\x12\x16\n" +
@@ -331,8 +243,7 @@ const file_corvo_v1_hold_proto_rawDesc = "" +
 	"\n" +
 	"amount_usd\x18\x06 \x01(\x01R\tamountUsd\x129\n" +
 	"\n" +
-	"created_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x12F\n" +
-	"\x0eundelete_cause\x18\b \x01(\x0e2\x17.corvo.v1.UndeleteCauseB\x06\x8a\xb5\x18\x02 \x01R\rundeleteCause*\x88\x03\n" +
+	"created_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt*\x88\x03\n" +
 	"\bHoldKind\x12\x19\n" +
 	"\x15HOLD_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12HOLD_KIND_OPERATOR\x10\x01\x12\x15\n" +
@@ -349,17 +260,7 @@ const file_corvo_v1_hold_proto_rawDesc = "" +
 	"\x12HOLD_KIND_QUESTION\x10\v\x12\x16\n" +
 	"\x12HOLD_KIND_REJECTED\x10\f\x12\x16\n" +
 	"\x12HOLD_KIND_IMPORTED\x10\r\x12\x17\n" +
-	"\x13HOLD_KIND_UNDELETED\x10\x0f*\xb4\x02\n" +
-	"\rUndeleteCause\x12\x1e\n" +
-	"\x1aUNDELETE_CAUSE_UNSPECIFIED\x10\x00\x12\x1b\n" +
-	"\x17UNDELETE_CAUSE_OUTDATED\x10\x01\x12\x1a\n" +
-	"\x16UNDELETE_CAUSE_RUNNING\x10\x02\x12 \n" +
-	"\x1cUNDELETE_CAUSE_QUEUE_DELETED\x10\x03\x12\x1b\n" +
-	"\x17UNDELETE_CAUSE_ORPHANED\x10\x04\x12 \n" +
-	"\x1cUNDELETE_CAUSE_STOPPED_CHILD\x10\x05\x12\x1d\n" +
-	"\x19UNDELETE_CAUSE_SUPERSEDED\x10\x06\x12%\n" +
-	"!UNDELETE_CAUSE_MISSING_DEPENDENCY\x10\a\x12#\n" +
-	"\x1fUNDELETE_CAUSE_MISSING_CHILDREN\x10\bB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
+	"\x13HOLD_KIND_UNDELETED\x10\x0fB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
 var (
 	file_corvo_v1_hold_proto_rawDescOnce sync.Once
@@ -373,23 +274,21 @@ func file_corvo_v1_hold_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_hold_proto_rawDescData
 }
 
-var file_corvo_v1_hold_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_corvo_v1_hold_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
 var file_corvo_v1_hold_proto_msgTypes = make([]protoimpl.MessageInfo, 1)
 var file_corvo_v1_hold_proto_goTypes = []any{
 	(HoldKind)(0),                 // 0: corvo.v1.HoldKind
-	(UndeleteCause)(0),            // 1: corvo.v1.UndeleteCause
-	(*Hold)(nil),                  // 2: corvo.v1.Hold
-	(*timestamppb.Timestamp)(nil), // 3: google.protobuf.Timestamp
+	(*Hold)(nil),                  // 1: corvo.v1.Hold
+	(*timestamppb.Timestamp)(nil), // 2: google.protobuf.Timestamp
 }
 var file_corvo_v1_hold_proto_depIdxs = []int32{
 	0, // 0: corvo.v1.Hold.kind:type_name -> corvo.v1.HoldKind
-	3, // 1: corvo.v1.Hold.created_at:type_name -> google.protobuf.Timestamp
-	1, // 2: corvo.v1.Hold.undelete_cause:type_name -> corvo.v1.UndeleteCause
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	2, // 1: corvo.v1.Hold.created_at:type_name -> google.protobuf.Timestamp
+	2, // [2:2] is the sub-list for method output_type
+	2, // [2:2] is the sub-list for method input_type
+	2, // [2:2] is the sub-list for extension type_name
+	2, // [2:2] is the sub-list for extension extendee
+	0, // [0:2] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_hold_proto_init() }
@@ -402,7 +301,7 @@ func file_corvo_v1_hold_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_hold_proto_rawDesc), len(file_corvo_v1_hold_proto_rawDesc)),
-			NumEnums:      2,
+			NumEnums:      1,
 			NumMessages:   1,
 			NumExtensions: 0,
 			NumServices:   0,

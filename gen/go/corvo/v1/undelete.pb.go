@@ -251,14 +251,8 @@ func (x *FindMissingJobsResponse) GetLogIndex() uint64 {
 type UndeleteJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The jobs to restore, each as an encoded copy that `corvo undelete` has made from a backup. The format is internal,
-	// and belongs to one version of Corvo.
+	// and belongs to one version of Corvo. The jobs of a workflow must follow each other in one request.
 	Copies [][]byte `protobuf:"bytes,1,rep,name=copies,proto3" json:"copies,omitempty"`
-	// The position in the replicated log up to which the backup shows that these jobs stayed deleted. After the first
-	// request, send the `known_index` from the previous response. If another request has brought jobs back to the
-	// namespace since that position, this request fails with `WRONG_STATE`, because those jobs may have run. If you omit
-	// the field, Corvo assumes that the jobs may have run since the backup was taken, so it restores unfinished jobs as
-	// held.
-	KnownIndex uint64 `protobuf:"varint,2,opt,name=known_index,json=knownIndex,proto3" json:"known_index,omitempty"`
 	// A unique ID that makes the request safe to retry.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it.
@@ -304,13 +298,6 @@ func (x *UndeleteJobsRequest) GetCopies() [][]byte {
 	return nil
 }
 
-func (x *UndeleteJobsRequest) GetKnownIndex() uint64 {
-	if x != nil {
-		return x.KnownIndex
-	}
-	return 0
-}
-
 func (x *UndeleteJobsRequest) GetRequestId() string {
 	if x != nil {
 		return x.RequestId
@@ -332,7 +319,7 @@ type UndeletedJob struct {
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// The state in which the job has come back. It is empty if the job was not restored, in which case `notes` says why.
 	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
-	// Why the job was skipped or held, and anything else that differs from before its deletion.
+	// Why the job was skipped, and anything else that differs from before its deletion.
 	Notes         []string `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -395,13 +382,8 @@ type UndeleteJobsResponse struct {
 	// How many entries of the request's `copies` the server has restored or skipped, counted from the start of the list.
 	// Send the remaining entries in another request.
 	Handled uint32 `protobuf:"varint,1,opt,name=handled,proto3" json:"handled,omitempty"`
-	// What happened to each job that the server restored or skipped. A job that was restored earlier may have been held
-	// because one of this request's jobs was missing. If this request ends that hold, the list also reports that job's
-	// new state.
-	Jobs []*UndeletedJob `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`
-	// The log position to send as `known_index` in your next request. If you omitted that field from this request, you
-	// get 0, which has the same effect as omitting it again.
-	KnownIndex    uint64 `protobuf:"varint,3,opt,name=known_index,json=knownIndex,proto3" json:"known_index,omitempty"`
+	// What happened to each job that the server restored or skipped.
+	Jobs          []*UndeletedJob `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -450,13 +432,6 @@ func (x *UndeleteJobsResponse) GetJobs() []*UndeletedJob {
 	return nil
 }
 
-func (x *UndeleteJobsResponse) GetKnownIndex() uint64 {
-	if x != nil {
-		return x.KnownIndex
-	}
-	return 0
-}
-
 var File_corvo_v1_undelete_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_undelete_proto_rawDesc = "" +
@@ -477,23 +452,19 @@ const file_corvo_v1_undelete_proto_rawDesc = "" +
 	"cluster_id\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\tclusterId\x122\n" +
 	"\x11shard_log_indexes\x18\x04 \x03(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\x0fshardLogIndexes\x124\n" +
 	"\x12former_cluster_ids\x18\x05 \x03(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x10formerClusterIds\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xa5\x01\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\x84\x01\n" +
 	"\x13UndeleteJobsRequest\x12\x1f\n" +
-	"\x06copies\x18\x01 \x03(\fB\a\x8a\xb5\x18\x03h\xe8\aR\x06copies\x12\x1f\n" +
-	"\vknown_index\x18\x02 \x01(\x04R\n" +
-	"knownIndex\x12&\n" +
+	"\x06copies\x18\x01 \x03(\fB\a\x8a\xb5\x18\x03h\xe8\aR\x06copies\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"k\n" +
 	"\fUndeletedJob\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x05jobId\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x1c\n" +
-	"\x05notes\x18\x03 \x03(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05notes\"\x95\x01\n" +
+	"\x05notes\x18\x03 \x03(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05notes\"l\n" +
 	"\x14UndeleteJobsResponse\x12 \n" +
 	"\ahandled\x18\x01 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\ahandled\x122\n" +
-	"\x04jobs\x18\x02 \x03(\v2\x16.corvo.v1.UndeletedJobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12'\n" +
-	"\vknown_index\x18\x03 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\n" +
-	"knownIndex2\xec\x02\n" +
+	"\x04jobs\x18\x02 \x03(\v2\x16.corvo.v1.UndeletedJobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs2\xec\x02\n" +
 	"\x0fUndeleteService\x12\xa9\x01\n" +
 	"\x0fFindMissingJobs\x12 .corvo.v1.FindMissingJobsRequest\x1a!.corvo.v1.FindMissingJobsResponse\"Q\x92\xb5\x18\x102\x0eINTERNAL_ERROR\xa2\xb5\x18\x11\n" +
 	"\x05admin\x12\x04read\x18\a \x05\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/api/v1/admin/missing-jobs\x90\x02\x01\x12\xac\x01\n" +

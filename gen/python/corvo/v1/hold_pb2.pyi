@@ -27,18 +27,6 @@ class HoldKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     HOLD_KIND_REJECTED: _ClassVar[HoldKind]
     HOLD_KIND_IMPORTED: _ClassVar[HoldKind]
     HOLD_KIND_UNDELETED: _ClassVar[HoldKind]
-
-class UndeleteCause(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
-    __slots__ = ()
-    UNDELETE_CAUSE_UNSPECIFIED: _ClassVar[UndeleteCause]
-    UNDELETE_CAUSE_OUTDATED: _ClassVar[UndeleteCause]
-    UNDELETE_CAUSE_RUNNING: _ClassVar[UndeleteCause]
-    UNDELETE_CAUSE_QUEUE_DELETED: _ClassVar[UndeleteCause]
-    UNDELETE_CAUSE_ORPHANED: _ClassVar[UndeleteCause]
-    UNDELETE_CAUSE_STOPPED_CHILD: _ClassVar[UndeleteCause]
-    UNDELETE_CAUSE_SUPERSEDED: _ClassVar[UndeleteCause]
-    UNDELETE_CAUSE_MISSING_DEPENDENCY: _ClassVar[UndeleteCause]
-    UNDELETE_CAUSE_MISSING_CHILDREN: _ClassVar[UndeleteCause]
 HOLD_KIND_UNSPECIFIED: HoldKind
 HOLD_KIND_OPERATOR: HoldKind
 HOLD_KIND_HANDLER: HoldKind
@@ -54,15 +42,6 @@ HOLD_KIND_QUESTION: HoldKind
 HOLD_KIND_REJECTED: HoldKind
 HOLD_KIND_IMPORTED: HoldKind
 HOLD_KIND_UNDELETED: HoldKind
-UNDELETE_CAUSE_UNSPECIFIED: UndeleteCause
-UNDELETE_CAUSE_OUTDATED: UndeleteCause
-UNDELETE_CAUSE_RUNNING: UndeleteCause
-UNDELETE_CAUSE_QUEUE_DELETED: UndeleteCause
-UNDELETE_CAUSE_ORPHANED: UndeleteCause
-UNDELETE_CAUSE_STOPPED_CHILD: UndeleteCause
-UNDELETE_CAUSE_SUPERSEDED: UndeleteCause
-UNDELETE_CAUSE_MISSING_DEPENDENCY: UndeleteCause
-UNDELETE_CAUSE_MISSING_CHILDREN: UndeleteCause
 
 class Hold(_message.Message):
     __slots__ = ()
@@ -73,7 +52,6 @@ class Hold(_message.Message):
     POLICY_FIELD_NUMBER: _ClassVar[int]
     AMOUNT_USD_FIELD_NUMBER: _ClassVar[int]
     CREATED_AT_FIELD_NUMBER: _ClassVar[int]
-    UNDELETE_CAUSE_FIELD_NUMBER: _ClassVar[int]
     id: str
     kind: HoldKind
     reason: str
@@ -81,5 +59,4 @@ class Hold(_message.Message):
     policy: str
     amount_usd: float
     created_at: _timestamp_pb2.Timestamp
-    undelete_cause: UndeleteCause
-    def __init__(self, id: _Optional[str] = ..., kind: _Optional[_Union[HoldKind, str]] = ..., reason: _Optional[str] = ..., step: _Optional[str] = ..., policy: _Optional[str] = ..., amount_usd: _Optional[float] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., undelete_cause: _Optional[_Union[UndeleteCause, str]] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., kind: _Optional[_Union[HoldKind, str]] = ..., reason: _Optional[str] = ..., step: _Optional[str] = ..., policy: _Optional[str] = ..., amount_usd: _Optional[float] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...

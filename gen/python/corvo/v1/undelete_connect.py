@@ -52,8 +52,8 @@ class UndeleteService(Protocol):
 
     async def undelete_jobs(self, request: UndeleteJobsRequest, ctx: RequestContext[UndeleteJobsRequest, UndeleteJobsResponse], /) -> UndeleteJobsResponse:
         """
-        Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
-        `OVERLOADED` while the server is still removing the jobs of a cleared queue.
+        Restores deleted jobs from their copies in a backup. Unfinished jobs come back held, and jobs that still exist are
+        skipped. The request fails with `OVERLOADED` while the server is still removing the jobs of a cleared queue.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -170,8 +170,8 @@ class UndeleteServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> UndeleteJobsResponse:
         """
-        Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
-        `OVERLOADED` while the server is still removing the jobs of a cleared queue.
+        Restores deleted jobs from their copies in a backup. Unfinished jobs come back held, and jobs that still exist are
+        skipped. The request fails with `OVERLOADED` while the server is still removing the jobs of a cleared queue.
         """
         return await self.execute_unary(
             request=request,
@@ -202,8 +202,8 @@ class UndeleteServiceSync(Protocol):
 
     def undelete_jobs(self, request: UndeleteJobsRequest, ctx: RequestContext[UndeleteJobsRequest, UndeleteJobsResponse], /) -> UndeleteJobsResponse:
         """
-        Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
-        `OVERLOADED` while the server is still removing the jobs of a cleared queue.
+        Restores deleted jobs from their copies in a backup. Unfinished jobs come back held, and jobs that still exist are
+        skipped. The request fails with `OVERLOADED` while the server is still removing the jobs of a cleared queue.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -318,8 +318,8 @@ class UndeleteServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> UndeleteJobsResponse:
         """
-        Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
-        `OVERLOADED` while the server is still removing the jobs of a cleared queue.
+        Restores deleted jobs from their copies in a backup. Unfinished jobs come back held, and jobs that still exist are
+        skipped. The request fails with `OVERLOADED` while the server is still removing the jobs of a cleared queue.
         """
         return self.execute_unary(
             request=request,

@@ -48,14 +48,12 @@ class FindMissingJobsResponse(_message.Message):
 class UndeleteJobsRequest(_message.Message):
     __slots__ = ()
     COPIES_FIELD_NUMBER: _ClassVar[int]
-    KNOWN_INDEX_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     copies: _containers.RepeatedScalarFieldContainer[bytes]
-    known_index: int
     request_id: str
     validate_only: bool
-    def __init__(self, copies: _Optional[_Iterable[bytes]] = ..., known_index: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, copies: _Optional[_Iterable[bytes]] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class UndeletedJob(_message.Message):
     __slots__ = ()
@@ -71,8 +69,6 @@ class UndeleteJobsResponse(_message.Message):
     __slots__ = ()
     HANDLED_FIELD_NUMBER: _ClassVar[int]
     JOBS_FIELD_NUMBER: _ClassVar[int]
-    KNOWN_INDEX_FIELD_NUMBER: _ClassVar[int]
     handled: int
     jobs: _containers.RepeatedCompositeFieldContainer[UndeletedJob]
-    known_index: int
-    def __init__(self, handled: _Optional[int] = ..., jobs: _Optional[_Iterable[_Union[UndeletedJob, _Mapping]]] = ..., known_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, handled: _Optional[int] = ..., jobs: _Optional[_Iterable[_Union[UndeletedJob, _Mapping]]] = ...) -> None: ...

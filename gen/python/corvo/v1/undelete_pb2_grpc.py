@@ -64,8 +64,8 @@ class UndeleteServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def UndeleteJobs(self, request, context):
-        """Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
-        `OVERLOADED` while the server is still removing the jobs of a cleared queue.
+        """Restores deleted jobs from their copies in a backup. Unfinished jobs come back held, and jobs that still exist are
+        skipped. The request fails with `OVERLOADED` while the server is still removing the jobs of a cleared queue.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -758,8 +758,7 @@ export const methods = {
     {"name":"jobs","kind":"object","repeated":true,"help":["The jobs to look for."]},
   ]},
   undeleteJobs: {"routes":[{"verb":"POST","path":"/api/v1/admin/undelete","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"rowsField":"jobs","fields":[
-    {"name":"copies","kind":"text","repeated":true,"help":["The jobs to restore, each as an encoded copy that corvo undelete has made from a backup.","The format is internal, and belongs to one version of Corvo."]},
-    {"name":"known_index","kind":"integer","help":["The position in the replicated log up to which the backup shows that these jobs stayed deleted.","If you omit the field, Corvo assumes that the jobs may have run since the backup was taken, so it restores unfinished jobs as held."]},
+    {"name":"copies","kind":"text","repeated":true,"help":["The jobs to restore, each as an encoded copy that corvo undelete has made from a backup.","The format is internal, and belongs to one version of Corvo.","The jobs of a workflow must follow each other in one request."]},
   ]},
   listWebhooks: {"routes":[{"verb":"GET","path":"/api/v1/webhooks","hasBody":false}],"isRead":true,"fields":[
   ]},

@@ -1188,7 +1188,6 @@ export interface FindMissingJobsResponse {
 export interface UndeleteJobsResponse {
   handled: number;
   jobs: UndeletedJob[];
-  known_index: number;
 }
 
 export interface Webhook {

@@ -37,8 +37,7 @@ export const undelete: CommandSpec = {
     { flags: "--until <time>", description: "with --since, leave out the jobs that were deleted after this time" },
     {
       flags: "--at <time>",
-      description:
-        "read the jobs from a continuous backup as they were at this time, instead of using --since. Unfinished jobs then come back held, because they may have run since",
+      description: "read the jobs from a continuous backup as they were at this time, instead of using --since",
     },
     { flags: "--queue <name>", description: "choose only the jobs of this queue", repeated: true },
     { flags: "--id <job>", description: "choose only the job with this full ID", repeated: true },
@@ -52,7 +51,7 @@ export const undelete: CommandSpec = {
   ],
   notes: [
     "Jobs keep their IDs, attempts, steps, signals and holds, and those that the server still has are skipped. You see a preview and are asked to confirm, so scripts must pass --yes. It is safe to run the command again. It needs the key of an admin of the whole server.",
-    "With --since, jobs come back as they were just before their deletion, and workers can fetch them at once. Unfinished jobs from a backup file come back held instead, because they may have run since the backup was taken. Unfinished jobs also come back held if --cluster-id names a former cluster. Find the held jobs with corvo search --where hold:undeleted.",
+    "Unfinished jobs come back held, because their work may have been done in the meantime. The command prints the corvo bulk approve that lets them run. A workflow comes back only as a whole, and only if none of its jobs has run since the delete.",
     "Use -o name to list the IDs, or -o ndjson for the outcome of each job. The exit code is 3 if no job matches. It is 7 if some jobs cannot come back, or if the backup lacks the server's latest changes.",
     continuousBackupNote,
   ],
@@ -127,11 +126,11 @@ async function liveServer(session: Session): Promise<LiveServer> {
       // Copying a large queue blocks this process, so it may not have noticed that its idle connection was closed.
       return (await find().catch((error) => (error instanceof ServerError ? Promise.reject(error) : find()))).body;
     },
-    async sendCopies(namespace, copies, knownIndex) {
-      const request = { copies: copies.map((copy) => Buffer.from(copy).toString("base64")), known_index: knownIndex };
+    async sendCopies(namespace, copies) {
+      const request = { copies: copies.map((copy) => Buffer.from(copy).toString("base64")) };
       const response = await whenNotBusy(session, () => client.call("undeleteJobs", request, to(namespace)));
-      const { handled, jobs, known_index } = response.body;
-      return { handled, jobs: jobs.map((job) => ({ ...job, jobId: job.job_id })), knownIndex: known_index };
+      const { handled, jobs } = response.body;
+      return { handled, jobs: jobs.map((job) => ({ ...job, jobId: job.job_id })) };
     },
   };
 }
@@ -175,7 +174,18 @@ async function previewAndSend(session: Session, found: Undelete, { deleted }: Un
     const counts = plural(report.undeleted, "job") + (report.skipped > 0 ? ` (${report.skipped} skipped)` : "");
     session.success(session.dryRun ? `Would undelete ${counts}; nothing was changed (dry run)` : `Undeleted ${counts}`);
   }
+  if (report !== preview) printApproval(session, found);
   return report.skipped > 0 || found.isBehind ? exitCodes.partly : 0;
+}
+
+function printApproval(session: Session, { jobs }: Undelete): void {
+  const held = jobs.summary().groups.filter(({ outcome }) => outcome === "held");
+  const { server, context } = session.flags;
+  const target = (context ? ` --context ${context}` : "") + (server ? ` --server ${server}` : "");
+  if (held.length > 0)
+    session.note("The unfinished jobs are held. Delete those whose work has been done, and then run:");
+  for (const namespace of new Set(held.map((group) => group.namespace)))
+    session.note(`  corvo bulk approve --where hold:undeleted --namespace ${namespace}${target}`);
 }
 
 function nothingFound({ latestOther: other, isBehind, expired }: Undelete, hasTimes: boolean): Failure {

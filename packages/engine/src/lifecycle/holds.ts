@@ -22,8 +22,7 @@ import { ensure } from "../core/tables/invariant.js";
 import { JobState } from "../core/tables/job-table.js";
 
 /** The content of a hold. It gets a new ID unless it has one. */
-export type NewHold = Pick<Hold, "kind"> &
-  Partial<Pick<Hold, "id" | "reason" | "step" | "policy" | "amountUsd" | "undeleteCause">>;
+export type NewHold = Pick<Hold, "kind"> & Partial<Pick<Hold, "id" | "reason" | "step" | "policy" | "amountUsd">>;
 
 export function rulesOf(s: State, { kind }: NewHold): HoldRules {
   return s.registry.holdRules.get(kind)!;

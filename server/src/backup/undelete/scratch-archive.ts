@@ -28,8 +28,8 @@ export class ScratchArchive {
 
   /**
    * Creates an empty `archive` table, replacing any previous table. A row holds either a finished job or a large field
-   * that is stored separately, such as a payload. `queue` is null in rows of the second kind. Indexes are created only
-   * when they are first needed.
+   * that is stored separately, such as a payload. `queue` is null in rows of the second kind. The index is created only
+   * when it is first needed.
    */
   constructor(private readonly db: Database) {
     db.exec("DROP TABLE IF EXISTS archive; CREATE TABLE archive(key INTEGER PRIMARY KEY, seq, queue, bytes)");
@@ -60,17 +60,5 @@ export class ScratchArchive {
     this.db.exec("CREATE INDEX IF NOT EXISTS archive_queue ON archive(queue)");
     const next = this.db.prepare<unknown[], Row>("SELECT * FROM archive WHERE queue = ? AND key > ? ORDER BY key");
     for (let row = next.get(queue, 0); row !== undefined; row = next.get(queue, row.key)) yield recordOf(row);
-  }
-
-  /** Calls `visit` with the newest archived record of each job in `seqs`. Jobs without a record are skipped. */
-  async findEach(seqs: readonly number[], visit: (record: ArchivedRecord) => unknown): Promise<void> {
-    if (seqs.length > 0) this.db.exec("CREATE INDEX IF NOT EXISTS archive_seq ON archive(seq)");
-    const newest = this.db.prepare<[number], Row>(
-      "SELECT * FROM archive WHERE seq = ? AND +queue IS NOT NULL ORDER BY key DESC",
-    );
-    for (const seq of seqs) {
-      const row = newest.get(seq);
-      if (row !== undefined) visit(recordOf(row));
-    }
   }
 }

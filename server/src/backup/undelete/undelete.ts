@@ -7,7 +7,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { type Engine, type JobCollector, jobStateNames, type OfferedJob } from "@corvo/engine";
+import { type JobCollector, jobStateNames, type OfferedJob } from "@corvo/engine";
 import { formatJobId, sleep, systemClock } from "@corvo/protocol";
 import { type BackupContent, backupFile, examineBackup } from "@corvo/replica";
 import { type BackupFile, openBackup, partsOfBackup } from "@corvo/storage";
@@ -23,8 +23,7 @@ import { chooseTimeline } from "../continuous/restore-timeline.js";
 import { noBackup, readTimelines, type Timeline } from "../continuous/timelines.js";
 import { withArchive } from "../restore.js";
 import { RestoreWarnings } from "../restore-warnings.js";
-import { type CollectedJob, CollectedJobs } from "./collected-jobs.js";
-import { rehearsal, type SendCopies } from "./rehearsal.js";
+import { type CollectedJob, CollectedJobs, type Outcome } from "./collected-jobs.js";
 import { ScratchArchive } from "./scratch-archive.js";
 
 /**
@@ -37,7 +36,7 @@ export interface LiveServer {
   formerClusterIds: string[];
   shardLogIndexes: number[];
   findMissing(namespace: string, jobs: CollectedJob[]): Promise<{ missing: number[]; expired: number[] }>;
-  sendCopies: SendCopies;
+  sendCopies(namespace: string, copies: Uint8Array[]): Promise<{ handled: number; jobs: Outcome[] }>;
 }
 
 /** Selects the jobs to undelete. An empty filter matches all jobs, and times are in Unix milliseconds. */
@@ -52,8 +51,7 @@ export interface UndeleteSelection {
   states: readonly string[];
   /**
    * Selects the jobs that were deleted during this period. If it is not set, the jobs that existed at one point in time
-   * are selected instead. Those jobs may have changed after that point, so their copies in the backup are treated as
-   * outdated.
+   * are selected instead.
    */
   deleted?: { sinceMs: number; untilMs: number };
   /**
@@ -70,15 +68,14 @@ interface ReadOptions {
   selection: UndeleteSelection;
   signal: AbortSignal;
   /**
-   * Receives the fraction of the current phase that is done, from 0 to 1, and the name of that phase. The phases are
-   * repeated for each shard.
+   * Receives the fraction of the current phase that is done, from 0 to 1, and the name of that phase.
    */
   onProgress(share: number, phase: string): void;
 }
 
 /**
- * One run of `corvo undelete`. `read` collects the deleted jobs from a backup and previews the result, and `send`
- * restores them to the live server.
+ * One run of `corvo undelete`. `read` collects the deleted jobs from a backup, and `send` restores
+ * them to the live server.
  */
 export class Undelete {
   /** The cluster from which the server was restored, if the bucket still has its backup. */
@@ -100,7 +97,6 @@ export class Undelete {
    * name or time.
    */
   latestOther: Pick<OfferedJob, "namespace" | "queue" | "deletedMs"> | undefined;
-  private readonly knownIndexes = new Map<string, number>();
   private readShare = 0;
   private copied = 0;
 
@@ -119,6 +115,7 @@ export class Undelete {
     try {
       if (typeof source !== "string") await undelete.readBucket(source, scratch);
       else await withArchive(source, join(scratch, "archive"), (file) => undelete.readFile(file));
+      await undelete.keepMissing();
       return undelete;
     } catch (cause) {
       undelete.close();
@@ -141,8 +138,17 @@ export class Undelete {
    */
   async send(onProgress: (share: number) => void): Promise<void> {
     const onSent = progressOf(this.jobs.count, onProgress);
-    for (const namespace of this.knownIndexes.keys())
-      await this.sendNamespace(namespace, this.options.live.sendCopies, onSent);
+    const { live, signal } = this.options;
+    for (const namespace of this.jobs.namespaces())
+      for (const batch of this.jobs.batches(namespace)) {
+        for (const copies = this.jobs.copiesOf(batch); copies.length > 0; ) {
+          await setImmediate(undefined, { signal });
+          const { handled, jobs } = await live.sendCopies(namespace, copies);
+          for (const outcome of jobs) this.jobs.setOutcome(outcome);
+          copies.splice(0, handled);
+        }
+        onSent(batch.length);
+      }
   }
 
   close(): void {
@@ -160,14 +166,6 @@ export class Undelete {
   private reportReading(share = this.readShare): void {
     this.readShare = share;
     this.options.onProgress(share, `reading the backup (jobs found: ${this.copied})`);
-  }
-
-  /**
-   * Starts reporting progress for one phase of a shard. Call the returned function with the number of jobs in each
-   * finished batch.
-   */
-  private beginPhase(phase: string, shard: number): OnBatch {
-    return progressOf(this.jobs.countOf(shard), (share) => this.options.onProgress(share, phase));
   }
 
   private async readFile(file: BackupFile): Promise<void> {
@@ -259,7 +257,7 @@ export class Undelete {
   }
 
   private async readShard(base: BackupFile, shard: number, shards: number, replay?: BackupContent["replay"]) {
-    const { selection, live, signal } = this.options;
+    const { selection, signal } = this.options;
     const archive = new ScratchArchive(this.db);
     // An earlier attempt to read this shard from a different backup may have failed partway. Discard the jobs that it
     // collected.
@@ -284,62 +282,36 @@ export class Undelete {
     await replay?.(engine, async () => {});
     isCollecting = selection.deleted === undefined;
     if (isCollecting) engine.offerAllJobs();
-
-    const isCurrent = selection.deleted !== undefined && this.clusterId === live.clusterId;
-    const onCompared = this.beginPhase("comparing with the server", shard);
-    for (const namespace of this.jobs.namespacesOf(shard)) {
-      this.knownIndexes.set(namespace, isCurrent ? engine.appliedIndex : 0);
-      await this.keepMissing(namespace, onCompared);
-    }
-    if (selection.deleted !== undefined) await this.rehearse(engine, archive, shard);
   }
 
   private offer(job: OfferedJob, shard: number): void {
     if (isSelected(this.options.selection, job)) {
       if (++this.copied % 1000 === 0) this.reportReading();
-      return this.jobs.add(job, shard);
+      return this.jobs.choose(job, shard);
     }
     const { namespace, queue, deletedMs } = job;
     if (deletedMs > (this.latestOther?.deletedMs ?? 0)) this.latestOther = { namespace, queue, deletedMs };
   }
 
-  private async keepMissing(namespace: string, onCompared: OnBatch): Promise<void> {
-    for (const batch of this.jobs.batches(namespace)) {
-      this.options.signal.throwIfAborted();
-      const { missing, expired } = await this.options.live.findMissing(namespace, batch);
-      const kept = new Set(missing);
-      for (const [i, { seq }] of batch.entries()) if (!kept.has(i)) this.jobs.remove(seq);
-      this.present += batch.length - missing.length - expired.length;
-      this.expired += expired.length;
-      onCompared(batch.length);
-    }
-  }
-
-  private async rehearse(engine: Engine, archive: ScratchArchive, shard: number): Promise<void> {
-    const send = rehearsal(engine, archive, systemClock.nowMs());
-    const onSent = this.beginPhase("preparing the preview", shard);
-    for (const namespace of this.jobs.namespacesOf(shard)) await this.sendNamespace(namespace, send, onSent);
-    engine.checkInvariants();
-  }
-
-  private async sendNamespace(namespace: string, send: SendCopies, onSent: OnBatch): Promise<void> {
-    let knownIndex = this.knownIndexes.get(namespace)!;
-    for (const batch of this.jobs.batches(namespace)) {
-      for (const copies = this.jobs.copiesOf(batch); copies.length > 0; ) {
-        await setImmediate(undefined, { signal: this.options.signal });
-        const response = await send(namespace, copies, knownIndex);
-        for (const outcome of response.jobs) this.jobs.setOutcome(outcome);
-        copies.splice(0, response.handled);
-        ({ knownIndex } = response);
+  /** Leaves out the jobs that the server has or would delete again, and skips the workflows that are then incomplete. */
+  private async keepMissing(): Promise<void> {
+    const { live, signal, onProgress } = this.options;
+    const onCompared = progressOf(this.jobs.count, (share) => onProgress(share, "comparing with the server"));
+    for (const namespace of this.jobs.namespaces())
+      for (const batch of this.jobs.batches(namespace)) {
+        signal.throwIfAborted();
+        const { missing, expired } = await live.findMissing(namespace, batch);
+        const kept = new Set(missing);
+        for (const [i, { seq }] of batch.entries()) if (!kept.has(i)) this.jobs.leaveOut(seq);
+        this.present += batch.length - missing.length - expired.length;
+        this.expired += expired.length;
+        onCompared(batch.length);
       }
-      onSent(batch.length);
-    }
+    this.jobs.skipIncompleteWorkflows();
   }
 }
 
-type OnBatch = (jobs: number) => void;
-
-function progressOf(total: number, onProgress: (share: number) => void): OnBatch {
+function progressOf(total: number, onProgress: (share: number) => void): (jobs: number) => void {
   let done = 0;
   return (jobs) => onProgress((done += jobs) / total);
 }

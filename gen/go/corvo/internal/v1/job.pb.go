@@ -517,10 +517,8 @@ type StepFacts struct {
 	ChildResultJson string `protobuf:"bytes,107,opt,name=child_result_json,json=childResultJson,proto3" json:"child_result_json,omitempty"`
 	// Why the child can never run again, as the end of a sentence about it.
 	ChildObstacle string `protobuf:"bytes,108,opt,name=child_obstacle,json=childObstacle,proto3" json:"child_obstacle,omitempty"`
-	// Whether the child's outcome is its deletion, which an undelete can take back.
-	ChildWasDeleted bool `protobuf:"varint,109,opt,name=child_was_deleted,json=childWasDeleted,proto3" json:"child_was_deleted,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StepFacts) Reset() {
@@ -614,13 +612,6 @@ func (x *StepFacts) GetChildObstacle() string {
 		return x.ChildObstacle
 	}
 	return ""
-}
-
-func (x *StepFacts) GetChildWasDeleted() bool {
-	if x != nil {
-		return x.ChildWasDeleted
-	}
-	return false
 }
 
 // An undo of a workflow. The engine cannot read values when it enqueues the undo job, so all texts are inline.
@@ -1677,7 +1668,7 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"has_undone\x18\x05 \x01(\bR\thasUndone\x12!\n" +
 	"\fignores_pins\x18\x06 \x01(\bR\vignoresPins\x12\x1f\n" +
 	"\vearlier_pin\x18\a \x01(\tR\n" +
-	"earlierPin\"\xa1\x03\n" +
+	"earlierPin\"\xf5\x02\n" +
 	"\tStepFacts\x12'\n" +
 	"\n" +
 	"timeout_ms\x18d \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\ttimeoutMs\x12#\n" +
@@ -1689,8 +1680,7 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\vchild_error\x18j \x01(\tR\n" +
 	"childError\x12*\n" +
 	"\x11child_result_json\x18k \x01(\tR\x0fchildResultJson\x12%\n" +
-	"\x0echild_obstacle\x18l \x01(\tR\rchildObstacle\x12*\n" +
-	"\x11child_was_deleted\x18m \x01(\bR\x0fchildWasDeleted:\x06\x9a\xb5\x18\x02\b\x01\"\x8d\x01\n" +
+	"\x0echild_obstacle\x18l \x01(\tR\rchildObstacle:\x06\x9a\xb5\x18\x02\b\x01\"\x8d\x01\n" +
 	"\n" +
 	"StoredUndo\x12\x16\n" +
 	"\x06holder\x18\x01 \x01(\tR\x06holder\x12\x18\n" +

@@ -41,12 +41,10 @@ type JobCopy struct {
 	UnmetDependencies [][]byte `protobuf:"bytes,6,rep,name=unmet_dependencies,json=unmetDependencies,proto3" json:"unmet_dependencies,omitempty"`
 	// The job's position in its sequence, or 0 if it had started there or has no sequence.
 	SequencePosition float64 `protobuf:"fixed64,7,opt,name=sequence_position,json=sequencePosition,proto3" json:"sequence_position,omitempty"`
-	// The serial of the job's queue.
-	QueueSerial float64 `protobuf:"fixed64,8,opt,name=queue_serial,json=queueSerial,proto3" json:"queue_serial,omitempty"`
-	// One bit each for that queue's pause, its concurrency limit and its rate limit.
-	QueueRestrictions uint32 `protobuf:"varint,12,opt,name=queue_restrictions,json=queueRestrictions,proto3" json:"queue_restrictions,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// For the first job of a workflow, how many jobs the workflow has. Their copies follow this one, and have 0 here.
+	WorkflowJobs  uint32 `protobuf:"varint,8,opt,name=workflow_jobs,json=workflowJobs,proto3" json:"workflow_jobs,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobCopy) Reset() {
@@ -128,16 +126,9 @@ func (x *JobCopy) GetSequencePosition() float64 {
 	return 0
 }
 
-func (x *JobCopy) GetQueueSerial() float64 {
+func (x *JobCopy) GetWorkflowJobs() uint32 {
 	if x != nil {
-		return x.QueueSerial
-	}
-	return 0
-}
-
-func (x *JobCopy) GetQueueRestrictions() uint32 {
-	if x != nil {
-		return x.QueueRestrictions
+		return x.WorkflowJobs
 	}
 	return 0
 }
@@ -146,7 +137,7 @@ var File_corvo_internal_v1_job_copy_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_copy_proto_rawDesc = "" +
 	"\n" +
-	" corvo/internal/v1/job_copy.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xcd\x02\n" +
+	" corvo/internal/v1/job_copy.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xa0\x02\n" +
 	"\aJobCopy\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\fR\x06record\x12\x16\n" +
 	"\x06values\x18\x02 \x03(\fR\x06values\x12\x1f\n" +
@@ -154,9 +145,8 @@ const file_corvo_internal_v1_job_copy_proto_rawDesc = "" +
 	"\texpire_ms\x18\x04 \x01(\x01B\b\x8a\xb5\x18\x042\x02msR\bexpireMs\x12\x1c\n" +
 	"\tsuspicion\x18\x05 \x01(\rR\tsuspicion\x12-\n" +
 	"\x12unmet_dependencies\x18\x06 \x03(\fR\x11unmetDependencies\x12+\n" +
-	"\x11sequence_position\x18\a \x01(\x01R\x10sequencePosition\x12!\n" +
-	"\fqueue_serial\x18\b \x01(\x01R\vqueueSerial\x12-\n" +
-	"\x12queue_restrictions\x18\f \x01(\rR\x11queueRestrictionsB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x11sequence_position\x18\a \x01(\x01R\x10sequencePosition\x12#\n" +
+	"\rworkflow_jobs\x18\b \x01(\rR\fworkflowJobsB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_job_copy_proto_rawDescOnce sync.Once

@@ -48,8 +48,8 @@ type UndeleteServiceClient interface {
 	// Checks which jobs from a backup are missing on the server. The response also has the server's current and former
 	// cluster IDs, which `corvo undelete` uses to verify that the backup belongs to this server.
 	FindMissingJobs(context.Context, *connect.Request[v1.FindMissingJobsRequest]) (*connect.Response[v1.FindMissingJobsResponse], error)
-	// Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
-	// `OVERLOADED` while the server is still removing the jobs of a cleared queue.
+	// Restores deleted jobs from their copies in a backup. Unfinished jobs come back held, and jobs that still exist are
+	// skipped. The request fails with `OVERLOADED` while the server is still removing the jobs of a cleared queue.
 	UndeleteJobs(context.Context, *connect.Request[v1.UndeleteJobsRequest]) (*connect.Response[v1.UndeleteJobsResponse], error)
 }
 
@@ -101,8 +101,8 @@ type UndeleteServiceHandler interface {
 	// Checks which jobs from a backup are missing on the server. The response also has the server's current and former
 	// cluster IDs, which `corvo undelete` uses to verify that the backup belongs to this server.
 	FindMissingJobs(context.Context, *connect.Request[v1.FindMissingJobsRequest]) (*connect.Response[v1.FindMissingJobsResponse], error)
-	// Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
-	// `OVERLOADED` while the server is still removing the jobs of a cleared queue.
+	// Restores deleted jobs from their copies in a backup. Unfinished jobs come back held, and jobs that still exist are
+	// skipped. The request fails with `OVERLOADED` while the server is still removing the jobs of a cleared queue.
 	UndeleteJobs(context.Context, *connect.Request[v1.UndeleteJobsRequest]) (*connect.Response[v1.UndeleteJobsResponse], error)
 }
 

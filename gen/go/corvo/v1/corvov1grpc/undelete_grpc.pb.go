@@ -38,8 +38,8 @@ type UndeleteServiceClient interface {
 	// Checks which jobs from a backup are missing on the server. The response also has the server's current and former
 	// cluster IDs, which `corvo undelete` uses to verify that the backup belongs to this server.
 	FindMissingJobs(ctx context.Context, in *FindMissingJobsRequest, opts ...grpc.CallOption) (*FindMissingJobsResponse, error)
-	// Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
-	// `OVERLOADED` while the server is still removing the jobs of a cleared queue.
+	// Restores deleted jobs from their copies in a backup. Unfinished jobs come back held, and jobs that still exist are
+	// skipped. The request fails with `OVERLOADED` while the server is still removing the jobs of a cleared queue.
 	UndeleteJobs(ctx context.Context, in *UndeleteJobsRequest, opts ...grpc.CallOption) (*UndeleteJobsResponse, error)
 }
 
@@ -82,8 +82,8 @@ type UndeleteServiceServer interface {
 	// Checks which jobs from a backup are missing on the server. The response also has the server's current and former
 	// cluster IDs, which `corvo undelete` uses to verify that the backup belongs to this server.
 	FindMissingJobs(context.Context, *FindMissingJobsRequest) (*FindMissingJobsResponse, error)
-	// Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
-	// `OVERLOADED` while the server is still removing the jobs of a cleared queue.
+	// Restores deleted jobs from their copies in a backup. Unfinished jobs come back held, and jobs that still exist are
+	// skipped. The request fails with `OVERLOADED` while the server is still removing the jobs of a cleared queue.
 	UndeleteJobs(context.Context, *UndeleteJobsRequest) (*UndeleteJobsResponse, error)
 	mustEmbedUnimplementedUndeleteServiceServer()
 }

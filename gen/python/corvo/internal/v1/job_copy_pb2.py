@@ -15,7 +15,7 @@ _sym_db = _symbol_database.Default()
 from corvo.options.v1 import options_pb2 as corvo_dot_options_dot_v1_dot_options__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n corvo/internal/v1/job_copy.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\xcd\x02\n\x07JobCopy\x12\x16\n\x06record\x18\x01 \x01(\x0cR\x06record\x12\x16\n\x06values\x18\x02 \x03(\x0cR\x06values\x12\x1f\n\x06\x64ue_ms\x18\x03 \x01(\x01\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x05\x64ueMs\x12%\n\texpire_ms\x18\x04 \x01(\x01\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x08\x65xpireMs\x12\x1c\n\tsuspicion\x18\x05 \x01(\rR\tsuspicion\x12-\n\x12unmet_dependencies\x18\x06 \x03(\x0cR\x11unmetDependencies\x12+\n\x11sequence_position\x18\x07 \x01(\x01R\x10sequencePosition\x12!\n\x0cqueue_serial\x18\x08 \x01(\x01R\x0bqueueSerial\x12-\n\x12queue_restrictions\x18\x0c \x01(\rR\x11queueRestrictionsB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n corvo/internal/v1/job_copy.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\xa0\x02\n\x07JobCopy\x12\x16\n\x06record\x18\x01 \x01(\x0cR\x06record\x12\x16\n\x06values\x18\x02 \x03(\x0cR\x06values\x12\x1f\n\x06\x64ue_ms\x18\x03 \x01(\x01\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x05\x64ueMs\x12%\n\texpire_ms\x18\x04 \x01(\x01\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x08\x65xpireMs\x12\x1c\n\tsuspicion\x18\x05 \x01(\rR\tsuspicion\x12-\n\x12unmet_dependencies\x18\x06 \x03(\x0cR\x11unmetDependencies\x12+\n\x11sequence_position\x18\x07 \x01(\x01R\x10sequencePosition\x12#\n\rworkflow_jobs\x18\x08 \x01(\rR\x0cworkflowJobsB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -28,5 +28,5 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_JOBCOPY'].fields_by_name['expire_ms']._options = None
   _globals['_JOBCOPY'].fields_by_name['expire_ms']._serialized_options = b'\212\265\030\0042\002ms'
   _globals['_JOBCOPY']._serialized_start=88
-  _globals['_JOBCOPY']._serialized_end=421
+  _globals['_JOBCOPY']._serialized_end=376
 # @@protoc_insertion_point(module_scope)

@@ -16,8 +16,7 @@ class JobCopy(_message.Message):
     SUSPICION_FIELD_NUMBER: _ClassVar[int]
     UNMET_DEPENDENCIES_FIELD_NUMBER: _ClassVar[int]
     SEQUENCE_POSITION_FIELD_NUMBER: _ClassVar[int]
-    QUEUE_SERIAL_FIELD_NUMBER: _ClassVar[int]
-    QUEUE_RESTRICTIONS_FIELD_NUMBER: _ClassVar[int]
+    WORKFLOW_JOBS_FIELD_NUMBER: _ClassVar[int]
     record: bytes
     values: _containers.RepeatedScalarFieldContainer[bytes]
     due_ms: float
@@ -25,6 +24,5 @@ class JobCopy(_message.Message):
     suspicion: int
     unmet_dependencies: _containers.RepeatedScalarFieldContainer[bytes]
     sequence_position: float
-    queue_serial: float
-    queue_restrictions: int
-    def __init__(self, record: _Optional[bytes] = ..., values: _Optional[_Iterable[bytes]] = ..., due_ms: _Optional[float] = ..., expire_ms: _Optional[float] = ..., suspicion: _Optional[int] = ..., unmet_dependencies: _Optional[_Iterable[bytes]] = ..., sequence_position: _Optional[float] = ..., queue_serial: _Optional[float] = ..., queue_restrictions: _Optional[int] = ...) -> None: ...
+    workflow_jobs: int
+    def __init__(self, record: _Optional[bytes] = ..., values: _Optional[_Iterable[bytes]] = ..., due_ms: _Optional[float] = ..., expire_ms: _Optional[float] = ..., suspicion: _Optional[int] = ..., unmet_dependencies: _Optional[_Iterable[bytes]] = ..., sequence_position: _Optional[float] = ..., workflow_jobs: _Optional[int] = ...) -> None: ...

@@ -115,7 +115,6 @@ class StepFacts(_message.Message):
     CHILD_ERROR_FIELD_NUMBER: _ClassVar[int]
     CHILD_RESULT_JSON_FIELD_NUMBER: _ClassVar[int]
     CHILD_OBSTACLE_FIELD_NUMBER: _ClassVar[int]
-    CHILD_WAS_DELETED_FIELD_NUMBER: _ClassVar[int]
     timeout_ms: int
     reserve_nanos: int
     child_pin: str
@@ -125,8 +124,7 @@ class StepFacts(_message.Message):
     child_error: str
     child_result_json: str
     child_obstacle: str
-    child_was_deleted: bool
-    def __init__(self, timeout_ms: _Optional[int] = ..., reserve_nanos: _Optional[int] = ..., child_pin: _Optional[str] = ..., child_ended_ms: _Optional[int] = ..., child_ended_version: _Optional[int] = ..., child_reason: _Optional[int] = ..., child_error: _Optional[str] = ..., child_result_json: _Optional[str] = ..., child_obstacle: _Optional[str] = ..., child_was_deleted: _Optional[bool] = ...) -> None: ...
+    def __init__(self, timeout_ms: _Optional[int] = ..., reserve_nanos: _Optional[int] = ..., child_pin: _Optional[str] = ..., child_ended_ms: _Optional[int] = ..., child_ended_version: _Optional[int] = ..., child_reason: _Optional[int] = ..., child_error: _Optional[str] = ..., child_result_json: _Optional[str] = ..., child_obstacle: _Optional[str] = ...) -> None: ...
 
 class StoredUndo(_message.Message):
     __slots__ = ()

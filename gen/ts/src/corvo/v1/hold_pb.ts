@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/hold.proto.
  */
 export const file_corvo_v1_hold: GenFile = /*@__PURE__*/
-  fileDesc("ChNjb3J2by92MS9ob2xkLnByb3RvEghjb3J2by52MSLxAQoESG9sZBIUCgJpZBgBIAEoCUIIirUYBBgBQAESKAoEa2luZBgCIAEoDjISLmNvcnZvLnYxLkhvbGRLaW5kQgaKtRgCGAESDgoGcmVhc29uGAMgASgJEgwKBHN0ZXAYBCABKAkSDgoGcG9saWN5GAUgASgJEhIKCmFtb3VudF91c2QYBiABKAESLgoKY3JlYXRlZF9hdBgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASNwoOdW5kZWxldGVfY2F1c2UYCCABKA4yFy5jb3J2by52MS5VbmRlbGV0ZUNhdXNlQgaKtRgCIAEqiAMKCEhvbGRLaW5kEhkKFUhPTERfS0lORF9VTlNQRUNJRklFRBAAEhYKEkhPTERfS0lORF9PUEVSQVRPUhABEhUKEUhPTERfS0lORF9IQU5ETEVSEAISFAoQSE9MRF9LSU5EX1BPTElDWRADEhwKGEhPTERfS0lORF9NQVhfSVRFUkFUSU9OUxAEEhYKEkhPTERfS0lORF9NQVhfQ09TVBAFEhQKEEhPTERfS0lORF9CVURHRVQQBhIYChRIT0xEX0tJTkRfSk9CX0JVREdFVBAHEhkKFUhPTERfS0lORF9SRVNFUlZBVElPThAIEhsKF0hPTERfS0lORF9VTktOT1dOX0xJTUlUEAkSHQoZSE9MRF9LSU5EX0ZBSUxFRF9TRVFVRU5DRRAKEhYKEkhPTERfS0lORF9RVUVTVElPThALEhYKEkhPTERfS0lORF9SRUpFQ1RFRBAMEhYKEkhPTERfS0lORF9JTVBPUlRFRBANEhcKE0hPTERfS0lORF9VTkRFTEVURUQQDyq0AgoNVW5kZWxldGVDYXVzZRIeChpVTkRFTEVURV9DQVVTRV9VTlNQRUNJRklFRBAAEhsKF1VOREVMRVRFX0NBVVNFX09VVERBVEVEEAESGgoWVU5ERUxFVEVfQ0FVU0VfUlVOTklORxACEiAKHFVOREVMRVRFX0NBVVNFX1FVRVVFX0RFTEVURUQQAxIbChdVTkRFTEVURV9DQVVTRV9PUlBIQU5FRBAEEiAKHFVOREVMRVRFX0NBVVNFX1NUT1BQRURfQ0hJTEQQBRIdChlVTkRFTEVURV9DQVVTRV9TVVBFUlNFREVEEAYSJQohVU5ERUxFVEVfQ0FVU0VfTUlTU0lOR19ERVBFTkRFTkNZEAcSIwofVU5ERUxFVEVfQ0FVU0VfTUlTU0lOR19DSElMRFJFThAIQilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_google_protobuf_timestamp]);
+  fileDesc("ChNjb3J2by92MS9ob2xkLnByb3RvEghjb3J2by52MSK4AQoESG9sZBIUCgJpZBgBIAEoCUIIirUYBBgBQAESKAoEa2luZBgCIAEoDjISLmNvcnZvLnYxLkhvbGRLaW5kQgaKtRgCGAESDgoGcmVhc29uGAMgASgJEgwKBHN0ZXAYBCABKAkSDgoGcG9saWN5GAUgASgJEhIKCmFtb3VudF91c2QYBiABKAESLgoKY3JlYXRlZF9hdBgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAqiAMKCEhvbGRLaW5kEhkKFUhPTERfS0lORF9VTlNQRUNJRklFRBAAEhYKEkhPTERfS0lORF9PUEVSQVRPUhABEhUKEUhPTERfS0lORF9IQU5ETEVSEAISFAoQSE9MRF9LSU5EX1BPTElDWRADEhwKGEhPTERfS0lORF9NQVhfSVRFUkFUSU9OUxAEEhYKEkhPTERfS0lORF9NQVhfQ09TVBAFEhQKEEhPTERfS0lORF9CVURHRVQQBhIYChRIT0xEX0tJTkRfSk9CX0JVREdFVBAHEhkKFUhPTERfS0lORF9SRVNFUlZBVElPThAIEhsKF0hPTERfS0lORF9VTktOT1dOX0xJTUlUEAkSHQoZSE9MRF9LSU5EX0ZBSUxFRF9TRVFVRU5DRRAKEhYKEkhPTERfS0lORF9RVUVTVElPThALEhYKEkhPTERfS0lORF9SRUpFQ1RFRBAMEhYKEkhPTERfS0lORF9JTVBPUlRFRBANEhcKE0hPTERfS0lORF9VTkRFTEVURUQQD0IpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_google_protobuf_timestamp]);
 
 /**
  * A reason why a job is in the state `held`, in which no worker can fetch it. A job can have several holds, and runs
@@ -74,13 +74,6 @@ export type Hold = Message<"corvo.v1.Hold"> & {
    * @generated from field: google.protobuf.Timestamp created_at = 7;
    */
   createdAt?: Timestamp | undefined;
-
-  /**
-   * Why `corvo undelete` held the job when it restored it. It is set only if `kind` is `undeleted`.
-   *
-   * @generated from field: corvo.v1.UndeleteCause undelete_cause = 8;
-   */
-  undeleteCause: UndeleteCause;
 };
 
 /**
@@ -195,7 +188,7 @@ export enum HoldKind {
   IMPORTED = 13,
 
   /**
-   * `corvo undelete` has brought the job back, and it may not be safe to run. The hold's reason says why.
+   * `corvo undelete` has brought the job back, and its work may have been done in the meantime.
    *
    * @generated from enum value: HOLD_KIND_UNDELETED = 15;
    */
@@ -207,82 +200,4 @@ export enum HoldKind {
  */
 export const HoldKindSchema: GenEnum<HoldKind> = /*@__PURE__*/
   enumDesc(file_corvo_v1_hold, 0);
-
-/**
- * Why `corvo undelete` has held a job. The cause determines how the hold ends.
- *
- * @generated from enum corvo.v1.UndeleteCause
- */
-export enum UndeleteCause {
-  /**
-   * The hold does not come from `corvo undelete`.
-   *
-   * @generated from enum value: UNDELETE_CAUSE_UNSPECIFIED = 0;
-   */
-  UNSPECIFIED = 0,
-
-  /**
-   * The job may have run after the backup was taken.
-   *
-   * @generated from enum value: UNDELETE_CAUSE_OUTDATED = 1;
-   */
-  OUTDATED = 1,
-
-  /**
-   * The job was running when it was deleted.
-   *
-   * @generated from enum value: UNDELETE_CAUSE_RUNNING = 2;
-   */
-  RUNNING = 2,
-
-  /**
-   * The job's queue was paused or limited, and lost those settings when it was deleted.
-   *
-   * @generated from enum value: UNDELETE_CAUSE_QUEUE_DELETED = 3;
-   */
-  QUEUE_DELETED = 3,
-
-  /**
-   * The job's parent no longer waits for it.
-   *
-   * @generated from enum value: UNDELETE_CAUSE_ORPHANED = 4;
-   */
-  ORPHANED = 4,
-
-  /**
-   * The job was interrupted, failed or was cancelled during the time that its parent was deleted. Approve it to run it
-   * again, or reject it to fail its parent's step.
-   *
-   * @generated from enum value: UNDELETE_CAUSE_STOPPED_CHILD = 5;
-   */
-  STOPPED_CHILD = 5,
-
-  /**
-   * A later job of the same sequence or schedule may have taken this job's place. Approve this job if it still has to
-   * run, and otherwise delete it.
-   *
-   * @generated from enum value: UNDELETE_CAUSE_SUPERSEDED = 6;
-   */
-  SUPERSEDED = 6,
-
-  /**
-   * The job depends on a job that no longer exists.
-   *
-   * @generated from enum value: UNDELETE_CAUSE_MISSING_DEPENDENCY = 7;
-   */
-  MISSING_DEPENDENCY = 7,
-
-  /**
-   * The job waits for children that are still deleted.
-   *
-   * @generated from enum value: UNDELETE_CAUSE_MISSING_CHILDREN = 8;
-   */
-  MISSING_CHILDREN = 8,
-}
-
-/**
- * Describes the enum corvo.v1.UndeleteCause.
- */
-export const UndeleteCauseSchema: GenEnum<UndeleteCause> = /*@__PURE__*/
-  enumDesc(file_corvo_v1_hold, 1);
 

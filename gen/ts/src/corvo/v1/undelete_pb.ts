@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/undelete.proto.
  */
 export const file_corvo_v1_undelete: GenFile = /*@__PURE__*/
-  fileDesc("Chdjb3J2by92MS91bmRlbGV0ZS5wcm90bxIIY29ydm8udjEi3QEKC0JhY2tlZFVwSm9iEm0KBmpvYl9pZBgBIAEoCUJdirUYWUADWAFgQJIBEGpvYl9bMC05YS1mXXsyNn2qAT1JbnZhbGlkIGpvYl9pZCAlOiB1c2Ugam9iXyBmb2xsb3dlZCBieSAyNiBoZXhhZGVjaW1hbCBkaWdpdHMuEhgKBXF1ZXVlGAIgASgJQgmKtRgFQAJgwAISKQoFc3RhdGUYAyABKA4yEi5jb3J2by52MS5Kb2JTdGF0ZUIGirUYAlgBEhoKCGVuZGVkX21zGAQgASgEQgiKtRgEMgJtcyJaChZGaW5kTWlzc2luZ0pvYnNSZXF1ZXN0EiwKBGpvYnMYASADKAsyFS5jb3J2by52MS5CYWNrZWRVcEpvYkIHirUYA2joBxISCgltaW5faW5kZXgYvwEgASgEIsIBChdGaW5kTWlzc2luZ0pvYnNSZXNwb25zZRIXCgdtaXNzaW5nGAEgAygNQgaKtRgCGAESFwoHZXhwaXJlZBgCIAMoDUIGirUYAhgBEhoKCmNsdXN0ZXJfaWQYAyABKAlCBoq1GAIYARIhChFzaGFyZF9sb2dfaW5kZXhlcxgEIAMoBEIGirUYAhgBEiIKEmZvcm1lcl9jbHVzdGVyX2lkcxgFIAMoCUIGirUYAhgBEhIKCWxvZ19pbmRleBjAASABKAQieAoTVW5kZWxldGVKb2JzUmVxdWVzdBIXCgZjb3BpZXMYASADKAxCB4q1GANo6AcSEwoLa25vd25faW5kZXgYAiABKAQSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCJWCgxVbmRlbGV0ZWRKb2ISGAoGam9iX2lkGAEgASgJQgiKtRgEGAFAAxIVCgVzdGF0ZRgCIAEoCUIGirUYAhgBEhUKBW5vdGVzGAMgAygJQgaKtRgCGAEiegoUVW5kZWxldGVKb2JzUmVzcG9uc2USFwoHaGFuZGxlZBgBIAEoDUIGirUYAhgBEiwKBGpvYnMYAiADKAsyFi5jb3J2by52MS5VbmRlbGV0ZWRKb2JCBoq1GAIYARIbCgtrbm93bl9pbmRleBgDIAEoBEIGirUYAhgBMuwCCg9VbmRlbGV0ZVNlcnZpY2USqQEKD0ZpbmRNaXNzaW5nSm9icxIgLmNvcnZvLnYxLkZpbmRNaXNzaW5nSm9ic1JlcXVlc3QaIS5jb3J2by52MS5GaW5kTWlzc2luZ0pvYnNSZXNwb25zZSJRkAIBkrUYEDIOSU5URVJOQUxfRVJST1KitRgRCgVhZG1pbhIEcmVhZBgHIAWC0+STAh86ASoiGi9hcGkvdjEvYWRtaW4vbWlzc2luZy1qb2JzEqwBCgxVbmRlbGV0ZUpvYnMSHS5jb3J2by52MS5VbmRlbGV0ZUpvYnNSZXF1ZXN0Gh4uY29ydm8udjEuVW5kZWxldGVKb2JzUmVzcG9uc2UiXZK1GBAyDklOVEVSTkFMX0VSUk9SorUYEgoFYWRtaW4SBXdyaXRlGAcgBaq1GA4IcxIIdW5kZWxldGUYAYLT5JMCGzoBKiIWL2FwaS92MS9hZG1pbi91bmRlbGV0ZUIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_job, file_google_api_annotations]);
+  fileDesc("Chdjb3J2by92MS91bmRlbGV0ZS5wcm90bxIIY29ydm8udjEi3QEKC0JhY2tlZFVwSm9iEm0KBmpvYl9pZBgBIAEoCUJdirUYWUADWAFgQJIBEGpvYl9bMC05YS1mXXsyNn2qAT1JbnZhbGlkIGpvYl9pZCAlOiB1c2Ugam9iXyBmb2xsb3dlZCBieSAyNiBoZXhhZGVjaW1hbCBkaWdpdHMuEhgKBXF1ZXVlGAIgASgJQgmKtRgFQAJgwAISKQoFc3RhdGUYAyABKA4yEi5jb3J2by52MS5Kb2JTdGF0ZUIGirUYAlgBEhoKCGVuZGVkX21zGAQgASgEQgiKtRgEMgJtcyJaChZGaW5kTWlzc2luZ0pvYnNSZXF1ZXN0EiwKBGpvYnMYASADKAsyFS5jb3J2by52MS5CYWNrZWRVcEpvYkIHirUYA2joBxISCgltaW5faW5kZXgYvwEgASgEIsIBChdGaW5kTWlzc2luZ0pvYnNSZXNwb25zZRIXCgdtaXNzaW5nGAEgAygNQgaKtRgCGAESFwoHZXhwaXJlZBgCIAMoDUIGirUYAhgBEhoKCmNsdXN0ZXJfaWQYAyABKAlCBoq1GAIYARIhChFzaGFyZF9sb2dfaW5kZXhlcxgEIAMoBEIGirUYAhgBEiIKEmZvcm1lcl9jbHVzdGVyX2lkcxgFIAMoCUIGirUYAhgBEhIKCWxvZ19pbmRleBjAASABKAQiYwoTVW5kZWxldGVKb2JzUmVxdWVzdBIXCgZjb3BpZXMYASADKAxCB4q1GANo6AcSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCJWCgxVbmRlbGV0ZWRKb2ISGAoGam9iX2lkGAEgASgJQgiKtRgEGAFAAxIVCgVzdGF0ZRgCIAEoCUIGirUYAhgBEhUKBW5vdGVzGAMgAygJQgaKtRgCGAEiXQoUVW5kZWxldGVKb2JzUmVzcG9uc2USFwoHaGFuZGxlZBgBIAEoDUIGirUYAhgBEiwKBGpvYnMYAiADKAsyFi5jb3J2by52MS5VbmRlbGV0ZWRKb2JCBoq1GAIYATLsAgoPVW5kZWxldGVTZXJ2aWNlEqkBCg9GaW5kTWlzc2luZ0pvYnMSIC5jb3J2by52MS5GaW5kTWlzc2luZ0pvYnNSZXF1ZXN0GiEuY29ydm8udjEuRmluZE1pc3NpbmdKb2JzUmVzcG9uc2UiUZACAZK1GBAyDklOVEVSTkFMX0VSUk9SorUYEQoFYWRtaW4SBHJlYWQYByAFgtPkkwIfOgEqIhovYXBpL3YxL2FkbWluL21pc3Npbmctam9icxKsAQoMVW5kZWxldGVKb2JzEh0uY29ydm8udjEuVW5kZWxldGVKb2JzUmVxdWVzdBoeLmNvcnZvLnYxLlVuZGVsZXRlSm9ic1Jlc3BvbnNlIl2StRgQMg5JTlRFUk5BTF9FUlJPUqK1GBIKBWFkbWluEgV3cml0ZRgHIAWqtRgOCHMSCHVuZGVsZXRlGAGC0+STAhs6ASoiFi9hcGkvdjEvYWRtaW4vdW5kZWxldGVCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_job, file_google_api_annotations]);
 
 /**
  * A job as it is stored in a backup.
@@ -155,22 +155,11 @@ export const FindMissingJobsResponseSchema: GenMessage<FindMissingJobsResponse> 
 export type UndeleteJobsRequest = Message<"corvo.v1.UndeleteJobsRequest"> & {
   /**
    * The jobs to restore, each as an encoded copy that `corvo undelete` has made from a backup. The format is internal,
-   * and belongs to one version of Corvo.
+   * and belongs to one version of Corvo. The jobs of a workflow must follow each other in one request.
    *
    * @generated from field: repeated bytes copies = 1;
    */
   copies: Uint8Array[];
-
-  /**
-   * The position in the replicated log up to which the backup shows that these jobs stayed deleted. After the first
-   * request, send the `known_index` from the previous response. If another request has brought jobs back to the
-   * namespace since that position, this request fails with `WRONG_STATE`, because those jobs may have run. If you omit
-   * the field, Corvo assumes that the jobs may have run since the backup was taken, so it restores unfinished jobs as
-   * held.
-   *
-   * @generated from field: uint64 known_index = 2;
-   */
-  knownIndex: bigint;
 
   /**
    * A unique ID that makes the request safe to retry.
@@ -215,7 +204,7 @@ export type UndeletedJob = Message<"corvo.v1.UndeletedJob"> & {
   state: string;
 
   /**
-   * Why the job was skipped or held, and anything else that differs from before its deletion.
+   * Why the job was skipped, and anything else that differs from before its deletion.
    *
    * @generated from field: repeated string notes = 3;
    */
@@ -244,21 +233,11 @@ export type UndeleteJobsResponse = Message<"corvo.v1.UndeleteJobsResponse"> & {
   handled: number;
 
   /**
-   * What happened to each job that the server restored or skipped. A job that was restored earlier may have been held
-   * because one of this request's jobs was missing. If this request ends that hold, the list also reports that job's
-   * new state.
+   * What happened to each job that the server restored or skipped.
    *
    * @generated from field: repeated corvo.v1.UndeletedJob jobs = 2;
    */
   jobs: UndeletedJob[];
-
-  /**
-   * The log position to send as `known_index` in your next request. If you omitted that field from this request, you
-   * get 0, which has the same effect as omitting it again.
-   *
-   * @generated from field: uint64 known_index = 3;
-   */
-  knownIndex: bigint;
 };
 
 /**
@@ -288,8 +267,8 @@ export const UndeleteService: GenService<{
     output: typeof FindMissingJobsResponseSchema;
   },
   /**
-   * Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
-   * `OVERLOADED` while the server is still removing the jobs of a cleared queue.
+   * Restores deleted jobs from their copies in a backup. Unfinished jobs come back held, and jobs that still exist are
+   * skipped. The request fails with `OVERLOADED` while the server is still removing the jobs of a cleared queue.
    *
    * @generated from rpc corvo.v1.UndeleteService.UndeleteJobs
    */

@@ -170,17 +170,6 @@ function addDependencies(s: State, row: number, r: EnqueueRequestReader, ignores
   }
 }
 
-/** Lets a job go on without the dependencies that have failed or no longer exist. */
-export function dropEndedDependencies(s: State, row: number): void {
-  for (const id of unmetDependencyIds(s, row)) {
-    const edge = edgeOfJob(s, row, id);
-    if (edge === undefined || findJob(s, id, 0, id.length, tenantOfJob(s, row)) >= 0) continue;
-    removeEdge(s, edge);
-    unpark(s, row, unmetDependencies);
-  }
-  if (timesParked(s, row, unmetDependencies) === 0) s.jobs.clearFlag(row, isWaiting);
-}
-
 export function releaseDependents(s: State, completedId: string): void {
   const target = targets.find(s, s.tenant.namespace, completedId);
   for (const edge of edgesTo(s, target)) {

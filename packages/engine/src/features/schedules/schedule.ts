@@ -290,13 +290,6 @@ export function clockSetBack(s: State, schedule: ScheduleRow): void {
   planNextRun(s, schedule, parseContent(schedule.bytes));
 }
 
-/** Reports whether a job belongs to a schedule that forbids overlaps, and that has added a later job. */
-export function isSupersededRun(s: State, row: number): boolean {
-  const schedule = scheduleOfJob(s, row);
-  if (schedule === undefined || schedule.lastSeq === s.jobs.seq(row)) return false;
-  return parseContent(schedule.bytes).overlap !== OverlapPolicy.ALLOW;
-}
-
 export function recordOutcome(s: State, row: number, state: number): void {
   const schedule = state === 0 ? undefined : scheduleOfJob(s, row);
   if (schedule === undefined) return;

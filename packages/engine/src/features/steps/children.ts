@@ -191,7 +191,7 @@ export function takeOutcome(run: Run, step: Step, report: Report): void {
   step.hasStoppedChild = false;
   if (wasStopped && !isEnding) return makeDormant(run, step, true);
   endDormancy(run, step);
-  step.hasChild = step.wasUndeleted = false;
+  step.hasChild = false;
   if (!detached) {
     run.journal.children--;
     if (report.hasUndone) updateWorkflow(run, { hasUndone: true });
@@ -210,7 +210,6 @@ function storeOutcome(run: Run, step: Step, report: Report): void {
     childEndedVersion: run.journal.version + 1,
     childReason: outcome.reason,
     childObstacle: obstacle,
-    childWasDeleted: report.state === 0,
   };
   if (step.isOpen) return finishStep(run, step, { ...facts, ...outcome });
   changeStep(run, step, { ...facts, childError: outcome.error, childResultJson: outcome.resultJson });

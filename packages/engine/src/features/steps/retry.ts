@@ -228,8 +228,8 @@ export function reopen(run: Run): void {
   restoreHolds(s, row, history.facts.holds);
 }
 
-export function forgetChildOutcome(run: Run, step: Step): void {
-  changeStep(run, step, { childEndedVersion: 0, childEndedMs: 0, childError: "", childWasDeleted: false });
+function forgetChildOutcome(run: Run, step: Step): void {
+  changeStep(run, step, { childEndedVersion: 0, childEndedMs: 0, childError: "" });
 }
 
 /** Makes a job wait for each child whose outcome it lacks. A detached one runs again only if it is in `resumed`. */
@@ -241,7 +241,7 @@ export function awaitChildren(run: Run, resumed: ReadonlySet<number> = new Set()
     awaitChild(run, step, resumed.has(step.serial) || !readStep(step).detached);
 }
 
-export function reopenStep(run: Run, step: Step, hasFailed: boolean): void {
+function reopenStep(run: Run, step: Step, hasFailed: boolean): void {
   if (step.kind === StepKind.RUN) changeStep(run, step, { ...withoutOutcome, deadline: undefined });
   else if (step.kind === StepKind.CALL) {
     changeStep(run, step, withoutOutcome);

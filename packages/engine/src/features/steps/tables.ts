@@ -64,7 +64,6 @@ export const countdownTable = defineTable({ kind: 59, owner: "namespace", intege
  *   `isDormant` and has the row `continuation` (see `continuation.ts`). With `resumesChild`, a dormant child runs again.
  *   In a rollback, `childSeq` becomes the step's latest undo job.
  * - `childHasUndos` says that cancelling the child would run an undo, and `hasStoppedChild` that the job has asked for that.
- * - `wasUndeleted` says that the child has ended while its parent was deleted, so nobody has asked for it to run again.
  */
 export const stepTable = defineTable({
   kind: 26,
@@ -74,16 +73,7 @@ export const stepTable = defineTable({
   rowsOfJob: (s, row): AnyRow[] => listRows(s, stepTable, findJournal(s, row)?.lastStep),
   numbers: ["prev", "next", "prevOpen", "nextOpen", "jobSeq", "childSeq", "lastListener", "continuation"],
   integers: ["version", "kind", "size"],
-  flags: [
-    "isOpen",
-    "isRunning",
-    "hasChild",
-    "isDormant",
-    "resumesChild",
-    "childHasUndos",
-    "hasStoppedChild",
-    "wasUndeleted",
-  ],
+  flags: ["isOpen", "isRunning", "hasChild", "isDormant", "resumesChild", "childHasUndos", "hasStoppedChild"],
 });
 export type Step = RowIn<typeof stepTable>;
 

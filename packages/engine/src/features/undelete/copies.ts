@@ -19,11 +19,12 @@ import type { Queue } from "../../core/tables/queues.js";
 import { referencesOfRecord } from "../../core/values.js";
 import { totalsOf } from "../../lifecycle/ancestors.js";
 import { putJob } from "../../lifecycle/finish.js";
-import { settingsOf } from "../../lifecycle/read-queues.js";
 import { reservedByJob } from "../budgets/reservations.js";
 import { encodeTotals } from "../budgets/totals.js";
 import { unmetDependencyIds } from "../dependencies/index.js";
 import { inSequence, memberOf } from "../sequences/members.js";
+import { archivedWorkflow } from "../steps/restore.js";
+import { workflowOf } from "./workflows.js";
 
 declare module "../../core/state.js" {
   interface EngineOptions {
@@ -42,8 +43,15 @@ export interface OfferedJob extends JobRef {
   /** When the job finished, in Unix milliseconds, or 0 if it is unfinished. */
   readonly endedMs: number;
   readonly deletedMs: number;
-  /** Returns the bytes for `UndeleteJobs`, or undefined if one of the job's values is missing. Call it at once. */
-  copy(): Uint8Array | undefined;
+  /** Returns a text that changes whenever the job runs, or begins to roll back. Call it at once. */
+  progress(): string;
+  /** Copies the job, and all unfinished jobs of its workflow if it is unfinished. Parents come first. Call it at once. */
+  copyWorkflow(): CopiedJob[];
+}
+
+export interface CopiedJob extends Omit<OfferedJob, "copyWorkflow"> {
+  /** The bytes for `UndeleteJobs`. They are undefined if one of the job's values is missing. */
+  readonly copy: Uint8Array | undefined;
 }
 
 export interface JobCollector {
@@ -62,14 +70,35 @@ export interface Copy extends JobCopy {
 
 export function offerFinished(s: State, job: ArchivedJobReader, queue: Queue): void {
   const { seq, createdMs, state, endedMs } = job;
-  const copy = () => seal(s, seq, { record: job.buf.subarray(job.start, job.end) });
-  s.options.collector?.offer({ seq, createdMs, state, endedMs, ...circumstances(s, queue), copy });
+  const progress = () => progressOf(job);
+  const offered = { seq, createdMs, state, endedMs, ...circumstances(s, queue), progress };
+  const fields = { record: job.buf.subarray(job.start, job.end), workflowJobs: 1 };
+  s.options.collector?.offer({ ...offered, copyWorkflow: () => [{ ...offered, copy: seal(s, seq, fields) }] });
 }
 
 export function offerUnfinished(s: State, row: number): void {
+  const copyWorkflow = () =>
+    workflowOf(s, row).map((one, i, { length }) => {
+      const fields = { ...copyUnfinished(s, one), workflowJobs: i === 0 ? length : 0 };
+      return { ...describeUnfinished(s, one), copy: seal(s, s.jobs.seq(one), fields) };
+    });
+  s.options.collector?.offer({ ...describeUnfinished(s, row), copyWorkflow });
+}
+
+function describeUnfinished(s: State, row: number) {
   const [seq, createdMs, state] = [s.jobs.seq(row), s.jobs.createdMs(row), s.jobs.state(row)];
-  const copy = () => seal(s, seq, copyUnfinished(s, row));
-  s.options.collector?.offer({ seq, createdMs, state, endedMs: 0, ...circumstances(s, s.queueOfJob(row)), copy });
+  // A running job can do work at any time, without a trace in the log.
+  const progress = () =>
+    state === JobState.active
+      ? `running at ${s.logTimeMs}`
+      : progressOf(new ArchivedJobReader().read(copyUnfinished(s, row).record));
+  return { seq, createdMs, state, endedMs: 0, ...circumstances(s, s.queueOfJob(row)), progress };
+}
+
+/** A cancellation does not count as progress, because deleting a parent cancels its children. */
+function progressOf(job: ArchivedJobReader): string {
+  const hasOutcome = job.state === JobState.completed || job.state === JobState.dead;
+  return [job.fence, hasOutcome, archivedWorkflow(job).facts.hasUndone].join();
 }
 
 function circumstances(s: State, queue: Queue) {
@@ -91,8 +120,6 @@ function copyUnfinished(s: State, row: number): CopyFields {
     suspicion: jobs.suspicion(row),
     unmetDependencies: unmetDependencyIds(s, row),
     sequencePosition: jobs.hasFlag(row, inSequence) && !memberOf(s, row).hasStarted ? memberOf(s, row).position : 0,
-    queueSerial: queue.serial,
-    queueRestrictions: restrictionsOf(s, queue),
   };
 }
 
@@ -104,11 +131,6 @@ function finalCosts(s: State, row: number): DocumentEdit {
   facts.costNanos += reservedByJob(s, row);
   facts.agentCostNanos += reservedByJob(s, row);
   return Object.assign(new DocumentEdit(), { facts });
-}
-
-export function restrictionsOf(s: State, queue: Queue): number {
-  const { maxConcurrency, rateLimit } = settingsOf(s, queue);
-  return Number(queue.isPaused) | (maxConcurrency > 0 ? 2 : 0) | (rateLimit > 0 ? 4 : 0);
 }
 
 /** A copy starts with the engine level of the state that it comes from, and a checksum. Each takes four bytes. */

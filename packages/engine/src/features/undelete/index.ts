@@ -12,18 +12,15 @@ import { decode } from "../../core/tables/bytes.js";
 import { noNamespace } from "../../core/tables/entities.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { finishedSeqs } from "../dependencies/lookups.js";
-import { usesSteps } from "../steps/tables.js";
-import { undeleteHoldRules } from "./approval.js";
 import { idsToLookUp, offerFinished, offerUnfinished, readCopy } from "./copies.js";
-import { hasExpired, latestUndelete, undeleteJobs } from "./restore.js";
-import { findMissingChildren, holdStoppedChild, missingChildren } from "./workflows.js";
+import { undeleteHoldRules } from "./hold.js";
+import { hasExpired, undeleteJobs } from "./restore.js";
 
 /** The keys are the IDs of the clusters from which this server was restored, directly or in several steps. */
 const formerClusters = defineTable({ kind: 39, owner: "server", administrative: true });
 
 export const undelete = defineFeature({
-  tables: [latestUndelete, missingChildren, formerClusters],
-  watchedFlags: [usesSteps],
+  tables: [formerClusters],
   holds: [undeleteHoldRules],
   commands: [command(UndeleteService.method.undeleteJobs, undeleteJobs)],
   queries: {
@@ -55,8 +52,6 @@ export const undelete = defineFeature({
     finishedJobDeleted(s, job) {
       offerFinished(s, job, findQueueByFullName(s, job.buf, job.queueStart, job.queueEnd)!);
     },
-    jobRemoved: (s, row) => findMissingChildren(s, row)?.remove(),
-    revived: (s, row, _request, job) => holdStoppedChild(s, row, job),
     queueDestroyed: offerFinishedJobsOf,
   },
 });

@@ -1,9 +1,8 @@
 // Adds the copies of deleted jobs under their old IDs. A finished job gets a new record in the archive. An unfinished job
-// takes the same hooks as a retried one, but keeps its state, its attempts, its times and its holds.
+// takes the same hooks as a retried one, but keeps its attempts, its times and its holds, and is held for approval.
 
 import { putBytes, putRaw, Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
-import { HoldKind, UndeleteCause } from "@corvo/gen/corvo/v1/hold_pb.js";
+import { JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import type { UndeleteJobsRequest } from "@corvo/gen/corvo/v1/undelete_pb.js";
 import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
@@ -24,7 +23,6 @@ import {
   visibleRecord,
 } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { defineTable } from "../../core/table.js";
 import { replaceField, textOf } from "../../core/tables/bytes.js";
 import { finishedIndex } from "../../core/tables/cohorts.js";
 import { EventType } from "../../core/tables/event-types.js";
@@ -37,24 +35,19 @@ import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { writtenOffJobs } from "../../lifecycle/damaged-jobs.js";
 import { markAsCurrent } from "../../lifecycle/finish.js";
 import { addRowOf, isFinished, stateOfFinished } from "../../lifecycle/finished-jobs.js";
-import { holdsOf, rulesOf } from "../../lifecycle/holds.js";
+import { addHold, holdsOf, rulesOf } from "../../lifecycle/holds.js";
 import { parkedFlag, suspendedFlag } from "../../lifecycle/suspension.js";
 import { inStartedWorkflow, markStartedWorkflow } from "../../lifecycle/workflow-jobs.js";
 import { batchOfJob } from "../batches/index.js";
-import { heldByBudget, overridesBudget, reservesFirst, scheduleReview } from "../budgets/holds.js";
-import { releaseDependents, unmetDependencyIds } from "../dependencies/index.js";
-import { isMissing } from "../dependencies/lookups.js";
+import { heldByBudget, reservesFirst, scheduleReview } from "../budgets/holds.js";
+import { releaseDependents } from "../dependencies/index.js";
 import { hasOutput } from "../output/entries.js";
-import { isSupersededRun } from "../schedules/schedule.js";
-import { inSequence, memberOf, returnToPosition } from "../sequences/members.js";
+import { inSequence, returnToPosition } from "../sequences/members.js";
 import { usesSteps } from "../steps/tables.js";
 import { returnKeys } from "../unique-keys/index.js";
-import { type Copy, idsToLookUp, readCopy, restrictionsOf } from "./copies.js";
-import { holdFor, releasedJobs, withOutdatedHold } from "./holds.js";
-import { countReturnedChild, hasStoppedChildren, rejoinWorkflow } from "./workflows.js";
-
-/** Has one row for a namespace, with the index of the latest entry that has brought jobs back to it. */
-export const latestUndelete = defineTable({ kind: 62, owner: "namespace", numbers: ["index"] });
+import { type Copy, idsToLookUp, readCopy } from "./copies.js";
+import { undeleteHold } from "./hold.js";
+import { rejoinWorkflow } from "./workflows.js";
 
 /** The flags that no feature derives from a job's request or its records. */
 const copiedFlags =
@@ -63,9 +56,7 @@ const copiedFlags =
 const writtenOff = perCommand(writtenOffJobs);
 
 const takenKeyNote = "Another job has taken one of the job's keys, and may repeat its work. Check that job.";
-/** The records of finished children are in the archive, so the command cannot tell which of these cases applies. */
-const stoppedChildrenNote =
-  "Some of the job's children have ended or begun to roll back. A child that has run an undo cannot continue, so its step fails. The other children continue, but those that were running or have failed are held first.";
+const completedBatchNote = "The job's batch has completed without it, and will not run its callback again.";
 
 interface Outcome {
   jobId: string;
@@ -75,35 +66,25 @@ interface Outcome {
 
 export function undeleteJobs(s: State, request: UndeleteJobsRequest) {
   s.tenant = tenantOf(s.tenant.namespace);
-  const knownIndex = Number(request.knownIndex);
   const copies = request.copies.flatMap((bytes) => readCopy(bytes, s.level) ?? []);
   if (copies.length < request.copies.length) {
     const message = `A copy of a job is damaged, or comes from a newer version of Corvo. Run "corvo undelete" with the server's version.`;
     return refuse("INVALID_VALUE", message, { field: "copies" });
   }
-  const refusal = requestRefusal(s, copies, knownIndex);
+  const refusal = requestRefusal(s, copies);
   if (refusal !== undefined) return refusal;
-  latestUndelete.findOrAdd(s, s.tenant.namespace, "").index = s.appliedIndex;
   s.endedNow ??= new Map();
   const jobs: Outcome[] = [];
-  for (const copy of copies) {
-    if (isWorkSpent(s)) break;
-    jobs.push(undeleteJob(s, copy, knownIndex === 0));
+  while (jobs.length < copies.length && !isWorkSpent(s)) {
+    const workflow = [copies[jobs.length]];
+    while (copies[jobs.length + workflow.length]?.workflowJobs === 0)
+      workflow.push(copies[jobs.length + workflow.length]);
+    jobs.push(...undeleteWorkflow(s, workflow));
   }
-  const released = [...releasedJobs(s)].map((seq) => liveJobRow(s, seq)).filter((row) => row !== -1);
-  return {
-    handled: jobs.length,
-    jobs: [...jobs, ...released.map((row) => outcomeOf(s, row))],
-    knownIndex: BigInt(knownIndex && s.appliedIndex),
-  };
+  return { handled: jobs.length, jobs };
 }
 
-function requestRefusal(s: State, copies: Copy[], knownIndex: number): Refusal | undefined {
-  const { namespace } = s.tenant;
-  if (knownIndex !== 0 && knownIndex < (latestUndelete.find(s, namespace, "")?.index ?? 0)) {
-    const message = `Another undelete has brought jobs back since the backup was read, and they may have run. Run "corvo undelete" again.`;
-    return refuse("WRONG_STATE", message, { field: "known_index" });
-  }
+function requestRefusal(s: State, copies: Copy[]): Refusal | undefined {
   // The rows of cleared jobs still have their IDs and their links to other jobs.
   if (s.garbage.rows > 0)
     return refuse("OVERLOADED", "The server is still removing the jobs of a cleared queue. Try again shortly.", {
@@ -115,20 +96,50 @@ function requestRefusal(s: State, copies: Copy[], knownIndex: number): Refusal |
     const hasNoRecord = s.command.fact(s.foundSeq)?.state === 0;
     return (hasNoRecord ? recordState(s, s.foundSeq, undefined, JobState.completed, 0, 0) : stateOfFinished(s)) < 0;
   };
-  return copies.flatMap(idsToLookUp).some(isUnknown) ? staleLookup : memoryRefusal(s, namespace);
+  return copies.flatMap(idsToLookUp).some(isUnknown) ? staleLookup : memoryRefusal(s, s.tenant.namespace);
 }
 
-function undeleteJob(s: State, copy: Copy, isOutdated: boolean): Outcome {
+/** Brings back all of these jobs, or none. */
+function undeleteWorkflow(s: State, copies: Copy[]): Outcome[] {
+  const queues: Queue[] = [];
+  for (const copy of copies) {
+    const queue = (copy === copies[0] && missingRelative(copies)) || obstacleOf(s, copy) || admit(s, copy);
+    if (typeof queue !== "string") {
+      queues.push(queue);
+      continue;
+    }
+    const noteOfOthers = `A workflow comes back only as a whole, and its job ${copy.id} cannot come back.`;
+    return copies.map((one) => ({ jobId: one.id, state: "", notes: [one === copy ? queue : noteOfOthers] }));
+  }
+  const outcomes = copies.map((copy, i) => undeleteJob(s, copy, queues[i]));
+  for (const { job } of copies) if (!isFinished(job.state)) rejoinWorkflow(s, liveJobRow(s, job.seq));
+  runDeferred(s);
+  return outcomes;
+}
+
+/** Returns why these copies are only a part of a workflow. */
+function missingRelative(copies: Copy[]): string | undefined {
+  const [{ job, workflowJobs }] = copies;
+  if (workflowJobs !== copies.length) return "A workflow comes back only as a whole, and some of its jobs are missing.";
+  const { parentStepEnd, detached } = new JobDocumentReader().read(job.buf, job.documentStart, job.documentEnd);
+  if (isFinished(job.state) || parentStepEnd === 0 || detached) return undefined;
+  const { buf, parentIdStart, parentIdEnd } = requestOf(copies[0]);
+  return `A workflow comes back only as a whole, and its job ${textOf(buf, parentIdStart, parentIdEnd)} was deleted or had ended earlier.`;
+}
+
+/** Returns the queue to which a job returns, or why the queue does not accept it. */
+function admit(s: State, copy: Copy): Queue | string {
+  const { job } = copy;
+  const queue = createQueue(s, job.buf, job.queueStart, job.queueEnd);
+  if (isRefusal(queue)) return queue.message;
+  const refusal =
+    isFinished(job.state) || s.hooks.admitRetry.first(always, s, job, requestOf(copy), "undeleted", queue);
+  return isRefusal(refusal) ? refusal.message : queue;
+}
+
+function undeleteJob(s: State, copy: Copy, queue: Queue): Outcome {
   const { job, id: jobId } = copy;
   const { seq, createdMs, state } = job;
-  const skipped = (note: string): Outcome => ({ jobId, state: "", notes: [note] });
-  const obstacle = obstacleOf(s, copy);
-  if (obstacle !== undefined) return skipped(obstacle);
-  const queue = createQueue(s, job.buf, job.queueStart, job.queueEnd);
-  if (isRefusal(queue)) return skipped(queue.message);
-  const refusal = isFinished(state) || s.hooks.admitRetry.first(always, s, job, requestOf(copy), "undeleted", queue);
-  if (isRefusal(refusal)) return skipped(refusal.message);
-
   const values = copy.values.map((value) => s.archive.appendValue(seq, queue, value));
   replaceReferences(s, copy.record, values);
   s.work.archivedBytes += copy.record.length + bytesOfValues(values);
@@ -137,25 +148,16 @@ function undeleteJob(s: State, copy: Copy, isOutdated: boolean): Outcome {
   s.options.collector?.undeleted(seq);
   s.hash.mix(Hashed.undeleted, seq, state);
   s.events.add(EventType.undeleted, seq, createdMs, queue, s.logTimeMs);
-  if (isFinished(state)) {
-    const record = isOutdated && state !== JobState.completed ? withOutdatedHold(job) : copy.record;
-    markAsCurrent(
-      s,
-      seq,
-      queue,
-      state,
-      s.archive.append(seq, record, job.endedMs, s.servingMsAt(job.endedMs), queue, state, values),
-    );
-    s.endedNow!.set(seq, { state, createdMs, namespace: queue.namespace });
-    const notes = returnKeys(s, job, queue, isOutdated) ? [] : [takenKeyNote];
-    if (state === JobState.completed) releaseDependents(s, jobId);
-    countReturnedChild(s, job, queue);
-    return { jobId, state: jobStateNames[state], notes };
+  if (!isFinished(state)) {
+    const row = addUnfinished(s, copy, queue);
+    return { jobId, state: "held", notes: batchOfJob(s, row)?.completed ? [completedBatchNote] : [] };
   }
-  addUnfinished(s, copy, queue, isOutdated);
-  runDeferred(s); // This can cancel a child whose parent is being cancelled.
-  const row = liveJobRow(s, seq);
-  return row === -1 ? { jobId, state: "cancelled", notes: [] } : outcomeOf(s, row);
+  const place = s.archive.append(seq, copy.record, job.endedMs, s.servingMsAt(job.endedMs), queue, state, values);
+  markAsCurrent(s, seq, queue, state, place);
+  s.endedNow!.set(seq, { state, createdMs, namespace: queue.namespace });
+  const notes = returnKeys(s, job, queue) ? [] : [takenKeyNote];
+  if (state === JobState.completed) releaseDependents(s, jobId);
+  return { jobId, state: jobStateNames[state], notes };
 }
 
 /** Returns why a copy cannot come back under its ID. */
@@ -206,7 +208,7 @@ function requestOf({ job, unmetDependencies }: Copy): EnqueueRequestReader {
   return request.read(w.view());
 }
 
-function addUnfinished(s: State, copy: Copy, queue: Queue, isOutdated: boolean): void {
+function addUnfinished(s: State, copy: Copy, queue: Queue): number {
   const { jobs } = s;
   const { job } = copy;
   const wasRunning = job.state === JobState.active;
@@ -215,10 +217,10 @@ function addUnfinished(s: State, copy: Copy, queue: Queue, isOutdated: boolean):
   jobs.setFailedMs(row, job.failedMs);
   jobs.setDueMs(row, copy.dueMs);
   // A job that may have completed must not die by expiring, which would send webhooks and callbacks.
-  jobs.setExpireMs(row, isOutdated && copy.expireMs > 0 ? -copy.expireMs : copy.expireMs);
+  jobs.setExpireMs(row, copy.expireMs > 0 ? -copy.expireMs : copy.expireMs);
   jobs.setSuspicion(row, copy.suspicion);
   s.hooks.revived.each(always, s, row, requestOf(copy), job, queue);
-  jobs.setFlag(row, job.jobFlags & (wasRunning || isOutdated ? copiedFlags : copiedFlags | overridesBudget));
+  jobs.setFlag(row, job.jobFlags & copiedFlags);
   if (job.jobFlags & inStartedWorkflow) markStartedWorkflow(s, row);
   if (jobs.hasFlag(row, inSequence)) returnToPosition(s, row, copy.sequencePosition);
   enter(s, row, queue, wasRunning ? JobState.pending : job.state);
@@ -226,28 +228,9 @@ function addUnfinished(s: State, copy: Copy, queue: Queue, isOutdated: boolean):
 
   for (const hold of holdsOf(s, row)) rulesOf(s, hold).added?.(s, row, hold);
   if (jobs.hasFlag(row, heldByBudget)) scheduleReview(s);
-  if (copy.queueSerial !== queue.serial && (copy.queueRestrictions & ~restrictionsOf(s, queue)) !== 0)
-    holdFor(s, row, UndeleteCause.QUEUE_DELETED);
-  const mode = jobs.hasFlag(row, inSequence) && memberOf(s, row).mode;
-  if (mode === SequenceMode.REPLACE || mode === SequenceMode.CANCEL || isSupersededRun(s, row))
-    holdFor(s, row, UndeleteCause.SUPERSEDED);
-  if (unmetDependencyIds(s, row).some((id) => isMissing(s, id))) holdFor(s, row, UndeleteCause.MISSING_DEPENDENCY);
-  if (isOutdated) {
-    // The job may have made the reservation that a person had approved.
-    updateFacts(s, row, { approvedNanos: 0 });
-  }
-  if (wasRunning || isOutdated) holdFor(s, row, isOutdated ? UndeleteCause.OUTDATED : UndeleteCause.RUNNING);
-  if (jobs.hasFlag(row, usesSteps)) rejoinWorkflow(s, row, job);
-}
-
-function outcomeOf(s: State, row: number): Outcome {
-  const notes = holdsOf(s, row).flatMap(({ kind, reason }) => (kind === HoldKind.UNDELETED ? reason : []));
-  if (batchOfJob(s, row)?.completed)
-    notes.push("The job's batch has completed without it, and will not run its callback again.");
-  if (s.jobs.hasFlag(row, inSequence))
-    notes.push("The job is back in its sequence, but comes after any jobs that have started in the meantime.");
-  if (hasStoppedChildren(s, row)) notes.push(stoppedChildrenNote);
-  if (s.jobs.expireMs(row) > 0 && s.jobs.expireMs(row) <= s.logTimeMs)
-    notes.push("The job's expiry time has passed, so it dies at once. Retry it if it should still run.");
-  return { jobId: s.jobId(row), state: jobStateNames[s.jobs.state(row)], notes };
+  // The job may have made the reservation that a person had approved.
+  updateFacts(s, row, { approvedNanos: 0 });
+  // This emits no event, because a webhook for `held` would otherwise ask for thousands of reviews at once.
+  if (!holdsOf(s, row).some(({ kind }) => kind === undeleteHold.kind)) addHold(s, row, undeleteHold);
+  return row;
 }

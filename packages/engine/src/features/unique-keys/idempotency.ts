@@ -106,13 +106,7 @@ function rivalLocks(s: State, job: ArchivedJobReader, r: EnqueueRequestReader, q
  * Gives an undeleted finished job its key for the rest of its day, after which the key still identifies the job. Returns false if
  * the key should block duplicates, but another job holds it now.
  */
-export function returnIdempotencyKey(
-  s: State,
-  job: ArchivedJobReader,
-  r: EnqueueRequestReader,
-  queue: Queue,
-  mayHaveRun: boolean,
-): boolean {
+export function returnIdempotencyKey(s: State, job: ArchivedJobReader, r: EnqueueRequestReader, queue: Queue): boolean {
   if ((job.jobFlags & hasIdempotencyKey) === 0) return true;
   const table = locks.of(s);
   const own = ownLock(s, job.seq, r, queue);
@@ -127,7 +121,7 @@ export function returnIdempotencyKey(
     (job.jobFlags & hasKeyInQueue ? 0 : Mark.allQueues) |
     (job.state === JobState.completed ? 0 : Mark.failed) |
     (hasSurvived ? Mark.started : 0) |
-    (mayHaveRun ? Mark.mayHaveRun : 0);
+    Mark.mayHaveRun;
   const lock = own ?? put(s, job, r, queue, marks);
   table.keepUntil(lock, untilMs, marks);
   if (isOver) table.remember(lock, Math.max(untilMs, s.servingMsAt(job.endedMs)));

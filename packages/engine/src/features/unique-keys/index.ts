@@ -202,10 +202,10 @@ export function takeUniqueKey(s: State, row: number, queue: Queue, r: EnqueueReq
  * Gives an undeleted finished job the keys that it would have without its deletion. Returns false if one of them should still
  * block duplicates, but another job holds it now.
  */
-export function returnKeys(s: State, job: ArchivedJobReader, queue: Queue, isOutdated: boolean): boolean {
+export function returnKeys(s: State, job: ArchivedJobReader, queue: Queue): boolean {
   const r = request.read(job.buf, job.requestStart, job.requestEnd);
   const hasUniqueKey = returnUniqueKey(s, job, r);
-  return returnIdempotencyKey(s, job, r, queue, isOutdated) && hasUniqueKey;
+  return returnIdempotencyKey(s, job, r, queue) && hasUniqueKey;
 }
 
 function returnUniqueKey(s: State, job: ArchivedJobReader, r: EnqueueRequestReader): boolean {

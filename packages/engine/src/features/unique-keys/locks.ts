@@ -43,7 +43,7 @@ export enum Mark {
   allQueues = 16,
   /** The job had started before it was deleted and undeleted. An outdated copy of the job may not show that. */
   started = 32,
-  /** The job was undeleted from a backup that does not show if it has run, and nobody has approved it since. */
+  /** The job was undeleted, so it may have run, and nobody has approved it since. */
   mayHaveRun = 64,
 }
 

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/job_copy.proto.
  */
 export const file_corvo_internal_v1_job_copy: GenFile = /*@__PURE__*/
-  fileDesc("CiBjb3J2by9pbnRlcm5hbC92MS9qb2JfY29weS5wcm90bxIRY29ydm8uaW50ZXJuYWwudjEi3AEKB0pvYkNvcHkSDgoGcmVjb3JkGAEgASgMEg4KBnZhbHVlcxgCIAMoDBIYCgZkdWVfbXMYAyABKAFCCIq1GAQyAm1zEhsKCWV4cGlyZV9tcxgEIAEoAUIIirUYBDICbXMSEQoJc3VzcGljaW9uGAUgASgNEhoKEnVubWV0X2RlcGVuZGVuY2llcxgGIAMoDBIZChFzZXF1ZW5jZV9wb3NpdGlvbhgHIAEoARIUCgxxdWV1ZV9zZXJpYWwYCCABKAESGgoScXVldWVfcmVzdHJpY3Rpb25zGAwgASgNQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
+  fileDesc("CiBjb3J2by9pbnRlcm5hbC92MS9qb2JfY29weS5wcm90bxIRY29ydm8uaW50ZXJuYWwudjEiwQEKB0pvYkNvcHkSDgoGcmVjb3JkGAEgASgMEg4KBnZhbHVlcxgCIAMoDBIYCgZkdWVfbXMYAyABKAFCCIq1GAQyAm1zEhsKCWV4cGlyZV9tcxgEIAEoAUIIirUYBDICbXMSEQoJc3VzcGljaW9uGAUgASgNEhoKEnVubWV0X2RlcGVuZGVuY2llcxgGIAMoDBIZChFzZXF1ZW5jZV9wb3NpdGlvbhgHIAEoARIVCg13b3JrZmxvd19qb2JzGAggASgNQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
 
 /**
  * Everything that is needed to add a job again under its own ID.
@@ -71,18 +71,11 @@ export type JobCopy = Message<"corvo.internal.v1.JobCopy"> & {
   sequencePosition: number;
 
   /**
-   * The serial of the job's queue.
+   * For the first job of a workflow, how many jobs the workflow has. Their copies follow this one, and have 0 here.
    *
-   * @generated from field: double queue_serial = 8;
+   * @generated from field: uint32 workflow_jobs = 8;
    */
-  queueSerial: number;
-
-  /**
-   * One bit each for that queue's pause, its concurrency limit and its rate limit.
-   *
-   * @generated from field: uint32 queue_restrictions = 12;
-   */
-  queueRestrictions: number;
+  workflowJobs: number;
 };
 
 /**

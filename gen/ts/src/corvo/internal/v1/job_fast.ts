@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, endMessage, grown, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
+import { beginMessage, endMessage, grown, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.JobDocument. */
@@ -952,7 +952,6 @@ export class StepFactsReader extends Reader {
   childResultJsonEnd = 0;
   childObstacleStart = 0;
   childObstacleEnd = 0;
-  childWasDeleted = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -978,7 +977,6 @@ export class StepFactsReader extends Reader {
     this.childResultJsonEnd = 0;
     this.childObstacleStart = 0;
     this.childObstacleEnd = 0;
-    this.childWasDeleted = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1154,22 +1152,6 @@ export class StepFactsReader extends Reader {
           this.childObstacleEnd = pos += n;
           break;
         }
-        case 109: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 32) !== 0) this.hasUnknown = true;
-          seen |= 32;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.childWasDeleted = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.childWasDeleted = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1189,7 +1171,6 @@ export const StepFactsTag = {
   childError: 850,
   childResultJson: 858,
   childObstacle: 866,
-  childWasDeleted: 872,
 } as const;
 
 /** What `encodeStepFacts` writes. What is absent or zero is not written. */
@@ -1203,7 +1184,6 @@ export interface StepFactsInit {
   childError?: string | Uint8Array;
   childResultJson?: string | Uint8Array;
   childObstacle?: string | Uint8Array;
-  childWasDeleted?: boolean;
 }
 
 /** Writes the fields of corvo.internal.v1.StepFacts, without a length before them. */
@@ -1217,7 +1197,6 @@ export function encodeStepFacts(w: Writer, init: StepFactsInit): void {
   if (init.childError !== undefined && init.childError.length > 0) putStringOrBytes(w, 850, init.childError);
   if (init.childResultJson !== undefined && init.childResultJson.length > 0) putStringOrBytes(w, 858, init.childResultJson);
   if (init.childObstacle !== undefined && init.childObstacle.length > 0) putStringOrBytes(w, 866, init.childObstacle);
-  if (init.childWasDeleted !== undefined && init.childWasDeleted) putBool(w, 872, init.childWasDeleted);
 }
 
 /** Reads corvo.internal.v1.StoredUndo. */
