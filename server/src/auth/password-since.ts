@@ -1,9 +1,8 @@
 // Remembers across restarts when a node's admin password last changed.
 
 import { randomBytes, scryptSync } from "node:crypto";
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { replaceFile } from "../util/files.js";
+import { readIfExists, replaceFile } from "../util/files.js";
 import type { Log } from "../util/log.js";
 
 /** The file contains a salt, a hash of the password, and the time at which it last changed, separated by spaces. */
@@ -15,7 +14,7 @@ const fileName = "password-changed";
  * Removing the password counts as a change.
  */
 export async function passwordSinceMs(dataDir: string, password: string, nowMs: number, log: Log): Promise<number> {
-  const known = await readFile(join(dataDir, fileName), "utf8").catch(() => undefined);
+  const known = await readIfExists(join(dataDir, fileName));
   if (known === undefined && password === "") return 0;
   const [salt = randomBytes(16).toString("hex"), knownHash, knownMs] = known?.split(" ") ?? [];
   const hash = scryptSync(password, salt, 32).toString("hex");

@@ -1,9 +1,9 @@
 // Manages the keys that sign sessions and job tokens, and from which generated secrets are derived.
 
 import { createHmac, randomBytes } from "node:crypto";
-import { readFile, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { replaceFile } from "../util/files.js";
+import { readIfExists, replaceFile } from "../util/files.js";
 import type { Log } from "../util/log.js";
 import type { Directory } from "./key-directory.js";
 
@@ -70,7 +70,7 @@ export async function signingKeysOf(
     await rm(path, { force: true });
     return ofCluster;
   }
-  const known = await readFile(path, "utf8").catch(() => "");
+  const known = (await readIfExists(path)) ?? "";
   if (/^[0-9a-f]{64}\n$/.test(known)) return [Buffer.from(known.trim(), "hex")];
   const key = randomBytes(32);
   await replaceFile(dataDir, fileName, `${key.toString("hex")}\n`).catch((error: Error) =>

@@ -1,10 +1,9 @@
 // Remembers across restarts when a node's single sign-on flags last changed.
 
 import { hash } from "node:crypto";
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { SsoSettings } from "../config/sso-settings.js";
-import { replaceFile } from "../util/files.js";
+import { readIfExists, replaceFile } from "../util/files.js";
 import type { Log } from "../util/log.js";
 
 /** The file contains a hash of the flags, a space, and the time at which they last changed. */
@@ -16,7 +15,7 @@ const fileName = "sso-flags";
  * if they name no OpenID issuer, because an admin can set an issuer at run time.
  */
 export async function flagsSinceMs(dataDir: string, flags: SsoSettings, nowMs: number, log: Log): Promise<number> {
-  const known = await readFile(join(dataDir, fileName), "utf8").catch(() => undefined);
+  const known = await readIfExists(join(dataDir, fileName));
   const mark = hash("sha256", JSON.stringify(flags));
   if (known?.startsWith(`${mark} `)) return Number(known.slice(mark.length));
   const sinceMs = known === undefined ? 0 : nowMs;

@@ -2,9 +2,8 @@
 // contact the other nodes. The file has a checksum and is stored twice, because a node with corrupt data needs this
 // file to ask the other nodes for a fresh copy.
 import { createHash } from "node:crypto";
-import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { replaceFile } from "../util/files.js";
+import { readIfExists, replaceFile } from "../util/files.js";
 
 /** Only nodes with a peer port have this file in their data directory. */
 export const clusterFileName = "cluster.json";
@@ -118,15 +117,6 @@ function decode(text: string | undefined): ClusterFile | undefined {
 
 const checksumOf = (file: ClusterFile): string =>
   createHash("sha256").update(JSON.stringify(file)).digest("hex").slice(0, 16);
-
-async function readIfExists(path: string): Promise<string | undefined> {
-  try {
-    return await readFile(path, "utf8");
-  } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-    throw cause;
-  }
-}
 
 type Place = { readonly id: number; readonly peerAddress: string };
 

@@ -1,7 +1,17 @@
-// Writes small files so that a crash leaves either the old content or the new content.
+// Reads small files, and writes them so that a crash leaves either the old content or the new content.
 
-import { chmod, open, rename } from "node:fs/promises";
+import { chmod, open, readFile, rename } from "node:fs/promises";
 import { join } from "node:path";
+
+/** Returns undefined only if the file is missing, so that nobody replaces a file because one read has failed. */
+export async function readIfExists(path: string): Promise<string | undefined> {
+  try {
+    return await readFile(path, "utf8");
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+    throw cause;
+  }
+}
 
 export async function replaceFile(root: string, name: string, text: string): Promise<void> {
   const path = join(root, name);
