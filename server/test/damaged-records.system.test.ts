@@ -110,7 +110,6 @@ test("a restart, an export, an erasure and a backup keep all other jobs", async 
   expect(exported).toMatchObject({ jobs: [{ id: deleted }, { id: kept }], meta: { incomplete: true } });
   await server.rest.call("DELETE", `jobs/${deleted}`);
   await letErasureRun(server);
-  expect(findInArchive(server.dir, "<secret 0>")).toBeUndefined();
 
   const dir = temporaryDirectory();
   await restoreDirectory(await backUp(server), dir);
@@ -136,8 +135,7 @@ test("a truncated segment costs only its end, and deleted jobs are still erased 
   truncateSync(path, at);
 
   const server = await start(withoutSearch, first.dir);
-  expect((await server.rest.get(`jobs/${lost}`)).status).toBe(404);
-  await server.rest.call("DELETE", `jobs/${deleted}`);
+  for (const id of [lost, deleted]) await server.rest.call("DELETE", `jobs/${id}`);
   await letErasureRun(server);
   expect(readFileSync(path).includes("<secret 1>")).toBe(false);
   expect(await server.rest.job(kept)).toMatchObject({ state: "cancelled" });
@@ -162,34 +160,24 @@ test("erasure continues after a replay of the log has restored the record of a l
   expect((await archiveOf(server)).lost_records).toBeUndefined();
 });
 
-test("an erasure does not give up a record that is unreadable only for a short time", async () => {
-  const server = await start({ ...withoutSearch, "erase-within": "60s" });
-  const [deleted, kept] = await addFinished(server.rest, 0, 1, 2);
-  await backUp(server);
-  await server.rest.call("DELETE", `jobs/${deleted}`);
-  await server.advance(29_000);
-  await expect.poll(() => archiveOf(server)).toHaveProperty("checked_at");
-  const { path, at } = findInArchive(server.dir, "<job 1>")!;
-  damageArchive(server.dir, "<job 1>");
-  expect((await server.rest.get(`jobs/${kept}`)).json.reason).toBe("DATA_LOST");
-  for (let second = 0; second < 12; second++) await server.advance(1000);
-  writeFileSync(path, readFileSync(path).fill("<", at, at + 1), { flag: "r+" });
-  await letErasureRun(server);
-  expect(await server.rest.job(kept)).toMatchObject({ state: "cancelled" });
-  expect(findInArchive(server.dir, "<secret 0>")).toBeUndefined();
-});
-
-test("deleting a lost job does not at once give up the other unreadable records of its file", async () => {
+test.each(["comes back", "is deleted"])("an erasure waits until an unreadable job %s", async (ending) => {
   const server = await start();
   const [deleted, , kept] = await addFinished(server.rest, 0, 1, 2, 3);
   await backUp(server);
   const { path, at } = findInArchive(server.dir, "<job 2>")!;
   for (const text of ["<job 0>", "<job 2>"]) damageArchive(server.dir, text);
   expect((await server.rest.call("DELETE", `jobs/${deleted}`)).status).toBe(200);
-  for (let second = 0; second < 3; second++) await server.advance(1000);
-  writeFileSync(path, readFileSync(path).fill("<", at, at + 1), { flag: "r+" });
   await letErasureRun(server);
-  expect(await server.rest.job(kept)).toMatchObject({ state: "cancelled" });
+  await server.advance(3_600_000);
+  await letErasureRun(server);
+  expect(["<secret 0>", "<secret 2>"].filter((text) => !findInArchive(server.dir, text))).toEqual([]);
+  expect(server.lines.join("\n")).toContain("deleted jobs in the same file are not erased");
+
+  if (ending === "is deleted") await server.rest.call("DELETE", `jobs/${kept}`);
+  else writeFileSync(path, readFileSync(path).fill("<", at, at + 1), { flag: "r+" });
+  await server.advance(300_000);
+  await letErasureRun(server);
+  expect((await server.rest.get(`jobs/${kept}`)).status).toBe(ending === "is deleted" ? 404 : 200);
   expect(findInArchive(server.dir, "<secret 0>")).toBeUndefined();
 });
 
@@ -234,6 +222,7 @@ test("a retried parent does not wait for a child whose record is lost", async ()
   for (let second = 0; second < 3; second++) await server.advance(1000);
   // The record may still become readable, and the step must not fail before that is ruled out.
   expect((await rest.get(`jobs/${parent}/steps`)).json.steps).toMatchObject([{ state: "open" }]);
+  await server.advance(60_000);
   for (let second = 0; second < 4; second++) await server.advance(1000);
   await expect
     .poll(async () => (await rest.get(`jobs/${parent}/steps`)).json.steps)
@@ -247,7 +236,7 @@ test("an export leaves out and names a job that has died of a lost payload", asy
   await backUp(server);
   damageArchive(server.dir, "<large>");
   await backUp(server);
-  await server.advance(5000);
+  await server.advance(60_000);
   await rest.post("fetch", { queues: ["q"] });
   await server.idle();
   expect(await rest.job(lost)).toMatchObject({ state: "dead" });
@@ -256,7 +245,7 @@ test("an export leaves out and names a job that has died of a lost payload", asy
 });
 
 test("a large payload that is unreadable for half a minute costs neither the job nor an attempt", async () => {
-  const server = await start({ ...withoutSearch, "erase-within": "1h" });
+  const server = await start();
   const { rest } = server;
   const payload = "<large>".repeat(500);
   const id = await rest.add("q", { payload });

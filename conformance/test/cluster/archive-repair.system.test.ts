@@ -14,7 +14,6 @@ import {
 import { corvo } from "../kill/aimed.js";
 import { dataDirOf } from "./faults.js";
 import {
-  archiveOf,
   type ClusterNode,
   documented,
   documentedWithoutSearch,
@@ -71,6 +70,9 @@ async function expectJobs(nodes: readonly ClusterNode[], jobs: Map<string, strin
   }
 }
 
+const hasFormerData = (node: ClusterNode): boolean =>
+  readdirSync(dataDirOf(node)).some((name) => name.startsWith("before-"));
+
 test("100 damaged records on each node are repaired under load, and nothing is lost or altered", async () => {
   const nodes = await startNodes(documented);
   const jobs = new Map<string, string>();
@@ -104,7 +106,7 @@ test("100 damaged records on each node are repaired under load, and nothing is l
   await Promise.all(nodes.map((node) => node.kill()));
   for (const node of nodes) {
     expect(payloads.filter((payload) => !findInArchive(dataDirOf(node), payload))).toEqual([]);
-    expect(readdirSync(dataDirOf(node)).filter((name) => name.startsWith("before-"))).toEqual([]);
+    expect(hasFormerData(node)).toBe(false);
     expect(
       (await verifyDataDirectory(dataDirOf(node))).problems.filter(({ path }) => path.includes("archive")),
     ).toEqual([]);
@@ -139,12 +141,17 @@ test("a node rejoins with the last copy of a record, while the other nodes have 
 
   await rejoining.start();
   await voting(nodes);
-  for (const node of nodes) await until(async () => archiveOf(await node.status()).lost_records === 1);
-  await leader.process.line(/repaired damage in the archive.*EIO/);
-  await expectJobs(nodes, jobs);
-  const named = new RegExp(`without any intact copy.*${lost.slice(-10)}`, "s");
+  await until(async () => (await leader.status())?.nodes.every(({ archive }) => archive?.lost_records === 1));
+  const named = new RegExp(`without any intact copy.*${lost.slice(-10)}.*its old files in \\S+/before-`, "s");
   const doctor = await corvo(["doctor", "--server", leader.url]);
   expect([doctor.code, JSON.stringify(doctor)]).toEqual([1, expect.stringMatching(named)]);
-  const backup = await corvo(["backup", "create", join(leader.folder, "backup"), "--server", leader.url]);
+  const backup = await corvo(["backup", "create", join(leader.folder, "backup"), "--server", rejoining.url]);
   expect([backup.code, JSON.stringify(backup)]).toEqual([0, expect.stringContaining(lost.slice(-10))]);
+
+  // The damaged files and the rejoined node's old files stay until the lost job is deleted.
+  expect(hasFormerData(rejoining)).toBe(true);
+  await post(nodes, "jobs/bulk", { action: "delete", job_ids: [lost] });
+  await leader.process.line(/repaired damage in the archive.*EIO/);
+  await expectJobs(nodes, jobs);
+  await until(async () => !hasFormerData(rejoining));
 });

@@ -4,6 +4,9 @@
 // It follows "Protocol-Aware Recovery for Consensus-Based Storage" (Alagappan et al., FAST 2018): damaged data is fetched
 // from a peer in small units, and a peer that does not respond says nothing about whether it has a copy. A record is
 // "lost" only when every other node has responded that its copy is damaged too.
+//
+// A read error can pass after any length of time, so a file is never replaced while it has unreadable bytes that a job
+// needs and no peer has supplied. The repair of its other records and its erasure wait until that job is deleted.
 
 import type { Engine } from "@corvo/engine";
 import { type Clock, repeat } from "@corvo/protocol";
@@ -22,11 +25,10 @@ import {
   patchesFrom,
   type RepairableArchive,
   rangeAt,
-  readError,
   restOfSegment,
   Semaphore,
 } from "@corvo/storage";
-import { findAffected, findDamagedValues, hidesJobs, type LostContent, type OwnedPlace } from "./affected-jobs.js";
+import { findAffected, findLostValues, hidesJobs, type LostContent, type OwnedPlace } from "./affected-jobs.js";
 import { findInUse } from "./records-in-use.js";
 
 /** What a repair needs from the replica. */
@@ -39,8 +41,6 @@ interface Parts {
   /** Catches up with the leader, and resolves to undefined if that fails within the timeout. */
   readIndex: RaftNode["readIndex"];
   hasCaughtUp(): boolean;
-  /** Returns the longest time from a job's deletion until its data must be gone, or 0 if nothing is being erased. */
-  eraseWithinMs(): number;
   /** Called after a repair has replaced a segment's file. */
   onRewritten(): void;
 }
@@ -63,18 +63,18 @@ export interface KnownDamage {
   segment: number;
   /** The damaged ranges, in ascending order. */
   ranges: readonly DamagedRange[];
-  /** The damaged ranges that a job may still need. */
+  /** The parts of the ranges of which no node has an intact copy. */
+  lost: readonly DamagedRange[];
+  /** The lost ranges that a job may still need or, if none is lost, all such ranges. */
   needed: readonly DamagedRange[];
   /** The sequence numbers of the affected jobs, as far as they are known. */
   jobs: readonly number[];
   /** Whether no node has an intact copy of any of the ranges. */
   isLost: boolean;
-  /**
-   * The values and jobs that were in the ranges, once they are lost. Later attempts reuse this while `key` is the same.
-   */
+  /** The values and jobs that were in the ranges, once some are lost. Later attempts reuse this while `key` is the same. */
   content?: LostContent & { key: string };
   /** The monotonic time at which the newest of the ranges was found. */
-  foundMs?: number;
+  foundMs: number;
   /** The reason why the last attempt to repair the segment failed, if it did. */
   problem?: string;
 }
@@ -82,12 +82,10 @@ export interface KnownDamage {
 const tickMs = 1000;
 /** The delay before a failed repair is retried doubles after each attempt, up to this maximum. */
 const retryMsMax = 30_000;
-/** A lost record is checked again this often, because its job can expire and its file can become readable again. */
+/** A lost record is checked again at least this often, because its job can expire and its file can become readable. */
 const lostRetryMs = 5 * 60_000;
-/** Unreadable bytes are kept for this long, or a quarter of `eraseWithinMs` if that is less, because a read error can pass. */
-const unreadableMsMax = 15 * 60_000;
-/** A job that needs a lost record fails after this time, or earlier if the unreadable bytes are no longer kept. */
-const jobWaitMsMax = 60_000;
+/** A job that needs a lost record fails after this time. The record stays, so the job can be retried if it comes back. */
+const jobWaitMs = 60_000;
 /** If finding the affected jobs takes longer than this, new damage is reported without them in the meantime. */
 const unpublishedMsMax = 2500;
 const readIndexMsMax = 5000;
@@ -147,19 +145,19 @@ export class ArchiveRepair {
 
   /** Reports whether an attempt has read the damaged record at this place again, and has found no intact copy. */
   isLost(place: ArchivePlace): boolean {
-    return this.isKnown(place) && this.known.get(place.segment)!.isLost;
+    return rangeAt(this.known.get(place.segment)?.lost ?? [], place.offset) !== undefined;
   }
 
   /** Reports whether a record has been lost for so long that a job which needs it should fail. */
   staysLost(place: ArchivePlace): boolean {
-    return this.isLost(place) && this.msUntilGivenUp(this.known.get(place.segment)!.foundMs, jobWaitMsMax) === 0;
+    return this.isLost(place) && this.parts.clock.monotonicMs() >= this.known.get(place.segment)!.foundMs + jobWaitMs;
   }
 
-  /** Reports whether a segment's damage is so new that it may be a passing read error, which a rewrite would make permanent. */
+  /** Reports whether a segment may have unreadable bytes, which keep it from being compacted. */
   mayRecover(segment: number): boolean {
     const damage = this.known.get(segment);
     if (damage === undefined) return this.attempts.has(segment) || this.planned.has(segment);
-    return this.msUntilGivenUp(damage.foundMs) > 0;
+    return damage.ranges.some(hasBytes);
   }
 
   /** Yields the lost jobs that the archive cannot find, because the damage has hidden them from their segment's index. */
@@ -212,19 +210,6 @@ export class ArchiveRepair {
     return rangeAt(this.known.get(segment)?.ranges ?? [], offset) !== undefined;
   }
 
-  /** Returns the monotonic time at which the newest of a segment's damaged ranges was found, which is now if one is new. */
-  private foundMsOf({ segment, ranges }: KnownDamage): number | undefined {
-    const isOld = ranges.every((range) => this.isKnown(range));
-    return isOld ? this.known.get(segment)?.foundMs : this.parts.clock.monotonicMs();
-  }
-
-  /** Returns how much longer damage that was found at this time gets to go away by itself. */
-  private msUntilGivenUp(foundMs: number | undefined, waitMsMax = unreadableMsMax): number {
-    if (foundMs === undefined) return 0;
-    const waitMs = Math.min(waitMsMax, this.parts.eraseWithinMs() / 4);
-    return Math.max(0, foundMs + waitMs - this.parts.clock.monotonicMs());
-  }
-
   /** Schedules a check of the segment for the next tick. */
   private suspect(segment: number): void {
     this.planned.set(segment, { dueMs: 0, pauseMs: 0 });
@@ -251,33 +236,23 @@ export class ArchiveRepair {
     if (options === undefined) return;
     const before = this.known.get(segment);
     const lastPauseMs = this.planned.get(segment)?.pauseMs ?? 0;
-    const damage: KnownDamage = { segment, ranges: before?.ranges ?? [], needed: [], jobs: [], isLost: false };
+    const { ranges = [], lost = [], isLost = false, foundMs = 0 } = before ?? {};
+    const damage: KnownDamage = { segment, ranges, lost, isLost, foundMs, needed: [], jobs: [] };
     try {
       if (!this.isDropped(segment)) await this.repair(damage, options);
     } catch (cause) {
       damage.problem = (cause as Error).message;
     }
-    const isOld = damage.ranges.every((range) => this.isKnown(range));
-    damage.foundMs = this.foundMsOf(damage);
-    if (damage.ranges.length > 0) {
-      const cancel = this.parts.clock.after(unpublishedMsMax, () => {
-        if (isOld && before?.isLost) return;
-        // Until the hidden jobs are known, reporting a loss would make requests for them fail with NOT_FOUND.
-        const isLost = damage.isLost && !damage.ranges.some(hidesJobs);
-        this.known.set(segment, { ...damage, jobs: before?.jobs ?? [], isLost });
-      });
+    if (damage.ranges.length > 0)
       await this.identifyJobs(damage, options).catch((cause: Error) => (damage.problem ??= cause.message));
-      cancel();
-    }
     if (this.isDropped(segment) || (damage.ranges.length === 0 && damage.problem === undefined)) {
       this.known.delete(segment);
       this.planned.delete(segment);
       return;
     }
     this.known.set(segment, damage);
-    const pauseMs = pauseAfter(damage, lastPauseMs);
-    const waitMs = Math.min(pauseMs, this.msUntilGivenUp(damage.foundMs) || pauseMs);
-    this.planned.set(segment, { dueMs: this.parts.clock.monotonicMs() + waitMs, pauseMs });
+    const pauseMs = Math.min(2 * lastPauseMs || tickMs, damage.problem === undefined ? lostRetryMs : retryMsMax);
+    this.planned.set(segment, { dueMs: this.parts.clock.monotonicMs() + pauseMs, pauseMs });
     const summary = (one?: KnownDamage) =>
       `${one?.problem} ${one?.needed.map(({ offset }) => offset)} ${one?.jobs.length}`;
     if (summary(damage) !== summary(before)) this.options?.onUnrepaired?.(damage);
@@ -285,12 +260,12 @@ export class ArchiveRepair {
 
   /** Repairs a segment as far as possible, and keeps `damage` up to date, even if it throws. */
   private async repair(damage: KnownDamage, options: RepairOptions): Promise<void> {
-    const { engine, archive, readIndex } = this.parts;
+    const { engine, archive, clock, readIndex } = this.parts;
     const { segment } = damage;
     const { ranges, hasDamagedMetadata } = await archive.check(segment);
     damage.ranges = ranges;
-    // Ranges that were already lost stay lost, even if a node that reported having no copy is unreachable now.
-    damage.isLost = this.known.get(segment)?.isLost === true && ranges.every((range) => this.isKnown(range));
+    if (!ranges.every((range) => this.isKnown(range)))
+      Object.assign(damage, { lost: [], isLost: false, foundMs: clock.monotonicMs() });
     if (ranges.length === 0 && !hasDamagedMetadata) return;
 
     const { patches: offered, responded, problem } = await this.askPeers(ranges, options);
@@ -302,30 +277,36 @@ export class ArchiveRepair {
       ({ record }) => !record || record.isValue || !engine.isWrittenOff(record.bytes, record.place),
     );
     const left = damageLeft(ranges, patches);
-    damage.isLost &&= patches.length === 0;
-    // A rewrite gives up the bytes that are still unreadable. The wait is short, because it delays the other records.
-    const mayPass = left.some(({ what, isBlank }) => what === readError && !isBlank);
-    if (patches.length > 0 && mayPass && this.msUntilGivenUp(this.foundMsOf(damage), jobWaitMsMax) > 0)
-      throw new Error("no other node has supplied some of the records, so the repair waits for the read error to pass");
-    if (patches.length > 0) await this.rewrite(segment, await this.withoutGarbage(segment, patches, left.length === 0));
-    this.countRepaired(damage, left, patches);
+    // Ranges that were already lost stay lost, even if a node that reported having no copy is unreachable now.
+    const isLost = left.every((range) => this.isLost(range)) || this.parts.peers().every((node) => responded.has(node));
+    damage.lost = isLost ? left : [];
+    damage.isLost = damage.lost.length > 0 && patches.length === 0;
+    if (damage.isLost && (await this.hasAllInUse(damage))) {
+      await this.rewrite(segment, mergeRanges(left));
+      return this.countRepaired(damage, []);
+    }
 
-    if (left.length > 0) {
-      if (!damage.isLost && !this.parts.peers().every((node) => responded.has(node)))
-        throw problem ?? new Error("a node has just joined the cluster");
-      damage.isLost = true;
-      if (await this.hasAllInUse(damage)) {
-        await this.rewrite(segment, mergeRanges(left));
-        this.countRepaired(damage, []);
-      } else if (left.some(({ seq, isBlank }) => !isBlank && engine.wasDeleted(seq))) {
-        // Rewriting the segment erases the remains of the deleted job's record, but also all other unreadable bytes.
-        if (this.msUntilGivenUp(this.foundMsOf(damage)) === 0) await this.rewrite(segment, []);
-      }
-    } else if (ranges.length === 0) {
-      await this.rewrite(segment, []);
+    const givenUp = left.filter(hasBytes);
+    const mustKeep = givenUp.length > 0 && (!isLost || (await this.needsLostBytes(damage, options, patches)));
+    if (!mustKeep && (patches.length > 0 || givenUp.length > 0 || ranges.length === 0)) {
+      await this.rewrite(segment, await this.withoutGarbage(segment, patches, left.length === 0), givenUp);
+      const markers = left.map((range) => ({ ...range, isBlank: true }));
+      this.countRepaired(damage, markers, patches);
+      Object.assign(damage, { lost: isLost ? markers : [], isLost });
+    }
+    if (!isLost) throw problem ?? new Error("a node has just joined the cluster");
+    if (mustKeep && patches.length > 0)
+      throw new Error("their file is kept as it is until you delete its lost jobs, or they can be read again");
+    if (ranges.length === 0) {
       this.repaired++;
       options.onRepaired?.(segment, []);
     }
+  }
+
+  /** Reports whether a job or its pending callback may need bytes that are lost, but still in the file. */
+  private async needsLostBytes(damage: KnownDamage, options: RepairOptions, patches: ArchivePatch[]): Promise<boolean> {
+    await this.identifyJobs(damage, options, patches);
+    return damage.needed.some(hasBytes) || this.parts.engine.pinnedSegments.has(damage.segment);
   }
 
   /**
@@ -397,7 +378,7 @@ export class ArchiveRepair {
       const records = items.filter((item) => "place" in item);
       // A weak sector can be readable now and fail again during the rewrite, which would then erase its records.
       if (records.some(({ place }) => rangeAt(ranges, place.offset))) {
-        damage.isLost = false;
+        Object.assign(damage, { lost: [], isLost: false });
         throw new Error("the disk can read some records only at times");
       }
       for (const [i, isInUse] of (await findInUse(engine, archive, records)).entries())
@@ -406,9 +387,9 @@ export class ArchiveRepair {
     return missingBytes === 0;
   }
 
-  private async rewrite(segment: number, patches: readonly ArchivePatch[]): Promise<void> {
+  private async rewrite(segment: number, patches: readonly ArchivePatch[], givenUp?: DamagedRange[]): Promise<void> {
     this.assertRunning();
-    this.rewriting = this.parts.archive.repair(segment, patches);
+    this.rewriting = this.parts.archive.repair(segment, patches, givenUp);
     await this.rewriting;
     this.parts.onRewritten();
   }
@@ -418,28 +399,34 @@ export class ArchiveRepair {
   }
 
   /** Fills in which ranges of the damage are still needed, and by which jobs. */
-  private async identifyJobs(damage: KnownDamage, { locateJobs }: RepairOptions): Promise<void> {
-    const { segment, ranges } = damage;
-    damage.needed = ranges;
-    if (damage.isLost) {
-      // The key includes the number of repairs, because any repair may restore a record that refers to a lost value.
-      const key = JSON.stringify([this.repaired, mergeRanges(ranges)]);
-      const before = this.known.get(segment)?.content;
-      damage.content = before?.key === key ? before : { key, values: await findDamagedValues(this.parts, damage) };
-      if (ranges.some(hidesJobs)) damage.content.hiddenJobs ??= await locateJobs?.(ranges.filter(hidesJobs));
+  private async identifyJobs(damage: KnownDamage, options: RepairOptions, patches: ArchivePatch[] = []): Promise<void> {
+    const { segment, ranges, lost } = damage;
+    const before = this.known.get(segment);
+    const cancel = this.parts.clock.after(unpublishedMsMax, () => {
+      if (before?.lost.length && before.foundMs === damage.foundMs) return;
+      // Until the hidden jobs are known, reporting a loss would make requests for them fail with NOT_FOUND.
+      const loss = ranges.some(hidesJobs) && { lost: [], isLost: false };
+      this.known.set(segment, { ...damage, jobs: before?.jobs ?? [], ...loss });
+    });
+    try {
+      damage.needed = lost.length > 0 ? lost : ranges;
+      if (lost.length > 0) {
+        // The key includes the number of repairs, because any repair may restore a record that refers to a lost value.
+        const key = JSON.stringify([this.repaired, mergeRanges(ranges), mergeRanges(lost)]);
+        const reusable = damage.content ?? (before?.content?.hasAllValues ? before.content : undefined);
+        damage.content =
+          reusable?.key === key ? reusable : { key, ...(await findLostValues(this.parts, damage, patches)) };
+        if (ranges.some(hidesJobs)) damage.content.hiddenJobs ??= await options.locateJobs?.(ranges.filter(hidesJobs));
+      }
+      Object.assign(damage, await findAffected(this.parts, { ...damage, ranges: damage.needed }));
+    } finally {
+      cancel();
     }
-    Object.assign(damage, await findAffected(this.parts, damage));
   }
 }
 
-/** Returns the delay before the next attempt to repair this damage. */
-function pauseAfter({ problem, ranges, content }: KnownDamage, lastPauseMs: number): number {
-  const doubledMs = 2 * lastPauseMs || tickMs;
-  if (problem !== undefined) return Math.min(retryMsMax, doubledMs);
-  // The search index may still be starting, or may never know these jobs, so it is asked with a growing delay.
-  const needsSearch = ranges.some(hidesJobs) && content?.hiddenJobs === undefined;
-  return needsSearch ? Math.min(lostRetryMs, doubledMs) : lostRetryMs;
-}
+/** Reports whether the file still has a damaged range's bytes, which may become readable again. */
+const hasBytes = ({ isBlank }: DamagedRange): boolean => !isBlank;
 
 function damageLeft(ranges: readonly DamagedRange[], patches: readonly ArchivePatch[]): DamagedRange[] {
   return ranges.flatMap((range) => damageAmong(applyPatches(range, patches)));

@@ -133,11 +133,6 @@ export class Compactor {
     });
   }
 
-  /** See `CompactorOptions`. It is undefined unless the compactor is running. */
-  get eraseWithinMs(): number | undefined {
-    return this.options?.eraseWithinMs;
-  }
-
   get isIdle(): boolean {
     return this.running === undefined && this.requesting === undefined;
   }
@@ -273,8 +268,6 @@ export class Compactor {
       if (!replica.engine.usageOfSegment(number)?.bytesMax || !this.isWorthCompacting(number)) continue;
       this.denseIndex = -1;
       const liveBytes = this.garbage.liveBytes(number) ?? 0;
-      // Compacting discards the damaged bytes, which might become readable again, so only a full disk justifies it.
-      if (this.parts.repair.damage.has(number) && !diskPressure()) continue;
       // The wait restarts while a segment's records keep being deleted, because it will probably be empty soon anyway.
       const known = before.get(number);
       const dueMs = nowMs + (diskPressure() ? 0 : quietMs);

@@ -149,7 +149,6 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
     peers: () => othersIn(raft.nodes),
     readIndex: (timeoutMs) => raft.readIndex(timeoutMs),
     hasCaughtUp: () => hasCaughtUp(),
-    eraseWithinMs: () => compactor?.eraseWithinMs ?? 0,
     onRewritten: () => compactor?.eraseAgain(),
   });
   const reader = new RepairingReader(engine, archive, repair);

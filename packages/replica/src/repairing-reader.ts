@@ -131,9 +131,10 @@ export class RepairingReader implements ArchiveExport {
   /** Returns the segments whose index is damaged and may still be repaired. Any job could be hidden in them. */
   private hidingSegments(): number[] {
     const { engine, archive, repair } = this;
-    return archive
-      .unindexedSegments()
-      .filter((number) => engine.usageOfSegment(number) !== undefined && !repair.damage.get(number)?.isLost);
+    return archive.unindexedSegments().filter((number) => {
+      const damage = repair.damage.get(number);
+      return engine.usageOfSegment(number) !== undefined && !damage?.isLost && !damage?.content?.hiddenJobs;
+    });
   }
 
   /** Yields the archive's records up to `end`. In each damaged segment, it waits once for a repair and reads again. */

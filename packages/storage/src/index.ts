@@ -2,7 +2,6 @@ export { ArchiveSegments, type ArchiveSegmentsOptions } from "./archive/archive-
 export * from "./archive/archive-store.js";
 export { copyInto } from "./archive/copy.js";
 export { readDropped } from "./archive/dropped.js";
-export { readError } from "./archive/entries.js";
 export { ArchiveFileReader } from "./archive/file-reader.js";
 export { fillFromFormerArchive } from "./archive/former-archive.js";
 export { applyPatches, damageAmong, mergeRanges, patchesFrom, rangeAt } from "./archive/patches.js";

@@ -2456,6 +2456,10 @@ type ArchiveStatus struct {
 	// Problem is the error that kept the node from repairing damaged records, or from checking its archive for
 	// damage. It is empty if there is no such error.
 	Problem string
+
+	// FormerDataDirs lists the directories with the files that the node had before it rejoined its cluster. They
+	// may have an intact copy of a damaged record, so the node keeps them until no job needs such a record.
+	FormerDataDirs []string
 }
 
 // DiskForecast is a node's estimate of how its disk fills if jobs keep arriving at the recent rate. It takes
@@ -4562,6 +4566,7 @@ func decodeArchiveStatus(message *corvov1.ArchiveStatus) (value ArchiveStatus) {
 	value.RepairedRecords = int(message.GetRepairedRecords())
 	value.CheckedAt = convert.TimeOf(message.GetCheckedAt())
 	value.Problem = message.GetProblem()
+	value.FormerDataDirs = message.GetFormerDataDirs()
 	return value
 }
 

@@ -42,7 +42,6 @@ import { NodeReports } from "./node-reports.js";
 import { PeerHttp } from "./peer-http.js";
 import { isPeerAddress } from "./peer-input.js";
 import { readmit } from "./readmit.js";
-import { deleteFormerData } from "./rejoin.js";
 import { SharedPoll } from "./shared-poll.js";
 import { SnapshotTransfers } from "./snapshot-transfer.js";
 
@@ -83,11 +82,6 @@ export class Membership implements Cluster {
   private isLeaving = false;
   readonly fileStore: ClusterFileStore;
   readonly recovery: CorruptionRecovery;
-  /**
-   * A node that rejoins the cluster keeps its damaged data until it is a voter again. This flag is true once this
-   * process has started to delete that data.
-   */
-  private hasDeletedFormerData = false;
   private opened: OpenedReplica | undefined;
   /**
    * A clock that follows the majority of the voters, so that one node with a wrong clock cannot distort the timestamps
@@ -464,7 +458,9 @@ export class Membership implements Cluster {
     // left unset, so that any node with the cluster key can connect.
     if (!this.isListedInState) return;
     this.peers.update(new Map(all.map((node) => [node.id, this.addresses.of(node)])), this.clusterNodes.removed());
-    this.updateFiles(all);
+    this.fileStore
+      .saveNodes(all)
+      .catch((cause: Error) => this.log.debug("could not save the list of cluster nodes", { error: cause.message }));
   }
 
   /**
@@ -496,19 +492,6 @@ export class Membership implements Cluster {
     if (!isPeerAddress(hello.peerAddress)) return;
     this.clusterNodes?.announce(nodeInfoOf(hello));
     this.addresses.found(Number(hello.sender), hello.peerAddress);
-  }
-
-  /**
-   * Saves the other nodes' addresses in the cluster file. If this node has rejoined the cluster and is a voter again,
-   * this also deletes the damaged data that was kept during the rejoin.
-   */
-  private updateFiles(all: readonly NodeState[]): void {
-    const failed = (cause: Error) =>
-      this.log.debug("could not save the list of cluster nodes", { error: cause.message });
-    this.fileStore.saveNodes(all).catch(failed);
-    if (this.hasDeletedFormerData || !all.some(({ id, voter }) => voter && id === this.self.id)) return;
-    this.hasDeletedFormerData = true;
-    deleteFormerData(this.options.dataDir, this.options.clock.nowMs(), this.log).catch(failed);
   }
 
   /** Handles the goodbye message, in which another node says why it is closing its connection to this node. */

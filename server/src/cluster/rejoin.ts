@@ -1,6 +1,6 @@
 // Makes a node with corrupt data rejoin its cluster during startup. After the leader has accepted the node, the old
-// data is moved to a separate directory, which is kept until the node is a voter again. If a finished job's record
-// turns out to be damaged on the leader too, the node can look for an intact copy in that directory.
+// data is moved to a separate directory, because it may have the only intact copy of a record that is damaged on the
+// leader too. archive-health.ts decides when that directory is no longer needed.
 import { mkdir, readdir, rename, rm } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { sleepOrAbort } from "@corvo/protocol";
@@ -29,10 +29,7 @@ const pauseMsMax = 2000;
  */
 const sameReasonMs = 60_000;
 
-/**
- * Matches the names of the `before-*` directories, in which a rejoining node keeps its damaged data until it is a voter
- * again.
- */
+/** Matches the names of the `before-*` directories, in which a rejoining node keeps its damaged data. */
 const formerData = /^before-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d)(\d{3})Z$/;
 
 /**
@@ -145,10 +142,7 @@ export async function formerDataIn(dataDir: string): Promise<string[]> {
   return (await readdir(dataDir)).filter((name) => formerData.test(name)).map((name) => resolve(dataDir, name));
 }
 
-/**
- * Deletes the damaged data that this node kept while it was rejoining the cluster. Call it once the node is a voter
- * again.
- */
+/** Deletes the damaged data that this node kept while it was rejoining the cluster. */
 export async function deleteFormerData(dataDir: string, nowMs: number, log: Log): Promise<void> {
   for (const path of await formerDataIn(dataDir)) {
     await rm(path, { recursive: true, force: true });

@@ -2,12 +2,13 @@
 // results are logged, and `archiveStatus` provides them to the cluster status, the metrics and `corvo doctor`.
 import { create } from "@bufbuild/protobuf";
 import { type ArchiveStatus, ArchiveStatusSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
-import { formatJobId } from "@corvo/protocol";
+import { formatJobId, sleep } from "@corvo/protocol";
 import type { KnownDamage, OpenedReplica } from "@corvo/replica";
 import { type ArchiveItem, type ArchiveRange, type DamagedRange, rangeAt } from "@corvo/storage";
 import type { View } from "@corvo/view";
 import { fetchArchiveRange } from "../cluster/archive-ranges.js";
 import type { Membership } from "../cluster/membership.js";
+import { deleteFormerData, formerDataIn } from "../cluster/rejoin.js";
 import type { Log } from "../util/log.js";
 import { timestamp } from "../util/messages.js";
 import { detach } from "../util/uncaught.js";
@@ -19,6 +20,7 @@ const loggedJobsMax = 200;
 /** The cluster status lists the IDs of at most this many damaged jobs. */
 const statusJobsMax = 20;
 const searchMsMax = 5000;
+const formerDataCheckMs = 500;
 const requester = { client: "archive repair", isGone: () => false };
 
 /**
@@ -36,6 +38,9 @@ export class ArchiveHealth {
    * still starting.
    */
   private readonly unnamed = new Set<number>();
+  /** The directories with the data that this node had before it rejoined its cluster. */
+  formerData: readonly string[] = [];
+  private readonly stopped = new AbortController();
 
   constructor(
     readonly opened: Pick<OpenedReplica, "replica" | "repair" | "scrub">,
@@ -60,6 +65,30 @@ export class ArchiveHealth {
     opened.scrub.start(({ message }) =>
       log.warn("could not check the archive; trying again later", { error: message }),
     );
+    if (membership !== undefined) detach("deleting the data from before a rejoin", this.releaseFormerData(membership));
+  }
+
+  close(): void {
+    this.stopped.abort();
+  }
+
+  /**
+   * Deletes the data from before a rejoin once this node votes again, and has checked that it can read every record
+   * that a job needs. Until then, the old log and archive may have the only intact copy of a record.
+   */
+  private async releaseFormerData({ options: { clock, dataDir }, nodes, self }: Membership): Promise<void> {
+    const { repair, scrub } = this.opened;
+    const { signal } = this.stopped;
+    const isRepaired = (): boolean =>
+      nodes.all().some(({ id, voter }) => voter && id === self.id) &&
+      scrub.checkedMs > 0 &&
+      [...repair.damage.values()].every(({ isLost, needed }) => isLost && needed.length === 0);
+    this.formerData = await formerDataIn(dataDir);
+    if (this.formerData.length === 0) return;
+    while (!signal.aborted && !isRepaired()) await sleep(clock, formerDataCheckMs, signal);
+    if (signal.aborted) return;
+    await deleteFormerData(dataDir, clock.nowMs(), this.log);
+    this.formerData = [];
   }
 
   /**
@@ -85,7 +114,9 @@ export class ArchiveHealth {
    * that the cluster status can list those jobs right afterwards.
    */
   async whenNamed(): Promise<void> {
-    await this.nameJobs([...this.opened.repair.damage.values()].flatMap(({ jobs, isLost }) => (isLost ? jobs : [])));
+    await this.nameJobs(
+      [...this.opened.repair.damage.values()].flatMap(({ jobs, lost }) => (lost.length > 0 ? jobs : [])),
+    );
   }
 
   /**
@@ -121,11 +152,15 @@ export class ArchiveHealth {
     }
   }
 
-  private async report({ segment, needed, jobs, isLost, problem }: KnownDamage): Promise<void> {
+  private async report({ segment, needed, jobs, lost, problem }: KnownDamage): Promise<void> {
     const ids = await this.nameJobs(jobs);
     const facts = { segment, records: needed.length, damage: needed[0]?.what, job_ids: ids, runbook: archiveRunbook };
-    if (isLost && needed.length > 0)
-      this.log.error("records in the archive are damaged, and there is no intact copy", facts);
+    if (lost.length > 0 && needed.length > 0)
+      this.log.error("records in the archive are damaged, and there is no intact copy", {
+        ...facts,
+        ...(this.formerData.length > 0 && { former_data: this.formerData.join(",") }),
+        hint: "the unreadable bytes are kept until you delete these jobs, so deleted jobs in the same file are not erased",
+      });
     if (problem !== undefined)
       this.log.warn("could not repair the archive; trying again later", { error: problem, ...facts });
   }
@@ -154,13 +189,13 @@ export function archiveStatus(shards: readonly { archiveHealth: ArchiveHealth }[
     const { repair, scrub } = archiveHealth.opened;
     archiveHealth.retryLookups();
     status.repairedRecords += repair.repaired;
-    for (const { ranges, needed, jobs, isLost, problem = "" } of repair.damage.values()) {
+    status.formerDataDirs.push(...archiveHealth.formerData);
+    for (const { ranges, lost, needed, jobs, isLost, problem = "" } of repair.damage.values()) {
       status.problem ||= problem;
-      if (!isLost) status.damagedRecords += Math.max(1, ranges.length);
-      else {
-        status.lostRecords += needed.length;
-        for (const seq of jobs.slice(0, statusJobsMax - lostJobs.size)) lostJobs.add(archiveHealth.idOf(seq));
-      }
+      if (!isLost) status.damagedRecords += Math.max(1, ranges.length - lost.length);
+      if (lost.length === 0) continue;
+      status.lostRecords += needed.length;
+      for (const seq of jobs.slice(0, statusJobsMax - lostJobs.size)) lostJobs.add(archiveHealth.idOf(seq));
     }
     status.problem ||= scrub.problem ?? "";
   }

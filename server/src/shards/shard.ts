@@ -185,5 +185,6 @@ export class Shard {
 
   close(): void {
     this.stopRefilling();
+    this.archiveHealth.close();
   }
 }

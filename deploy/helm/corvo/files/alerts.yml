@@ -54,22 +54,13 @@ groups:
           description: "Jobs may be going to the wrong cluster. Run corvo doctor, and stop the nodes that do not belong."
           runbook_url: docs/operations/troubleshooting.md#a-node-belongs-to-another-cluster
 
-      - alert: CorvoTwoClusters
-        expr: max by (namespace, job) (corvo_cluster_foreign_nodes{job=~"corvo.*"}) > 0
-        for: 2m
-        labels: { severity: critical }
-        annotations:
-          summary: "The nodes of {{ $labels.job }} belong to different clusters."
-          description: "Jobs may be going to the wrong cluster. Run corvo doctor, and stop the nodes that do not belong."
-          runbook_url: docs/operations/troubleshooting.md#a-node-belongs-to-another-cluster
-
       - alert: CorvoRecordsDamaged
         expr: corvo_archive_damaged_records{job=~"corvo.*"} + corvo_archive_lost_records{job=~"corvo.*"} > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has damaged records of jobs that it cannot repair."
-          description: "Run corvo doctor, which says why and names the jobs that are lost. All other jobs are safe."
+          description: "Run corvo doctor, which says why and names the jobs that are lost. Deleted jobs in the same file are not erased meanwhile."
           runbook_url: docs/operations/troubleshooting.md#records-in-the-archive-are-damaged
 
       - alert: CorvoNodeRepaired

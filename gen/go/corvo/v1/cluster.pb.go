@@ -1433,9 +1433,12 @@ type ArchiveStatus struct {
 	CheckedAt *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=checked_at,json=checkedAt,proto3" json:"checked_at,omitempty"`
 	// The error that kept the node from repairing damaged records, or from checking its archive for damage. It is empty
 	// if there is no such error.
-	Problem       string `protobuf:"bytes,6,opt,name=problem,proto3" json:"problem,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Problem string `protobuf:"bytes,6,opt,name=problem,proto3" json:"problem,omitempty"`
+	// The directories with the files that the node had before it rejoined its cluster. They may have an intact copy of
+	// a damaged record, so the node keeps them until no job needs such a record.
+	FormerDataDirs []string `protobuf:"bytes,7,rep,name=former_data_dirs,json=formerDataDirs,proto3" json:"former_data_dirs,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ArchiveStatus) Reset() {
@@ -1508,6 +1511,13 @@ func (x *ArchiveStatus) GetProblem() string {
 		return x.Problem
 	}
 	return ""
+}
+
+func (x *ArchiveStatus) GetFormerDataDirs() []string {
+	if x != nil {
+		return x.FormerDataDirs
+	}
+	return nil
 }
 
 // The parameters of `JoinCluster`.
@@ -2877,7 +2887,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\fDiskForecast\x12/\n" +
 	"\x14growth_bytes_per_day\x18\x01 \x01(\x04R\x11growthBytesPerDay\x123\n" +
 	"\afull_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x06fullAt\x12\x14\n" +
-	"\x05cause\x18\x03 \x01(\tR\x05cause\"\xfd\x01\n" +
+	"\x05cause\x18\x03 \x01(\tR\x05cause\"\xa7\x02\n" +
 	"\rArchiveStatus\x12'\n" +
 	"\x0fdamaged_records\x18\x01 \x01(\rR\x0edamagedRecords\x12!\n" +
 	"\flost_records\x18\x02 \x01(\rR\vlostRecords\x12 \n" +
@@ -2886,7 +2896,8 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\x10repaired_records\x18\x04 \x01(\rR\x0frepairedRecords\x129\n" +
 	"\n" +
 	"checked_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\tcheckedAt\x12\x18\n" +
-	"\aproblem\x18\x06 \x01(\tR\aproblem\"\xc6\x03\n" +
+	"\aproblem\x18\x06 \x01(\tR\aproblem\x12(\n" +
+	"\x10former_data_dirs\x18\a \x03(\tR\x0eformerDataDirs\"\xc6\x03\n" +
 	"\x12JoinClusterRequest\x12\xa8\x01\n" +
 	"\anode_id\x18\x01 \x01(\tB\x8e\x01\x8a\xb5\x18\x89\x01@\x01X\x01\x92\x01\x1e[A-Za-z0-9][A-Za-z0-9.-]{0,63}\xaa\x01aInvalid node_id %: use 1 to 64 letters, digits, dots or dashes, and start with a letter or digit.R\x06nodeId\x12\x1d\n" +
 	"\x04addr\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04addr\x12\x14\n" +

@@ -280,13 +280,15 @@ class ArchiveStatus(_message.Message):
     REPAIRED_RECORDS_FIELD_NUMBER: _ClassVar[int]
     CHECKED_AT_FIELD_NUMBER: _ClassVar[int]
     PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    FORMER_DATA_DIRS_FIELD_NUMBER: _ClassVar[int]
     damaged_records: int
     lost_records: int
     lost_job_ids: _containers.RepeatedScalarFieldContainer[str]
     repaired_records: int
     checked_at: _timestamp_pb2.Timestamp
     problem: str
-    def __init__(self, damaged_records: _Optional[int] = ..., lost_records: _Optional[int] = ..., lost_job_ids: _Optional[_Iterable[str]] = ..., repaired_records: _Optional[int] = ..., checked_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., problem: _Optional[str] = ...) -> None: ...
+    former_data_dirs: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, damaged_records: _Optional[int] = ..., lost_records: _Optional[int] = ..., lost_job_ids: _Optional[_Iterable[str]] = ..., repaired_records: _Optional[int] = ..., checked_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., problem: _Optional[str] = ..., former_data_dirs: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class JoinClusterRequest(_message.Message):
     __slots__ = ()

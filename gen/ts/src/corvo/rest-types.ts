@@ -1856,6 +1856,7 @@ export interface ArchiveStatus {
   repaired_records?: number;
   checked_at?: string;
   problem?: string;
+  former_data_dirs?: string[];
 }
 
 export interface DiskForecast {

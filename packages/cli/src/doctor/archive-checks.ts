@@ -11,11 +11,12 @@ export function archiveChecks({ id, archive = {} }: ClusterNode): Finding[] {
   const findings: Finding[] = [];
   if (lost) {
     const jobs = archive.lost_job_ids?.join(", ");
+    const former = archive.former_data_dirs?.join(", ");
     findings.push(
       fail(
         "archive",
-        `${id} has ${plural(lost, "damaged record")} without any intact copy; ${jobs ? `affected jobs: ${jobs}` : "the affected jobs are unknown"}`,
-        "all other jobs are safe. Check the disk, get the affected jobs from an earlier backup if you need them, and then delete them",
+        `${id} has ${plural(lost, "damaged record")} without any intact copy; ${jobs ? `affected jobs: ${jobs}` : "the affected jobs are unknown"}${former ? `; its old files in ${former} may still have a copy` : ""}`,
+        "all other jobs are safe. Check the disk, get the affected jobs from an earlier backup if you need them, and then delete them. Until then, deleted jobs in the same file are not erased",
         runbook,
       ),
     );

@@ -159,16 +159,17 @@ test("an erasure waits for a record that is briefly unreadable while another nod
   expect([locate(leader, "<job 2>"), await act(Verb.RETRY, ids[3])]).toEqual([undefined, "ok"]);
 });
 
-test.each([true, false])("a partial repair waits a minute for a read error to pass (it passes: %s)", async (passes) => {
-  const { leader, followers, ids, act, wait } = await start({ eraseWithinMs: 3_600_000 });
+test.each([true, false])("a partial repair waits for a lost record (it becomes readable again: %s)", async (passes) => {
+  const { leader, followers, ids, act, wait } = await start({ eraseWithinMs: 4000 });
   const { path, at } = locate(leader, "<job 60>")!;
-  const endError = leader.disk.breakSector(path, at);
-  for (const machine of followers) flip(machine, "<job 60>");
-  await act(Verb.RETRY, ids[60]);
-  await wait(passes ? 20_000 : 40_000);
-  if (passes) endError();
-  await wait(30_000);
-  expect(await act(Verb.RETRY, ids[60])).toMatch(passes ? "ok" : /DATA_LOST|NOT_FOUND/);
+  for (const machine of [leader, ...followers]) flip(machine, "<job 60>");
+  expect(locate(leader, "<job 61>")?.path).toBe(path);
+  flip(leader, "<job 61>");
+  expect([await act(Verb.RETRY, ids[60]), await act(Verb.RETRY, ids[61])]).toEqual(["DATA_LOST", "UNAVAILABLE"]);
+  await wait(70_000);
+  if (passes) leader.disk.flipBit(path, at, 0);
+  expect(await act(passes ? Verb.RETRY : Verb.DELETE, ids[60])).toBe("ok");
+  await wait(31_000);
   expect(await act(Verb.RETRY, ids[61])).toBe("ok");
 });
 

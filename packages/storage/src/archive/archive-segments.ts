@@ -80,8 +80,6 @@ export class ArchiveSegments implements RepairableArchive, SpaceReserve {
   #holds = 0;
   readonly #waitingForHolds: (() => void)[] = [];
   readonly #compactions = new Semaphore(1);
-  /** The damage that the latest check of each segment has found. */
-  readonly #knownDamage = new Map<number, ArchiveRange[]>();
   #repairing: Promise<unknown> | undefined;
   #steps: Promise<void> = Promise.resolve();
   #failure: Error | undefined;
@@ -368,8 +366,6 @@ export class ArchiveSegments implements RepairableArchive, SpaceReserve {
       for (const range of damageAmong(items)) ranges.push(range);
       await pace?.(items.reduce((sum, item) => sum + recordHeaderBytes + ("place" in item ? item.bytes.length : 0), 0));
     }
-    if (ranges.length > 0) this.#knownDamage.set(number, mergeRanges(ranges));
-    else this.#knownDamage.delete(number);
     const isIntact = await segments.use(number, async (segment, file) => {
       const { footer, seed } = segment;
       const tail = segments.tails.get(number);
@@ -383,29 +379,35 @@ export class ArchiveSegments implements RepairableArchive, SpaceReserve {
     return { ranges, hasDamagedMetadata: isIntact === false };
   }
 
-  /** Reads a segment in order to rewrite it. Throws at damage that no check has found, which may be one failed read. */
+  /**
+   * Reads a segment in order to rewrite it. Throws at unreadable bytes that are neither patched nor given up, because the
+   * old file may have their only copy.
+   */
   async *#readPatched(
     segment: number,
     offset = 0,
     end = restOfSegment,
     patches: readonly ArchivePatch[] = [],
+    givenUp: readonly ArchiveRange[] = [],
   ): Batches {
-    for await (const items of this.#readWhileOpen({ segment, offset, end }))
-      yield items.flatMap((item) => {
-        if ("place" in item || item.lost === undefined) return item;
-        const known = rangeAt(this.#knownDamage.get(segment) ?? [], item.lost.offset);
-        if (known !== undefined && known.end >= item.lost.end) return applyPatches(item.lost, patches);
-        return this.#reportDamage(new ArchiveDamaged(segment, known?.end ?? item.lost.offset, item.lost.what));
-      });
+    for await (const items of this.#readWhileOpen({ segment, offset, end })) {
+      const patched = items.flatMap((item) =>
+        "place" in item || !item.lost ? item : applyPatches(item.lost, patches),
+      );
+      for (const lost of damageAmong(patched))
+        if (!lost.isBlank && (rangeAt(givenUp, lost.offset)?.end ?? 0) < lost.end)
+          this.#reportDamage(new ArchiveDamaged(segment, lost.offset, lost.what));
+      yield patched;
+    }
   }
 
-  async repair(number: number, patches: readonly ArchivePatch[]): Promise<void> {
+  async repair(number: number, patches: readonly ArchivePatch[], givenUp: readonly ArchiveRange[] = []): Promise<void> {
     this.#assertOpen();
     const segment = this.#segments.get(number);
     const tail = this.#segments.tails.get(number);
     if (segment === undefined) return;
     const repairing = this.#withCopy(number, "repair.tmp", async (copy) => {
-      await copy.append(this.#readPatched(number, 0, tail?.end, patches));
+      await copy.append(this.#readPatched(number, 0, tail?.end, patches, mergeRanges(givenUp)));
       if (tail !== undefined) return this.#replaceTail(tail, copy);
       const repaired = await copy.finish();
       await this.#commit(segment, () => this.#replace(repaired, copy));
@@ -484,7 +486,6 @@ export class ArchiveSegments implements RepairableArchive, SpaceReserve {
     finished.delete(number);
     tails.delete(number);
     dropped.add(number);
-    this.#knownDamage.delete(number);
     this.#reader.closeSegment(number);
     await files.abandon(number);
   }

@@ -86,8 +86,8 @@ export interface ArchiveStore {
   dropSegments(segments: readonly number[]): Promise<void>;
   /**
    * Erases the records of a segment for which `keep` returns false, and frees their space. `keep` receives the records
-   * in order, about a megabyte at a time. Nothing may be appended to the segment afterwards. The bytes of a damaged range
-   * are erased too, but only if `check` has found it before, so that one failed read destroys nothing. If this rejects
+   * in order, about a megabyte at a time. Nothing may be appended to the segment afterwards. It rejects with
+   * `ArchiveDamaged` if any bytes are unreadable, because only `repair` may give those up. If this rejects
    * with `DiskFull`, `ArchiveDamaged` or an error from `keep`, the segment is unchanged and the archive keeps working.
    */
   compact(segment: number, keep: KeepRecords): Promise<void>;
@@ -214,11 +214,12 @@ export interface RepairableArchive extends ArchiveStore, ArchiveExport {
   /** Yields what a range contains, about a megabyte at a time. It also works on a full disk. */
   readRange(range: ArchiveRange): AsyncIterable<CheckedItem[]>;
   /**
-   * Replaces a segment's file with a copy in which ascending `patches` fill the ranges that `check` has found. Intact
-   * records and gaps never change, and a crash leaves the old or the new file. It works on the open segment too, and
-   * does not wait for `hold`. It rejects like `compact`. Calls must not overlap.
+   * Replaces a segment's file with a copy in which ascending `patches` fill the damaged ranges. The ascending ranges in
+   * `givenUp` become markers, and any other unreadable bytes make it reject like `compact`. Intact records and gaps never
+   * change, and a crash leaves the old or the new file. It works on the open segment too, and does not wait for `hold`.
+   * Calls must not overlap.
    */
-  repair(segment: number, patches: readonly ArchivePatch[]): Promise<void>;
+  repair(segment: number, patches: readonly ArchivePatch[], givenUp?: readonly ArchiveRange[]): Promise<void>;
   /** Returns the segments in which damage hides unknown jobs. While there are any, `find` can miss a job. */
   unindexedSegments(): readonly number[];
 }

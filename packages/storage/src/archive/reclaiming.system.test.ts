@@ -77,6 +77,11 @@ function expectNoTrace(disk: SimulatedDisk, erased: readonly ArchivedRecord[]): 
   expect(summarize(erased.filter((record) => ends(record).some((end) => all.includes(Buffer.from(end)))))).toEqual([]);
 }
 
+/** Replaces the unreadable bytes of a segment with markers. */
+async function giveUpDamage(store: ArchiveSegments, segment: number): Promise<void> {
+  await store.repair(segment, [], (await store.check(segment)).ranges);
+}
+
 describe("reclaiming space in the archive", () => {
   it("frees the blocks, closes the old files, and leaves no byte of an erased record", async () => {
     const { disk, store, keeper } = await filled();
@@ -379,8 +384,7 @@ describe("damage in the archive", () => {
       const again = await open(broken, keeper.end);
       again.onDamaged = (place) => reported.push(place);
       expect([inStore(again, value), reported.length], what).toEqual(["damaged", 1]);
-      await expect(again.compact(1, keepIf(everyThird))).rejects.toThrow(ArchiveDamaged);
-      await again.check(1);
+      await giveUpDamage(again, 1);
       await again.compact(1, keepIf(everyThird));
       expect(inStore(again, value), what).toBe("damaged");
       const copy = await open(await emptyDisk(), start);
@@ -414,7 +418,7 @@ describe("damage in the archive", () => {
           values.map((one) => inStore(copy, one)),
           label,
         ).toEqual(states);
-        await again.check(segment);
+        await giveUpDamage(again, segment);
         await again.compact(
           segment,
           keepIf(({ isValue }) => isValue),
@@ -477,8 +481,8 @@ describe("repairing the archive", () => {
       const store = await ArchiveSegments.open({ disk, identity: sampleIdentity, reserveBytes: 0 });
       await store.rewindTo(keeper.end, true);
       if (round % 4 >= 2) await damage();
-      // Half of the rounds first replace the damage with markers, as a compaction or a copy does.
-      if (round % 8 >= 4) await store.check(segment).then(() => store.repair(segment, []));
+      // Half of the rounds first replace the damage with markers, as a copy does.
+      if (round % 8 >= 4) await giveUpDamage(store, segment);
       await repairFrom(peer, store, segment);
       expect([await store.check(segment), store.unindexedSegments()], `round ${round}`).toEqual([intact, []]);
       disk.crash({ keep: "none" });
@@ -555,6 +559,26 @@ describe("repairing the archive", () => {
         keepIf(() => true),
       );
       expect(await store.check(segment)).toEqual(intact);
+      await keeper.check(store);
+    },
+  );
+
+  it.each([false, true])(
+    "keeps unreadable bytes that were not given up (unreadable at startup: %s)",
+    async (atStart) => {
+      const { disk: original, keeper } = await filled();
+      const disk = original.clone();
+      const breakEnd = () => disk.breakSector(pathOf(1), disk.contentOf(pathOf(1)).length - 1);
+      const last = keeper.written.findLast(({ place }) => place.segment === 1)!;
+      const breakAll = () => [breakEnd(), disk.breakSector(pathOf(1), segmentHeaderBytes + last.place.offset)][0];
+      let endError = atStart ? breakAll() : undefined;
+      const store = await open(disk, keeper.end);
+      endError ??= breakAll();
+      await store.check(1);
+      await expect(store.repair(1, [])).rejects.toThrow(ArchiveDamaged);
+      await expect(store.compact(1, keepIf(everyThird))).rejects.toThrow(ArchiveDamaged);
+      endError();
+      await store.check(1);
       await keeper.check(store);
     },
   );

@@ -11,7 +11,7 @@ import {
   restOfSegment,
   unknownSeq,
 } from "./archive-store.js";
-import { chainAfter, damagedUntil, erasedUntil, readEntries, recordsMissing } from "./entries.js";
+import { chainAfter, damagedUntil, erasedUntil, readEntries, readError, recordsMissing } from "./entries.js";
 import { readBlock, readFirstSeqs } from "./footer.js";
 import type { Segment, SegmentSet } from "./segment-set.js";
 
@@ -68,12 +68,12 @@ export async function* readSegment(
       continue;
     }
     const read = await segments.use(number, async (segment, file) => {
-      const { seed, end, isTruncated } = segment;
+      const { seed, end, isTruncated, hasReadError } = segment;
       const limit = Math.min(stop, end);
       const entries = offset < limit ? await readEntries(file, seed, { from: offset, limit, chain, values }) : [];
       if (entries.some((entry) => entry.header === undefined && entry.end > (indexed?.end ?? 0)))
         indexed = { end, jobs: await indexedJobs(segment, file) };
-      return { isAtEnd: offset === end && !isTruncated, entries };
+      return { isAtEnd: offset === end && !isTruncated, hasReadError, entries };
     });
     if (read === undefined) {
       if (offset > 0) yield [skipTo(restOfSegment)];
@@ -83,8 +83,9 @@ export async function* readSegment(
     if (read.isAtEnd && stop === restOfSegment) return;
     const items: CheckedItem[] = [];
     if (read.entries.length === 0) {
-      const unknown = { seq: unknownSeq, isValue: false, isBlank: true };
-      items.push(skipDamage({ ...placeAt(offset), end: stop, what: recordsMissing, ...unknown }));
+      const unknown = { seq: unknownSeq, isValue: false, isBlank: !read.hasReadError };
+      const what = read.hasReadError ? readError : recordsMissing;
+      items.push(skipDamage({ ...placeAt(offset), end: stop, what, ...unknown }));
     }
     for (const entry of read.entries) {
       chain = chainAfter(entry);

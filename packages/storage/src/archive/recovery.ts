@@ -57,7 +57,7 @@ export async function openFinished(files: ArchiveFiles, segments: SegmentSet, nu
   const { end, values, index, gaps } = scan;
   const isTruncated = !scan.isComplete && limit === undefined;
   if (isTruncated || hasReadError || scan.damaged.length > 0)
-    return { number, seed, end, values, index, gaps, isTruncated };
+    return { number, seed, end, values, index, gaps, isTruncated, hasReadError };
   const file = await files.disk.open(files.path(number), "write");
   try {
     const rebuilt = await files.withReserve(() => replaceFooter(file, scan, seed));

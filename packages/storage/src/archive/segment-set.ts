@@ -30,6 +30,8 @@ export interface Segment {
   firstSeqs?: Float64Array | undefined;
   /** Whether the file is truncated or missing, so that an unknown number of records after `end` are damaged. */
   isTruncated?: boolean;
+  /** Whether the file may only seem truncated, because a read has failed. */
+  hasReadError?: boolean;
 }
 
 /** The most files that stay open for reads in the thread pool. */
@@ -106,7 +108,9 @@ export class SegmentSet {
       .use(this.files.path(number), (file) => read(new SalvagedFile(file)))
       .catch((cause) => {
         if (errorCode(cause) !== "ENOENT" && !isReadError(cause)) throw cause;
-        return read(new SalvagedFile(emptyFile));
+        const nothing = new SalvagedFile(emptyFile);
+        nothing.hasReadError = isReadError(cause);
+        return read(nothing);
       });
   }
 

@@ -265,6 +265,7 @@ export function decodeArchiveStatus(message: clusterPb.ArchiveStatus): ArchiveSt
     repairedRecords: message.repairedRecords,
     checkedAt: message.checkedAt === undefined ? undefined : timestampDate(message.checkedAt),
     problem: message.problem,
+    formerDataDirs: message.formerDataDirs.map((item) => item),
   };
 }
 

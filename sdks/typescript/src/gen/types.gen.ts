@@ -596,6 +596,11 @@ export interface ArchiveStatus {
    * empty if there is no such error.
    */
   problem: string;
+  /**
+   * The directories with the files that the node had before it rejoined its cluster. They may have an intact
+   * copy of a damaged record, so the node keeps them until no job needs such a record.
+   */
+  formerDataDirs: string[];
 }
 
 /**

@@ -815,6 +815,9 @@ class ArchiveStatus:
             set until the first check has finished.
         problem: The error that kept the node from repairing damaged records, or from checking its archive
             for damage. It is empty if there is no such error.
+        former_data_dirs: The directories with the files that the node had before it rejoined its cluster.
+            They may have an intact copy of a damaged record, so the node keeps them until no job needs such a
+            record.
     """
 
     damaged_records: int
@@ -823,6 +826,7 @@ class ArchiveStatus:
     repaired_records: int
     checked_at: datetime | None
     problem: str | None
+    former_data_dirs: list[str]
 
 
 def decode_archive_status(message: cluster_pb2.ArchiveStatus) -> ArchiveStatus:
@@ -833,6 +837,7 @@ def decode_archive_status(message: cluster_pb2.ArchiveStatus) -> ArchiveStatus:
         repaired_records=message.repaired_records,
         checked_at=message.checked_at.ToDatetime(UTC) if message.HasField("checked_at") else None,
         problem=message.problem or None,
+        former_data_dirs=[item for item in message.former_data_dirs],
     )
 
 
