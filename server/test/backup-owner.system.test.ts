@@ -85,14 +85,13 @@ test("a directory of another cluster does not start, or stops as soon as it reac
 
 test("a node with data serves while its bucket hangs, and the owner writes nothing with a wrong key", async () => {
   const bucket = new TestBucket();
-  const flags = { "raft-bind": `127.0.0.1:${await freePort()}` };
   const { dir, stop } = await bucket.serve();
   await stop();
   const [hanging, asked] = [bucket.copy(), Promise.withResolvers<void>()];
   hanging.get = () => new Promise(() => asked.resolve());
-  const starting = hanging.serve(flags, { dir });
+  const starting = hanging.serve({}, { dir });
   await asked.promise;
-  bucket.clock.jump(1000);
+  bucket.clock.jump(60_000);
   const server = await starting;
   await server.rest.add("mail");
   const stopping = server.stop();
@@ -102,7 +101,7 @@ test("a node with data serves while its bucket hangs, and the owner writes nothi
 
   const objects = new Map(bucket.objects);
   bucket.keys = ["cd".repeat(32)];
-  const again = await bucket.serve(flags, { dir });
+  const again = await bucket.serve({}, { dir });
   await addAndUpload(again);
   expect((await backupStatus(again)).problem).toContain("a different key");
   expect(bucket.objects).toEqual(objects);
@@ -119,7 +118,8 @@ test("a disk that was rolled back does not start, even once its log is as long a
   await second.stop();
   for (let i = 0; i < 3; i++) await expect(bucket.serve({}, { dir })).rejects.toThrow("rolled back");
 
-  // It waits for a bucket that is only slow.
+  // It waits for a bucket that is only slow, even if other nodes could join it.
+  const flags = { "raft-bind": `127.0.0.1:${await freePort()}` };
   const get = bucket.get.bind(bucket);
   const slow = vi.spyOn(bucket, "get").mockImplementationOnce(async (path) => {
     await nextTurn();
@@ -127,7 +127,7 @@ test("a disk that was rolled back does not start, even once its log is as long a
     await nextTurn();
     return get(path);
   });
-  await expect(bucket.serve({}, { dir })).rejects.toThrow("rolled back");
+  await expect(bucket.serve(flags, { dir }).then(() => {})).rejects.toThrow("rolled back");
   slow.mockRestore();
 
   // If it starts while the bucket is down, it rejects writes as soon as it finds out.

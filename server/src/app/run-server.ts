@@ -225,9 +225,7 @@ export async function startServer(
     if (port) await assertOwnCluster(options, port.address.port, countJobs, signal);
     const found = port && startup && (await findClusters(options, port.address.port, log, signal, startup, damaged));
     const cluster = port && found && { port: port.address.port, found };
-    const bucketCheck =
-      options.backup &&
-      (await checkBucketAtStart({ options, backup: options.backup, mayHavePeers: isMember, log, signal }));
+    const bucketCheck = options.backup && (await checkBucketAtStart({ options, backup: options.backup, log, signal }));
     const { shards } = closers.add(
       await openShards({
         options,

@@ -32,15 +32,19 @@ export async function mayHavePeers(options: ServerOptions): Promise<boolean> {
   return (await clusterFiles(options)).length > 0;
 }
 
+/** Reports whether this node's data directory names other members of its cluster. */
+export async function knowsPeers(options: ServerOptions): Promise<boolean> {
+  return (await clusterFiles(options)).some(({ others = [] }) => others.length > 0);
+}
+
 /**
  * Reports whether this node starts as a single node, which means that it knows no other nodes, will not join a cluster,
  * and will not wait for other nodes.
  */
 export async function startsAlone(options: ServerOptions): Promise<boolean> {
   const { bootstraps, bootstrapsTogether, expect } = options.cluster;
-  const files = await clusterFiles(options);
-  if (expect > 1) return false;
-  return files.length === 0 ? bootstraps || bootstrapsTogether : files.every(({ others = [] }) => others.length === 0);
+  if (expect > 1 || (await knowsPeers(options))) return false;
+  return bootstraps || bootstrapsTogether || (await clusterFiles(options)).length > 0;
 }
 
 async function clusterFiles(options: ServerOptions): Promise<ClusterFile[]> {

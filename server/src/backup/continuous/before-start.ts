@@ -4,6 +4,7 @@ import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { repeat, sleepOrAbort } from "@corvo/protocol";
 import { decodeIdentity, nodeDisk, readWholeFile } from "@corvo/storage";
+import { knowsPeers } from "../../cluster/bootstrap.js";
 import { Conflict } from "../../cluster/conflict.js";
 import { hasData, isDataFile } from "../../cluster/data-files.js";
 import type { BackupOptions } from "../../config/backup-flags.js";
@@ -34,7 +35,6 @@ export type StartCheck = "new" | "passed" | "unanswered";
 export interface Starting {
   options: ServerOptions;
   backup: BackupOptions;
-  mayHavePeers: boolean;
   log: Log;
   signal: AbortSignal;
 }
@@ -58,10 +58,10 @@ export async function checkBucketAtStart(starting: Starting): Promise<StartCheck
   }
 }
 
-async function checkOwner(bucket: Bucket, { options, backup, mayHavePeers, signal }: Starting): Promise<StartCheck> {
+async function checkOwner(bucket: Bucket, { options, backup, signal }: Starting): Promise<StartCheck> {
   const { clock, dataDir } = options;
   const clusterId = await readClusterId(dataDir);
-  const cancel = clock.after(startMsMax[mayHavePeers ? "withPeers" : "alone"], () => bucket.close());
+  const cancel = clock.after(startMsMax[(await knowsPeers(options)) ? "withPeers" : "alone"], () => bucket.close());
   // The running server asks again, and reports the error.
   const owner = await readOwner(bucket, clusterId).catch(() => "unanswered" as const);
   cancel();
