@@ -7,23 +7,25 @@ Usage: npm run bench:dashboard -- [flags]
 
   --runs N      number of times to load the overview with an empty cache; the median is reported (default: 5)
   --inputs N    number of key presses and clicks in the live event list while 1,000 events arrive per second (default: 150)
+  --load        measure instead what ten visible tabs cost a server with 1,000 busy queues
   -h, --help    show this help
 
 This takes under a minute. Keep the machine otherwise idle.
-To measure the load that open dashboards put on the server, run: npm run bench -- --corvo-only --only dashboards
+To measure how much open dashboards slow down workers, run: npm run bench -- --corvo-only --only dashboards
 `;
 
 const options = {
   runs: { type: "string", default: "5" },
   inputs: { type: "string", default: "150" },
+  load: { type: "boolean" },
 };
 
 main(
   async (values) => {
     const plan = { runs: whole("runs", values.runs), inputs: whole("inputs", values.inputs) };
     await ensureBuilt();
-    const { measure } = await import("../packages/dashboard/bench.mjs");
-    process.stdout.write(await measure(plan));
+    const { measure, measureLoad } = await import("../packages/dashboard/bench.mjs");
+    process.stdout.write(await (values.load ? measureLoad() : measure(plan)));
   },
   { help, options },
 );

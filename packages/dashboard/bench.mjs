@@ -4,6 +4,7 @@ import { withDemo } from "./demo-server.mjs";
 
 const desk = { viewport: { width: 1440, height: 900 } };
 const quantile = (values, share) => values.toSorted((a, b) => a - b)[Math.ceil(values.length * share) - 1];
+const table = (rows) => `${["| measure | result | must | aim |", "|---|---|---|---|", ...rows].join("\n")}\n`;
 
 /** Resolves with a table in Markdown. */
 export async function measure({ runs, inputs }) {
@@ -23,7 +24,53 @@ export async function measure({ runs, inputs }) {
       `\n${Math.round(rate)} jobs were added a second. The tail says: ${leftOut}`,
     );
   });
-  return `${["| measure | result | must | aim |", "|---|---|---|---|", ...rows].join("\n")}\n`;
+  return table(rows);
+}
+
+/** Measures the server's processor time with and without ten tabs, while 1,000 queues change. Resolves with a table. */
+export async function measureLoad() {
+  const rows = [];
+  const paths = ["", "", "", "queues", "queues", "queues", "queues/load-1", "jobs", "workers", "failures"];
+  const measureWith = async (url, browser) => {
+    const jobs = Array.from({ length: 1000 }, (_, i) => ({ queue: `load-${i}` }));
+    await enqueue(url, jobs);
+    const without = await coreShare(url, jobs);
+    // A headless browser treats every tab as visible, so all of them poll.
+    const context = await browser.newContext(desk);
+    for (const path of paths) await (await context.newPage()).goto(`${url}/ui/${path}`);
+    const page = await context.newPage();
+    const startMs = performance.now();
+    await page.goto(`${url}/ui/queues`);
+    await page.locator("[data-row]").first().waitFor();
+    const openMs = performance.now() - startMs;
+    await page.close();
+    await sleep(10_000); // The server compiles the code that polls use.
+    const percent = 100 * ((await coreShare(url, jobs)) - without);
+    rows.push(
+      `| ten visible tabs and 1,000 queues, share of a core | ${percent.toFixed(1)} % | 10 | |`,
+      `| the list of queues opens in one more tab | ${Math.round(openMs)} ms | 1,500 | |`,
+    );
+  };
+  await withDemo(measureWith, { seed: false });
+  return table(rows);
+}
+
+/** Returns the share of a core that the server uses in 20 seconds, in which each queue gets a job. */
+async function coreShare(url, jobs) {
+  const seconds = async () => {
+    const metrics = await (await fetch(`${url}/metrics`)).text();
+    return Number(/^process_cpu_seconds_total (\S+)/m.exec(metrics)[1]);
+  };
+  const [before, startMs] = [await seconds(), performance.now()];
+  for (let at = 0; at < jobs.length; at += 50) await Promise.all([enqueue(url, jobs.slice(at, at + 50)), sleep(1000)]);
+  return ((await seconds()) - before) / ((performance.now() - startMs) / 1000);
+}
+
+async function enqueue(url, jobs) {
+  const request = { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify({ jobs }) };
+  const response = await fetch(`${url}/corvo.v1.WorkerService/EnqueueBatch`, request);
+  const text = await response.text();
+  if (!response.ok) throw new Error(`the server has rejected jobs: ${text}`);
 }
 
 /** Milliseconds from the start of the navigation until the numbers of the overview are painted, with nothing in the cache. */
@@ -98,16 +145,12 @@ function watchInputs() {
 
 /** Adds 1,000 jobs a second until the returned function is called, which resolves with the rate that was reached. */
 function flood(url) {
-  const body = JSON.stringify({ jobs: Array(50).fill({ queue: "flood" }) });
-  const request = { method: "POST", headers: { "content-type": "application/json" }, body };
   const startMs = performance.now();
   let isOver = false;
   const sending = (async () => {
     let added = 0;
     while (!isOver) {
-      const answer = await fetch(`${url}/corvo.v1.WorkerService/EnqueueBatch`, request);
-      const text = await answer.text();
-      if (!answer.ok) throw new Error(`the server has refused jobs: ${text}`);
+      await enqueue(url, Array(50).fill({ queue: "flood" }));
       added += 50;
       await sleep(Math.max(0, startMs + added - performance.now()));
     }

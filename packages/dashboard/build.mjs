@@ -9,21 +9,6 @@ import { withPackedFile } from "./pack-descriptors.mjs";
 
 const here = fileURLToPath(new URL(".", import.meta.url));
 const { version } = JSON.parse(readFileSync(join(here, "package.json"), "utf8"));
-const workerSource = join(here, "src/live/worker.ts");
-
-/**
- * Emits the shared worker as one more entry of the same bundle, so that it loads the files that the page has loaded. Vite's own
- * workers are bundled alone, which costs 36 KB.
- */
-const liveWorker = {
-  name: "live-worker",
-  resolveId: (id) => (id === "virtual:live-worker" ? `\0${id}` : undefined),
-  load(id) {
-    if (id !== "\0virtual:live-worker") return undefined;
-    const file = this.emitFile({ type: "chunk", id: workerSource, name: "live" });
-    return `export default import.meta.ROLLUP_FILE_URL_${file};`;
-  },
-};
 
 const packedDescriptors = {
   name: "packed-descriptors",
@@ -33,20 +18,8 @@ const packedDescriptors = {
   },
 };
 
-/** Whether the shared worker loads a module. */
-function isOfWorker(id, modules, seen = new Set()) {
-  if (id === workerSource) return true;
-  seen.add(id);
-  return modules.getModuleInfo(id).importers.some((one) => !seen.has(one) && isOfWorker(one, modules, seen));
-}
-
-/** Every visit loads only two scripts, because each request costs time of the page's thread. The worker loads one of them too. */
-const firstScripts = {
-  debugName: "first scripts",
-  tags: ["$initial"],
-  name: (id, modules) => (id === workerSource ? null : isOfWorker(id, modules) ? "client" : "index"),
-  includeDependenciesRecursively: false,
-};
+/** Every visit loads only one script at first, because each request costs time of the page's thread. */
+const firstScript = { name: "index", tags: ["$initial"] };
 
 /**
  * V8 compiles a script that begins with this comment in another thread while it arrives, instead of each function at its first call.
@@ -58,8 +31,7 @@ const compileHints = {
     order: "post",
     handler(_, files) {
       for (const file of Object.values(files))
-        if (file.type === "chunk" && (file.name === "index" || file.name === "client"))
-          file.code = `//# allFunctionsCalledOnLoad\n${file.code}`;
+        if (file.type === "chunk" && file.name === "index") file.code = `//# allFunctionsCalledOnLoad\n${file.code}`;
     },
   },
 };
@@ -76,16 +48,17 @@ export async function buildDashboard(outDir = join(here, "dist", "ui")) {
     mode: "production",
     define: { pageVersion: JSON.stringify(version) },
     resolve: { alias: [{ find: /^safe-jsx(\/jsx-runtime)?$/, replacement: join(here, "src/jsx-runtime.ts") }] },
-    plugins: [react({ jsxImportSource: "safe-jsx" }), liveWorker, packedDescriptors, compileHints],
+    plugins: [react({ jsxImportSource: "safe-jsx" }), packedDescriptors, compileHints],
     build: {
       outDir,
       emptyOutDir: true,
       assetsInlineLimit: 0, // the Content-Security-Policy of the pages refuses data: URLs
       modulePreload: { polyfill: false },
       target: "es2022",
+      chunkSizeWarningLimit: 1000, // test/serving.system.test.ts limits the compressed size
       rolldownOptions: {
         checks: { ineffectiveDynamicImport: false }, // that of the overview: see src/main.tsx
-        output: { codeSplitting: { groups: [firstScripts] } },
+        output: { codeSplitting: { groups: [firstScript] } },
       },
     },
   });

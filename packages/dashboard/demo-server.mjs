@@ -8,10 +8,14 @@ import { launchOptions } from "../../tools/browser.mjs";
 export const root = fileURLToPath(new URL("../..", import.meta.url));
 
 /** Calls `use` with the address of the server and a browser. Both end afterwards. */
-export async function withDemo(use) {
-  const server = spawn(`${root}bin/corvo`, ["dev", "--seed", "-o", "json", "--bind", "127.0.0.1:0"], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
+export async function withDemo(use, { seed = true } = {}) {
+  const server = spawn(
+    `${root}bin/corvo`,
+    ["dev", ...(seed ? ["--seed"] : []), "-o", "json", "--bind", "127.0.0.1:0"],
+    {
+      stdio: ["ignore", "pipe", "inherit"],
+    },
+  );
   try {
     let url;
     for await (const line of createInterface({ input: server.stdout })) {

@@ -22,9 +22,9 @@ async function makeTrouble(): Promise<void> {
 }
 
 async function overviewOf(key: string): Promise<[kinds: string[], pending: number, spentUsd: number]> {
-  const { json } = await call("POST", "/live", { watch: { topics: ["LIVE_TOPIC_OVERVIEW"] } }, as(key));
-  const { attention, totals } = json.state;
-  const kinds = (attention.items ?? []).map(({ kind }: { kind: string }) => kind);
+  const { json } = await call("POST", "/live", { topics: ["overview"], allow_cached: true }, as(key));
+  const { attention, totals } = json;
+  const kinds = (attention ?? []).map(({ kind }: { kind: string }) => kind);
   return [kinds, totals.pending ?? 0, totals.spent_usd ?? 0];
 }
 

@@ -102,7 +102,7 @@ function samples({ name, fences }: Known, id: string): Record<string, JsonValue 
       ...all("ClearQueuesRequest.confirm DestroyQueuesRequest.confirm", `${name}*`),
       ...all("id job_id job_ids bulk_ids key_hash", id),
       ...all("GetBatchRequest.batch_id SealBatchRequest.batch_id GetChainRequest.chain_id", id),
-      ...all("job jobs items updates chunks entries watch WatchRequest.events PreviewBulkRequest.filter", true),
+      ...all("job jobs items updates chunks entries PreviewBulkRequest.filter", true),
       ...all("count fetch_count max rate weight daily_usd completed_ms ReplayJobRequest.from", 1),
       ...all("NextRunsRequest.cron SubscribeRequest.job_ids", undefined),
     ]),
@@ -183,7 +183,7 @@ const methods = accesses.filter(
     method.parent.typeName.startsWith("corvo.") && scope !== Scope.cluster && caller !== Caller.anybody,
 );
 const reads = methods.filter(({ action }) => action === "read");
-/** The live updates only combine other reads with the state of the cluster. */
+/** `Poll` only combines other reads with the state of the cluster. */
 const readsOfTenant = reads.filter(({ scope, resource }) => scope !== Scope.none && resource !== "live");
 const changes = methods.filter(({ action }) => action !== "read");
 

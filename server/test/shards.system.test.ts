@@ -151,20 +151,14 @@ describe("a namespace in shard 2", () => {
     expect(subscribed).toEqual(ids);
   });
 
-  test("sees its queues change live", async () => {
-    const abort = new AbortController();
-    onTestFinished(() => abort.abort());
-    const live = createClient(LiveService, transportTo(server));
-    const responses = live
-      .watch({ topics: [LiveTopic.QUEUES] }, { headers, signal: abort.signal })
-      [Symbol.asyncIterator]();
-    expect((await responses.next()).value.whole).toBe(true);
+  test("polls its own queues", async () => {
     await within(server, "beta").add("live-of-beta");
     await acme.add("live");
-    await server.advance(250);
-    expect((await responses.next()).value.queues).toContainEqual(
-      expect.objectContaining({ name: "live", pending: 1n }),
+    const { queues } = await createClient(LiveService, transportTo(server)).poll(
+      { topics: [LiveTopic.QUEUES] },
+      { headers },
     );
+    expect(queues.filter(({ name }) => name.includes("live"))).toMatchObject([{ name: "live", pending: 1n }]);
   });
 
   test("works over a lifecycle stream, and over codeQ's REST API and streams", async () => {
@@ -274,7 +268,6 @@ describe("an admin of default who selects no namespace", () => {
       schedule: ["schedules", { name: "foreign", cron, job: { queue } }],
       "queue budget": ["budgets", { scope: "queue", target: queue, daily_usd: 1 }],
       "budget with a namespace": ["budgets", { scope: "queue", target: "mail", namespace: name, daily_usd: 1 }],
-      "live events": ["live", { watch: { events: { queues: [queue] } } }],
       search: ["jobs/search", { queue }],
     };
     for (const [what, [path, body]] of Object.entries(requests))

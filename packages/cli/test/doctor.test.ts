@@ -8,7 +8,7 @@ const { server } = fakeCli();
 beforeEach(() => {
   server.on("GET /api/v1/metrics", 200, "corvo_log_sync_seconds_sum 0.5\ncorvo_log_sync_seconds_count 100\n");
   server.on("GET /api/v1/info", 200, { server_version: "0.0.3" });
-  server.on("POST /api/v1/live", 200, { state: {} });
+  server.on("POST /api/v1/live", 200, {});
 });
 /** A machine on which `corvo verify` finds these problems. */
 const verifying = (...problems: object[]): Surroundings => ({
@@ -89,7 +89,7 @@ test("doctor measures the time until a disk is full with the server's clock", as
 
 test("doctor does not repeat the findings about disks for the queues", async () => {
   const items = ["disk", "archive"].map((kind) => ({ kind, message: "something is wrong" }));
-  server.on("POST /api/v1/live", 200, { state: { attention: { items } } });
+  server.on("POST /api/v1/live", 200, { attention: items });
   expect((await corvo("doctor")).out).toContain("no queue needs attention");
 });
 
@@ -311,7 +311,7 @@ test("settings: a backup endpoint may be meant for corvo undelete, unless the ba
 
 test("text that a tenant has written cannot steer the terminal or add a line", async () => {
   const message = "1 job died in queue a\u001b[2J\u009b2J\nok    forged";
-  server.on("POST /api/v1/live", 200, { state: { attention: { items: [{ kind: "dying", message }] } } });
+  server.on("POST /api/v1/live", 200, { attention: [{ kind: "dying", message }] });
   expect((await corvo("doctor")).out).toContain("1 job died in queue a [2J\\u009b2J ok    forged\n");
 });
 

@@ -1,7 +1,7 @@
 // The root component, which shows either the sign-in form or the page for the current address.
 import { createQueryOptions, TransportProvider, useQuery } from "@connectrpc/connect-query";
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
-import { QueryClient, QueryClientProvider } from "@tanstack/react-query";
+import { QueryCache, QueryClient, QueryClientProvider } from "@tanstack/react-query";
 import { Suspense, useEffect, useMemo } from "react";
 import { isForbidden, isSignedOut, isUnreachable } from "./api/errors.js";
 import { followOtherTabs } from "./api/identity.js";
@@ -11,32 +11,42 @@ import { transport } from "./api/transport.js";
 import { ErrorBoundary } from "./components/error-boundary.js";
 import { PageHead } from "./components/page-head.js";
 import { Failed, Loading } from "./components/panel-state.js";
-import { prepareStream } from "./live/client.js";
 import { Link } from "./router/link.js";
 import { currentPath, navigate, usePath } from "./router/location.js";
 import { match } from "./router/match.js";
 import { moved, routes } from "./routes.js";
 import { FirstKey } from "./shell/new-key.js";
-import { AppShell, followServer } from "./shell/shell.js";
+import { AppShell } from "./shell/shell.js";
 import { SignIn } from "./shell/sign-in.js";
 import { useZone } from "./shell/zone.js";
 
-const queries = new QueryClient({
-  defaultOptions: { queries: { retry: (failures, cause) => isUnreachable(cause) && failures < 2, staleTime: 1000 } },
+const { queryKey: sessionKey } = createQueryOptions(AuthService.method.whoAmI, {}, { transport });
+const reloadSession = (): void => void queries.invalidateQueries({ queryKey: sessionKey });
+
+const queries: QueryClient = new QueryClient({
+  queryCache: new QueryCache({
+    onError(cause, query) {
+      // The key may have been revoked. Loading the session again then brings up the sign-in form.
+      if (isSignedOut(cause) && query !== queries.getQueryCache().find({ queryKey: sessionKey })) reloadSession();
+    },
+  }),
+  defaultOptions: {
+    queries: {
+      retry: (failures, cause) => isUnreachable(cause) && failures < 2,
+      staleTime: 1000,
+      // By default, polls pause while the browser is offline, and the page would not notice that its data is old.
+      networkMode: "always",
+    },
+  },
 });
 
 /**
- * Loads the session, the live stream and the page's script in parallel, and resolves when the script has loaded. Errors
- * are shown later by the components that need the results.
+ * Loads the session and the page's script in parallel, and resolves when the script has loaded. Errors are shown later
+ * by the components that need the results.
  */
 export async function prepare(): Promise<void> {
-  prepareStream();
-  const { queryKey } = createQueryOptions(AuthService.method.whoAmI, {}, { transport });
-  followOtherTabs(() => void queries.invalidateQueries({ queryKey }));
-  queries.fetchQuery({ queryKey, queryFn: () => auth.whoAmI({}) }).then(
-    (who) => followServer(new Session(who), queries),
-    () => {},
-  );
+  followOtherTabs(reloadSession);
+  void queries.prefetchQuery({ queryKey: sessionKey, queryFn: () => auth.whoAmI({}) });
   const page = routes.find(([pattern]) => match(pattern, currentPath()))?.[1];
   await page?.load().catch(() => {});
 }

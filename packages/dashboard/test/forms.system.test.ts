@@ -106,7 +106,7 @@ it("shows the jobs of the namespace that was chosen, and times in the zone that 
   await page.getByRole("button", { name: "default" }).click();
   await Promise.all([page.waitForEvent("load"), page.getByRole("menuitem", { name: "acme" }).click()]);
   await page.getByRole("link", { name: "Queues", exact: true }).click();
-  await page.getByRole("link", { name: "theirs" }).waitFor(); // from the stream
+  await page.getByRole("link", { name: "theirs" }).waitFor(); // from a poll
   expect(await page.getByRole("link", { name: "ours" }).count()).toBe(0);
   await page.getByRole("link", { name: "Jobs", exact: true }).click();
   await page.getByText("1 job.").waitFor(); // from a call

@@ -1,53 +1,74 @@
 import type { Page } from "playwright-core";
 import { expect, it } from "vitest";
 import { serverVersion } from "../../../server/src/util/version.js";
-import { serveInRealTime } from "../../../server/test/harness.js";
+import { serve, serveInRealTime } from "../../../server/test/harness.js";
 import { open, patience } from "./browser.js";
 import { startProxy } from "./proxy.js";
 
-const watch = ".LiveService/Watch";
+const subscribe = ".WorkerService/Subscribe";
 
-/** Advances the clock of a page, and counts the searches that it begins. In the page, because a browser holds back a seventh request. */
-async function searchesIn(page: Page, ms: number): Promise<number> {
-  const searches = await page.evaluateHandle(() => {
+/** Advances the clock of a page, and counts the requests that it begins. In the page, because a browser holds back a seventh request. */
+async function requestsIn(page: Page, ms: number, pattern: RegExp): Promise<number> {
+  const requests = await page.evaluateHandle((pattern) => {
     const [send, begun] = [fetch, [] as unknown[]];
     window.fetch = (address, options) => {
-      if (/(Search|Count)Jobs$/.test(String(address))) begun.push(address);
+      if (pattern.test(String(address))) begun.push(address);
       return send(address, options);
     };
     return begun;
-  });
+  }, pattern);
   await page.clock.runFor(ms);
-  return await searches.evaluate((begun) => begun.length);
+  return await requests.evaluate((begun) => begun.length);
 }
 
-it("eight tabs share one stream, and go on when the first is closed", async () => {
+const setVisibility = (page: Page, value: "hidden" | "visible") =>
+  page.evaluate((value) => {
+    Object.defineProperty(document, "visibilityState", { value, configurable: true });
+    document.dispatchEvent(new Event("visibilitychange", { bubbles: true }));
+  }, value);
+
+it("a hidden tab neither polls nor keeps a stream open, and misses no event", async () => {
   const { port, rest } = await serveInRealTime();
-  await rest.add("first");
+  await rest.add("before");
   const proxy = await startProxy(port);
-  const { page: first } = await open(`${proxy.url}/ui/queues`);
-  const context = first.context();
-  const others = await Promise.all(Array.from({ length: 7 }, () => context.newPage()));
-  await Promise.all(others.map((page) => page.goto(`${proxy.url}/ui/queues`)));
-  for (const page of [first, ...others]) await page.getByRole("link", { name: "first", exact: true }).waitFor();
-  await expect.poll(() => proxy.open(watch), patience).toBe(1);
-  await first.close();
+  const { page } = await open(`${proxy.url}/ui/tail?q=enqueued`, { ownClock: true });
+  await page.getByText("Waiting for events").waitFor();
+  const queues = page.locator('[data-row] a[href*="queues/"]');
+  await rest.add("first");
+  await queues.getByText("first").waitFor();
+  await setVisibility(page, "hidden");
+  await expect.poll(() => proxy.open(subscribe), patience).toBe(0);
+  expect(await requestsIn(page, 11_000, /./)).toBe(0);
   await rest.add("second");
-  for (const page of others) await page.getByRole("link", { name: "second", exact: true }).waitFor();
-  await expect.poll(() => proxy.open(watch), patience).toBe(1);
+  await setVisibility(page, "visible");
+  await queues.getByText("second").waitFor();
+  expect(await queues.allTextContents()).toEqual(["second", "first"]);
+
+  // It skips what it could not keep anyway.
+  await setVisibility(page, "hidden");
+  await expect.poll(() => proxy.open(subscribe), patience).toBe(0);
+  await rest.post("enqueue/batch", { jobs: Array(6000).fill({ queue: "flood" }) });
+  await setVisibility(page, "visible");
+  await page.getByText(/6,00\d events skipped/).waitFor();
 });
 
-it("an idle page sends nothing, and tells when the server is gone and back", async () => {
+it("shows the effect of an action at once, although the server has cached the state before it", async () => {
+  // The server's clock stands still, so its cache never expires.
+  const { url, rest } = await serve();
+  await rest.add("mail");
+  const { page } = await open(`${url}/ui/queues/mail`);
+  await page.getByRole("button", { name: "Pause", exact: true }).click();
+  await page.getByRole("button", { name: "Resume" }).waitFor();
+});
+
+it("a page follows the server, and tells when it is gone and back", async () => {
   const { port, rest } = await serveInRealTime();
   await rest.add("first");
   const proxy = await startProxy(port);
   const { page } = await open(`${proxy.url}/ui/queues`);
   await page.getByRole("link", { name: "first", exact: true }).waitFor();
-  await expect.poll(() => proxy.total("/ListNamespaces")).toBe(1); // the frame asks once
-  const before = proxy.total("");
   await rest.add("second");
   await page.getByRole("link", { name: "second", exact: true }).waitFor();
-  expect(proxy.total("")).toBe(before);
   proxy.connect(false);
   await page.getByRole("alert").getByText("Disconnected").waitFor();
   await page.getByRole("link", { name: "first", exact: true }).waitFor();
@@ -104,18 +125,17 @@ it("a slow server gets no second call of a kind, and the frame of the page waits
   await page.getByText("Still loading").waitFor();
   // The list, and what it is compared with.
   await expect.poll(() => proxy.total("/SearchJobs")).toBe(2);
-  expect(await searchesIn(page, 11_000)).toBe(0);
+  expect(await requestsIn(page, 11_000, /(Search|Count)Jobs$/)).toBe(0);
   for (const go of release) go();
   await page.getByText("1 job.").waitFor();
 });
 
-it("rows of jobs follow the stream, without a search", async () => {
+it("rows of jobs that no longer match show what has become of them", async () => {
   const { port, rest } = await serveInRealTime();
   const [held, deleted] = [await rest.add("followed"), await rest.add("followed"), await rest.add("followed")];
   const proxy = await startProxy(port);
   const { page } = await open(`${proxy.url}/ui/jobs?q=state:pending`);
   await page.locator(`[data-row="${held}"]`).getByText("no worker").waitFor();
-  await page.route("**/SearchJobs", (route) => route.abort());
   await rest.post(`jobs/${held}/hold`);
   await rest.call("DELETE", `jobs/${deleted}`);
   await page.locator(`[data-row="${held}"].gone`).getByText("held", { exact: true }).first().waitFor();
@@ -123,48 +143,17 @@ it("rows of jobs follow the stream, without a search", async () => {
   expect(await page.locator("[data-row]:not(.gone)").count()).toBe(1);
 });
 
-it("a list of jobs searches again only after the stream has shown a change", async () => {
+it("an empty list of jobs shows the first one by itself", async () => {
   const { url, rest } = await serveInRealTime();
-  const { page } = await open(`${url}/ui/queues`, { ownClock: true });
-  await page.getByText("No queues yet").waitFor();
-  await page.getByRole("link", { name: "Jobs", exact: true }).click();
+  const { page } = await open(`${url}/ui/jobs`);
   await page.getByText("No jobs yet").waitFor();
-  expect(await searchesIn(page, 11_000)).toBe(0);
   await page.locator(`[data-row="${await rest.add("first")}"]`).waitFor();
 });
 
-it("the tail says that it waits only when no event can be missed, and shows none twice when a tab opens", async () => {
-  const { port, rest } = await serveInRealTime();
-  const proxy = await startProxy(port);
-  const connect = proxy.hold(watch);
-  const { page } = await open(`${proxy.url}/ui/tail?q=enqueued`);
-  await page.getByRole("main").getByText("Connecting").waitFor();
-  connect();
-  await page.getByText("Waiting for events").waitFor();
-  const queues = page.locator('[data-row] a[href*="queues/"]');
-  await rest.add("first");
-  await queues.getByText("first").waitFor();
-
-  // The old stream goes on while the one for both tabs is on its way.
-  const [streams, replace] = [proxy.total(watch), proxy.hold(watch)];
-  const other = await page.context().newPage();
-  await other.goto(`${proxy.url}/ui/queues`);
-  await expect.poll(() => proxy.total(watch)).toBeGreaterThan(streams);
-  await rest.post(`jobs/${await rest.add("second")}/hold`, { note: "look" });
-  await page.getByRole("link", { name: /Inbox.*1/ }).waitFor();
-  replace();
-  await expect.poll(() => proxy.open(watch)).toBe(1);
-  await rest.add("third");
-  await queues.getByText("third").waitFor();
-  expect(await queues.allTextContents()).toEqual(["third", "second", "first"]);
-});
-
-it("the page of a job follows it without asking from time to time, until it is deleted", async () => {
+it("the page of a job follows it until it is deleted", async () => {
   const { url, rest, rpc } = await serveInRealTime();
   const id = await rest.add("followed");
-  const { page } = await open(`${url}/healthz`);
-  await page.addInitScript("window.setInterval = () => 0"); // nothing is polled
-  await page.goto(`${url}/ui/jobs/${id}`);
+  const { page } = await open(`${url}/ui/jobs/${id}`);
   const state = page.locator(".answer .chip");
   await state.getByText("pending").waitFor();
   await page.getByRole("tab", { name: "Events 1" }).waitFor();

@@ -21,17 +21,17 @@ function scriptsOf(page: string): Set<string> {
 
 it.each(["overview", "queues"])("the browser loads at most 170 KB of scripts for the first numbers of %s", (page) => {
   const scripts = [...scriptsOf(page)];
-  expect(scripts.length).toBeGreaterThan(1);
+  expect(scripts.length).toBeGreaterThan(0);
   const bytes = scripts.reduce((sum, name) => sum + statSync(`${built}/assets/${name}.gz`).size, 0);
   expect(bytes).toBeLessThanOrEqual(170 * 1024);
 });
 
-it("the overview needs two scripts, which the document names and the browser compiles while they arrive", () => {
+it("the overview needs one script, which the document names and the browser compiles while it arrives", () => {
   expect(scriptsOf("overview")).toEqual(scriptsOf("index"));
   const firstLines = [...scriptsOf("index")].map(
     (name) => readFileSync(`${built}/assets/${name}`, "utf8").split("\n", 1)[0],
   );
-  expect(firstLines).toEqual(Array(2).fill("//# allFunctionsCalledOnLoad"));
+  expect(firstLines).toEqual(["//# allFunctionsCalledOnLoad"]);
 });
 
 it("the pages decode no descriptor: the build has done that", () => {

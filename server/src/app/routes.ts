@@ -127,12 +127,10 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
   const ofAccess = [...interceptors, oneChange(rpc)];
   const ofCodeq = [shortFields, ...interceptors];
   const traced = (routes: Route[]): Route[] => traces?.wrap(routes) ?? routes;
-  const live = liveService(shard.live);
   const ownRoutes = [
     ...traced(nativeRoutes(native)),
     ...traced([{ method: StepService.method.writeSteps, handler: writeStepsHandler(rpc), hot: true }]),
     ...serviceRoutes(clock, WorkerService, workerMethods(native), tracing),
-    live.watch,
   ];
   // This map lists only the services that have hand-written handlers. For any method without such a handler,
   // `deriveMethod` creates one from the method's `.proto` definition.
@@ -148,7 +146,7 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
     [EventService, eventService(services)],
     [ExplainService, explainService(services)],
     [JobService, jobService(services)],
-    [LiveService, live.poll],
+    [LiveService, liveService(shard.live)],
     [NamespaceService, ofServer.namespaces],
     [OutputService, outputService(rpc)],
     [QueueService, queueService(services)],

@@ -110,7 +110,6 @@ export class ReadTurns {
 
 /** Tracks a slow read that pauses regularly to let other reads run. Call and await `end` after each small step. */
 export class LongRead {
-  private beforeMs = 0;
   private sinceMs: number;
 
   constructor(
@@ -120,18 +119,12 @@ export class LongRead {
     this.sinceMs = turns.clock.monotonicMs();
   }
 
-  /** How many milliseconds the read has run, not counting its pauses. */
-  get ranMs(): number {
-    return this.beforeMs + this.turns.clock.monotonicMs() - this.sinceMs;
-  }
-
   /**
    * If the read has run for `stepMs` since its last pause, returns a promise that resolves when it may continue.
    * Otherwise returns undefined.
    */
   end(): Promise<void> | undefined {
     if (this.turns.clock.monotonicMs() - this.sinceMs < stepMs) return undefined;
-    this.beforeMs = this.ranMs;
     return this.turns.next(this.call).then(() => {
       this.sinceMs = this.turns.clock.monotonicMs();
     });

@@ -136,8 +136,6 @@ export const relations = {
   ReleaseRequest: [when("cancel", true, { properties: undelayed })],
   // The field has no format in its proto, because an age can be longer than the 366 days of other durations.
   PurgeJobsRequest: [{ properties: { older_than: durationOrEmpty } }],
-  // These lists have no limit in their proto, because `Subscribe` allows longer ones.
-  WatchRequest: [{ properties: { events: { properties: every("queues job_ids types", { maxItems: 100 }) } } }],
   SetRetentionRequest: [oneOf(every("completed_ms dead_ms cancelled_ms max_bytes", { not: { type: "null" } }))],
   DeleteApiKeyRequest: [implies(given("by_name"), { properties: { key_hash: { pattern: "^[0-9a-f]{64}$" } } })],
   SetBudgetRequest: [

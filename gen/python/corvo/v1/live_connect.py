@@ -21,10 +21,10 @@ from connectrpc.protocol import ProtocolType
 from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DEFAULT_READ_MAX_BYTES, Endpoint, EndpointSync
 from pyqwest import Client, SyncClient
 
-from .live_pb2 import PollRequest, PollResponse, WatchRequest, WatchResponse
+from .live_pb2 import PollRequest, PollResponse
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
+    from collections.abc import AsyncGenerator, Iterable, Mapping
 
     from connectrpc.codec import Codec
     from connectrpc.compression import Compression
@@ -39,21 +39,12 @@ _GZIP_COMPRESSION = GzipCompression()
 
 class LiveService(Protocol):
     """
-    Provides live updates on queues, workers, jobs and the cluster for user interfaces such as the dashboard. If a client
-    reads slowly, it skips intermediate updates and gets the latest values. For each topic, you need the same permissions
-    as for the methods that return that data, or the request fails with `FORBIDDEN`.
+    Provides the current state of queues, workers, jobs and the cluster for user interfaces such as the dashboard.
     """
-    def watch(self, request: WatchRequest, ctx: RequestContext[WatchRequest, WatchResponse], /) -> AsyncIterator[WatchResponse]:
-        """
-        Streams the current state, followed by up to four updates per second. If nothing changes, the server still sends a
-        message every 5 seconds. If another node becomes the leader, the stream closes with `NOT_LEADER`, and you can
-        resume on any node with `after_index`.
-        """
-        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
-
     async def poll(self, request: PollRequest, ctx: RequestContext[PollRequest, PollResponse], /) -> PollResponse:
         """
-        Returns the current state once. Use it instead of `Watch` if a proxy buffers streaming responses.
+        Returns the current state of the topics and jobs that you select. For each of them, you need the same permission as
+        for the method that returns that data, or the request fails with `FORBIDDEN`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -71,17 +62,6 @@ class LiveServiceASGIApplication(ConnectASGIApplication[LiveService]):
         super().__init__(
             service=service,
             endpoints=lambda svc: {
-                "/corvo.v1.LiveService/Watch": Endpoint.server_stream(
-                    method=MethodInfo(
-                        name="Watch",
-                        service_name="corvo.v1.LiveService",
-                        input=WatchRequest,
-                        output=WatchResponse,
-                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
-                        stream_type=StreamType.SERVER_STREAM,
-                    ),
-                    function=svc.watch,
-                ),
                 "/corvo.v1.LiveService/Poll": Endpoint.unary(
                     method=MethodInfo(
                         name="Poll",
@@ -108,9 +88,7 @@ class LiveServiceASGIApplication(ConnectASGIApplication[LiveService]):
 
 class LiveServiceClient(ConnectClient):
     """
-    Provides live updates on queues, workers, jobs and the cluster for user interfaces such as the dashboard. If a client
-    reads slowly, it skips intermediate updates and gets the latest values. For each topic, you need the same permissions
-    as for the methods that return that data, or the request fails with `FORBIDDEN`.
+    Provides the current state of queues, workers, jobs and the cluster for user interfaces such as the dashboard.
     """
     def __init__(
         self,
@@ -136,31 +114,6 @@ class LiveServiceClient(ConnectClient):
             interceptors=interceptors,
             http_client=http_client,
         )
-    def watch(
-        self,
-        request: WatchRequest,
-        *,
-        headers: Headers | Mapping[str, str] | None = None, 
-        timeout_ms: int | None = None,
-    ) -> AsyncIterator[WatchResponse]:
-        """
-        Streams the current state, followed by up to four updates per second. If nothing changes, the server still sends a
-        message every 5 seconds. If another node becomes the leader, the stream closes with `NOT_LEADER`, and you can
-        resume on any node with `after_index`.
-        """
-        return self.execute_server_stream(
-            request=request,
-            method=MethodInfo(
-                name="Watch",
-                service_name="corvo.v1.LiveService",
-                input=WatchRequest,
-                output=WatchResponse,
-                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
-                stream_type=StreamType.SERVER_STREAM,
-            ),
-            headers=headers,
-            timeout_ms=timeout_ms,
-        )
     async def poll(
         self,
         request: PollRequest,
@@ -170,7 +123,8 @@ class LiveServiceClient(ConnectClient):
         use_get: bool = False,
     ) -> PollResponse:
         """
-        Returns the current state once. Use it instead of `Watch` if a proxy buffers streaming responses.
+        Returns the current state of the topics and jobs that you select. For each of them, you need the same permission as
+        for the method that returns that data, or the request fails with `FORBIDDEN`.
         """
         return await self.execute_unary(
             request=request,
@@ -189,21 +143,12 @@ class LiveServiceClient(ConnectClient):
 
 class LiveServiceSync(Protocol):
     """
-    Provides live updates on queues, workers, jobs and the cluster for user interfaces such as the dashboard. If a client
-    reads slowly, it skips intermediate updates and gets the latest values. For each topic, you need the same permissions
-    as for the methods that return that data, or the request fails with `FORBIDDEN`.
+    Provides the current state of queues, workers, jobs and the cluster for user interfaces such as the dashboard.
     """
-    def watch(self, request: WatchRequest, ctx: RequestContext[WatchRequest, WatchResponse], /) -> Iterator[WatchResponse]:
-        """
-        Streams the current state, followed by up to four updates per second. If nothing changes, the server still sends a
-        message every 5 seconds. If another node becomes the leader, the stream closes with `NOT_LEADER`, and you can
-        resume on any node with `after_index`.
-        """
-        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
-
     def poll(self, request: PollRequest, ctx: RequestContext[PollRequest, PollResponse], /) -> PollResponse:
         """
-        Returns the current state once. Use it instead of `Watch` if a proxy buffers streaming responses.
+        Returns the current state of the topics and jobs that you select. For each of them, you need the same permission as
+        for the method that returns that data, or the request fails with `FORBIDDEN`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -219,17 +164,6 @@ class LiveServiceWSGIApplication(ConnectWSGIApplication):
     ) -> None:
         super().__init__(
             endpoints={
-                "/corvo.v1.LiveService/Watch": EndpointSync.server_stream(
-                    method=MethodInfo(
-                        name="Watch",
-                        service_name="corvo.v1.LiveService",
-                        input=WatchRequest,
-                        output=WatchResponse,
-                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
-                        stream_type=StreamType.SERVER_STREAM,
-                    ),
-                    function=service.watch,
-                ),
                 "/corvo.v1.LiveService/Poll": EndpointSync.unary(
                     method=MethodInfo(
                         name="Poll",
@@ -256,9 +190,7 @@ class LiveServiceWSGIApplication(ConnectWSGIApplication):
 
 class LiveServiceClientSync(ConnectClientSync):
     """
-    Provides live updates on queues, workers, jobs and the cluster for user interfaces such as the dashboard. If a client
-    reads slowly, it skips intermediate updates and gets the latest values. For each topic, you need the same permissions
-    as for the methods that return that data, or the request fails with `FORBIDDEN`.
+    Provides the current state of queues, workers, jobs and the cluster for user interfaces such as the dashboard.
     """
     def __init__(
         self,
@@ -284,31 +216,6 @@ class LiveServiceClientSync(ConnectClientSync):
             interceptors=interceptors,
             http_client=http_client,
         )
-    def watch(
-        self,
-        request: WatchRequest,
-        *,
-        headers: Headers | Mapping[str, str] | None = None, 
-        timeout_ms: int | None = None,
-    ) -> Iterator[WatchResponse]:
-        """
-        Streams the current state, followed by up to four updates per second. If nothing changes, the server still sends a
-        message every 5 seconds. If another node becomes the leader, the stream closes with `NOT_LEADER`, and you can
-        resume on any node with `after_index`.
-        """
-        return self.execute_server_stream(
-            request=request,
-            method=MethodInfo(
-                name="Watch",
-                service_name="corvo.v1.LiveService",
-                input=WatchRequest,
-                output=WatchResponse,
-                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
-                stream_type=StreamType.SERVER_STREAM,
-            ),
-            headers=headers,
-            timeout_ms=timeout_ms,
-        )
     def poll(
         self,
         request: PollRequest,
@@ -318,7 +225,8 @@ class LiveServiceClientSync(ConnectClientSync):
         use_get: bool = False,
     ) -> PollResponse:
         """
-        Returns the current state once. Use it instead of `Watch` if a proxy buffers streaming responses.
+        Returns the current state of the topics and jobs that you select. For each of them, you need the same permission as
+        for the method that returns that data, or the request fails with `FORBIDDEN`.
         """
         return self.execute_unary(
             request=request,

@@ -1,13 +1,11 @@
 import datetime
 
 from corvo.options.v1 import options_pb2 as _options_pb2
-from corvo.v1 import bulk_pb2 as _bulk_pb2
 from corvo.v1 import cluster_pb2 as _cluster_pb2
 from corvo.v1 import explain_pb2 as _explain_pb2
 from corvo.v1 import queue_pb2 as _queue_pb2
 from corvo.v1 import search_pb2 as _search_pb2
 from corvo.v1 import stats_pb2 as _stats_pb2
-from corvo.v1 import worker_pb2 as _worker_pb2
 from google.api import annotations_pb2 as _annotations_pb2
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from google.protobuf.internal import containers as _containers
@@ -36,70 +34,6 @@ LIVE_TOPIC_CLUSTER: LiveTopic
 LIVE_TOPIC_INBOX: LiveTopic
 LIVE_TOPIC_ERRORS: LiveTopic
 
-class WatchRequest(_message.Message):
-    __slots__ = ()
-    TOPICS_FIELD_NUMBER: _ClassVar[int]
-    JOB_IDS_FIELD_NUMBER: _ClassVar[int]
-    BULK_IDS_FIELD_NUMBER: _ClassVar[int]
-    NEW_JOBS_FIELD_NUMBER: _ClassVar[int]
-    EVENTS_FIELD_NUMBER: _ClassVar[int]
-    AFTER_INDEX_FIELD_NUMBER: _ClassVar[int]
-    topics: _containers.RepeatedScalarFieldContainer[LiveTopic]
-    job_ids: _containers.RepeatedScalarFieldContainer[str]
-    bulk_ids: _containers.RepeatedScalarFieldContainer[str]
-    new_jobs: _search_pb2.SearchFilter
-    events: _worker_pb2.SubscribeRequest
-    after_index: int
-    def __init__(self, topics: _Optional[_Iterable[_Union[LiveTopic, str]]] = ..., job_ids: _Optional[_Iterable[str]] = ..., bulk_ids: _Optional[_Iterable[str]] = ..., new_jobs: _Optional[_Union[_search_pb2.SearchFilter, _Mapping]] = ..., events: _Optional[_Union[_worker_pb2.SubscribeRequest, _Mapping]] = ..., after_index: _Optional[int] = ...) -> None: ...
-
-class WatchResponse(_message.Message):
-    __slots__ = ()
-    WHOLE_FIELD_NUMBER: _ClassVar[int]
-    NOW_FIELD_NUMBER: _ClassVar[int]
-    SERVER_VERSION_FIELD_NUMBER: _ClassVar[int]
-    LEADER_ID_FIELD_NUMBER: _ClassVar[int]
-    TOTALS_FIELD_NUMBER: _ClassVar[int]
-    ATTENTION_FIELD_NUMBER: _ClassVar[int]
-    QUEUES_FIELD_NUMBER: _ClassVar[int]
-    GONE_QUEUES_FIELD_NUMBER: _ClassVar[int]
-    WORKERS_FIELD_NUMBER: _ClassVar[int]
-    GONE_WORKER_IDS_FIELD_NUMBER: _ClassVar[int]
-    CLUSTER_FIELD_NUMBER: _ClassVar[int]
-    JOBS_FIELD_NUMBER: _ClassVar[int]
-    GONE_JOB_IDS_FIELD_NUMBER: _ClassVar[int]
-    NEW_JOBS_FIELD_NUMBER: _ClassVar[int]
-    BULK_TASKS_FIELD_NUMBER: _ClassVar[int]
-    ERRORS_FIELD_NUMBER: _ClassVar[int]
-    EVENTS_FIELD_NUMBER: _ClassVar[int]
-    EVENTS_LEFT_OUT_FIELD_NUMBER: _ClassVar[int]
-    HELD_JOBS_FIELD_NUMBER: _ClassVar[int]
-    GONE_HELD_JOB_IDS_FIELD_NUMBER: _ClassVar[int]
-    GONE_ERROR_IDS_FIELD_NUMBER: _ClassVar[int]
-    LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
-    whole: bool
-    now: _timestamp_pb2.Timestamp
-    server_version: str
-    leader_id: str
-    totals: LiveTotals
-    attention: AttentionList
-    queues: _containers.RepeatedCompositeFieldContainer[_queue_pb2.Queue]
-    gone_queues: _containers.RepeatedScalarFieldContainer[str]
-    workers: _containers.RepeatedCompositeFieldContainer[_cluster_pb2.Worker]
-    gone_worker_ids: _containers.RepeatedScalarFieldContainer[str]
-    cluster: _cluster_pb2.GetClusterStatusResponse
-    jobs: _containers.RepeatedCompositeFieldContainer[_search_pb2.JobSummary]
-    gone_job_ids: _containers.RepeatedScalarFieldContainer[str]
-    new_jobs: int
-    bulk_tasks: _containers.RepeatedCompositeFieldContainer[_bulk_pb2.BulkTask]
-    errors: _containers.RepeatedCompositeFieldContainer[_stats_pb2.ErrorGroup]
-    events: _containers.RepeatedCompositeFieldContainer[_worker_pb2.SubscribeEvent]
-    events_left_out: int
-    held_jobs: _containers.RepeatedCompositeFieldContainer[_search_pb2.JobSummary]
-    gone_held_job_ids: _containers.RepeatedScalarFieldContainer[str]
-    gone_error_ids: _containers.RepeatedScalarFieldContainer[str]
-    log_index: int
-    def __init__(self, whole: _Optional[bool] = ..., now: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., server_version: _Optional[str] = ..., leader_id: _Optional[str] = ..., totals: _Optional[_Union[LiveTotals, _Mapping]] = ..., attention: _Optional[_Union[AttentionList, _Mapping]] = ..., queues: _Optional[_Iterable[_Union[_queue_pb2.Queue, _Mapping]]] = ..., gone_queues: _Optional[_Iterable[str]] = ..., workers: _Optional[_Iterable[_Union[_cluster_pb2.Worker, _Mapping]]] = ..., gone_worker_ids: _Optional[_Iterable[str]] = ..., cluster: _Optional[_Union[_cluster_pb2.GetClusterStatusResponse, _Mapping]] = ..., jobs: _Optional[_Iterable[_Union[_search_pb2.JobSummary, _Mapping]]] = ..., gone_job_ids: _Optional[_Iterable[str]] = ..., new_jobs: _Optional[int] = ..., bulk_tasks: _Optional[_Iterable[_Union[_bulk_pb2.BulkTask, _Mapping]]] = ..., errors: _Optional[_Iterable[_Union[_stats_pb2.ErrorGroup, _Mapping]]] = ..., events: _Optional[_Iterable[_Union[_worker_pb2.SubscribeEvent, _Mapping]]] = ..., events_left_out: _Optional[int] = ..., held_jobs: _Optional[_Iterable[_Union[_search_pb2.JobSummary, _Mapping]]] = ..., gone_held_job_ids: _Optional[_Iterable[str]] = ..., gone_error_ids: _Optional[_Iterable[str]] = ..., log_index: _Optional[int] = ...) -> None: ...
-
 class LiveTotals(_message.Message):
     __slots__ = ()
     ENQUEUED_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
@@ -111,6 +45,8 @@ class LiveTotals(_message.Message):
     WAIT_MEDIAN_MS_FIELD_NUMBER: _ClassVar[int]
     WAIT_P95_MS_FIELD_NUMBER: _ClassVar[int]
     SPENT_USD_FIELD_NUMBER: _ClassVar[int]
+    HELD_FIELD_NUMBER: _ClassVar[int]
+    OPEN_ERROR_GROUPS_FIELD_NUMBER: _ClassVar[int]
     enqueued_per_second: float
     started_per_second: float
     completed_per_second: float
@@ -120,13 +56,9 @@ class LiveTotals(_message.Message):
     wait_median_ms: int
     wait_p95_ms: int
     spent_usd: float
-    def __init__(self, enqueued_per_second: _Optional[float] = ..., started_per_second: _Optional[float] = ..., completed_per_second: _Optional[float] = ..., failed_per_second: _Optional[float] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., wait_median_ms: _Optional[int] = ..., wait_p95_ms: _Optional[int] = ..., spent_usd: _Optional[float] = ...) -> None: ...
-
-class AttentionList(_message.Message):
-    __slots__ = ()
-    ITEMS_FIELD_NUMBER: _ClassVar[int]
-    items: _containers.RepeatedCompositeFieldContainer[Attention]
-    def __init__(self, items: _Optional[_Iterable[_Union[Attention, _Mapping]]] = ...) -> None: ...
+    held: int
+    open_error_groups: int
+    def __init__(self, enqueued_per_second: _Optional[float] = ..., started_per_second: _Optional[float] = ..., completed_per_second: _Optional[float] = ..., failed_per_second: _Optional[float] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., wait_median_ms: _Optional[int] = ..., wait_p95_ms: _Optional[int] = ..., spent_usd: _Optional[float] = ..., held: _Optional[int] = ..., open_error_groups: _Optional[int] = ...) -> None: ...
 
 class Attention(_message.Message):
     __slots__ = ()
@@ -150,16 +82,40 @@ class Attention(_message.Message):
 
 class PollRequest(_message.Message):
     __slots__ = ()
-    WATCH_FIELD_NUMBER: _ClassVar[int]
+    TOPICS_FIELD_NUMBER: _ClassVar[int]
+    JOB_IDS_FIELD_NUMBER: _ClassVar[int]
+    ALLOW_CACHED_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
-    watch: WatchRequest
+    topics: _containers.RepeatedScalarFieldContainer[LiveTopic]
+    job_ids: _containers.RepeatedScalarFieldContainer[str]
+    allow_cached: bool
     min_index: int
-    def __init__(self, watch: _Optional[_Union[WatchRequest, _Mapping]] = ..., min_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, topics: _Optional[_Iterable[_Union[LiveTopic, str]]] = ..., job_ids: _Optional[_Iterable[str]] = ..., allow_cached: _Optional[bool] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class PollResponse(_message.Message):
     __slots__ = ()
-    STATE_FIELD_NUMBER: _ClassVar[int]
+    NOW_FIELD_NUMBER: _ClassVar[int]
+    SERVER_VERSION_FIELD_NUMBER: _ClassVar[int]
+    LEADER_ID_FIELD_NUMBER: _ClassVar[int]
+    TOTALS_FIELD_NUMBER: _ClassVar[int]
+    ATTENTION_FIELD_NUMBER: _ClassVar[int]
+    QUEUES_FIELD_NUMBER: _ClassVar[int]
+    WORKERS_FIELD_NUMBER: _ClassVar[int]
+    CLUSTER_FIELD_NUMBER: _ClassVar[int]
+    HELD_JOBS_FIELD_NUMBER: _ClassVar[int]
+    ERRORS_FIELD_NUMBER: _ClassVar[int]
+    JOBS_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
-    state: WatchResponse
+    now: _timestamp_pb2.Timestamp
+    server_version: str
+    leader_id: str
+    totals: LiveTotals
+    attention: _containers.RepeatedCompositeFieldContainer[Attention]
+    queues: _containers.RepeatedCompositeFieldContainer[_queue_pb2.Queue]
+    workers: _containers.RepeatedCompositeFieldContainer[_cluster_pb2.Worker]
+    cluster: _cluster_pb2.GetClusterStatusResponse
+    held_jobs: _containers.RepeatedCompositeFieldContainer[_search_pb2.JobSummary]
+    errors: _containers.RepeatedCompositeFieldContainer[_stats_pb2.ErrorGroup]
+    jobs: _containers.RepeatedCompositeFieldContainer[_search_pb2.JobSummary]
     log_index: int
-    def __init__(self, state: _Optional[_Union[WatchResponse, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, now: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., server_version: _Optional[str] = ..., leader_id: _Optional[str] = ..., totals: _Optional[_Union[LiveTotals, _Mapping]] = ..., attention: _Optional[_Iterable[_Union[Attention, _Mapping]]] = ..., queues: _Optional[_Iterable[_Union[_queue_pb2.Queue, _Mapping]]] = ..., workers: _Optional[_Iterable[_Union[_cluster_pb2.Worker, _Mapping]]] = ..., cluster: _Optional[_Union[_cluster_pb2.GetClusterStatusResponse, _Mapping]] = ..., held_jobs: _Optional[_Iterable[_Union[_search_pb2.JobSummary, _Mapping]]] = ..., errors: _Optional[_Iterable[_Union[_stats_pb2.ErrorGroup, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[_search_pb2.JobSummary, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...

@@ -26,9 +26,7 @@ if _version_not_supported:
 
 
 class LiveServiceStub:
-    """Provides live updates on queues, workers, jobs and the cluster for user interfaces such as the dashboard. If a client
-    reads slowly, it skips intermediate updates and gets the latest values. For each topic, you need the same permissions
-    as for the methods that return that data, or the request fails with `FORBIDDEN`.
+    """Provides the current state of queues, workers, jobs and the cluster for user interfaces such as the dashboard.
     """
 
     def __init__(self, channel):
@@ -37,11 +35,6 @@ class LiveServiceStub:
         Args:
             channel: A grpc.Channel.
         """
-        self.Watch = channel.unary_stream(
-                '/corvo.v1.LiveService/Watch',
-                request_serializer=corvo_dot_v1_dot_live__pb2.WatchRequest.SerializeToString,
-                response_deserializer=corvo_dot_v1_dot_live__pb2.WatchResponse.FromString,
-                _registered_method=True)
         self.Poll = channel.unary_unary(
                 '/corvo.v1.LiveService/Poll',
                 request_serializer=corvo_dot_v1_dot_live__pb2.PollRequest.SerializeToString,
@@ -50,22 +43,12 @@ class LiveServiceStub:
 
 
 class LiveServiceServicer:
-    """Provides live updates on queues, workers, jobs and the cluster for user interfaces such as the dashboard. If a client
-    reads slowly, it skips intermediate updates and gets the latest values. For each topic, you need the same permissions
-    as for the methods that return that data, or the request fails with `FORBIDDEN`.
+    """Provides the current state of queues, workers, jobs and the cluster for user interfaces such as the dashboard.
     """
 
-    def Watch(self, request, context):
-        """Streams the current state, followed by up to four updates per second. If nothing changes, the server still sends a
-        message every 5 seconds. If another node becomes the leader, the stream closes with `NOT_LEADER`, and you can
-        resume on any node with `after_index`.
-        """
-        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
-        context.set_details('Method not implemented!')
-        raise NotImplementedError('Method not implemented!')
-
     def Poll(self, request, context):
-        """Returns the current state once. Use it instead of `Watch` if a proxy buffers streaming responses.
+        """Returns the current state of the topics and jobs that you select. For each of them, you need the same permission as
+        for the method that returns that data, or the request fails with `FORBIDDEN`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -74,11 +57,6 @@ class LiveServiceServicer:
 
 def add_LiveServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
-            'Watch': grpc.unary_stream_rpc_method_handler(
-                    servicer.Watch,
-                    request_deserializer=corvo_dot_v1_dot_live__pb2.WatchRequest.FromString,
-                    response_serializer=corvo_dot_v1_dot_live__pb2.WatchResponse.SerializeToString,
-            ),
             'Poll': grpc.unary_unary_rpc_method_handler(
                     servicer.Poll,
                     request_deserializer=corvo_dot_v1_dot_live__pb2.PollRequest.FromString,
@@ -93,37 +71,8 @@ def add_LiveServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class LiveService:
-    """Provides live updates on queues, workers, jobs and the cluster for user interfaces such as the dashboard. If a client
-    reads slowly, it skips intermediate updates and gets the latest values. For each topic, you need the same permissions
-    as for the methods that return that data, or the request fails with `FORBIDDEN`.
+    """Provides the current state of queues, workers, jobs and the cluster for user interfaces such as the dashboard.
     """
-
-    @staticmethod
-    def Watch(request,
-            target,
-            options=(),
-            channel_credentials=None,
-            call_credentials=None,
-            insecure=False,
-            compression=None,
-            wait_for_ready=None,
-            timeout=None,
-            metadata=None):
-        return grpc.experimental.unary_stream(
-            request,
-            target,
-            '/corvo.v1.LiveService/Watch',
-            corvo_dot_v1_dot_live__pb2.WatchRequest.SerializeToString,
-            corvo_dot_v1_dot_live__pb2.WatchResponse.FromString,
-            options,
-            channel_credentials,
-            insecure,
-            call_credentials,
-            compression,
-            wait_for_ready,
-            timeout,
-            metadata,
-            _registered_method=True)
 
     @staticmethod
     def Poll(request,

@@ -617,8 +617,10 @@ export const methods = {
     {"name":"state","kind":"text","words":["open","muted","resolved"],"help":["The group's new state.","If you omit it, the state does not change."]},
     {"name":"note","kind":"text","optional":true,"help":["A note for other operators.","If you omit it, the existing note is kept."]},
   ]},
-  poll: {"routes":[{"verb":"POST","path":"/api/v1/live","hasBody":true}],"isRead":true,"fields":[
-    {"name":"watch","kind":"object","help":["Selects the data to return, in the same way as a Watch request."],"fields":[{"name":"topics","kind":"text","repeated":true,"words":["overview","queues","workers","cluster","inbox","errors"],"help":["The kinds of data to watch."]},{"name":"job_ids","kind":"text","repeated":true,"help":["The IDs of up to 200 individual jobs to watch."]},{"name":"bulk_ids","kind":"text","repeated":true,"help":["The IDs of up to 20 bulk tasks to watch."]},{"name":"new_jobs","kind":"object","help":["Keeps a running count of all jobs that match this filter.","To count only the jobs that are missing from a list on screen, set created_after to the time when you loaded the list."]},{"name":"events","kind":"object","help":["Selects the events to include in the updates.","The filters and the starting position work as they do in WorkerService.Subscribe, but each list can have at most 100 entries."]},{"name":"after_index","kind":"integer","help":["The log_index from the last update that you received or from your last write.","The first update is then at least that recent."]}]},
+  poll: {"routes":[{"verb":"POST","path":"/api/v1/live","hasBody":true}],"isRead":true,"rowsField":"attention","fields":[
+    {"name":"topics","kind":"text","repeated":true,"words":["overview","queues","workers","cluster","inbox","errors"],"help":["The kinds of data to return."]},
+    {"name":"job_ids","kind":"text","repeated":true,"help":["The IDs of up to 200 individual jobs to return."]},
+    {"name":"allow_cached","kind":"bool","help":["Accepts topics that were read up to a second ago, and a cost that was added up in the last 10 seconds, even if you set {min_index}.","Set it when you poll regularly, so that all open dashboards share the work."]},
   ]},
   listNamespaces: {"routes":[{"verb":"GET","path":"/api/v1/namespaces","hasBody":false}],"isRead":true,"fields":[
   ]},

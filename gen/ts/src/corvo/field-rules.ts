@@ -612,10 +612,9 @@ export const SetErrorGroupRequestRules = /*@__PURE__*/ (() => ({
   requestId: { ...noRules, maxLength: 128 },
 }))();
 
-export const WatchRequestRules = /*@__PURE__*/ (() => ({
+export const PollRequestRules = /*@__PURE__*/ (() => ({
   topics: { ...noRules, maxItems: 20 },
   jobIds: { ...noRules, maxItems: 200 },
-  bulkIds: { ...noRules, maxItems: 20, names: 4 },
 }))();
 
 export const CreateNamespaceRequestRules = /*@__PURE__*/ (() => ({

@@ -1008,7 +1008,17 @@ export interface SetErrorGroupResponse {
 }
 
 export interface PollResponse {
-  state?: WatchResponse;
+  now?: string;
+  server_version?: string;
+  leader_id?: string;
+  totals?: LiveTotals;
+  attention?: Attention[];
+  queues?: Queue[];
+  workers?: Worker[];
+  cluster?: GetClusterStatusResponse;
+  held_jobs?: JobSummary[];
+  errors?: ErrorGroup[];
+  jobs?: JobSummary[];
   log_index?: number;
 }
 
@@ -1689,29 +1699,29 @@ export interface ErrorFact {
   completed: number;
 }
 
-export interface WatchResponse {
-  whole?: boolean;
-  now?: string;
-  server_version?: string;
-  leader_id?: string;
-  totals?: LiveTotals;
-  attention?: AttentionList;
-  queues?: Queue[];
-  gone_queues?: string[];
-  workers?: Worker[];
-  gone_worker_ids?: string[];
-  cluster?: GetClusterStatusResponse;
-  jobs?: JobSummary[];
-  gone_job_ids?: string[];
-  new_jobs?: number;
-  bulk_tasks?: BulkTask[];
-  errors?: ErrorGroup[];
-  events?: SubscribeEvent[];
-  events_left_out?: number;
-  held_jobs?: JobSummary[];
-  gone_held_job_ids?: string[];
-  gone_error_ids?: string[];
-  log_index?: number;
+export interface LiveTotals {
+  enqueued_per_second?: number;
+  started_per_second?: number;
+  completed_per_second?: number;
+  failed_per_second?: number;
+  pending?: number;
+  active?: number;
+  wait_median_ms?: number;
+  wait_p95_ms?: number;
+  spent_usd?: number;
+  held?: number;
+  open_error_groups?: number;
+}
+
+export interface Attention {
+  kind?: string;
+  name?: string;
+  message?: string;
+  since?: string;
+  jobs?: number;
+  per_second?: number;
+  why?: ExplainReason;
+  error_group?: string;
 }
 
 export interface RateLimit {
@@ -1898,22 +1908,6 @@ export interface BatchCounts {
   deleted: number;
 }
 
-export interface LiveTotals {
-  enqueued_per_second?: number;
-  started_per_second?: number;
-  completed_per_second?: number;
-  failed_per_second?: number;
-  pending?: number;
-  active?: number;
-  wait_median_ms?: number;
-  wait_p95_ms?: number;
-  spent_usd?: number;
-}
-
-export interface AttentionList {
-  items?: Attention[];
-}
-
 export interface FrameError {
   code?: string;
   message?: string;
@@ -1949,17 +1943,6 @@ export interface StepUndo {
   queue: string;
   state: string;
   job_id?: string;
-}
-
-export interface Attention {
-  kind?: string;
-  name?: string;
-  message?: string;
-  since?: string;
-  jobs?: number;
-  per_second?: number;
-  why?: ExplainReason;
-  error_group?: string;
 }
 
 export interface ChainStep {

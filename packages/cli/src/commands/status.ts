@@ -11,8 +11,8 @@ import { queueColumns } from "./queues.js";
 
 /** Returns the problems that need attention, or none if the server cannot report them. */
 async function attentionOf(client: Client): Promise<Attention[]> {
-  const response = await client.call("poll", { watch: { topics: ["overview"] } }).catch(() => undefined);
-  return response?.body.state?.attention?.items ?? [];
+  const response = await client.call("poll", { topics: ["overview"] }).catch(() => undefined);
+  return response?.body.attention ?? [];
 }
 
 /** Lists what uses the disk, largest first. */

@@ -34,8 +34,8 @@ export async function queueChecks(session: Session, groups: readonly ShardStatus
 
 async function inNamespace(session: Session, headers: Headers): Promise<Finding[]> {
   try {
-    const overview = await session.client.call("poll", { watch: { topics: ["overview"] } }, { headers });
-    const items = overview.body.state?.attention?.items ?? [];
+    const overview = await session.client.call("poll", { topics: ["overview"] }, { headers });
+    const items = overview.body.attention ?? [];
     const { groups } = (await session.client.call("listErrorGroups", { limit: 1000 }, { headers })).body;
     const expiries = groups.filter((group) => isExpiry(group) && group.state !== "resolved" && group.state !== "muted");
     const isExplained = ({ error_group }: Attention) => expiries.some(({ id }) => id === error_group);

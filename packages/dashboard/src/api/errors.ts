@@ -44,7 +44,8 @@ export function isUnreachable(thrown: unknown): boolean {
   const error = ConnectError.from(thrown);
   if (error.code === Code.Canceled) return false;
   const responded = error.findDetails(ErrorDetailSchema).length > 0;
-  return error.code === Code.Unavailable || (!responded && error.code === Code.Unknown);
+  const isSilence = error.code === Code.Unknown || error.code === Code.DeadlineExceeded;
+  return error.code === Code.Unavailable || (!responded && isSilence);
 }
 
 export function isSignedOut(thrown: unknown): boolean {

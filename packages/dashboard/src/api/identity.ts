@@ -11,7 +11,7 @@ let leaving: Promise<unknown> | undefined;
 const tabs = new BroadcastChannel("corvo session");
 
 /** A key that is equal for two sessions only if they have the same user and the same permissions. */
-export function identityOf({ credential, principal, namespace, role, roles, queueScope }: WhoAmIResponse): string {
+function identityOf({ credential, principal, namespace, role, roles, queueScope }: WhoAmIResponse): string {
   return JSON.stringify([credential, principal, namespace, role, roles, queueScope]);
 }
 
@@ -19,7 +19,7 @@ export function identityOf({ credential, principal, namespace, role, roles, queu
  * Headers that pin requests to the displayed namespace. The server rejects them if the cookie belongs to another
  * namespace.
  */
-export const ownerHeaders = (): Record<string, string> => namespaceHeaders(owner?.namespace ?? chosenNamespace);
+const ownerHeaders = (): Record<string, string> => namespaceHeaders(owner?.namespace ?? chosenNamespace);
 
 /** Adds the namespace header to every request, and reloads the tab if `WhoAmI` returns a different user. */
 export const asOwner: Interceptor = (next) => async (request) => {

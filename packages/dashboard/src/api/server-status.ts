@@ -8,9 +8,6 @@ interface ServerStatus {
   silent: boolean;
 }
 
-/** After this time without a response, the numbers on the page count as stale. */
-export const staleAfterMs = 12_000;
-
 let serverStatus: ServerStatus = { respondedMs: performance.now(), silent: false };
 let clockOffsetMs = 0;
 const listeners = new Set<() => void>();

@@ -28,9 +28,9 @@ export class Session {
     return this.methods.get(path)?.allowed ?? false;
   }
 
-  /** Whether the user may open the stream of live updates. */
-  get mayWatch(): boolean {
-    return this.mayCall("/corvo.v1.LiveService/Watch");
+  /** Whether the user may poll for the state of queues, workers and the cluster. */
+  get mayPoll(): boolean {
+    return this.mayCall("/corvo.v1.LiveService/Poll");
   }
 
   /** Whether the user can add webhooks and budgets that cover all namespaces. */

@@ -15,7 +15,7 @@ const watch: Interceptor = (next) => async (request) => {
     response = await next(request);
   } catch (cause) {
     if (isUnreachable(cause)) noteDisconnect();
-    else noteResponse();
+    else if (!request.signal.aborted) noteResponse();
     throw cause;
   }
   noteResponse();
@@ -23,6 +23,13 @@ const watch: Interceptor = (next) => async (request) => {
 };
 
 export const transport = createConnectTransport({ baseUrl: apiUrl, interceptors: [watch, asOwner] });
+
+/** A transport for long lists and streams, which the server would otherwise have to convert to JSON for each tab. */
+export const binaryTransport = createConnectTransport({
+  baseUrl: apiUrl,
+  useBinaryFormat: true,
+  interceptors: [watch, asOwner],
+});
 
 /** A transport for requests in the credential's own namespace, regardless of which namespace the pages show. */
 export const homeTransport = createConnectTransport({ baseUrl: apiUrl, interceptors: [watch] });

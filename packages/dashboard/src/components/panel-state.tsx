@@ -23,13 +23,13 @@ export function Loading() {
 }
 
 /**
- * The placeholder for data from the live stream. That data only arrives if the user may open the stream and call these
- * methods, so other users are told what they lack.
+ * The placeholder for the data of `usePolled`. That data only arrives if the user may poll and call these methods,
+ * so other users are told what they lack.
  */
 export function LoadingLive({ needs }: { needs: readonly DescMethod[] }) {
   const session = useSession();
   const missing = needs.filter((method) => !session.may(method)).map((method) => session.needs(method));
-  if (!session.mayWatch) missing.unshift("live:read");
+  if (!session.mayPoll) missing.unshift("live:read");
   if (missing.length === 0) return <Loading />;
   return (
     <Empty title="This page needs the role readonly, operator or admin" command="corvo key create NAME --role readonly">

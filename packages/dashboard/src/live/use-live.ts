@@ -1,7 +1,10 @@
-// The hook with which components read a part of the live state.
+// The hook with which components poll a method of the API.
 import type { DescMessage, DescMethodUnary, MessageInitShape } from "@bufbuild/protobuf";
 import { type SkipToken, useQuery } from "@connectrpc/connect-query";
 import { keepPreviousData } from "@tanstack/react-query";
+
+/** How long a visible page waits between two polls. */
+export const pollMs = 2000;
 
 /**
  * Polls a read-only method `everyMs` after each response, except while the tab is hidden. The previous data stays
@@ -10,7 +13,7 @@ import { keepPreviousData } from "@tanstack/react-query";
 export function useLive<I extends DescMessage, O extends DescMessage>(
   method: DescMethodUnary<I, O>,
   input: MessageInitShape<I> | SkipToken,
-  { everyMs = 2000 }: { everyMs?: number | false } = {},
+  { everyMs = pollMs }: { everyMs?: number | false } = {},
 ) {
   return useQuery(method, input, { refetchInterval: everyMs, placeholderData: keepPreviousData });
 }

@@ -1,11 +1,11 @@
 // The banners above the page that warn about problems such as a lost connection.
 import { useQueryClient } from "@tanstack/react-query";
-import type { ReactNode } from "react";
+import { type ReactNode, useMemo } from "react";
 import { serverNow } from "../api/server-status.js";
 import { useSession } from "../api/session.js";
 import { Button } from "../components/button.js";
 import { Icon, type IconName } from "../components/icon.js";
-import { useWatched } from "../live/client.js";
+import { useServerFact } from "../live/use-polled.js";
 import { Link } from "../router/link.js";
 import { age } from "../words/numbers.js";
 import type { StateName } from "../words/states.js";
@@ -20,8 +20,8 @@ export function Banners() {
   const silence = useDisconnectedMs();
   const { who } = useSession();
   const queries = useQueryClient();
-  const version = useWatched("serverVersion");
-  const leaderless = serverNow() - (useWatched("leaderlessSinceMs") ?? Number.POSITIVE_INFINITY);
+  const version = useServerFact("serverVersion");
+  const leaderless = useLeaderlessMs();
   if (silence !== undefined && silence >= briefMs) {
     const again = <Button onClick={() => void queries.refetchQueries({ type: "active" })}>Reconnect now</Button>;
     return (
@@ -43,6 +43,13 @@ export function Banners() {
       <b>The server is now running version {version}.</b> This page is from version {pageVersion}.
     </Banner>
   );
+}
+
+/** Returns for how long this page has seen the cluster without a leader, or 0 if it has one. */
+function useLeaderlessMs(): number {
+  const isLeaderless = useServerFact("leaderId") === "";
+  const sinceMs = useMemo(() => (isLeaderless ? performance.now() : undefined), [isLeaderless]);
+  return sinceMs === undefined ? 0 : performance.now() - sinceMs;
 }
 
 function OpenServer({ isProtected }: { isProtected: boolean }) {

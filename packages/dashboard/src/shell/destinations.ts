@@ -1,6 +1,6 @@
 // Selects the navigation entries to show, with their counts.
 import { useSession } from "../api/session.js";
-import { useWatched } from "../live/client.js";
+import { usePolled } from "../live/use-polled.js";
 import { usePath } from "../router/location.js";
 import { type Destination, navigation } from "./navigation.js";
 
@@ -16,13 +16,10 @@ export interface Shown extends Destination {
 export function useDestinations(): { title: string; pages: Shown[] }[] {
   const session = useSession();
   const first = usePath().split("/")[0];
-  const dead = useWatched("errors")?.filter(
-    (group) => group.dead > 0n && group.state !== "muted" && group.state !== "resolved",
-  ).length;
-  const held = useWatched("held")?.length;
+  const totals = usePolled("totals");
   const counts: Readonly<Record<string, Partial<Shown>>> = {
-    failures: { count: dead, hot: true },
-    inbox: { count: held },
+    failures: { count: Number(totals?.openErrorGroups ?? 0), hot: true },
+    inbox: { count: Number(totals?.held ?? 0) },
   };
   return navigation.map(({ title, pages }) => ({
     title,

@@ -1,5 +1,5 @@
 // The badge that shows whether the dashboard is connected to the server.
-import { staleAfterMs, useNow, useServerStatus } from "../api/server-status.js";
+import { useNow, useServerStatus } from "../api/server-status.js";
 import { useSession } from "../api/session.js";
 import { age } from "../words/numbers.js";
 
@@ -7,15 +7,13 @@ import { age } from "../words/numbers.js";
 export function useDisconnectedMs(): number | undefined {
   useNow(); // every second
   const { respondedMs, silent } = useServerStatus();
-  const { mayWatch } = useSession();
-  const sinceMs = performance.now() - respondedMs;
-  return silent || (mayWatch && sinceMs > staleAfterMs && !document.hidden) ? sinceMs : undefined;
+  return silent ? performance.now() - respondedMs : undefined;
 }
 
 /** Says whether the numbers are new. */
 export function LiveBadge() {
   const silence = useDisconnectedMs();
-  if (!useSession().mayWatch) return <span className="live stale">No live updates</span>;
+  if (!useSession().mayPoll) return <span className="live stale">No live updates</span>;
   if (silence === undefined) return <span className="live">Live</span>;
   return <span className="live stale">Updated {age(Math.max(1000, silence))} ago</span>;
 }

@@ -1,7 +1,7 @@
 // The command palette.
 import { type KeyboardEvent, useEffect, useRef, useState } from "react";
 import { Icon, type IconName } from "../components/icon.js";
-import { useWatched } from "../live/client.js";
+import { usePolled } from "../live/use-polled.js";
 import { at, navigate } from "../router/location.js";
 import { jobsWhere } from "../words/addresses.js";
 import { inQuotes } from "../words/conditions.js";
@@ -22,7 +22,7 @@ export function Palette({ onClose }: { onClose(): void }) {
   const [typed, setTyped] = useState("");
   const [chosen, setChosen] = useState(0);
   const pages = useDestinations().flatMap((group) => group.pages);
-  const queues = useWatched("queues") ?? [];
+  const queues = usePolled("queues") ?? [];
   useEffect(() => {
     const before = document.activeElement as HTMLElement | null;
     dialog.current!.showModal();

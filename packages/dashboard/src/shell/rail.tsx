@@ -1,6 +1,6 @@
 // The navigation, as a sidebar on large screens and as a bottom bar on phones.
 import { Icon } from "../components/icon.js";
-import { useWatched } from "../live/client.js";
+import { useServerFact } from "../live/use-polled.js";
 import { Link } from "../router/link.js";
 import { exact } from "../words/numbers.js";
 import { type Shown, useDestinations } from "./destinations.js";
@@ -9,9 +9,9 @@ import { onPhones } from "./navigation.js";
 
 export function Rail() {
   const groups = useDestinations();
-  const version = useWatched("serverVersion");
-  const node = useWatched("cluster")?.nodeId;
-  const index = useWatched("logIndex");
+  const version = useServerFact("serverVersion");
+  const node = useServerFact("leaderId");
+  const index = useServerFact("logIndex") ?? 0n;
   return (
     <nav className="rail" aria-label="Pages">
       <Link className="brand" to="">

@@ -1,14 +1,10 @@
 // The frame around every page.
-import { type QueryClient, useQueryClient } from "@tanstack/react-query";
-import { type ReactNode, useEffect, useMemo, useState } from "react";
-import { identityOf } from "../api/identity.js";
-import { type Session, useSession } from "../api/session.js";
+import { type ReactNode, useMemo, useState } from "react";
+import { useSession } from "../api/session.js";
 import { Button } from "../components/button.js";
 import { Dialog } from "../components/dialog.js";
 import { Icon } from "../components/icon.js";
 import { Toasts } from "../components/toast.js";
-import { watchServer } from "../live/client.js";
-import { topicsFor } from "../live/topics.js";
 import { usePath, useQueryParameter } from "../router/location.js";
 import { Banners } from "./banners.js";
 import { keyHelp, useKeys } from "./keys.js";
@@ -29,7 +25,6 @@ export function AppShell({ children }: { children: ReactNode }) {
   // On a phone, one decision fills the window.
   const path = usePath();
   const isDecision = useQueryParameter("job")[0] !== "" && path === "inbox";
-  useServer();
   useKeys(open);
   return (
     <div className={isDecision ? "shell in-item" : "shell"}>
@@ -55,22 +50,6 @@ export function AppShell({ children }: { children: ReactNode }) {
       {floating === "help" && <KeyHelp onClose={close} />}
     </div>
   );
-}
-
-/** Starts following the parts of the server's live state that this user may see. */
-export function followServer(session: Session, queries: QueryClient): void {
-  if (!session.mayWatch) return;
-  watchServer({
-    who: identityOf(session.who),
-    topics: topicsFor((method) => session.may(method)),
-    onSignedOut: () => void queries.invalidateQueries(),
-  });
-}
-
-function useServer(): void {
-  const session = useSession();
-  const queries = useQueryClient();
-  useEffect(() => followServer(session, queries), [session, queries]);
 }
 
 function TopBar({ onFind }: { onFind(): void }) {

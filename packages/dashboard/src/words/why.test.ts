@@ -10,7 +10,7 @@ import { summaryText } from "./why.js";
 
 const why = (job: MessageInitShape<typeof JobSummarySchema>) => summaryText(create(JobSummarySchema, job), 0);
 
-it("says why a job does not run, also if only the stream has reported it", () => {
+it("says why a job does not run, also if only a poll has reported it", () => {
   const failed = { lastError: "SMTP 451", payloadJson: '{"to":"ada"}' };
   expect(why({ ...failed, state: JobState.RETRYING })).toBe("SMTP 451");
   expect(why({ ...failed, state: JobState.COMPLETED })).toBe("");

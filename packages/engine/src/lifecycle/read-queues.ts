@@ -1,7 +1,6 @@
 // Reads queues and workers for the API, the dashboard and metrics.
 
 import { formatJobId } from "@corvo/protocol";
-import { readDocument } from "../core/document.js";
 import { always, type QueueSettings } from "../core/hooks.js";
 import type { Reason, SlotsOf } from "../core/reasons.js";
 import { canAccess, isVisible } from "../core/resolve.js";
@@ -164,31 +163,20 @@ export function pendingTrend(s: State, queue: Queue, nowMs: number, minutes: num
   return trend.map((jobs, i) => (i <= created ? 0 : jobs));
 }
 
-/** A job's ID with a version mark. The mark changes whenever the job does, except when its lease is renewed. */
-export interface MarkedJob {
-  id: string;
-  mark: string;
-}
-
-/** Returns up to `max` of a tenant's held jobs, taking from each queue those that have been held the longest. */
-export function heldJobs(s: State, tenant: Tenant, max: number): MarkedJob[] {
+/** Returns the IDs of up to `max` of a tenant's held jobs, taking from each queue those that have been held the longest. */
+export function heldJobs(s: State, tenant: Tenant, max: number): string[] {
   const queues = [...s.queues.bySerial.values()].filter((queue) => queue.held > 0 && canAccess(tenant, queue));
   const each = Math.max(1, Math.floor(max / Math.max(1, queues.length)));
-  const found: MarkedJob[] = [];
+  const found: string[] = [];
   for (const queue of queues) {
     let left = each;
     for (let row = queue.head[List.held]; row !== -1 && left > 0 && found.length < max; row = s.jobs.next(row)) {
       if (!isVisible(s, row)) continue;
-      found.push({ id: formatJobId(s.jobs.createdMs(row), s.jobs.seq(row)), mark: markOf(s, row) });
+      found.push(s.jobId(row));
       left--;
     }
   }
   return found;
-}
-
-function markOf(s: State, row: number): string {
-  const { jobs } = s;
-  return `${jobs.state(row)} ${jobs.attempt(row)} ${jobs.priority(row)} ${jobs.queue(row)} ${jobs.waits(row)} ${jobs.document(row)} ${readDocument(s, row).holdsIndex}`;
 }
 
 /** The lists of a queue, by the state of their jobs. See `listOf`. */

@@ -70,7 +70,6 @@ import {
 } from "./read-jobs.js";
 import {
   heldJobs,
-  type MarkedJob,
   type MeasuredQueue,
   measuredQueues,
   oldestPendingMs,
@@ -809,7 +808,7 @@ export class JobReads {
   }
 
   /** Returns up to `max` held jobs, taking from each queue those that have been held the longest. */
-  heldJobs(max: number): MarkedJob[] {
+  heldJobs(max: number): string[] {
     return heldJobs(this.state, this.tenant, max);
   }
 

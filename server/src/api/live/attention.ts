@@ -175,7 +175,7 @@ function heldTooLong(deps: LiveDeps, call: Call, nowMs: number): Item[] {
   const reads = readsOf(deps, call);
   const since = reads
     .heldJobs(heldSearched)
-    .map(({ id }) => reads.heldSinceMs(parseJobId(id)!))
+    .map((id) => reads.heldSinceMs(parseJobId(id)!))
     .filter((ms) => ms !== 0 && ms < nowMs - heldMsMax);
   if (since.length === 0) return [];
   const message = `${since.length} held ${since.length === 1 ? "job has" : "jobs have"} been waiting for approval for more than a day`;

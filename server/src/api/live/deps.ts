@@ -1,4 +1,4 @@
-// Declares the dependencies of the dashboard's live updates, which combine data from several services.
+// Declares the dependencies of `LiveService`, which combines data from several services.
 import type { Call } from "@corvo/transport";
 import type { Membership } from "../../cluster/membership.js";
 import type { clusterStatus } from "../services/cluster.js";

@@ -1,57 +1,47 @@
-// Defines the data that live updates send to the dashboard's overview page.
+// Reads the totals and the problems that the dashboard shows in its overview and its navigation.
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { histogramBoundsMs } from "@corvo/engine";
+import { type ErrorGroupRecord, histogramBoundsMs } from "@corvo/engine";
 import type { LiveTotalsSchema } from "@corvo/gen/corvo/v1/live_pb.js";
-import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import type { Call } from "@corvo/transport";
 import { knownQueues } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
 import { readsOf } from "../../rpc/context.js";
+import type { LongRead } from "../../rpc/read-turns.js";
 import { type QueueRow, queueRows } from "../services/queue.js";
 import { attention } from "./attention.js";
-import type { Part, Topic } from "./board.js";
 import type { LiveDeps } from "./deps.js";
 import { overviewPartsOf } from "./overview-parts.js";
 
-/**
- * Today's total cost is recomputed at most once in this many milliseconds, because a day can have many usage records to
- * add up.
- */
-const spentEveryMs = 10_000;
 const waitSpanMs = 120_000;
+const errorGroupsMax = 500;
 
-/**
- * Returns the data source for live updates of the dashboard's overview page. It provides the totals across all queues
- * and the list of alerts, and is refreshed once a second.
- */
-export function overviewTopic(deps: LiveDeps): Topic<Part> {
-  let spent = { usd: 0, atMs: Number.NEGATIVE_INFINITY };
+/** Returns the totals and the problems, as far as the caller may see them. The totals lack today's cost. */
+export async function readOverview(deps: LiveDeps, call: Call, read: LongRead) {
+  const nowMs = deps.clock.nowMs();
+  const parts = overviewPartsOf(call);
+  const queues: QueueRow[] = [];
+  for (const queue of parts.includes("queues") ? queueRows(deps, call, new Map(), false) : []) {
+    queues.push(queue);
+    await read.end();
+  }
+  const openGroups = parts.includes("errors") ? recentErrorGroups(deps, call).filter(isOpen) : [];
   return {
-    method: StatsService.method.getStats,
-    everyMs: 1000,
-    async rows(call, read) {
-      const nowMs = deps.clock.nowMs();
-      const parts = overviewPartsOf(call);
-      if (parts.includes("usage") && Math.abs(nowMs - spent.atMs) >= spentEveryMs)
-        spent = { usd: spentToday(deps, call), atMs: nowMs };
-      const queues: QueueRow[] = [];
-      for (const queue of parts.includes("queues") ? queueRows(deps, call, new Map(), false) : []) {
-        queues.push(queue);
-        await read.end();
-      }
-      return [
-        ["totals", { totals: { ...totalsOf(queues), ...waits(deps, call, nowMs), spentUsd: spent.usd } }],
-        ["attention", { attention: { items: attention(deps, call, queues, nowMs) } }],
-      ];
-    },
-    changed: (row) => row,
-    gone: () => ({}),
+    totals: { ...totalsOf(queues), ...waits(deps, call, nowMs), openErrorGroups: BigInt(openGroups.length) },
+    attention: attention(deps, call, queues, nowMs),
   };
 }
 
-function spentToday({ replica }: LiveDeps, call: Call): number {
-  return replica.engine.spentTodayUsd(knownQueues(principalOf(call)));
+export function recentErrorGroups({ replica }: LiveDeps, call: Call): ErrorGroupRecord[] {
+  return replica.engine.errorGroups(errorGroupsMax, knownQueues(principalOf(call)));
+}
+
+function isOpen({ dead, state }: ErrorGroupRecord): boolean {
+  return dead > 0 && state !== "muted" && state !== "resolved";
+}
+
+export function spentToday({ replica }: LiveDeps, call: Call): number {
+  return overviewPartsOf(call).includes("usage") ? replica.engine.spentTodayUsd(knownQueues(principalOf(call))) : 0;
 }
 
 function totalsOf(queues: readonly QueueRow[]): MessageInitShape<typeof LiveTotalsSchema> {
@@ -64,6 +54,7 @@ function totalsOf(queues: readonly QueueRow[]): MessageInitShape<typeof LiveTota
     failedPerSecond: rate((queue) => queue.failedPerSecond),
     pending: BigInt(sum((queue) => queue.pending)),
     active: BigInt(sum((queue) => queue.active)),
+    held: BigInt(sum((queue) => queue.held)),
   };
 }
 

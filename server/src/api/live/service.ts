@@ -1,90 +1,68 @@
-// Implements `LiveService`, which gives the dashboard the current state, either as a stream of changes or by polling.
+// Implements `LiveService`, which the dashboard polls for the current state.
 
-import { create } from "@bufbuild/protobuf";
-import type { ServiceImpl } from "@connectrpc/connect";
-import { LiveService, PollResponseSchema, type WatchRequest, WatchRequestSchema } from "@corvo/gen/corvo/v1/live_pb.js";
-import { FieldLimits, refusalOf } from "@corvo/protocol";
-import { type Route, rejected, type ServerStreamHandler } from "@corvo/transport";
-import { applied, setLogIndex } from "../../rpc/index-waits.js";
+import { create, type DescMethod, type UnknownField } from "@bufbuild/protobuf";
+import { type LiveService, PollResponseSchema } from "@corvo/gen/corvo/v1/live_pb.js";
+import { type JobSummary, SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
+import { accessOf, type Call, rejected, restExtensions } from "@corvo/transport";
+import { denied } from "../../auth/permissions.js";
+import { principalOf, withFrozenAccess } from "../../auth/principal.js";
+import { findJob } from "../../rpc/find-job.js";
+import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
-import { decode, encodedField, toRpcError } from "../../util/messages.js";
+import { timestamp } from "../../util/messages.js";
+import { serverVersion } from "../../util/version.js";
+import { longRead } from "../interceptors/read-turns.js";
+import { jobSummary } from "../services/job.js";
+import { AccessCache } from "./cache.js";
 import type { LiveDeps } from "./deps.js";
-import { LiveHub } from "./live-hub.js";
+import { spentToday } from "./overview.js";
+import { encodeTopic, topics } from "./topics.js";
 
-const fieldLimits = new FieldLimits();
-/** The maximum length of each list in the event filter. `ListEvents` has the same limit. */
-const eventFilterMax = 100;
-/**
- * The maximum size of a `Watch` request, in bytes. The request stays in memory while the stream is open, so the limit
- * is just large enough for the watched IDs and a filter.
- */
-const requestBytesMax = 64 * 1024;
+const topicKeptMs = 1000;
+/** Today's cost is kept longer, because a day can have many usage records to add up. */
+const costKeptMs = 10_000;
 
-/** Returns the handlers of `Watch` and `Poll`. Both use the same `LiveHub`, so they share its cached rows. */
-export function liveService(deps: LiveDeps): { watch: Route; poll: Pick<ServiceImpl<typeof LiveService>, "poll"> } {
-  const hub = new LiveHub(deps);
+export function liveService(deps: LiveDeps): Handlers<typeof LiveService> {
+  const caches = new Map(
+    Object.values(topics).map((topic) => [topic, new AccessCache<UnknownField[]>(deps.clock, topicKeptMs)]),
+  );
+  const costs = new AccessCache<number>(deps.clock, costKeptMs);
   return {
-    watch: { method: LiveService.method.watch, handler: watchHandler(deps, hub), hot: false },
-    poll: {
-      async poll({ watch }, context) {
-        const request = watch ?? decode(WatchRequestSchema, new Uint8Array(0));
-        checkEventFilter(request);
-        const call = callOf(context);
-        await applied(deps, call, Number(request.afterIndex));
-        const state = encodedField(PollResponseSchema.field.state, await hub.read(call, request));
-        return Object.assign(create(PollResponseSchema), { $unknown: [state] });
-      },
+    poll({ topics: wanted, jobIds, allowCached }, context) {
+      // A namespace runs one long read at a time, so polls that arrive together read a topic only once.
+      return longRead(deps, callOf(context), async (read) => {
+        // The caller's access may change during the read, and must not differ from that of the cache's other users.
+        const call = withFrozenAccess(callOf(context));
+        const spentUsd = () => costs.get(call, allowCached, () => spentToday(deps, call));
+        const parts: UnknownField[][] = [];
+        for (const topic of new Set(wanted.flatMap((number) => topics[number] ?? []))) {
+          requireAccess(call, topic.method, "topics");
+          const readTopic = () => encodeTopic(topic, { deps, call, read, spentUsd });
+          parts.push(await caches.get(topic)!.get(call, allowCached, readTopic));
+        }
+        if (jobIds.length > 0) requireAccess(call, SearchService.method.searchJobs, "job_ids");
+        const jobs: JobSummary[] = [];
+        for (const id of new Set(jobIds)) {
+          const record = await findJob(deps, call, id);
+          if (record?.id === id) jobs.push(jobSummary(record));
+          await read.end();
+        }
+        const state = { now: timestamp(deps.clock.nowMs()), serverVersion, leaderId: leaderOf(deps), jobs };
+        return Object.assign(create(PollResponseSchema, state), { $unknown: parts.flat() });
+      });
     },
   };
 }
 
-function watchHandler(deps: LiveDeps, hub: LiveHub): ServerStreamHandler {
-  return {
-    kind: "server_stream",
-    async handle(call, bytes, out) {
-      if (bytes.length > requestBytesMax)
-        throw rejected(
-          "TOO_LARGE",
-          `The request is larger than the limit of ${requestBytesMax} bytes. Watch fewer items at a time.`,
-        );
-      const request = decode(WatchRequestSchema, bytes);
-      // The interceptor that checks the limits of fields does not see this stream's request.
-      const violation = fieldLimits.fault(WatchRequestSchema, request);
-      if (violation !== undefined) throw toRpcError(refusalOf(violation));
-      checkEventFilter(request);
-      const leave = deps.open.eventStreams.enter(call);
-      try {
-        await applied(deps, call, Number(request.afterIndex));
-        setLogIndex(call, deps.replica.engine.appliedIndex);
-        await new Promise<void>((resolve, reject) => {
-          const stop = hub.watch(call, request, {
-            send: (response) => out.send(response),
-            end(error) {
-              stop();
-              reject(error);
-            },
-          });
-          call.onAbort(() => {
-            stop();
-            resolve();
-          });
-        });
-      } finally {
-        leave();
-      }
-    },
-  };
+/** Throws unless the caller may call `method`. `field` is the part of the request that asks for the method's data. */
+function requireAccess(call: Call, method: DescMethod, field: string): void {
+  const who = principalOf(call);
+  const refusal = who && denied(who, accessOf(method, restExtensions));
+  if (refusal !== undefined) throw rejected("FORBIDDEN", refusal.message, { field });
 }
 
-/**
- * Rejects an event filter whose lists are too long. The limit on request size applies only to `Watch`, so without this
- * check, processing the lists of a large `Poll` request could block the event loop.
- */
-function checkEventFilter({ events }: WatchRequest): void {
-  const atMost = (field: string, list: readonly unknown[] = [], max: number): void => {
-    if (list.length > max) throw rejected("TOO_LARGE", `${field} exceeds maximum of ${max} items`, { field });
-  };
-  atMost("events.queues", events?.queues, eventFilterMax);
-  atMost("events.job_ids", events?.jobIds, eventFilterMax);
-  atMost("events.types", events?.types, eventFilterMax);
+/** Returns the leader's name, or an empty string if no leader is known. */
+function leaderOf({ membership, replica, options }: LiveDeps): string {
+  if (membership !== undefined) return membership.leader?.name ?? "";
+  return replica.serving || replica.frozen ? options.nodeId : "";
 }

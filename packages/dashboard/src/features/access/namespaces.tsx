@@ -14,8 +14,8 @@ import { Menu } from "../../components/menu.js";
 import { PageHead } from "../../components/page-head.js";
 import { Loaded } from "../../components/panel-state.js";
 import { type Column, DataTable } from "../../components/table.js";
-import { useWatched } from "../../live/client.js";
 import { useLive } from "../../live/use-live.js";
+import { usePolled } from "../../live/use-polled.js";
 import { bytes } from "../../words/numbers.js";
 import { msOf } from "../../words/time.js";
 import { AccessTabs } from "./tabs.js";
@@ -137,7 +137,7 @@ function CreateDialog({ onClose }: { onClose(): void }) {
   const act = useAct();
   const [name, setName] = useState("");
   const [shard, setShard] = useState("");
-  const shards = useWatched("cluster")?.groups ?? [];
+  const shards = usePolled("cluster")?.groups ?? [];
   const choices = [
     { value: "", label: "The shard with the fewest namespaces" },
     ...shards.map((one) => ({ value: String(one.shard), label: `Shard ${one.shard}` })),

@@ -19,7 +19,7 @@ import { PageHead } from "../../components/page-head.js";
 import { LoadingLive } from "../../components/panel-state.js";
 import { Stat } from "../../components/stat.js";
 import { type Column, DataTable } from "../../components/table.js";
-import { useWatched } from "../../live/client.js";
+import { usePolled, useServerFact } from "../../live/use-polled.js";
 import { clusterSummary, namespaceList } from "../../words/cluster.js";
 import { age, amount, bytes, duration, exact, rate } from "../../words/numbers.js";
 import { clock, msOf } from "../../words/time.js";
@@ -31,7 +31,7 @@ const { getClusterStatus, transferLeadership, drainNode, undrainNode } = Cluster
 const backup = corvo("backup", "create", "corvo.backup");
 
 export default function ClusterPage() {
-  const cluster = useWatched("cluster");
+  const cluster = usePolled("cluster");
   const [asks, setAsks] = useState(false);
   const [asksToDrain, setAsksToDrain] = useState(false);
   const response = cluster && clusterSummary(cluster);
@@ -266,9 +266,9 @@ const shardColumns: Column<ShardStatus>[] = [
   { title: "Log index", number: true, cell: ({ appliedIndex }) => exact(BigInt(appliedIndex || 0)) },
 ];
 
-/** A node without others sends no reports, but the stream names its version. */
+/** A node without others sends no reports, but every poll names its version. */
 function Version({ node: { version, self } }: { node: ClusterNode }) {
-  const own = useWatched("serverVersion");
+  const own = useServerFact("serverVersion");
   return version || (self && own) || "–";
 }
 
@@ -279,10 +279,12 @@ function Micros({ us }: { us: bigint }) {
   return us === 0n ? <span className="zero">–</span> : trip(Number(us) / 1000);
 }
 
-/** The server keeps no history of commit times, so this has what the stream has told this tab. */
-function CommitChart() {
-  const times = useWatched("commitTimes");
+/** The server keeps no history of commit times, so this has the worst of each minute since the page was opened. */
+function CommitChart({ p99Us }: { p99Us: bigint }) {
   const minute = Math.floor(useNow() / 60_000);
+  const [times, setTimes] = useState<ReadonlyMap<number, number>>(new Map());
+  const ms = Number(p99Us) / 1000;
+  if (ms > (times.get(minute) ?? 0)) setTimes(new Map([...[...times].slice(-60), [minute, ms]]));
   const minutes = Math.min(60, Math.max(5, minute - Math.min(minute, ...times.keys()) + 1));
   const values = Array.from({ length: minutes }, (_, i) => times.get(minute - minutes + 1 + i));
   return (
@@ -318,7 +320,7 @@ function Facts({ cluster }: { cluster: GetClusterStatusResponse }) {
   if (expiries.length > 0) rows.push(["TLS certificate", leftMs > 0 ? `expires in ${age(leftMs)}` : "expired"]);
   return (
     <section className="band" aria-label="Details and leader changes">
-      <CommitChart />
+      <CommitChart p99Us={cluster.commitP99Us} />
       <div className="w2">
         <div className="cap">
           <h2>Details</h2>

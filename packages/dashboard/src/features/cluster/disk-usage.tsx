@@ -2,7 +2,7 @@
 import type { DiskUsage as Usage } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import type { ReactNode } from "react";
 import { Bar } from "../../components/data.js";
-import { useWatched } from "../../live/client.js";
+import { usePolled } from "../../live/use-polled.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
 import { bytes } from "../../words/numbers.js";
@@ -20,7 +20,7 @@ export function DiskUsage({ nodeId, usage }: { nodeId: string; usage: Usage }) {
     ["Reserved for a full disk", usage.reservedBytes],
   ];
   const total = uses.reduce((sum, [, size]) => sum + size, 0n);
-  const queues = (useWatched("queues") ?? [])
+  const queues = (usePolled("queues") ?? [])
     .map(({ name, unfinishedBytes, finishedBytes }) => ({ name, size: unfinishedBytes + finishedBytes }))
     .filter(({ size }) => size > 0n)
     .sort((a, b) => Number(b.size - a.size))

@@ -8,7 +8,7 @@ import { useAdd } from "../../components/add.js";
 import { Dialog } from "../../components/dialog.js";
 import { useEdit } from "../../components/edit.js";
 import { Select, TextField } from "../../components/form.js";
-import { useWatched } from "../../live/client.js";
+import { usePolled } from "../../live/use-polled.js";
 import { typedName } from "../../words/typed.js";
 import { budgetExists, readBudget, selectOwner } from "./owner.js";
 
@@ -42,7 +42,7 @@ export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): 
   const [onExceed, setOnExceed] = useState(budget?.onExceed ?? "hold");
   const [isShared, setShared] = useState(false);
   const { who, mayCoverAllNamespaces } = useSession();
-  const isSharded = (useWatched("cluster")?.shards ?? 1) > 1;
+  const isSharded = (usePolled("cluster")?.shards ?? 1) > 1;
   const mayShare = !budget && mayCoverAllNamespaces && !isSharded && scope !== "queue";
   const owner = budget?.namespace ?? (mayShare && isShared ? "" : who.namespace);
   const { fields, flags } = selectOwner(owner, who.namespace);

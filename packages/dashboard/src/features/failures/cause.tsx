@@ -17,7 +17,6 @@ import { JobLink } from "../../components/job-link.js";
 import { Menu, type MenuItem } from "../../components/menu.js";
 import { Loaded } from "../../components/panel-state.js";
 import { type Column, DataTable } from "../../components/table.js";
-import { useFollowed } from "../../live/use-followed.js";
 import { useLive } from "../../live/use-live.js";
 import { Link } from "../../router/link.js";
 import { jobsWhere } from "../../words/addresses.js";
@@ -37,7 +36,7 @@ const { setErrorGroup } = StatsService.method;
 function useStillDead(group: ErrorGroup): bigint {
   const { searchJobs } = SearchService.method;
   const request = { errorGroup: group.id, state: ["dead"], limit: 1 };
-  const { data } = useFollowed(searchJobs, useSession().may(searchJobs) ? request : skipToken, 3000);
+  const { data } = useLive(searchJobs, useSession().may(searchJobs) ? request : skipToken, { everyMs: 3000 });
   return data === undefined || data.totalAtLeast ? group.dead : data.total;
 }
 

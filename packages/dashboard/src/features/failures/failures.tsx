@@ -8,7 +8,7 @@ import { Age, Amount, SparkBars } from "../../components/data.js";
 import { PageHead } from "../../components/page-head.js";
 import { Empty, LoadingLive } from "../../components/panel-state.js";
 import { type Column, DataTable, useStableOrder } from "../../components/table.js";
-import { useWatched } from "../../live/client.js";
+import { usePolled } from "../../live/use-polled.js";
 import { Link } from "../../router/link.js";
 import { useQueryParameter, withQuery } from "../../router/location.js";
 import { count, exact } from "../../words/numbers.js";
@@ -41,7 +41,7 @@ const periods = [
 ];
 
 export default function FailuresPage() {
-  const groups = useWatched("errors")?.toSorted(mostImportant);
+  const groups = usePolled("errors")?.toSorted(mostImportant);
   const [chosen] = useQueryParameter("group");
   const [state, setState] = useQueryParameter("state", "open");
   const [within, setWithin] = useQueryParameter("within");
@@ -96,7 +96,7 @@ function Causes({ groups, chosen }: { groups: readonly ErrorGroup[]; chosen: str
 
 function Summary({ groups }: { groups: readonly ErrorGroup[] }) {
   const now = useNow();
-  const dead = useWatched("queues")?.reduce((sum, queue) => sum + queue.dead, 0n);
+  const dead = usePolled("queues")?.reduce((sum, queue) => sum + queue.dead, 0n);
   const alive = groups.filter((group) => group.dead > 0n && now - (msOf(group.lastAt) ?? 0) < recentMs);
   if (groups.length === 0) return <b>No jobs have failed.</b>;
   const total =

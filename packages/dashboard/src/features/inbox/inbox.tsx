@@ -15,9 +15,8 @@ import { Age } from "../../components/data.js";
 import { Icon } from "../../components/icon.js";
 import { PageHead } from "../../components/page-head.js";
 import { Empty, LoadingLive } from "../../components/panel-state.js";
-import { useWatched } from "../../live/client.js";
-import { useFollowed } from "../../live/use-followed.js";
 import { useLive } from "../../live/use-live.js";
+import { usePolled } from "../../live/use-polled.js";
 import { Link } from "../../router/link.js";
 import { at, useQueryParameter, withQuery } from "../../router/location.js";
 import { approvalDueMs } from "../../words/approval-deadline.js";
@@ -32,9 +31,9 @@ import { Decision } from "./decision.js";
  * applies to what the user has read.
  */
 function useInbox() {
-  // The stream can report a decision later than its response does.
+  // A decided job stays in the list until the next poll has arrived.
   const [decided, setDecided] = useState<readonly string[]>([]);
-  const held = useWatched("held")
+  const held = usePolled("heldJobs")
     ?.filter((job) => !decided.includes(job.holds[0].id))
     .sort((a, b) => heldMs(a) - heldMs(b));
   const [chosen, choose] = useQueryParameter("job");
@@ -61,12 +60,12 @@ function usePolicies(): readonly ApprovalPolicy[] {
   return useLive(listApprovalPolicies, request, { everyMs: 30_000 }).data?.policies ?? [];
 }
 
-/** Returns the deadlines of open questions by job ID. The live stream lacks them, so one search fetches them all. */
+/** Returns the deadlines of open questions by job ID. The list of held jobs lacks them, so one search fetches them all. */
 function useQuestionDeadlines(): ReadonlyMap<string, number | undefined> {
-  const { data } = useFollowed(
+  const { data } = useLive(
     SearchService.method.searchJobs,
     { state: ["held"], why: true, order: "asc", limit: 200 },
-    5000,
+    { everyMs: 5000 },
   );
   const asking = data?.jobs.filter(({ why }) => why?.code === ExplainReasonCode.WAITS_FOR_STEP) ?? [];
   return new Map(asking.map((job) => [job.id, explicitDeadline(heldMs(job), msOf(job.why?.until))]));

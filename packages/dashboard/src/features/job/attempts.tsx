@@ -8,8 +8,8 @@ import { StateMark } from "../../components/data.js";
 import { Icon } from "../../components/icon.js";
 import { LongText } from "../../components/long-text.js";
 import { Empty } from "../../components/panel-state.js";
-import { useWatched } from "../../live/client.js";
 import { useLive } from "../../live/use-live.js";
+import { usePolled } from "../../live/use-polled.js";
 import { Link } from "../../router/link.js";
 import { withQuery } from "../../router/location.js";
 import type { Attempt, Outcome } from "../../words/attempts.js";
@@ -43,7 +43,7 @@ function SameCause({ jobId }: { jobId: string }) {
   const request = { jobIdPrefix: jobId, limit: 1 };
   const found = useLive(SearchService.method.searchJobs, request, { everyMs: false });
   const id = found.data?.jobs[0]?.errorGroup;
-  const group = useWatched("errors")?.find((each) => each.id === id);
+  const group = usePolled("errors")?.find((each) => each.id === id);
   if (group === undefined || group.dead < 2n) return null;
   return (
     <p className="same-cause">

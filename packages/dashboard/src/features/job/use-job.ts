@@ -5,46 +5,34 @@ import { AgentService } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { EventService } from "@corvo/gen/corvo/v1/event_pb.js";
 import { ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { type Job, JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
-import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import type { UseQueryResult } from "@tanstack/react-query";
 import { useEffect, useRef } from "react";
-import { useSession } from "../../api/session.js";
-import { followJobs, useWatched } from "../../live/client.js";
-import { useLive } from "../../live/use-live.js";
+import { pollMs, useLive } from "../../live/use-live.js";
+import { usePolledJobs } from "../../live/use-polled.js";
 import { isFinished } from "../../words/states.js";
 import { noSteps, useSteps } from "../steps/use-steps.js";
 
 const eventsShown = 500;
-const pollMs = 2000;
 
-/**
- * Loads a job with its events and explanation. They are refetched when the live stream reports a change, or polled if
- * there is no stream.
- */
+/** Loads a job with its events and explanation. Once the job has finished, only its summary is polled. */
 export function useJob(id: string) {
   const found = useLive(JobService.method.getJob, { jobId: id }, { everyMs: false });
-  // The stream has jobs only for those who may search.
-  const follows = useSession().may(SearchService.method.searchJobs);
-  useEffect(() => (follows ? followJobs([id]) : undefined), [id, follows]);
-  const streamed = useWatched("jobs").get(id);
-  const history = useLive(
-    EventService.method.listEvents,
-    { jobIds: [id], limit: eventsShown },
-    { everyMs: streamed === undefined && pollMs },
-  );
-  // Its place in line changes although nothing happens to the job itself.
-  const isSettled = streamed === null || (streamed !== undefined && isFinished(streamed.state));
-  const explained = useLive(ExplainService.method.explainJob, { jobId: id }, { everyMs: !isSettled && pollMs });
-  useReadAgain(history, streamed);
-  useReadAgain(explained, streamed);
+  // Only those who may search get the summary.
+  const summary = usePolledJobs([id]).get(id);
+  const isSettled = summary === null || (summary !== undefined && isFinished(summary.state));
+  const polling = { everyMs: !isSettled && pollMs };
+  const history = useLive(EventService.method.listEvents, { jobIds: [id], limit: eventsShown }, polling);
+  const explained = useLive(ExplainService.method.explainJob, { jobId: id }, polling);
+  useReadAgain(history, summary);
+  useReadAgain(explained, summary);
 
-  // A job can have megabytes, so it is read again only if an event is newer, or if the stream has another state.
+  // A job can have megabytes, so it is read again only if an event is newer, or if the summary has another state.
   const events = history.data?.events ?? [];
   const latest = events.at(-1);
   const isOld = latest !== undefined && found.data !== undefined && latest.index > found.data.logIndex;
-  const differs = found.data !== undefined && streamed?.state !== found.data.job?.state;
+  const differs = found.data !== undefined && summary?.state !== found.data.job?.state;
   useReadAgain(found, isOld ? latest.seq : undefined);
-  useReadAgain(found, differs ? streamed : undefined);
+  useReadAgain(found, differs ? summary : undefined);
   const isDeleted = found.data !== undefined && isNotFound(found.error);
   const hasAllEvents = events.length < eventsShown;
   return { found, explained, events, hasAllEvents, isDeleted, job: isDeleted ? undefined : found.data?.job };

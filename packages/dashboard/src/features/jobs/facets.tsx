@@ -7,7 +7,7 @@ import { serverNow } from "../../api/server-status.js";
 import { StateMark } from "../../components/data.js";
 import { Dialog } from "../../components/dialog.js";
 import { useStableOrder } from "../../components/table.js";
-import { useFollowed } from "../../live/use-followed.js";
+import { useLive } from "../../live/use-live.js";
 import { amount } from "../../words/numbers.js";
 import { stateNames } from "../../words/states.js";
 import { countedField, type Query, readQuery, setTerm, tagNames, withoutTerm } from "./query.js";
@@ -22,7 +22,7 @@ function useCounts(query: Query, name: string) {
     [others, query.nowMs],
   );
   const by = [countedField(name)];
-  const { data } = useFollowed(SearchService.method.countJobs, { filter, by, limit: valuesShown }, 5000);
+  const { data } = useLive(SearchService.method.countJobs, { filter, by, limit: valuesShown }, { everyMs: 5000 });
   const more = data?.atLeast ? "≥ " : "";
   return (data?.counts ?? []).map(({ value, count }) => ({ value, count: `${more}${amount(count)}` }));
 }

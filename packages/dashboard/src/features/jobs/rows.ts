@@ -1,4 +1,4 @@
-// Merges live updates into the results of a job search.
+// Merges later polls into the results of a job search.
 import type { JobSummary, SearchJobsResponse } from "@corvo/gen/corvo/v1/search_pb.js";
 import { stateName } from "../../words/states.js";
 import { msOf } from "../../words/time.js";
@@ -14,14 +14,14 @@ interface Sources {
   loaded: readonly JobSummary[];
   /** The first page of the same search, read later. */
   latest?: Pick<SearchJobsResponse, "jobs" | "hasMore">;
-  /** The updates that arrived through the stream. A deleted job has the value null. */
-  streamed: ReadonlyMap<string, JobSummary | null>;
+  /** The drawn jobs that are not on that page. A deleted job has the value null. */
+  polled: ReadonlyMap<string, JobSummary | null>;
   /** The states that the search asks for. An empty list means all states. */
   states: readonly string[];
 }
 
 /** The rows of a list with their present values. */
-export function currentRows({ loaded, latest, streamed, states }: Sources): ListedJob[] {
+export function currentRows({ loaded, latest, polled, states }: Sources): ListedJob[] {
   const found = new Map(latest?.jobs.map((job) => [job.id, job]));
   // The latest search says nothing about jobs that are older or newer than its page, which is empty if the search
   // has stopped early without a match.
@@ -31,7 +31,7 @@ export function currentRows({ loaded, latest, streamed, states }: Sources): List
     const addedMs = msOf(first.createdAt) ?? 0;
     const isMissing = latest !== undefined && !found.has(first.id) && addedMs > oldest && addedMs <= newest;
     const searched = found.get(first.id) ?? first;
-    const live = streamed.get(first.id);
+    const live = found.has(first.id) ? undefined : polled.get(first.id);
     if (!live) return { job: searched, gone: isMissing || live === null };
     // Only searches say why a job waits. That holds until the job goes on.
     const isSame =

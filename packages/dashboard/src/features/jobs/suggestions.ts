@@ -2,7 +2,7 @@
 import { skipToken } from "@connectrpc/connect-query";
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { useEffect, useState } from "react";
-import { useFollowed } from "../../live/use-followed.js";
+import { useLive } from "../../live/use-live.js";
 import { count } from "../../words/numbers.js";
 import { countedField, setTerm } from "./query.js";
 
@@ -21,7 +21,7 @@ export function useSuggestions(typed: string): { text: string; note: string }[] 
       settled,
     ) ?? [];
   const request = name ? { by: [countedField(name)], prefix } : skipToken;
-  const { data, isPlaceholderData } = useFollowed(SearchService.method.countJobs, request, 5000);
+  const { data, isPlaceholderData } = useLive(SearchService.method.countJobs, request, { everyMs: 5000 });
   if (!name || isPlaceholderData) return [];
   return (data?.counts ?? [])
     .filter(({ value }) => value !== "")

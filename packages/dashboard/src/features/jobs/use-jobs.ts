@@ -8,9 +8,9 @@ import {
   SearchService,
 } from "@corvo/gen/corvo/v1/search_pb.js";
 import { type InfiniteData, useInfiniteQuery } from "@tanstack/react-query";
-import { useCallback, useEffect, useMemo, useState } from "react";
-import { followJobs, useWatched } from "../../live/client.js";
-import { useFollowed } from "../../live/use-followed.js";
+import { useCallback, useEffect, useMemo, useRef, useState } from "react";
+import { useLive } from "../../live/use-live.js";
+import { usePolledJobs } from "../../live/use-polled.js";
 import { currentRows } from "./rows.js";
 
 const { searchJobs } = SearchService.method;
@@ -18,11 +18,13 @@ const pageSize = 100;
 type Pages = InfiniteData<SearchJobsResponse, string>;
 type Key = [kind: string, query: string, epoch: number];
 
-/** Rows are followed when the user has stopped scrolling for this time, because other rows need a new stream. */
+/** Rows are polled when the user has stopped scrolling for this time, because other rows need a new request. */
 const settleMs = 200;
+/** The server's limit on jobs in one poll. */
+const polledMax = 200;
 
 /**
- * The jobs that match a search, newest first. The live stream updates rows in place. New jobs are only counted until
+ * The jobs that match a search, newest first. Polls update the rows in place. New jobs are only counted until
  * `readAgain` is called.
  */
 export function useJobs(request: MessageInitShape<typeof SearchJobsRequestSchema> | undefined, key: string) {
@@ -41,12 +43,12 @@ export function useJobs(request: MessageInitShape<typeof SearchJobsRequestSchema
     staleTime: Number.POSITIVE_INFINITY,
     meta: { keepsRows: true },
   });
-  const latest = useFollowed(searchJobs, request ? firstPage : skipToken, 3000);
+  const latest = useLive(searchJobs, request ? firstPage : skipToken);
   const pages = list.data?.pages;
   const now = latest.isPlaceholderData ? undefined : latest.data;
   const loaded = useMemo(() => pages?.flatMap((page) => page.jobs) ?? [], [pages]);
-  const onDrawn = useDrawnJobs(loaded);
-  const jobs = currentRows({ loaded, latest: now, streamed: useWatched("jobs"), states: request?.state ?? [] });
+  const { polled, onDrawn } = useDrawnJobs(loaded, now?.jobs ?? loaded);
+  const jobs = currentRows({ loaded, latest: now, polled, states: request?.state ?? [] });
   const newer = useMemo(() => {
     const known = new Set(loaded.map(({ id }) => id));
     return now?.jobs.filter(({ id }) => !known.has(id)).length ?? 0;
@@ -78,20 +80,15 @@ function factsOf(latest: SearchJobsResponse | undefined, pages: readonly SearchJ
   return { total: BigInt(loaded), totalAtLeast: pages.at(-1)!.hasMore, durationMs };
 }
 
-/** Follows the jobs whose rows are drawn. Returns what a table calls to say which these are. */
-function useDrawnJobs(loaded: readonly JobSummary[]): (first: number, end: number) => void {
+/** Polls the jobs whose rows are drawn, unless the latest search has returned them. A table reports its rows to `onDrawn`. */
+function useDrawnJobs(loaded: readonly JobSummary[], searched: readonly JobSummary[]) {
   const [[first, end], setDrawn] = useState([0, 0]);
-  useEffect(() => {
-    const ids = loaded.slice(first, end).map(({ id }) => id);
-    if (ids.length === 0) return;
-    let stop: (() => void) | undefined;
-    const timer = setTimeout(() => {
-      stop = followJobs(ids);
-    }, settleMs);
-    return () => {
-      clearTimeout(timer);
-      stop?.();
-    };
-  }, [loaded, first, end]);
-  return useCallback((from, to) => setDrawn([from, to]), []);
+  const timer = useRef<ReturnType<typeof setTimeout>>(undefined);
+  const onDrawn = useCallback((from: number, to: number) => {
+    clearTimeout(timer.current);
+    timer.current = setTimeout(() => setDrawn([from, to]), settleMs);
+  }, []);
+  const current = new Set(searched.map(({ id }) => id));
+  const others = loaded.slice(first, end).filter(({ id }) => !current.has(id));
+  return { polled: usePolledJobs(others.slice(0, polledMax).map(({ id }) => id)), onDrawn };
 }

@@ -5,7 +5,7 @@ import { useState } from "react";
 import { useNow } from "../../api/server-status.js";
 import { Button } from "../../components/button.js";
 import { Icon, type IconName } from "../../components/icon.js";
-import { useWatched } from "../../live/client.js";
+import { usePolled } from "../../live/use-polled.js";
 import { Link } from "../../router/link.js";
 import { at, withQuery } from "../../router/location.js";
 import { age, exact } from "../../words/numbers.js";
@@ -65,7 +65,7 @@ const shownAtFirst = 6;
 /** The list of alerts, most serious first, each with a link to the relevant page. */
 export function AttentionRows({ items }: { items: readonly Attention[] }) {
   const now = useNow();
-  const queues = useWatched("queues") ?? [];
+  const queues = usePolled("queues") ?? [];
   const [all, setAll] = useState(false);
   if (items.length === 0) return null;
   return (

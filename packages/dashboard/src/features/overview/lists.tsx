@@ -8,8 +8,8 @@ import { Icon } from "../../components/icon.js";
 import { Empty, Failed } from "../../components/panel-state.js";
 import { type QueueStatus, queueStatus } from "../../components/queue-texts.js";
 import { type Column, DataTable, useStableOrder } from "../../components/table.js";
-import { useWatched } from "../../live/client.js";
 import { useLive } from "../../live/use-live.js";
+import { usePolled } from "../../live/use-polled.js";
 import { Link } from "../../router/link.js";
 import { at, withQuery } from "../../router/location.js";
 import { exact } from "../../words/numbers.js";
@@ -26,7 +26,7 @@ interface Row {
 /** The queues that need an operator first. */
 export function WorstQueues({ queues }: { queues: readonly Queue[] }) {
   const now = useNow();
-  const alerts = useWatched("attention");
+  const alerts = usePolled("attention");
   const worst = queues.map((queue): Row => ({ queue, status: queueStatus(queue, now, alerts) })).sort(worseFirst);
   // Under the pointer, the order stays as it was.
   const [pointed, setPointed] = useState<string>();
@@ -86,7 +86,7 @@ const columns: Column<Row>[] = [
 
 /** The most recent errors that left dead jobs. */
 export function RecentErrors() {
-  const errors = useWatched("errors");
+  const errors = usePolled("errors");
   const groups = (errors ?? [])
     .filter((group) => group.dead > 0n)
     .sort((a, b) => (msOf(b.lastAt) ?? 0) - (msOf(a.lastAt) ?? 0))

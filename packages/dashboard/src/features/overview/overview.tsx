@@ -13,7 +13,7 @@ import { Failed, Loading, LoadingLive } from "../../components/panel-state.js";
 import { allAlerts, paceText, queueStatus } from "../../components/queue-texts.js";
 import { RangeMenu, useRange } from "../../components/range.js";
 import { Stat } from "../../components/stat.js";
-import { useWatched } from "../../live/client.js";
+import { usePolled } from "../../live/use-polled.js";
 import { useStats } from "../../live/use-stats.js";
 import { Link } from "../../router/link.js";
 import { jobsWhere } from "../../words/addresses.js";
@@ -23,10 +23,10 @@ import { AttentionRows } from "./attention.js";
 import { RecentErrors, RunningLongest, WorstQueues } from "./lists.js";
 
 export default function OverviewPage() {
-  const queues = useWatched("queues");
-  const totals = useWatched("totals");
-  const attention = useWatched("attention");
-  const held = useWatched("held")?.length ?? 0;
+  const queues = usePolled("queues");
+  const totals = usePolled("totals");
+  const attention = usePolled("attention");
+  const held = Number(totals?.held ?? 0);
   const now = useNow();
   // The numbers are painted first.
   const showsLowerPanels = useDeferredValue(queues !== undefined && attention !== undefined, false);

@@ -20,8 +20,8 @@ import { RangeMenu, useRange } from "../../components/range.js";
 import { Stat } from "../../components/stat.js";
 import { type Column, DataTable } from "../../components/table.js";
 import { type Tab, Tabs } from "../../components/tabs.js";
-import { useWatched } from "../../live/client.js";
 import { useLive } from "../../live/use-live.js";
+import { usePolled } from "../../live/use-polled.js";
 import { type Stats, useStats } from "../../live/use-stats.js";
 import { Link } from "../../router/link.js";
 import { navigate, withQuery } from "../../router/location.js";
@@ -43,8 +43,8 @@ import { Limits } from "./limits.js";
 import { Storage } from "./storage.js";
 
 export default function QueuePage({ params: { name } }: PageProps) {
-  const queues = useWatched("queues");
-  const workers = useWatched("workers") ?? [];
+  const queues = usePolled("queues");
+  const workers = usePolled("workers") ?? [];
   const [adds, setAdds] = useState(false);
   const now = useNow();
   const { menu, pause, resumeItem, dialog } = useQueueActions(() => navigate("queues"));
@@ -99,7 +99,7 @@ export default function QueuePage({ params: { name } }: PageProps) {
 }
 
 function Summary({ queue, now }: { queue: Queue; now: number }) {
-  const { text } = queueStatus(queue, now, useWatched("attention"));
+  const { text } = queueStatus(queue, now, usePolled("attention"));
   const first = text.charAt(0).toUpperCase() + text.slice(1);
   return (
     <>

@@ -8,14 +8,14 @@ import { useAct } from "../../components/act.js";
 import { ActionButton } from "../../components/button.js";
 import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
-import { useWatched } from "../../live/client.js";
+import { usePolled } from "../../live/use-polled.js";
 import { bytes } from "../../words/numbers.js";
 import { finishedStates, type RetentionChange } from "../../words/retention.js";
 import * as calls from "./calls.js";
 
 export function Storage({ queue }: { queue: Queue }) {
   const act = useAct();
-  const defaults = useWatched("cluster")?.defaultRetention;
+  const defaults = usePolled("cluster")?.defaultRetention;
   const [dialog, setDialog] = useState<ReactNode>(null);
   const close = (): void => setDialog(null);
   const { name, retention, textIndex } = queue;

@@ -14,7 +14,7 @@ import { PageHead } from "../../components/page-head.js";
 import { Empty, LoadingLive } from "../../components/panel-state.js";
 import { type QueueStatus, queueStatus, queuesOf } from "../../components/queue-texts.js";
 import { type Column, DataTable, type Sorting, sortRows, useStableOrder } from "../../components/table.js";
-import { useWatched } from "../../live/client.js";
+import { usePolled } from "../../live/use-polled.js";
 import { Link } from "../../router/link.js";
 import { at, useQueryParameter } from "../../router/location.js";
 import { count } from "../../words/numbers.js";
@@ -26,13 +26,13 @@ import { byPrefix, type Row } from "./groups.js";
 const ungroupedMax = 30;
 
 export default function QueuesPage() {
-  const queues = useWatched("queues");
+  const queues = usePolled("queues");
   const now = useNow();
   const [filter, setFilter] = useQueryParameter("name");
   const [group, setGroup] = useQueryParameter("group");
   const isLong = (queues?.length ?? 0) > ungroupedMax;
   const grouped = group === "prefix" || (group === "" && filter === "" && isLong);
-  const alerts = useWatched("attention");
+  const alerts = usePolled("attention");
   const rows = queues?.map((queue): Row => ({ queue, status: queueStatus(queue, now, alerts) }));
   return (
     <>
@@ -238,7 +238,7 @@ function StatusText({ status }: { status: QueueStatus }) {
 /** Shows the workers of several queues. It does not add them up, because one worker can fetch from many queues. */
 function Workers({ rows }: { rows: readonly Row[] }) {
   const names = new Set(rows.map(nameOf));
-  const workers = useWatched("workers")?.filter((worker) => queuesOf(worker).some((name) => names.has(name)));
+  const workers = usePolled("workers")?.filter((worker) => queuesOf(worker).some((name) => names.has(name)));
   return <Amount value={workers?.length ?? 0} />;
 }
 

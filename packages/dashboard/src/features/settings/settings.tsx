@@ -5,7 +5,7 @@ import { apiUrl } from "../../api/transport.js";
 import { Button } from "../../components/button.js";
 import { Segments, Select } from "../../components/form.js";
 import { PageHead } from "../../components/page-head.js";
-import { useWatched } from "../../live/client.js";
+import { useServerFact } from "../../live/use-polled.js";
 import { signOut } from "../../shell/sign-out.js";
 import { applyTheme } from "../../shell/theme.js";
 import { chooseZone, ownZone, useZone } from "../../shell/zone.js";
@@ -36,7 +36,7 @@ export default function SettingsPage() {
   const [keys, setKeys] = useChoice("keys", "on");
   const zone = useZone();
   const { who } = useSession();
-  const version = useWatched("serverVersion");
+  const version = useServerFact("serverVersion");
   const facts = [
     ["Name", who.principal],
     ["Role", [who.role, ...who.roles].join(", ")],

@@ -1,31 +1,29 @@
 // The page that shows events as they happen.
 import { EventService } from "@corvo/gen/corvo/v1/event_pb.js";
 import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { useEffect, useRef, useState } from "react";
+import { useState } from "react";
 import { call } from "../../api/call.js";
+import { isForbidden } from "../../api/errors.js";
 import { corvo } from "../../api/shell.js";
 import { Button } from "../../components/button.js";
 import { JobId, StateMark } from "../../components/data.js";
 import { Icon } from "../../components/icon.js";
 import { PageHead } from "../../components/page-head.js";
-import { Empty } from "../../components/panel-state.js";
+import { Empty, Failed } from "../../components/panel-state.js";
 import { type Column, DataTable } from "../../components/table.js";
-import { onEvents, useWatched } from "../../live/client.js";
 import { Link } from "../../router/link.js";
 import { at, useQueryParameter } from "../../router/location.js";
 import { eventWords } from "../../words/events.js";
 import { count, exact } from "../../words/numbers.js";
 import { bothZones, precise } from "../../words/time.js";
-
-/** Older events are dropped from the page. They stay on the server for a while. */
-const eventsKept = 5000;
+import { useTail } from "./use-tail.js";
 
 export default function TailPage() {
   const [paused, setPaused] = useState(false);
   // No row moves under the pointer.
   const [isPointed, setIsPointed] = useState(false);
-  const { events, leftOut, waiting, clear } = useTail(paused || isPointed);
-  const nothingYet = useWatched("followsEvents") ? "Waiting for events" : "Connecting";
+  const { events, leftOut, waiting, hasStarted, error, clear } = useTail(paused || isPointed);
+  const nothingYet = hasStarted ? "Waiting for events" : "Connecting";
   const [filter, setFilter] = useQueryParameter("q");
   const words = filter.toLowerCase().split(/\s+/).filter(Boolean);
   const shown = events.filter((event) => words.every((word) => textOf(event).includes(word)));
@@ -71,7 +69,9 @@ export default function TailPage() {
         onPointerMove={({ pointerType }) => setIsPointed(pointerType === "mouse" && shown.length > 0)}
         onPointerLeave={() => setIsPointed(false)}
       >
-        {shown.length === 0 ? (
+        {isForbidden(error) ? (
+          <Failed error={error} />
+        ) : shown.length === 0 ? (
           <Empty title={events.length === 0 ? nothingYet : "No matching events"}>
             {events.length === 0
               ? "An event appears here whenever a job is enqueued, starts, finishes or changes."
@@ -100,37 +100,6 @@ function textOf(event: SubscribeEvent): string {
   const { type, queue, jobId, workerId, reason } = event;
   if (!texts.has(event)) texts.set(event, `${type} ${queue} ${jobId} ${workerId} ${reason}`.toLowerCase());
   return texts.get(event)!;
-}
-
-/** The latest events, newest first. While paused, new ones wait. */
-function useTail(paused: boolean) {
-  const all = useRef<SubscribeEvent[]>([]);
-  const [shown, setShown] = useState({ events: [] as readonly SubscribeEvent[], leftOut: 0 });
-  const [waiting, setWaiting] = useState(0);
-  const leftOut = useRef(0);
-  const isPaused = useRef(paused);
-  isPaused.current = paused;
-  useEffect(() => {
-    if (!paused) {
-      setWaiting(0);
-      setShown({ events: all.current, leftOut: leftOut.current });
-    }
-  }, [paused]);
-  useEffect(
-    () =>
-      onEvents((events, more) => {
-        all.current = [...events.toReversed(), ...all.current].slice(0, eventsKept);
-        leftOut.current += more;
-        if (isPaused.current) setWaiting((old) => old + events.length);
-        else setShown({ events: all.current, leftOut: leftOut.current });
-      }),
-    [],
-  );
-  const clear = (): void => {
-    all.current = [];
-    setShown({ events: [], leftOut: 0 });
-  };
-  return { ...shown, waiting, clear };
 }
 
 const columns: Column<SubscribeEvent>[] = [

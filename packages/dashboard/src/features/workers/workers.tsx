@@ -12,7 +12,7 @@ import { PageHead } from "../../components/page-head.js";
 import { Empty, LoadingLive } from "../../components/panel-state.js";
 import { queuesOf } from "../../components/queue-texts.js";
 import { type Column, DataTable, useStableOrder } from "../../components/table.js";
-import { useWatched } from "../../live/client.js";
+import { usePolled } from "../../live/use-polled.js";
 import { Link } from "../../router/link.js";
 import { jobsWhere } from "../../words/addresses.js";
 import { inQuotes } from "../../words/conditions.js";
@@ -26,7 +26,7 @@ const resumeCall = (id: string) => call(resumeWorker, { id }, corvo("worker", "r
 const silentMs = 60_000;
 
 export default function WorkersPage() {
-  const all = useWatched("workers");
+  const all = usePolled("workers");
   const now = useNow();
   const silentFirst = (a: Worker, b: Worker): number =>
     Number(isSilent(b, now)) - Number(isSilent(a, now)) || a.id.localeCompare(b.id);

@@ -9,8 +9,8 @@ import { ActionButton } from "../../components/button.js";
 import { Age, Amount } from "../../components/data.js";
 import { Failed } from "../../components/panel-state.js";
 import { type Column, DataTable, useStableOrder } from "../../components/table.js";
-import { useWatched } from "../../live/client.js";
 import { useLive } from "../../live/use-live.js";
+import { usePolled } from "../../live/use-polled.js";
 import { Link } from "../../router/link.js";
 import { jobsWhere } from "../../words/addresses.js";
 import { exactly } from "../../words/conditions.js";
@@ -32,7 +32,7 @@ interface Row {
 
 /** Returns how many workflows are parked in a queue, or in all queues if its name is empty. */
 export function useParkedCount(queue: string): bigint {
-  const queues = useWatched("queues") ?? [];
+  const queues = usePolled("queues") ?? [];
   return queues.reduce((sum, { name, parked }) => (queue === "" || name === queue ? sum + parked : sum), 0n);
 }
 
