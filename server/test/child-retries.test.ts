@@ -50,7 +50,7 @@ it("continues every level of a workflow, and recommends retrying only its root",
   await worker.post(`fail/${root}`, { error: "no stock", reason: "exhausted", failed_steps: ["pay"] });
 
   for (const id of [leaf, middle, root])
-    expect((await app.get(`jobs/${id}/explain`)).json.reasons[0].remedy).toBe(`corvo retry ${root}`);
+    expect((await app.get(`jobs/${id}/explain`)).json.reasons[0].remedy).toEqual({ action: "retry", job_id: root });
   expect((await app.post(`jobs/${middle}/retry`)).json.error).toContain(`job "${root}". Retry that job instead`);
   expect((await app.get(`jobs/${root}/retry-preview`)).json.repeated_steps).toEqual([
     { name: "pay", kind: "call", state: "failed" },

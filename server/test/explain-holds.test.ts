@@ -32,7 +32,7 @@ it("explain names the budget, the policy and the guardrail that holds a job", as
   await server.rest.take("agents");
   await server.rest.post(`ack/${agent}`, { agent_status: "continue" });
   expect(await reasons(agent)).toMatchObject([
-    { code: "held_by_policy", name: "look", remedy: expect.stringContaining(`corvo approve ${agent} --hold-id hold_`) },
+    { code: "held_by_policy", name: "look", remedy: { action: "approve", job_id: agent } },
   ]);
 
   const limited = await server.rest.add("limited", { agent: { max_iterations: 1 } });

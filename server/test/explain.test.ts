@@ -34,7 +34,10 @@ describe("GET /api/v1/jobs/{id}/explain", () => {
     await server.rest.post("queues/mail/pause");
     const paused = await explain(first);
     expect(codes(paused)).toEqual(["queue_paused", "no_worker"]);
-    expect(paused.reasons[0]).toMatchObject({ remedy: "corvo queue resume mail", at: expect.stringMatching(/Z$/) });
+    expect(paused.reasons[0]).toMatchObject({
+      remedy: { action: "resume_queue", name: "mail" },
+      at: expect.stringMatching(/Z$/),
+    });
     await server.rest.post("queues/mail/resume");
     await server.rest.post("queues/mail/concurrency", { max: 1 });
     const taken = await server.rest.take("mail");
@@ -42,12 +45,13 @@ describe("GET /api/v1/jobs/{id}/explain", () => {
     expect((await explain(second)).reasons).toEqual([
       {
         code: "concurrency_limit",
-        message: "Queue mail has reached its concurrency limit of 1 (1 running).",
+        message: "Queue mail has reached its concurrency limit of 1 (1 running). One job has been running for 1s.",
+        at: expect.any(String),
         job_ids: [first],
         workers: ["w1"],
         limit: 1,
         current: 1,
-        remedy: "corvo queue set-concurrency mail 2",
+        remedy: { action: "set_queue_concurrency", name: "mail", value: 2 },
       },
     ]);
     expect((await explain(first)).reasons[0]).toMatchObject({
@@ -63,12 +67,12 @@ describe("GET /api/v1/jobs/{id}/explain", () => {
     });
     expect(codes(await explain(second))).toEqual(["ready"]);
     await server.rest.post(`jobs/${second}/hold`);
-    const remedy = `corvo approve ${second} --hold-id ${(await server.rest.job(second)).holds[0].id}`;
+    const remedy = { action: "approve", job_id: second, name: (await server.rest.job(second)).holds[0].id };
     expect((await explain(second)).reasons[0]).toMatchObject({ code: "held", remedy });
     await server.rest.post(`jobs/${second}/reject`);
     expect(await explain(second)).toMatchObject({
       state: "dead",
-      reasons: [{ code: "finished", name: "dead", remedy: `corvo retry ${second}` }],
+      reasons: [{ code: "finished", name: "dead", remedy: { action: "retry", job_id: second } }],
     });
     const later = await server.rest.add("mail", { scheduled_at: "2100-01-01T00:00:00Z" });
     expect(await explain(later)).toMatchObject({
@@ -137,15 +141,4 @@ describe("GET /api/v1/jobs/{id}/explain", () => {
     expect(new Date(at).getTime() - server.clock.nowMs()).toBeGreaterThan((place / rate) * 1000 * 0.8);
     expect(new Date(at).getTime() - server.clock.nowMs()).toBeLessThan((place / rate) * 1000 * 1.2);
   });
-});
-
-it.each([
-  ["it's; $(id)", `corvo queue resume 'it'\\''s; $(id)'`],
-  ["x\\'; id; #", String.raw`corvo queue resume 'x'\\''\''; id; #'`],
-  ["--server=evil", "corvo queue resume -- '--server=evil'"],
-  ["a\u0003id", ""],
-])("the remedy for the queue %j runs nothing else", async (queue, remedy) => {
-  const id = await server.rest.add(queue);
-  await server.rest.post(`queues/${encodeURIComponent(queue)}/pause`);
-  expect({ remedy: "", ...(await explain(id)).reasons[0] }).toMatchObject({ code: "queue_paused", remedy });
 });

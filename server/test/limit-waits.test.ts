@@ -37,7 +37,7 @@ test("a fetch waits without log entries while all keys are closed, and only one 
       limit: 2,
       current: 2,
       job_ids: ids.slice(0, 2),
-      remedy: "corvo limit set tenant --key a --concurrency 4",
+      remedy: { action: "set_limit_concurrency", name: "tenant", key: "a", value: 4 },
     },
   ]);
 
@@ -109,7 +109,7 @@ test("a queue shows its ageing, its depth limit per group, and the limit that bl
   await rest.post("queues/q/group-depth", { max: 5 });
   await rest.post("limits/tenant/pause", { key: "a" });
   await add(server, "q", ["a"]);
-  const why = { code: "limit", detail: "paused", remedy: "corvo limit resume tenant --key a" };
+  const why = { code: "limit", detail: "paused", remedy: { action: "resume_limit", name: "tenant", key: "a" } };
   expect((await rest.get("queues")).json).toMatchObject([{ pending: 1, ageing_ms: 10_000, max_group_depth: 5, why }]);
   await server.stop();
 });

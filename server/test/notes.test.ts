@@ -33,7 +33,10 @@ it("says why a queue is paused to those who ask why a job waits", async () => {
   await server.rpc.queue.pauseQueue({ name: "stopped", note: "new mail server" });
   const id = await server.rest.add("stopped");
   const { json } = await server.rest.get(`jobs/${id}/explain`);
-  expect(json.reasons[0]).toMatchObject({ detail: "new mail server", remedy: "corvo queue resume stopped" });
+  expect(json.reasons[0]).toMatchObject({
+    detail: "new mail server",
+    remedy: { action: "resume_queue", name: "stopped" },
+  });
   expect(json.summary).toContain("new mail server");
 });
 

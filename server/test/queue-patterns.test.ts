@@ -130,7 +130,7 @@ it("after a restart, repeats a lost response, asks for the set again and keeps a
   expect(await stream.ask({ ...frame, acks: [{ jobId }] })).toMatchObject({ acked: 1, jobs: [], error: "" });
   expect(await stream.ask(frame)).toMatchObject({ jobs: [], queueSetId: "" });
   const { reasons } = (await server.rest.get(`jobs/${await server.rest.add("p.new")}/explain`)).json;
-  expect(reasons[0]).toMatchObject({ detail: "outage", remedy: "corvo queue resume --pattern 'p.*'" });
+  expect(reasons[0]).toMatchObject({ detail: "outage", remedy: { action: "resume_queues", name: "p.*" } });
 });
 
 it("knows that a busy worker serves a queue that it has not fetched from, and obeys a command to be quiet", async () => {

@@ -152,7 +152,7 @@ test("ids that nothing has: batches are refused by their field; a job that is go
   expect([waiting, dependsOn[0]]).toMatchObject([1, { jobId: gone, state: "missing", met: false }]);
   expect((await server.rest.get(`jobs/${jobId}/explain`)).json.reasons[0]).toMatchObject({
     message: `The job depends on job ${gone}, which was deleted or purged, so it will never run.`,
-    remedy: `corvo cancel ${jobId}`,
+    remedy: { action: "cancel", job_id: jobId },
   });
 });
 

@@ -1,4 +1,6 @@
 // `corvo explain` follows waits to their root cause, against a real server.
+import { RemedyActionSchema } from "@corvo/gen/corvo/v1/explain_pb.js";
+import { remedyCommand } from "@corvo/sdk/where";
 import { beforeAll, expect, test } from "vitest";
 import { serve, type TestServer } from "../../../server/test/harness.js";
 import { withoutSearch } from "../../../server/test/small-files.js";
@@ -14,6 +16,8 @@ const admin = () => server.rest.with({ "x-api-key": "open sesame" });
 const env = () => ({ CORVO_SERVER: server.url, CORVO_API_KEY: "open sesame" });
 const corvo = (line: string) => runCli(shellWords(line.replace(/^corvo /, "")), { env: env() });
 const explain = async (id: string) => (await admin().get(`jobs/${id}/explain`)).json;
+/** Returns the last command that `corvo explain` suggests. */
+const suggested = async (id: string) => (await corvo(`explain ${id}`)).out.match(/(?<=^ +)corvo .*/gm)?.at(-1) ?? "";
 const inSequence = { flow: { sequence: { key: "k" } } };
 
 /** Runs the next job of a queue until it waits for a child in each of the other queues. Returns the children's IDs. */
@@ -40,7 +44,7 @@ test("the root cause is the job that needs someone to act, and its remedy works"
   for (const code of ["held", "queue_paused"]) {
     const { root_cause } = await explain(second);
     expect(root_cause).toMatchObject({ job_id: bank, reason: { code } });
-    expect((await corvo(root_cause.reason.remedy)).code).toBe(0);
+    expect((await corvo(await suggested(second))).code).toBe(0);
   }
   await admin().take("bank");
   expect((await explain(second)).root_cause).toMatchObject({ job_id: mail, reason: { code: "running" } });
@@ -66,7 +70,7 @@ test("a retry that would cause a deadlock is neither recommended nor accepted", 
   expect(bulk.err).toContain("skipped: 1");
   expect((await explain(first)).root_cause).toMatchObject({
     job_id: last,
-    reason: { code: "dependency_failed", remedy: `corvo cancel ${last} --force` },
+    reason: { code: "dependency_failed", remedy: { action: "cancel_by_force", job_id: last } },
   });
   for (const line of [`cancel ${last}`, `retry ${middle}`, `retry ${last}`]) expect((await corvo(line)).code).toBe(0);
 
@@ -87,10 +91,46 @@ test("a deadlock among more links than a command follows is named, and its remed
   expect(reason).toMatchObject({
     code: "deadlock",
     job_ids: [first, second],
-    remedy: `corvo cancel ${second} --force`,
+    remedy: { action: "cancel_by_force", job_id: second },
   });
   expect((await explain(third)).summary).toMatch(/^The job is waiting for jobs that are in a deadlock: job /);
-  for (const line of [reason.remedy, `retry ${second}`]) await corvo(line);
+  for (const line of [remedyCommand({ ...reason.remedy, jobId: second }), `retry ${second}`]) await corvo(line);
   expect((await admin().take("large")).job_id).toBe(third);
   expect((await explain(second)).root_cause).toBeDefined();
+});
+
+test.each([
+  ["it's; $(id)", `corvo queue resume 'it'\\''s; $(id)'`],
+  ["x\\'; id; #", String.raw`corvo queue resume 'x'\\''\''; id; #'`],
+  ["--server=evil", "corvo queue resume -- --server=evil"],
+  ["a\u0003id", ""],
+])("the remedy for the queue %j runs nothing else", async (queue, command) => {
+  const id = await admin().add(queue);
+  await admin().post(`queues/${encodeURIComponent(queue)}/pause`);
+  expect(await suggested(id)).toBe(command);
+});
+
+test.each(RemedyActionSchema.values.slice(1))("the remedy $localName is a valid command", async ({ localName }) => {
+  const jobId = await admin().add("remedied");
+  const command = remedyCommand({
+    action: localName.toLowerCase(),
+    jobId,
+    name: localName === "RESUME_QUEUES" ? "r*" : "remedied",
+    key: "-k",
+    value: 2,
+  });
+  expect(command).toMatch(/^corvo /);
+  expect((await corvo(command)).code).not.toBe(exitCodes.usage);
+});
+
+test("a job that hangs, and one that waits for its limit, both say how long it has been running", async () => {
+  await corvo("limit set exports --queue exports --concurrency 2");
+  const add = () => admin().add("exports", { flow: { limits: [{ name: "exports" }] } });
+  const [hung, , waiting] = [await add(), await add(), await add()];
+  for (const ms of [10_000, 20_000]) {
+    await admin().take("exports");
+    await server.advance(ms);
+  }
+  expect((await corvo(`explain ${hung}`)).out).toContain("The job has been running for 30s on");
+  expect((await corvo(`explain ${waiting}`)).out).toContain("2 jobs have been running for 20s to 30s.");
 });

@@ -183,3 +183,11 @@ it("offers to load the pages again when they are of another version than the ser
   await page.getByText("No queues yet").waitFor();
   expect(await page.getByRole("alert").count()).toBe(0);
 });
+
+it("offers to load the pages again when the server no longer has a page's script", async () => {
+  const { url } = await serveInRealTime();
+  const { page } = await open(`${url}/ui/queues`);
+  await page.route("**/workers-*.js", (route) => route.fulfill({ status: 404 }));
+  await page.getByRole("link", { name: "Workers", exact: true }).click();
+  await page.getByText("A newer version of the dashboard is available.").waitFor();
+});

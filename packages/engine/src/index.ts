@@ -4,7 +4,7 @@ export { valueBytesMin } from "./core/limits.js";
 export { nanosPerUsd } from "./core/money.js";
 export { foreignName } from "./core/placement.js";
 export { type ValueRange, type ValueReader, ValueUnreadable } from "./core/read-values.js";
-export { type Reason, ReasonCode, type SlotsOf } from "./core/reasons.js";
+export { type Reason, ReasonCode, type Remedy, type SlotsOf } from "./core/reasons.js";
 export { positionFloorAt } from "./core/restored-positions.js";
 export { snapshotArchiveEnd } from "./core/snapshot/format.js";
 export type { EngineOptions, UndeliveredJob } from "./core/state.js";

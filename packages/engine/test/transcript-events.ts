@@ -1,5 +1,6 @@
 import type { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeWebhookDeliveredCommand } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
+import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
 import {
   encodeDeleteWebhookRequest,
   encodeRedeliverWebhookRequest,
@@ -7,6 +8,7 @@ import {
   encodeTestWebhookRequest,
 } from "@corvo/gen/corvo/v1/webhook_fast.js";
 import { parseJobId, Verb } from "@corvo/protocol";
+import type { Remedy } from "../src/index.js";
 import { ReasonCode } from "../src/index.js";
 import type { Answer, Bench } from "./kit.js";
 
@@ -168,7 +170,11 @@ export function explainLine(
   if (found.estimatedStartMs > 0) parts.push(`starts ${named(new Date(found.estimatedStartMs).toISOString())}`);
   const reasons = found.reasons.map(
     (reason) =>
-      `${codes.get(reason.code)}: ${named(reason.message)}${reason.jobIds?.length ? ` [${named(reason.jobIds.join())}]` : ""}${reason.code === ReasonCode.limit ? ` (${reason.remedy})` : ""}`,
+      `${codes.get(reason.code)}: ${named(reason.message)}${reason.jobIds?.length ? ` [${named(reason.jobIds.join())}]` : ""}${reason.code === ReasonCode.limit ? ` (${remedyText(reason.remedy!)})` : ""}`,
   );
   return `${parts.join(", ")} | ${reasons.join(" | ")}`;
+}
+
+function remedyText({ action, namespace, name, key, value }: Remedy): string {
+  return [RemedyAction[action].toLowerCase(), namespace, name, key, value].filter(Boolean).join(" ");
 }

@@ -1931,18 +1931,40 @@ type WaitReason struct {
 	// Actor is the name of the user or API key that caused the situation, for example by pausing the queue.
 	Actor string
 
-	// At is when the situation began, for example when the queue was paused.
+	// At is when the situation began, for example when the queue was paused. For a limit that is full, it is the
+	// earliest start of the jobs in `JobIDs`.
 	At time.Time
 
 	// Detail holds further details, such as the last error or why the job was held.
 	Detail string
 
-	// Remedy is a CLI command that would unblock the job, if there is one.
-	Remedy string
+	// Remedy is what would unblock the job, or tell you more, if there is such an action.
+	Remedy *Remedy
 
 	// Depending on `Code`, the job's limit key, its sequence key, its group, the signal that it is waiting for, or
 	// the pattern that has paused its queue.
 	Key string
+}
+
+// Remedy is an action with its arguments. The CLI shows it as a command, and the dashboard as a button.
+type Remedy struct {
+	// Action is what to do. It determines which of the other fields are set.
+	Action RemedyAction
+
+	// JobID is the job to act on, which is not always the explained job.
+	JobID string
+
+	// Name is the queue, pattern, limit, hold or signal to act on.
+	Name string
+
+	// Key is the limit's key. It is empty for a limit without keys.
+	Key string
+
+	// Value is the suggested new value of a limit.
+	Value int64
+
+	// Namespace is the namespace of the pattern or limit, if it is not the one that you made the request in.
+	Namespace string
 }
 
 // RootCause is the job that ultimately blocks the explained job, and why it has not finished.
@@ -4332,8 +4354,21 @@ func decodeWaitReason(message *corvov1.ExplainReason) (value WaitReason) {
 	value.Actor = message.GetActor()
 	value.At = convert.TimeOf(message.GetAt())
 	value.Detail = message.GetDetail()
-	value.Remedy = message.GetRemedy()
+	value.Remedy = convert.DecodeIfSet(message.GetRemedy(), decodeRemedy)
 	value.Key = message.GetKey()
+	return value
+}
+
+func decodeRemedy(message *corvov1.Remedy) (value Remedy) {
+	if message == nil {
+		return value
+	}
+	value.Action = RemedyAction(convert.EnumWord("REMEDY_ACTION_", message.GetAction()))
+	value.JobID = message.GetJobId()
+	value.Name = message.GetName()
+	value.Key = message.GetKey()
+	value.Value = message.GetValue()
+	value.Namespace = message.GetNamespace()
 	return value
 }
 
@@ -5668,7 +5703,8 @@ const (
 	// The job is held until a person approves or rejects it. `detail` says why it was held.
 	WaitCodeHeld WaitCode = "held"
 
-	// The job is running on the worker given in `workers`. `until` is the time at which its lease expires.
+	// The job is running on the worker given in `workers`. `at` is the time at which it started, and `until` is the
+	// time at which its lease expires.
 	WaitCodeRunning WaitCode = "running"
 
 	// The job is leased, but its worker has sent no heartbeat for more than two thirds of the lease. Unless a
@@ -5724,7 +5760,8 @@ const (
 	WaitCodeSequence WaitCode = "sequence"
 
 	// The job is suspended until a step finishes. `name` is the step, `detail` says what the step is waiting for,
-	// `until` is its deadline, and `job_ids` lists unfinished child jobs.
+	// `until` is its deadline, and `job_ids` lists unfinished child jobs. `detail` is empty if the step only
+	// sleeps.
 	WaitCodeWaitsForStep WaitCode = "waits_for_step"
 
 	// The job is waiting for jobs that wait for each other, so none of them can finish. `job_ids` lists up to 10 of
@@ -5745,6 +5782,57 @@ const (
 
 	// The workflow is parked until a person retries or cancels it. `detail` is its error.
 	WaitCodeParked WaitCode = "parked"
+)
+
+// RemedyAction is what a remedy asks you to do. "The job" is the one in the remedy's `job_id`.
+type RemedyAction string
+
+// The values of [RemedyAction].
+const (
+	// Retry the job.
+	RemedyActionRetry RemedyAction = "retry"
+
+	// Cancel the job.
+	RemedyActionCancel RemedyAction = "cancel"
+
+	// Cancel the job without undoing its steps.
+	RemedyActionCancelByForce RemedyAction = "cancel_by_force"
+
+	// Cancel the job, and undo its steps even though it has passed its point of no return.
+	RemedyActionCancelAndUndo RemedyAction = "cancel_and_undo"
+
+	// Approve the job's hold, whose ID is in `name`.
+	RemedyActionApprove RemedyAction = "approve"
+
+	// Send the job the signal in `name`.
+	RemedyActionSignal RemedyAction = "signal"
+
+	// Ask why the job is not running.
+	RemedyActionExplain RemedyAction = "explain"
+
+	// Look at the job's steps, and decide which of them can run again.
+	RemedyActionListSteps RemedyAction = "list_steps"
+
+	// Look at the budgets.
+	RemedyActionListBudgets RemedyAction = "list_budgets"
+
+	// Resume the queue in `name`.
+	RemedyActionResumeQueue RemedyAction = "resume_queue"
+
+	// Resume the queues that were paused with the pattern in `name`.
+	RemedyActionResumeQueues RemedyAction = "resume_queues"
+
+	// Set the concurrency limit of the queue in `name` to `value`.
+	RemedyActionSetQueueConcurrency RemedyAction = "set_queue_concurrency"
+
+	// Resume the limit in `name` for `key`.
+	RemedyActionResumeLimit RemedyAction = "resume_limit"
+
+	// Set the concurrency of the limit in `name` for `key` to `value`.
+	RemedyActionSetLimitConcurrency RemedyAction = "set_limit_concurrency"
+
+	// Set the rate of the limit in `name` for `key` to `value`.
+	RemedyActionSetLimitRate RemedyAction = "set_limit_rate"
 )
 
 // LimitKeyState is whether a limit currently allows the jobs with a given key, such as a customer ID, to start.

@@ -4,6 +4,7 @@ import { parseDurationMs, parsePeriodMs, periodText } from "./core/duration.js";
 import { closest } from "./core/similar.js";
 
 export { retentionLosses } from "./core/retention-losses.js";
+export { flagWords, remedyCommand, shellQuoted } from "./core/shell.js";
 export { parseSize, sizeText } from "./core/size.js";
 export { closest, parseDurationMs, parsePeriodMs, periodText };
 

@@ -10,10 +10,4 @@ export function wholeSeconds(ms: number): string {
   return isoTime(ms).replace(/\.\d+Z$/, "Z");
 }
 
-/** Formats a duration like `45s`, `3m20s` or `2h5m`. */
-export function durationText(ms: number): string {
-  const seconds = Math.max(1, Math.round(ms / 1000));
-  const minutes = Math.floor(seconds / 60);
-  if (minutes === 0) return `${seconds}s`;
-  return minutes < 60 ? `${minutes}m${seconds % 60}s` : `${Math.floor(minutes / 60)}h${minutes % 60}m`;
-}
+export { durationText } from "@corvo/protocol";

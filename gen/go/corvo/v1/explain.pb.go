@@ -50,7 +50,8 @@ const (
 	ExplainReasonCode_EXPLAIN_REASON_CODE_RETRY_BACKOFF ExplainReasonCode = 7
 	// The job is held until a person approves or rejects it. `detail` says why it was held.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_HELD ExplainReasonCode = 8
-	// The job is running on the worker given in `workers`. `until` is the time at which its lease expires.
+	// The job is running on the worker given in `workers`. `at` is the time at which it started, and `until` is the time
+	// at which its lease expires.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_RUNNING ExplainReasonCode = 9
 	// The job is leased, but its worker has sent no heartbeat for more than two thirds of the lease. Unless a heartbeat
 	// arrives, the attempt fails at the time given in `until`.
@@ -90,7 +91,7 @@ const (
 	// job at the front of the sequence. `name` contains the state of that front job.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_SEQUENCE ExplainReasonCode = 23
 	// The job is suspended until a step finishes. `name` is the step, `detail` says what the step is waiting for, `until`
-	// is its deadline, and `job_ids` lists unfinished child jobs.
+	// is its deadline, and `job_ids` lists unfinished child jobs. `detail` is empty if the step only sleeps.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_WAITS_FOR_STEP ExplainReasonCode = 24
 	// The job is waiting for jobs that wait for each other, so none of them can finish. `job_ids` lists up to 10 of the
 	// jobs in that cycle. Corvo prevents such cycles, but can miss one among thousands of linked jobs.
@@ -203,6 +204,111 @@ func (ExplainReasonCode) EnumDescriptor() ([]byte, []int) {
 	return file_corvo_v1_explain_proto_rawDescGZIP(), []int{0}
 }
 
+// What a remedy asks you to do. "The job" is the one in the remedy's `job_id`. REST returns the values in lower case.
+type RemedyAction int32
+
+const (
+	// The default value, which the server never returns.
+	RemedyAction_REMEDY_ACTION_UNSPECIFIED RemedyAction = 0
+	// Retry the job.
+	RemedyAction_REMEDY_ACTION_RETRY RemedyAction = 1
+	// Cancel the job.
+	RemedyAction_REMEDY_ACTION_CANCEL RemedyAction = 2
+	// Cancel the job without undoing its steps.
+	RemedyAction_REMEDY_ACTION_CANCEL_BY_FORCE RemedyAction = 3
+	// Cancel the job, and undo its steps even though it has passed its point of no return.
+	RemedyAction_REMEDY_ACTION_CANCEL_AND_UNDO RemedyAction = 4
+	// Approve the job's hold, whose ID is in `name`.
+	RemedyAction_REMEDY_ACTION_APPROVE RemedyAction = 5
+	// Send the job the signal in `name`.
+	RemedyAction_REMEDY_ACTION_SIGNAL RemedyAction = 6
+	// Ask why the job is not running.
+	RemedyAction_REMEDY_ACTION_EXPLAIN RemedyAction = 7
+	// Look at the job's steps, and decide which of them can run again.
+	RemedyAction_REMEDY_ACTION_LIST_STEPS RemedyAction = 8
+	// Look at the budgets.
+	RemedyAction_REMEDY_ACTION_LIST_BUDGETS RemedyAction = 9
+	// Resume the queue in `name`.
+	RemedyAction_REMEDY_ACTION_RESUME_QUEUE RemedyAction = 10
+	// Resume the queues that were paused with the pattern in `name`.
+	RemedyAction_REMEDY_ACTION_RESUME_QUEUES RemedyAction = 11
+	// Set the concurrency limit of the queue in `name` to `value`.
+	RemedyAction_REMEDY_ACTION_SET_QUEUE_CONCURRENCY RemedyAction = 12
+	// Resume the limit in `name` for `key`.
+	RemedyAction_REMEDY_ACTION_RESUME_LIMIT RemedyAction = 13
+	// Set the concurrency of the limit in `name` for `key` to `value`.
+	RemedyAction_REMEDY_ACTION_SET_LIMIT_CONCURRENCY RemedyAction = 14
+	// Set the rate of the limit in `name` for `key` to `value`.
+	RemedyAction_REMEDY_ACTION_SET_LIMIT_RATE RemedyAction = 15
+)
+
+// Enum value maps for RemedyAction.
+var (
+	RemedyAction_name = map[int32]string{
+		0:  "REMEDY_ACTION_UNSPECIFIED",
+		1:  "REMEDY_ACTION_RETRY",
+		2:  "REMEDY_ACTION_CANCEL",
+		3:  "REMEDY_ACTION_CANCEL_BY_FORCE",
+		4:  "REMEDY_ACTION_CANCEL_AND_UNDO",
+		5:  "REMEDY_ACTION_APPROVE",
+		6:  "REMEDY_ACTION_SIGNAL",
+		7:  "REMEDY_ACTION_EXPLAIN",
+		8:  "REMEDY_ACTION_LIST_STEPS",
+		9:  "REMEDY_ACTION_LIST_BUDGETS",
+		10: "REMEDY_ACTION_RESUME_QUEUE",
+		11: "REMEDY_ACTION_RESUME_QUEUES",
+		12: "REMEDY_ACTION_SET_QUEUE_CONCURRENCY",
+		13: "REMEDY_ACTION_RESUME_LIMIT",
+		14: "REMEDY_ACTION_SET_LIMIT_CONCURRENCY",
+		15: "REMEDY_ACTION_SET_LIMIT_RATE",
+	}
+	RemedyAction_value = map[string]int32{
+		"REMEDY_ACTION_UNSPECIFIED":           0,
+		"REMEDY_ACTION_RETRY":                 1,
+		"REMEDY_ACTION_CANCEL":                2,
+		"REMEDY_ACTION_CANCEL_BY_FORCE":       3,
+		"REMEDY_ACTION_CANCEL_AND_UNDO":       4,
+		"REMEDY_ACTION_APPROVE":               5,
+		"REMEDY_ACTION_SIGNAL":                6,
+		"REMEDY_ACTION_EXPLAIN":               7,
+		"REMEDY_ACTION_LIST_STEPS":            8,
+		"REMEDY_ACTION_LIST_BUDGETS":          9,
+		"REMEDY_ACTION_RESUME_QUEUE":          10,
+		"REMEDY_ACTION_RESUME_QUEUES":         11,
+		"REMEDY_ACTION_SET_QUEUE_CONCURRENCY": 12,
+		"REMEDY_ACTION_RESUME_LIMIT":          13,
+		"REMEDY_ACTION_SET_LIMIT_CONCURRENCY": 14,
+		"REMEDY_ACTION_SET_LIMIT_RATE":        15,
+	}
+)
+
+func (x RemedyAction) Enum() *RemedyAction {
+	p := new(RemedyAction)
+	*p = x
+	return p
+}
+
+func (x RemedyAction) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (RemedyAction) Descriptor() protoreflect.EnumDescriptor {
+	return file_corvo_v1_explain_proto_enumTypes[1].Descriptor()
+}
+
+func (RemedyAction) Type() protoreflect.EnumType {
+	return &file_corvo_v1_explain_proto_enumTypes[1]
+}
+
+func (x RemedyAction) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use RemedyAction.Descriptor instead.
+func (RemedyAction) EnumDescriptor() ([]byte, []int) {
+	return file_corvo_v1_explain_proto_rawDescGZIP(), []int{1}
+}
+
 // One reason why a job is not running. Which fields are set depends on `code`.
 type ExplainReason struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -225,12 +331,13 @@ type ExplainReason struct {
 	Current int64 `protobuf:"varint,8,opt,name=current,proto3" json:"current,omitempty"`
 	// The name of the user or API key that caused the situation, for example by pausing the queue.
 	Actor string `protobuf:"bytes,9,opt,name=actor,proto3" json:"actor,omitempty"`
-	// When the situation began, for example when the queue was paused.
+	// When the situation began, for example when the queue was paused. For a limit that is full, it is the earliest
+	// start of the jobs in `job_ids`.
 	At *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=at,proto3" json:"at,omitempty"`
 	// Further details, such as the last error or why the job was held.
 	Detail string `protobuf:"bytes,11,opt,name=detail,proto3" json:"detail,omitempty"`
-	// A CLI command that would unblock the job, if there is one.
-	Remedy string `protobuf:"bytes,12,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	// What would unblock the job, or tell you more, if there is such an action.
+	Remedy *Remedy `protobuf:"bytes,12,opt,name=remedy,proto3" json:"remedy,omitempty"`
 	// Depending on `code`, the job's limit key, its sequence key, its group, the signal that it is waiting for, or the
 	// pattern that has paused its queue.
 	Key           string `protobuf:"bytes,13,opt,name=key,proto3" json:"key,omitempty"`
@@ -345,16 +452,107 @@ func (x *ExplainReason) GetDetail() string {
 	return ""
 }
 
-func (x *ExplainReason) GetRemedy() string {
+func (x *ExplainReason) GetRemedy() *Remedy {
 	if x != nil {
 		return x.Remedy
 	}
-	return ""
+	return nil
 }
 
 func (x *ExplainReason) GetKey() string {
 	if x != nil {
 		return x.Key
+	}
+	return ""
+}
+
+// An action with its arguments. The CLI shows it as a command, and the dashboard as a button.
+type Remedy struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What to do. It determines which of the other fields are set.
+	Action RemedyAction `protobuf:"varint,1,opt,name=action,proto3,enum=corvo.v1.RemedyAction" json:"action,omitempty"`
+	// The job to act on, which is not always the explained job.
+	JobId string `protobuf:"bytes,2,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	// The queue, pattern, limit, hold or signal to act on.
+	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// The limit's key. It is empty for a limit without keys.
+	Key string `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
+	// The suggested new value of a limit.
+	Value int64 `protobuf:"varint,5,opt,name=value,proto3" json:"value,omitempty"`
+	// The namespace of the pattern or limit, if it is not the one that you made the request in.
+	Namespace     string `protobuf:"bytes,6,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Remedy) Reset() {
+	*x = Remedy{}
+	mi := &file_corvo_v1_explain_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Remedy) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Remedy) ProtoMessage() {}
+
+func (x *Remedy) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_explain_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Remedy.ProtoReflect.Descriptor instead.
+func (*Remedy) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_explain_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Remedy) GetAction() RemedyAction {
+	if x != nil {
+		return x.Action
+	}
+	return RemedyAction_REMEDY_ACTION_UNSPECIFIED
+}
+
+func (x *Remedy) GetJobId() string {
+	if x != nil {
+		return x.JobId
+	}
+	return ""
+}
+
+func (x *Remedy) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Remedy) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Remedy) GetValue() int64 {
+	if x != nil {
+		return x.Value
+	}
+	return 0
+}
+
+func (x *Remedy) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
 	}
 	return ""
 }
@@ -376,7 +574,7 @@ type RootCause struct {
 
 func (x *RootCause) Reset() {
 	*x = RootCause{}
-	mi := &file_corvo_v1_explain_proto_msgTypes[1]
+	mi := &file_corvo_v1_explain_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -388,7 +586,7 @@ func (x *RootCause) String() string {
 func (*RootCause) ProtoMessage() {}
 
 func (x *RootCause) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_explain_proto_msgTypes[1]
+	mi := &file_corvo_v1_explain_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -401,7 +599,7 @@ func (x *RootCause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RootCause.ProtoReflect.Descriptor instead.
 func (*RootCause) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_explain_proto_rawDescGZIP(), []int{1}
+	return file_corvo_v1_explain_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *RootCause) GetJobId() string {
@@ -447,7 +645,7 @@ type ExplainJobRequest struct {
 
 func (x *ExplainJobRequest) Reset() {
 	*x = ExplainJobRequest{}
-	mi := &file_corvo_v1_explain_proto_msgTypes[2]
+	mi := &file_corvo_v1_explain_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -459,7 +657,7 @@ func (x *ExplainJobRequest) String() string {
 func (*ExplainJobRequest) ProtoMessage() {}
 
 func (x *ExplainJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_explain_proto_msgTypes[2]
+	mi := &file_corvo_v1_explain_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -472,7 +670,7 @@ func (x *ExplainJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainJobRequest.ProtoReflect.Descriptor instead.
 func (*ExplainJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_explain_proto_rawDescGZIP(), []int{2}
+	return file_corvo_v1_explain_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ExplainJobRequest) GetJobId() string {
@@ -524,7 +722,7 @@ type ExplainJobResponse struct {
 
 func (x *ExplainJobResponse) Reset() {
 	*x = ExplainJobResponse{}
-	mi := &file_corvo_v1_explain_proto_msgTypes[3]
+	mi := &file_corvo_v1_explain_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -536,7 +734,7 @@ func (x *ExplainJobResponse) String() string {
 func (*ExplainJobResponse) ProtoMessage() {}
 
 func (x *ExplainJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_explain_proto_msgTypes[3]
+	mi := &file_corvo_v1_explain_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -549,7 +747,7 @@ func (x *ExplainJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainJobResponse.ProtoReflect.Descriptor instead.
 func (*ExplainJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_explain_proto_rawDescGZIP(), []int{3}
+	return file_corvo_v1_explain_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ExplainJobResponse) GetJobId() string {
@@ -633,7 +831,7 @@ var File_corvo_v1_explain_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_explain_proto_rawDesc = "" +
 	"\n" +
-	"\x16corvo/v1/explain.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8f\x03\n" +
+	"\x16corvo/v1/explain.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa1\x03\n" +
 	"\rExplainReason\x12/\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x1b.corvo.v1.ExplainReasonCodeR\x04code\x12 \n" +
 	"\amessage\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\amessage\x120\n" +
@@ -646,9 +844,16 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	"\x05actor\x18\t \x01(\tR\x05actor\x12*\n" +
 	"\x02at\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x16\n" +
-	"\x06detail\x18\v \x01(\tR\x06detail\x12\x16\n" +
-	"\x06remedy\x18\f \x01(\tR\x06remedy\x12\x10\n" +
-	"\x03key\x18\r \x01(\tR\x03key\"\x99\x01\n" +
+	"\x06detail\x18\v \x01(\tR\x06detail\x12(\n" +
+	"\x06remedy\x18\f \x01(\v2\x10.corvo.v1.RemedyR\x06remedy\x12\x10\n" +
+	"\x03key\x18\r \x01(\tR\x03key\"\xa9\x01\n" +
+	"\x06Remedy\x12.\n" +
+	"\x06action\x18\x01 \x01(\x0e2\x16.corvo.v1.RemedyActionR\x06action\x12\x15\n" +
+	"\x06job_id\x18\x02 \x01(\tR\x05jobId\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x10\n" +
+	"\x03key\x18\x04 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x05 \x01(\x03R\x05value\x12\x1c\n" +
+	"\tnamespace\x18\x06 \x01(\tR\tnamespace\"\x99\x01\n" +
 	"\tRootCause\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12/\n" +
@@ -701,7 +906,25 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	" EXPLAIN_REASON_CODE_SIGNAL_TAKEN\x10\x1a\x12\"\n" +
 	"\x1eEXPLAIN_REASON_CODE_CANCELLING\x10\x1b\x12(\n" +
 	"$EXPLAIN_REASON_CODE_HANDLER_STOPPING\x10\x1d\x12\x1e\n" +
-	"\x1aEXPLAIN_REASON_CODE_PARKED\x10\x1c2\x98\x01\n" +
+	"\x1aEXPLAIN_REASON_CODE_PARKED\x10\x1c*\x89\x04\n" +
+	"\fRemedyAction\x12\x1d\n" +
+	"\x19REMEDY_ACTION_UNSPECIFIED\x10\x00\x12\x17\n" +
+	"\x13REMEDY_ACTION_RETRY\x10\x01\x12\x18\n" +
+	"\x14REMEDY_ACTION_CANCEL\x10\x02\x12!\n" +
+	"\x1dREMEDY_ACTION_CANCEL_BY_FORCE\x10\x03\x12!\n" +
+	"\x1dREMEDY_ACTION_CANCEL_AND_UNDO\x10\x04\x12\x19\n" +
+	"\x15REMEDY_ACTION_APPROVE\x10\x05\x12\x18\n" +
+	"\x14REMEDY_ACTION_SIGNAL\x10\x06\x12\x19\n" +
+	"\x15REMEDY_ACTION_EXPLAIN\x10\a\x12\x1c\n" +
+	"\x18REMEDY_ACTION_LIST_STEPS\x10\b\x12\x1e\n" +
+	"\x1aREMEDY_ACTION_LIST_BUDGETS\x10\t\x12\x1e\n" +
+	"\x1aREMEDY_ACTION_RESUME_QUEUE\x10\n" +
+	"\x12\x1f\n" +
+	"\x1bREMEDY_ACTION_RESUME_QUEUES\x10\v\x12'\n" +
+	"#REMEDY_ACTION_SET_QUEUE_CONCURRENCY\x10\f\x12\x1e\n" +
+	"\x1aREMEDY_ACTION_RESUME_LIMIT\x10\r\x12'\n" +
+	"#REMEDY_ACTION_SET_LIMIT_CONCURRENCY\x10\x0e\x12 \n" +
+	"\x1cREMEDY_ACTION_SET_LIMIT_RATE\x10\x0f2\x98\x01\n" +
 	"\x0eExplainService\x12\x85\x01\n" +
 	"\n" +
 	"ExplainJob\x12\x1b.corvo.v1.ExplainJobRequest\x1a\x1c.corvo.v1.ExplainJobResponse\"<\xa2\xb5\x18\x10\n" +
@@ -719,31 +942,35 @@ func file_corvo_v1_explain_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_explain_proto_rawDescData
 }
 
-var file_corvo_v1_explain_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_corvo_v1_explain_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_corvo_v1_explain_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_corvo_v1_explain_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_corvo_v1_explain_proto_goTypes = []any{
 	(ExplainReasonCode)(0),        // 0: corvo.v1.ExplainReasonCode
-	(*ExplainReason)(nil),         // 1: corvo.v1.ExplainReason
-	(*RootCause)(nil),             // 2: corvo.v1.RootCause
-	(*ExplainJobRequest)(nil),     // 3: corvo.v1.ExplainJobRequest
-	(*ExplainJobResponse)(nil),    // 4: corvo.v1.ExplainJobResponse
-	(*timestamppb.Timestamp)(nil), // 5: google.protobuf.Timestamp
+	(RemedyAction)(0),             // 1: corvo.v1.RemedyAction
+	(*ExplainReason)(nil),         // 2: corvo.v1.ExplainReason
+	(*Remedy)(nil),                // 3: corvo.v1.Remedy
+	(*RootCause)(nil),             // 4: corvo.v1.RootCause
+	(*ExplainJobRequest)(nil),     // 5: corvo.v1.ExplainJobRequest
+	(*ExplainJobResponse)(nil),    // 6: corvo.v1.ExplainJobResponse
+	(*timestamppb.Timestamp)(nil), // 7: google.protobuf.Timestamp
 }
 var file_corvo_v1_explain_proto_depIdxs = []int32{
-	0, // 0: corvo.v1.ExplainReason.code:type_name -> corvo.v1.ExplainReasonCode
-	5, // 1: corvo.v1.ExplainReason.until:type_name -> google.protobuf.Timestamp
-	5, // 2: corvo.v1.ExplainReason.at:type_name -> google.protobuf.Timestamp
-	1, // 3: corvo.v1.RootCause.reason:type_name -> corvo.v1.ExplainReason
-	1, // 4: corvo.v1.ExplainJobResponse.reasons:type_name -> corvo.v1.ExplainReason
-	5, // 5: corvo.v1.ExplainJobResponse.estimated_start_at:type_name -> google.protobuf.Timestamp
-	2, // 6: corvo.v1.ExplainJobResponse.root_cause:type_name -> corvo.v1.RootCause
-	3, // 7: corvo.v1.ExplainService.ExplainJob:input_type -> corvo.v1.ExplainJobRequest
-	4, // 8: corvo.v1.ExplainService.ExplainJob:output_type -> corvo.v1.ExplainJobResponse
-	8, // [8:9] is the sub-list for method output_type
-	7, // [7:8] is the sub-list for method input_type
-	7, // [7:7] is the sub-list for extension type_name
-	7, // [7:7] is the sub-list for extension extendee
-	0, // [0:7] is the sub-list for field type_name
+	0,  // 0: corvo.v1.ExplainReason.code:type_name -> corvo.v1.ExplainReasonCode
+	7,  // 1: corvo.v1.ExplainReason.until:type_name -> google.protobuf.Timestamp
+	7,  // 2: corvo.v1.ExplainReason.at:type_name -> google.protobuf.Timestamp
+	3,  // 3: corvo.v1.ExplainReason.remedy:type_name -> corvo.v1.Remedy
+	1,  // 4: corvo.v1.Remedy.action:type_name -> corvo.v1.RemedyAction
+	2,  // 5: corvo.v1.RootCause.reason:type_name -> corvo.v1.ExplainReason
+	2,  // 6: corvo.v1.ExplainJobResponse.reasons:type_name -> corvo.v1.ExplainReason
+	7,  // 7: corvo.v1.ExplainJobResponse.estimated_start_at:type_name -> google.protobuf.Timestamp
+	4,  // 8: corvo.v1.ExplainJobResponse.root_cause:type_name -> corvo.v1.RootCause
+	5,  // 9: corvo.v1.ExplainService.ExplainJob:input_type -> corvo.v1.ExplainJobRequest
+	6,  // 10: corvo.v1.ExplainService.ExplainJob:output_type -> corvo.v1.ExplainJobResponse
+	10, // [10:11] is the sub-list for method output_type
+	9,  // [9:10] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_explain_proto_init() }
@@ -756,8 +983,8 @@ func file_corvo_v1_explain_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_explain_proto_rawDesc), len(file_corvo_v1_explain_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   4,
+			NumEnums:      2,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

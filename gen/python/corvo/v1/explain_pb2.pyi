@@ -44,6 +44,25 @@ class ExplainReasonCode(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     EXPLAIN_REASON_CODE_CANCELLING: _ClassVar[ExplainReasonCode]
     EXPLAIN_REASON_CODE_HANDLER_STOPPING: _ClassVar[ExplainReasonCode]
     EXPLAIN_REASON_CODE_PARKED: _ClassVar[ExplainReasonCode]
+
+class RemedyAction(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    REMEDY_ACTION_UNSPECIFIED: _ClassVar[RemedyAction]
+    REMEDY_ACTION_RETRY: _ClassVar[RemedyAction]
+    REMEDY_ACTION_CANCEL: _ClassVar[RemedyAction]
+    REMEDY_ACTION_CANCEL_BY_FORCE: _ClassVar[RemedyAction]
+    REMEDY_ACTION_CANCEL_AND_UNDO: _ClassVar[RemedyAction]
+    REMEDY_ACTION_APPROVE: _ClassVar[RemedyAction]
+    REMEDY_ACTION_SIGNAL: _ClassVar[RemedyAction]
+    REMEDY_ACTION_EXPLAIN: _ClassVar[RemedyAction]
+    REMEDY_ACTION_LIST_STEPS: _ClassVar[RemedyAction]
+    REMEDY_ACTION_LIST_BUDGETS: _ClassVar[RemedyAction]
+    REMEDY_ACTION_RESUME_QUEUE: _ClassVar[RemedyAction]
+    REMEDY_ACTION_RESUME_QUEUES: _ClassVar[RemedyAction]
+    REMEDY_ACTION_SET_QUEUE_CONCURRENCY: _ClassVar[RemedyAction]
+    REMEDY_ACTION_RESUME_LIMIT: _ClassVar[RemedyAction]
+    REMEDY_ACTION_SET_LIMIT_CONCURRENCY: _ClassVar[RemedyAction]
+    REMEDY_ACTION_SET_LIMIT_RATE: _ClassVar[RemedyAction]
 EXPLAIN_REASON_CODE_UNSPECIFIED: ExplainReasonCode
 EXPLAIN_REASON_CODE_READY: ExplainReasonCode
 EXPLAIN_REASON_CODE_IN_LINE: ExplainReasonCode
@@ -74,6 +93,22 @@ EXPLAIN_REASON_CODE_SIGNAL_TAKEN: ExplainReasonCode
 EXPLAIN_REASON_CODE_CANCELLING: ExplainReasonCode
 EXPLAIN_REASON_CODE_HANDLER_STOPPING: ExplainReasonCode
 EXPLAIN_REASON_CODE_PARKED: ExplainReasonCode
+REMEDY_ACTION_UNSPECIFIED: RemedyAction
+REMEDY_ACTION_RETRY: RemedyAction
+REMEDY_ACTION_CANCEL: RemedyAction
+REMEDY_ACTION_CANCEL_BY_FORCE: RemedyAction
+REMEDY_ACTION_CANCEL_AND_UNDO: RemedyAction
+REMEDY_ACTION_APPROVE: RemedyAction
+REMEDY_ACTION_SIGNAL: RemedyAction
+REMEDY_ACTION_EXPLAIN: RemedyAction
+REMEDY_ACTION_LIST_STEPS: RemedyAction
+REMEDY_ACTION_LIST_BUDGETS: RemedyAction
+REMEDY_ACTION_RESUME_QUEUE: RemedyAction
+REMEDY_ACTION_RESUME_QUEUES: RemedyAction
+REMEDY_ACTION_SET_QUEUE_CONCURRENCY: RemedyAction
+REMEDY_ACTION_RESUME_LIMIT: RemedyAction
+REMEDY_ACTION_SET_LIMIT_CONCURRENCY: RemedyAction
+REMEDY_ACTION_SET_LIMIT_RATE: RemedyAction
 
 class ExplainReason(_message.Message):
     __slots__ = ()
@@ -101,9 +136,25 @@ class ExplainReason(_message.Message):
     actor: str
     at: _timestamp_pb2.Timestamp
     detail: str
-    remedy: str
+    remedy: Remedy
     key: str
-    def __init__(self, code: _Optional[_Union[ExplainReasonCode, str]] = ..., message: _Optional[str] = ..., until: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., job_ids: _Optional[_Iterable[str]] = ..., workers: _Optional[_Iterable[str]] = ..., name: _Optional[str] = ..., limit: _Optional[int] = ..., current: _Optional[int] = ..., actor: _Optional[str] = ..., at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., detail: _Optional[str] = ..., remedy: _Optional[str] = ..., key: _Optional[str] = ...) -> None: ...
+    def __init__(self, code: _Optional[_Union[ExplainReasonCode, str]] = ..., message: _Optional[str] = ..., until: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., job_ids: _Optional[_Iterable[str]] = ..., workers: _Optional[_Iterable[str]] = ..., name: _Optional[str] = ..., limit: _Optional[int] = ..., current: _Optional[int] = ..., actor: _Optional[str] = ..., at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., detail: _Optional[str] = ..., remedy: _Optional[_Union[Remedy, _Mapping]] = ..., key: _Optional[str] = ...) -> None: ...
+
+class Remedy(_message.Message):
+    __slots__ = ()
+    ACTION_FIELD_NUMBER: _ClassVar[int]
+    JOB_ID_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    action: RemedyAction
+    job_id: str
+    name: str
+    key: str
+    value: int
+    namespace: str
+    def __init__(self, action: _Optional[_Union[RemedyAction, str]] = ..., job_id: _Optional[str] = ..., name: _Optional[str] = ..., key: _Optional[str] = ..., value: _Optional[int] = ..., namespace: _Optional[str] = ...) -> None: ...
 
 class RootCause(_message.Message):
     __slots__ = ()

@@ -1264,7 +1264,7 @@ export interface ExplainReason {
   actor?: string;
   at?: string;
   detail?: string;
-  remedy?: string;
+  remedy?: Remedy;
   key?: string;
 }
 
@@ -1857,6 +1857,15 @@ export interface WebhookDelivery {
   last_status_code?: number;
   last_error?: string;
   dead_at?: string;
+}
+
+export interface Remedy {
+  action?: string;
+  job_id?: string;
+  name?: string;
+  key?: string;
+  value?: number;
+  namespace?: string;
 }
 
 export interface ArchiveStatus {

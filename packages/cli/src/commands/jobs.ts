@@ -1,6 +1,7 @@
 // The commands for individual jobs that need code: `retry`, `reject`, `move`, `delete` and `explain`. The protos declare
 // the others, such as `inspect` and `cancel`.
 
+import { remedyCommand } from "@corvo/sdk/where";
 import { type CommandSpec, requestIdFlag } from "../core/command.js";
 import { usageFailure } from "../core/failure.js";
 import { jobIds } from "../input/jobs.js";
@@ -113,7 +114,8 @@ export const explain = rpcCommand("explainJob", {
       if (reason.detail && !reason.message.includes(reason.detail))
         session.line(c.dim(`${indent}  ${reason.detail.split("\n")[0]}`));
       if (reason.job_ids?.length) session.line(c.dim(`${indent}  ${reason.job_ids.join(" ")}`));
-      if (reason.remedy) session.line(`${indent}  ${c.cyan(reason.remedy)}`);
+      const command = remedyCommand({ ...reason.remedy, jobId: reason.remedy?.job_id });
+      if (command !== "") session.line(`${indent}  ${c.cyan(command)}`);
     };
     for (const reason of response.reasons) printReason(reason, "  ");
     const root = response.root_cause;

@@ -155,7 +155,7 @@ function addEventResponses(server: FakeServer): void {
         message: "queue emails.send is paused by ada at 2026-01-01T11:00:00Z",
         name: "emails.send",
         actor: "ada",
-        remedy: "corvo queue resume emails.send",
+        remedy: { action: "resume_queue", name: "emails.send" },
       },
       { code: "in_line", message: "3 other jobs are before it in queue emails.send", current: 3 },
     ],

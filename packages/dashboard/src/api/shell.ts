@@ -1,16 +1,7 @@
-/** Quotes an argument for POSIX shells and fish, if it needs quotes. */
-export function quoted(text: string): string {
-  // fish expands `%self`, zsh `=name`.
-  if (/^(?![%=])[\w.:/@%+=,-]+$/.test(text)) return text;
-  // A terminal takes pasted control characters for keys, also between quotes. fish refuses this form, and runs nothing.
-  if (/(?!\n)\p{Cc}/u.test(text)) return `$'${text.replace(/[\p{Cc}'\\]/gu, octal)}'`;
-  // Between single quotes, fish takes a backslash before a quote or a backslash for an escape. So these stand outside.
-  return `'${text.replace(/'|\\(?=['\\]|$)/g, "'\\$&'")}'`;
-}
+// Writes the `corvo` commands that the dashboard offers to copy.
+import { flagWords, shellQuoted as quoted } from "@corvo/sdk/where";
 
-function octal(character: string): string {
-  return Array.from(new TextEncoder().encode(character), (byte) => `\\${byte.toString(8).padStart(3, "0")}`).join("");
-}
+export { quoted };
 
 /** A flag has its own type, so that a name can never be mistaken for one. */
 export interface Flag {
@@ -30,8 +21,6 @@ export function corvo(...words: readonly (Flag | string | number | false | undef
 
 /** A flag with its value, or alone for `true`. Nothing if there is no value. */
 export function flag(name: string, value: string | number | boolean | undefined): Flag[] {
-  if (value === undefined || value === "" || value === false) return [];
-  const word = name.length === 1 ? `-${name}` : `--${name}`;
-  if (value === true) return [{ words: [word] }];
-  return [{ words: String(value).startsWith("-") ? [`${word}=${value}`] : [word, String(value)] }];
+  const words = flagWords(name.length === 1 ? `-${name}` : `--${name}`, value);
+  return words.length === 0 ? [] : [{ words }];
 }

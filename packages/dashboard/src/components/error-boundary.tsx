@@ -1,6 +1,7 @@
 // Catches an error during rendering, so that it does not blank the whole dashboard.
 import { Component, type ReactNode } from "react";
 import { Button } from "./button.js";
+import { isScriptMissing } from "./foreign-errors.js";
 
 interface ErrorBoundaryProps {
   children: ReactNode;
@@ -36,7 +37,7 @@ export class ErrorBoundary extends Component<ErrorBoundaryProps, ErrorBoundarySt
         </div>
       );
     // After an upgrade, the server does not have the scripts of the old pages any more.
-    const isOld = /dynamically imported module|Importing a module script failed/.test(error.message);
+    const isOld = isScriptMissing(error);
     return (
       <div className="panel pad" role="alert">
         <h1>{isOld ? "A newer version of the dashboard is available." : "This page could not be displayed."}</h1>

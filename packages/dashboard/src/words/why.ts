@@ -54,7 +54,7 @@ export function reasonText(reason: ExplainReason, nowMs: number): string {
     case Code.WAITS_FOR_JOBS:
       return `waiting for ${count(limit - current || BigInt(jobIds.length), "dependency", "dependencies")}`;
     case Code.WAITS_FOR_STEP:
-      return detail === "its deadline" ? `sleeping for another ${left}` : `waiting for ${detail}`;
+      return detail === "" ? `sleeping for another ${left}` : `waiting for ${detail}`;
     case Code.DEPENDENCY_FAILED:
       return "blocked by a dependency that did not complete";
     case Code.HANDLER_STOPPING:

@@ -1,5 +1,7 @@
 // The reasons that `explain` gives for a job that is not running. The lifecycle and the features both contribute them.
 
+import type { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
+import { durationText } from "@corvo/protocol";
 import type { State } from "./state.js";
 import type { Queue } from "./tables/queues.js";
 import type { Worker } from "./tables/workers.js";
@@ -53,8 +55,17 @@ export interface Reason {
   actor?: string;
   atMs?: number;
   detail?: string;
-  /** A CLI command that would let the job run. */
-  remedy?: string;
+  remedy?: Remedy;
+}
+
+/** What would let a job run. The proto says which arguments each action has. */
+export interface Remedy {
+  action: RemedyAction;
+  jobId?: string;
+  name?: string;
+  key?: string;
+  value?: number;
+  namespace?: string;
 }
 
 /**
@@ -96,19 +107,15 @@ export function formatTime(ms: number): string {
   return new Date(ms).toISOString();
 }
 
-/** Returns a `corvo queue` command, or undefined if a terminal cannot show the queue's name. */
-export function commandFor(verb: string, queue: string, ...values: number[]): string | undefined {
-  const quoted = quoteForShell(queue);
-  return quoted && ["corvo queue", verb, ...(queue.startsWith("-") ? ["--"] : []), quoted, ...values].join(" ");
-}
-
 /**
- * Quotes a name for a remedy, or returns undefined if a terminal cannot show the name. Producers choose names and
- * operators run the commands, so a name must never be able to run code.
+ * Says how long the jobs that fill a limit have been running, so that a reader can tell hung jobs from a limit that is
+ * too low. Returns a sentence to append to a message, and the earliest start.
  */
-export function quoteForShell(name: string): string | undefined {
-  if (/[^\x20-\x7e\xa0-\uffff]/.test(name)) return undefined;
-  // Inside single quotes, fish treats a backslash before a quote or another backslash as an escape. It also expands
-  // `%self`.
-  return /^(?!%)[\w.:/@%+,-]+$/.test(name) ? name : `'${name.replace(/'|\\(?=['\\]|$)/g, "'\\$&'")}'`;
+export function runningTimes(startsMs: readonly number[], nowMs: number): { sentence: string; atMs?: number } {
+  if (startsMs.length === 0) return { sentence: "" };
+  const atMs = Math.min(...startsMs);
+  const [shortest, longest] = [durationText(nowMs - Math.max(...startsMs)), durationText(nowMs - atMs)];
+  const jobs = startsMs.length === 1 ? "One job has" : `${startsMs.length} jobs have`;
+  const time = shortest === longest ? longest : `${shortest} to ${longest}`;
+  return { sentence: ` ${jobs} been running for ${time}.`, atMs };
 }

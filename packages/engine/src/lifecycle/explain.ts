@@ -2,21 +2,13 @@
 // Explaining changes nothing and takes less than a millisecond.
 
 import { JobFailureReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
 import type { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
-import { formatJobId } from "@corvo/protocol";
+import { durationText, formatJobId } from "@corvo/protocol";
 import { readDocument } from "../core/document.js";
 import { always } from "../core/hooks.js";
 import { positionInQueue } from "../core/lists.js";
-import {
-  commandFor,
-  type ExplainSubject,
-  formatTime,
-  listedMax,
-  quoteForShell,
-  type Reason,
-  ReasonCode,
-  type SlotsOf,
-} from "../core/reasons.js";
+import { type ExplainSubject, formatTime, listedMax, type Reason, ReasonCode, type SlotsOf } from "../core/reasons.js";
 import type { State } from "../core/state.js";
 import { noBytes, textOf } from "../core/tables/bytes.js";
 import { JobState, jobStateNames, Suspicion } from "../core/tables/job-table.js";
@@ -174,16 +166,17 @@ function running({ s, row, id, state, nowMs }: ExplainSubject, found: Reason[]):
   const untilMs = s.jobs.dueMs(row) + s.pausedMs;
   const lastSeenMs = Math.max(worker?.lastSeenMs ?? 0, s.jobs.startedMs(row));
   const silent = untilMs - nowMs < s.jobs.leaseMs(row) / 3 && nowMs - lastSeenMs > (s.jobs.leaseMs(row) * 2) / 3;
+  const time = durationText(nowMs - s.jobs.startedMs(row));
   const who = name === "" ? "a worker" : `worker ${name}`;
   found.push({
     code: silent ? ReasonCode.leaseWaitsForWorker : ReasonCode.running,
     message: silent
-      ? `The job is running on ${who}, which has not sent a heartbeat since ${formatTime(lastSeenMs)}. Unless a heartbeat arrives, the lease expires and the attempt fails at ${formatTime(untilMs)}.`
-      : `The job is running on ${who} (attempt ${s.jobs.attempt(row)}). Its lease expires at ${formatTime(untilMs)}.`,
+      ? `The job has been running for ${time} on ${who}, which has not sent a heartbeat since ${formatTime(lastSeenMs)}. Unless a heartbeat arrives, the lease expires and the attempt fails at ${formatTime(untilMs)}.`
+      : `The job has been running for ${time} on ${who} (attempt ${s.jobs.attempt(row)}). Its lease expires at ${formatTime(untilMs)}.`,
     untilMs,
     workers: name === "" ? [] : [name],
     atMs: s.jobs.startedMs(row),
-    remedy: silent ? `corvo cancel ${id}` : undefined,
+    remedy: silent ? { action: RemedyAction.CANCEL, jobId: id } : undefined,
   });
 }
 
@@ -195,7 +188,7 @@ function scheduled({ s, row, id, state }: ExplainSubject, found: Reason[]): void
     message: `The job is scheduled to run at ${formatTime(untilMs)}.`,
     untilMs,
     // A retry only brings the time forward, which does not start a job that waits for other jobs too.
-    remedy: s.jobs.waits(row) === 0 ? `corvo retry ${id}` : undefined,
+    remedy: s.jobs.waits(row) === 0 ? { action: RemedyAction.RETRY, jobId: id } : undefined,
   });
 }
 
@@ -257,8 +250,7 @@ function paused(subject: ExplainSubject, found: Reason[]): void {
   if (!concerns(subject)) return;
   if (queue.pausedBy !== undefined) {
     const { pattern, actor, atMs, reason } = queue.pausedBy;
-    const argument = quoteForShell(pattern);
-    const namespace = name === queue.ownName ? "" : ` --namespace ${s.namespaceNames[queue.namespace]}`;
+    const namespace = name === queue.ownName ? "" : s.namespaceNames[queue.namespace];
     found.push({
       code: ReasonCode.queuePaused,
       message: `Queue ${name} matches the pattern ${pattern}, which was paused${actor && ` by ${actor}`} at ${formatTime(atMs)}.${reason && ` Reason: ${reason}`}`,
@@ -267,7 +259,7 @@ function paused(subject: ExplainSubject, found: Reason[]): void {
       actor,
       atMs,
       detail: reason,
-      remedy: argument && `corvo queue resume --pattern ${argument}${namespace}`,
+      remedy: { action: RemedyAction.RESUME_QUEUES, name: pattern, namespace },
     });
   }
   if (!queue.paused) return;
@@ -281,7 +273,7 @@ function paused(subject: ExplainSubject, found: Reason[]): void {
     actor: event?.actor,
     atMs: event?.atMs,
     detail: event?.reason,
-    remedy: commandFor("resume", name),
+    remedy: { action: RemedyAction.RESUME_QUEUE, name },
   });
 }
 

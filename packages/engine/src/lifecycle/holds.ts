@@ -7,6 +7,7 @@
 import { create } from "@bufbuild/protobuf";
 import type { JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { HoldListSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
+import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { type Hold, HoldKind, HoldSchema } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { asciiWord, quoted, timestamp } from "@corvo/protocol";
 import { defer } from "../core/command.js";
@@ -147,7 +148,8 @@ export function explainHolds(subject: ExplainSubject, found: Reason[]): void {
   for (const hold of holdsOf(s, row)) {
     const { explain = explainReview } = rulesOf(s, hold);
     const reason = explain(subject, hold);
-    if (reason !== undefined) found.push({ remedy: approveCommand(id, hold.id), ...reason, detail: hold.reason });
+    const remedy = { action: RemedyAction.APPROVE, jobId: id, name: hold.id };
+    if (reason !== undefined) found.push({ remedy, ...reason, detail: hold.reason });
   }
 }
 
@@ -156,10 +158,6 @@ function explainReview(_subject: ExplainSubject, { reason }: Hold): Reason {
     code: ReasonCode.held,
     message: `The job is held until someone approves or rejects it.${reason && ` Reason: ${reason}`}`,
   };
-}
-
-export function approveCommand(jobId: string, holdId: string): string {
-  return `corvo approve ${jobId} --hold-id ${holdId}`;
 }
 
 export function checkHolds(s: State): void {

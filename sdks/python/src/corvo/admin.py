@@ -61,6 +61,7 @@ from ._gen.types_gen import (
     QueueTotals,
     RateLimit,
     RateLimits,
+    Remedy,
     Restored,
     ResumeQueuesResult,
     Retention,
@@ -92,6 +93,7 @@ from ._gen.words_gen import (
     BulkAction,
     LimitKeyState,
     OnExceed,
+    RemedyAction,
     WaitCode,
 )
 
@@ -157,6 +159,8 @@ __all__ = [
     "QueueTotals",
     "RateLimit",
     "RateLimits",
+    "Remedy",
+    "RemedyAction",
     "Restored",
     "ResumeQueuesResult",
     "Retention",

@@ -19,7 +19,7 @@ test("events as a list, webhooks and explain, as a program sees them", async () 
   await client.pauseQueue("mail");
   expect((await client.explain(id)).reasons[0]).toMatchObject({
     code: "queue_paused",
-    remedy: "corvo queue resume mail",
+    remedy: { action: "resume_queue", name: "mail" },
     at: expect.any(Date),
   });
 

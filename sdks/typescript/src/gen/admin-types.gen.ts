@@ -92,6 +92,8 @@ export type {
   RateLimitOptions,
   RateLimits,
   RedeliverWebhookOptions,
+  Remedy,
+  RemedyAction,
   Restored,
   ResumeQueuesResult,
   Retention,

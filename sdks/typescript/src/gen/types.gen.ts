@@ -8,6 +8,9 @@ import type { CallOptions, ChangeOptions } from "../core/calls.js";
  */
 export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step" | "deadlock" | "signal_taken" | "cancelling" | "handler_stopping" | "parked";
 
+/** What a remedy asks you to do. "The job" is the one in the remedy's `job_id`. */
+export type RemedyAction = "retry" | "cancel" | "cancel_by_force" | "cancel_and_undo" | "approve" | "signal" | "explain" | "list_steps" | "list_budgets" | "resume_queue" | "resume_queues" | "set_queue_concurrency" | "resume_limit" | "set_limit_concurrency" | "set_limit_rate";
+
 /** What a workflow is waiting for at one step. */
 export type WaitKind = "signal" | "sleep" | "question" | "child" | "race" | "attempt";
 
@@ -146,17 +149,36 @@ export interface WaitReason {
   current: number;
   /** The name of the user or API key that caused the situation, for example by pausing the queue. */
   actor: string;
-  /** When the situation began, for example when the queue was paused. */
+  /**
+   * When the situation began, for example when the queue was paused. For a limit that is full, it is the
+   * earliest start of the jobs in `jobIds`.
+   */
   at: Date | undefined;
   /** Further details, such as the last error or why the job was held. */
   detail: string;
-  /** A CLI command that would unblock the job, if there is one. */
-  remedy: string;
+  /** What would unblock the job, or tell you more, if there is such an action. */
+  remedy: Remedy | undefined;
   /**
    * Depending on `code`, the job's limit key, its sequence key, its group, the signal that it is waiting for, or
    * the pattern that has paused its queue.
    */
   key: string;
+}
+
+/** An action with its arguments. The CLI shows it as a command, and the dashboard as a button. */
+export interface Remedy {
+  /** What to do. It determines which of the other fields are set. */
+  action: RemedyAction;
+  /** The job to act on, which is not always the explained job. */
+  jobId: string;
+  /** The queue, pattern, limit, hold or signal to act on. */
+  name: string;
+  /** The limit's key. It is empty for a limit without keys. */
+  key: string;
+  /** The suggested new value of a limit. */
+  value: number;
+  /** The namespace of the pattern or limit, if it is not the one that you made the request in. */
+  namespace: string;
 }
 
 /** The job that ultimately blocks the explained job, and why it has not finished. */

@@ -1,8 +1,13 @@
 // Explains why a job is not running. For an unfinished job, the explanation comes from the state machine in memory. For
 // a finished job, it is built from the job's record on disk.
 
-import { type Explanation, jobStateNames, type Reason, ReasonCode } from "@corvo/engine";
-import { type ExplainReason, ExplainReasonSchema, type ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
+import { type Explanation, jobStateNames, type Reason, ReasonCode, type Remedy } from "@corvo/engine";
+import {
+  type ExplainReason,
+  ExplainReasonSchema,
+  type ExplainService,
+  RemedyAction,
+} from "@corvo/gen/corvo/v1/explain_pb.js";
 import { isRefusal, parseJobId, toMessage } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { readsOf } from "../../rpc/context.js";
@@ -91,7 +96,7 @@ async function followWaits(deps: ServiceDeps, call: Call, { id, reasons }: Expla
 }
 
 /**
- * If a job is blocked because a job that it depends on has failed, adds a suggested CLI command to the explanation. If
+ * If a job is blocked because a job that it depends on has failed, adds a remedy to the explanation. If
  * the dependency still exists in the archive of finished jobs, we suggest retrying it. If it has been deleted, we
  * suggest cancelling the blocked job. The engine cannot make this distinction, because it does not read the archive.
  */
@@ -102,7 +107,7 @@ async function nameMissingDependency(deps: ServiceDeps, call: Call, { id, reason
     if ((await findJob(deps, call, other)) !== undefined) continue;
     reason.message = `The job depends on job ${other}, which was deleted or purged, so it will never run.`;
     reason.name = "missing";
-    reason.remedy = `corvo cancel ${id}`;
+    reason.remedy = { action: RemedyAction.CANCEL, jobId: id };
     return;
   }
   if (reason.jobIds?.length) await recommendRetry(deps, call, reason.jobIds[0], reason);
@@ -116,8 +121,8 @@ async function nameMissingDependency(deps: ServiceDeps, call: Call, { id, reason
 const parentsMax = 32;
 
 /**
- * Sets `reason.remedy` to the CLI command that gets a finished job running again. For a child job, that command may
- * retry one of its ancestors. If a plain retry is not possible, the command lists the job's steps instead, because only
+ * Sets `reason.remedy` to the action that gets a finished job running again. For a child job, that action may
+ * retry one of its ancestors. If a plain retry is not possible, the action lists the job's steps instead, because only
  * a person can decide whether those steps are safe to run again.
  */
 async function recommendRetry(deps: ServiceDeps, call: Call, jobId: string, reason: Reason, depth = 0): Promise<void> {
@@ -127,13 +132,14 @@ async function recommendRetry(deps: ServiceDeps, call: Call, jobId: string, reas
     if (!/[.!?]$/.test(reason.message)) reason.message += "."; // It may end with the text of a handler's error.
     reason.message += ` A plain retry is not possible. ${refusal.message}`;
   }
-  reason.remedy = refusal ? `corvo job steps ${jobId}` : `corvo retry ${jobId}`;
-  if (refusal?.reason === "DEADLOCK") reason.remedy = "remedy" in refusal ? (refusal.remedy as string) : undefined;
+  reason.remedy = { action: refusal ? RemedyAction.LIST_STEPS : RemedyAction.RETRY, jobId };
+  if (refusal?.reason === "DEADLOCK") reason.remedy = "remedy" in refusal ? (refusal.remedy as Remedy) : undefined;
   const child = refusal?.field === "job_id" ? await findJob(deps, call, jobId) : undefined;
   const parent = child && (await findJob(deps, call, child.parentId));
   if (child === undefined || parent === undefined) return;
-  if (jobStateNames[child.state] === "completed") reason.remedy = `corvo job steps ${parent.id}`;
-  else if (parent.endedIndex === 0 || depth === parentsMax) reason.remedy = `corvo explain ${parent.id}`;
+  if (jobStateNames[child.state] === "completed") reason.remedy = { action: RemedyAction.LIST_STEPS, jobId: parent.id };
+  else if (parent.endedIndex === 0 || depth === parentsMax)
+    reason.remedy = { action: RemedyAction.EXPLAIN, jobId: parent.id };
   else await recommendRetry(deps, call, parent.id, reason, depth + 1);
 }
 

@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/explain.proto.
  */
 export const file_corvo_v1_explain: GenFile = /*@__PURE__*/
-  fileDesc("ChZjb3J2by92MS9leHBsYWluLnByb3RvEghjb3J2by52MSKyAgoNRXhwbGFpblJlYXNvbhIpCgRjb2RlGAEgASgOMhsuY29ydm8udjEuRXhwbGFpblJlYXNvbkNvZGUSFwoHbWVzc2FnZRgCIAEoCUIGirUYAhgBEikKBXVudGlsGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdqb2JfaWRzGAQgAygJEg8KB3dvcmtlcnMYBSADKAkSDAoEbmFtZRgGIAEoCRINCgVsaW1pdBgHIAEoAxIPCgdjdXJyZW50GAggASgDEg0KBWFjdG9yGAkgASgJEiYKAmF0GAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZkZXRhaWwYCyABKAkSDgoGcmVtZWR5GAwgASgJEgsKA2tleRgNIAEoCSJ4CglSb290Q2F1c2USFgoGam9iX2lkGAEgASgJQgaKtRgCGAESFQoFcXVldWUYAiABKAlCBoq1GAIYARInCgZyZWFzb24YAyABKAsyFy5jb3J2by52MS5FeHBsYWluUmVhc29uEhMKC3ZpYV9qb2JfaWRzGAQgAygJIjcKEUV4cGxhaW5Kb2JSZXF1ZXN0Eg4KBmpvYl9pZBgBIAEoCRISCgltaW5faW5kZXgYvwEgASgEItQCChJFeHBsYWluSm9iUmVzcG9uc2USFgoGam9iX2lkGAEgASgJQgaKtRgCGAESFQoFcXVldWUYAiABKAlCBoq1GAIYARIVCgVzdGF0ZRgDIAEoCUIGirUYAhgBEhcKB3N1bW1hcnkYBCABKAlCBoq1GAIYARIwCgdyZWFzb25zGAUgAygLMhcuY29ydm8udjEuRXhwbGFpblJlYXNvbkIGirUYAhgBEg0KBXBsYWNlGAYgASgDEg8KB3BlbmRpbmcYByABKAMSFwoPcmF0ZV9wZXJfc2Vjb25kGAggASgBEjYKEmVzdGltYXRlZF9zdGFydF9hdBgJIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASKAoKcm9vdF9jYXVzZRiqASABKAsyEy5jb3J2by52MS5Sb290Q2F1c2USEgoJbG9nX2luZGV4GMABIAEoBCraCAoRRXhwbGFpblJlYXNvbkNvZGUSIwofRVhQTEFJTl9SRUFTT05fQ09ERV9VTlNQRUNJRklFRBAAEh0KGUVYUExBSU5fUkVBU09OX0NPREVfUkVBRFkQARIfChtFWFBMQUlOX1JFQVNPTl9DT0RFX0lOX0xJTkUQAhIkCiBFWFBMQUlOX1JFQVNPTl9DT0RFX1FVRVVFX1BBVVNFRBADEikKJUVYUExBSU5fUkVBU09OX0NPREVfQ09OQ1VSUkVOQ1lfTElNSVQQBBIhCh1FWFBMQUlOX1JFQVNPTl9DT0RFX1RIUk9UVExFRBAFEiEKHUVYUExBSU5fUkVBU09OX0NPREVfU0NIRURVTEVEEAYSJQohRVhQTEFJTl9SRUFTT05fQ09ERV9SRVRSWV9CQUNLT0ZGEAcSHAoYRVhQTEFJTl9SRUFTT05fQ09ERV9IRUxEEAgSHwobRVhQTEFJTl9SRUFTT05fQ09ERV9SVU5OSU5HEAkSLgoqRVhQTEFJTl9SRUFTT05fQ09ERV9MRUFTRV9XQUlUU19GT1JfV09SS0VSEAoSIAocRVhQTEFJTl9SRUFTT05fQ09ERV9GSU5JU0hFRBALEiEKHUVYUExBSU5fUkVBU09OX0NPREVfTk9fV09SS0VSEAwSJgoiRVhQTEFJTl9SRUFTT05fQ09ERV9XQUlUU19GT1JfSk9CUxANEikKJUVYUExBSU5fUkVBU09OX0NPREVfREVQRU5ERU5DWV9GQUlMRUQQDhIkCiBFWFBMQUlOX1JFQVNPTl9DT0RFX0JVREdFVF9TUEVOVBAPEiYKIkVYUExBSU5fUkVBU09OX0NPREVfSEVMRF9CWV9QT0xJQ1kQEBIhCh1FWFBMQUlOX1JFQVNPTl9DT0RFX0dVQVJEUkFJTBAREh8KG0VYUExBSU5fUkVBU09OX0NPREVfRVhQSVJFUxASEiEKHUVYUExBSU5fUkVBU09OX0NPREVfTk9fTEVBREVSEBMSIQodRVhQTEFJTl9SRUFTT05fQ09ERV9IRUxEX0JBQ0sQFBIkCiBFWFBMQUlOX1JFQVNPTl9DT0RFX1dPUktFUlNfQlVTWRAVEh0KGUVYUExBSU5fUkVBU09OX0NPREVfTElNSVQQFhIgChxFWFBMQUlOX1JFQVNPTl9DT0RFX1NFUVVFTkNFEBcSJgoiRVhQTEFJTl9SRUFTT05fQ09ERV9XQUlUU19GT1JfU1RFUBAYEiAKHEVYUExBSU5fUkVBU09OX0NPREVfREVBRExPQ0sQGRIkCiBFWFBMQUlOX1JFQVNPTl9DT0RFX1NJR05BTF9UQUtFThAaEiIKHkVYUExBSU5fUkVBU09OX0NPREVfQ0FOQ0VMTElORxAbEigKJEVYUExBSU5fUkVBU09OX0NPREVfSEFORExFUl9TVE9QUElORxAdEh4KGkVYUExBSU5fUkVBU09OX0NPREVfUEFSS0VEEBwymAEKDkV4cGxhaW5TZXJ2aWNlEoUBCgpFeHBsYWluSm9iEhsuY29ydm8udjEuRXhwbGFpbkpvYlJlcXVlc3QaHC5jb3J2by52MS5FeHBsYWluSm9iUmVzcG9uc2UiPJACAaK1GBAKBGpvYnMSBHJlYWQYBCADgtPkkwIfEh0vYXBpL3YxL2pvYnMve2pvYl9pZH0vZXhwbGFpbkIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChZjb3J2by92MS9leHBsYWluLnByb3RvEghjb3J2by52MSLEAgoNRXhwbGFpblJlYXNvbhIpCgRjb2RlGAEgASgOMhsuY29ydm8udjEuRXhwbGFpblJlYXNvbkNvZGUSFwoHbWVzc2FnZRgCIAEoCUIGirUYAhgBEikKBXVudGlsGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdqb2JfaWRzGAQgAygJEg8KB3dvcmtlcnMYBSADKAkSDAoEbmFtZRgGIAEoCRINCgVsaW1pdBgHIAEoAxIPCgdjdXJyZW50GAggASgDEg0KBWFjdG9yGAkgASgJEiYKAmF0GAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZkZXRhaWwYCyABKAkSIAoGcmVtZWR5GAwgASgLMhAuY29ydm8udjEuUmVtZWR5EgsKA2tleRgNIAEoCSJ9CgZSZW1lZHkSJgoGYWN0aW9uGAEgASgOMhYuY29ydm8udjEuUmVtZWR5QWN0aW9uEg4KBmpvYl9pZBgCIAEoCRIMCgRuYW1lGAMgASgJEgsKA2tleRgEIAEoCRINCgV2YWx1ZRgFIAEoAxIRCgluYW1lc3BhY2UYBiABKAkieAoJUm9vdENhdXNlEhYKBmpvYl9pZBgBIAEoCUIGirUYAhgBEhUKBXF1ZXVlGAIgASgJQgaKtRgCGAESJwoGcmVhc29uGAMgASgLMhcuY29ydm8udjEuRXhwbGFpblJlYXNvbhITCgt2aWFfam9iX2lkcxgEIAMoCSI3ChFFeHBsYWluSm9iUmVxdWVzdBIOCgZqb2JfaWQYASABKAkSEgoJbWluX2luZGV4GL8BIAEoBCLUAgoSRXhwbGFpbkpvYlJlc3BvbnNlEhYKBmpvYl9pZBgBIAEoCUIGirUYAhgBEhUKBXF1ZXVlGAIgASgJQgaKtRgCGAESFQoFc3RhdGUYAyABKAlCBoq1GAIYARIXCgdzdW1tYXJ5GAQgASgJQgaKtRgCGAESMAoHcmVhc29ucxgFIAMoCzIXLmNvcnZvLnYxLkV4cGxhaW5SZWFzb25CBoq1GAIYARINCgVwbGFjZRgGIAEoAxIPCgdwZW5kaW5nGAcgASgDEhcKD3JhdGVfcGVyX3NlY29uZBgIIAEoARI2ChJlc3RpbWF0ZWRfc3RhcnRfYXQYCSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEigKCnJvb3RfY2F1c2UYqgEgASgLMhMuY29ydm8udjEuUm9vdENhdXNlEhIKCWxvZ19pbmRleBjAASABKAQq2ggKEUV4cGxhaW5SZWFzb25Db2RlEiMKH0VYUExBSU5fUkVBU09OX0NPREVfVU5TUEVDSUZJRUQQABIdChlFWFBMQUlOX1JFQVNPTl9DT0RFX1JFQURZEAESHwobRVhQTEFJTl9SRUFTT05fQ09ERV9JTl9MSU5FEAISJAogRVhQTEFJTl9SRUFTT05fQ09ERV9RVUVVRV9QQVVTRUQQAxIpCiVFWFBMQUlOX1JFQVNPTl9DT0RFX0NPTkNVUlJFTkNZX0xJTUlUEAQSIQodRVhQTEFJTl9SRUFTT05fQ09ERV9USFJPVFRMRUQQBRIhCh1FWFBMQUlOX1JFQVNPTl9DT0RFX1NDSEVEVUxFRBAGEiUKIUVYUExBSU5fUkVBU09OX0NPREVfUkVUUllfQkFDS09GRhAHEhwKGEVYUExBSU5fUkVBU09OX0NPREVfSEVMRBAIEh8KG0VYUExBSU5fUkVBU09OX0NPREVfUlVOTklORxAJEi4KKkVYUExBSU5fUkVBU09OX0NPREVfTEVBU0VfV0FJVFNfRk9SX1dPUktFUhAKEiAKHEVYUExBSU5fUkVBU09OX0NPREVfRklOSVNIRUQQCxIhCh1FWFBMQUlOX1JFQVNPTl9DT0RFX05PX1dPUktFUhAMEiYKIkVYUExBSU5fUkVBU09OX0NPREVfV0FJVFNfRk9SX0pPQlMQDRIpCiVFWFBMQUlOX1JFQVNPTl9DT0RFX0RFUEVOREVOQ1lfRkFJTEVEEA4SJAogRVhQTEFJTl9SRUFTT05fQ09ERV9CVURHRVRfU1BFTlQQDxImCiJFWFBMQUlOX1JFQVNPTl9DT0RFX0hFTERfQllfUE9MSUNZEBASIQodRVhQTEFJTl9SRUFTT05fQ09ERV9HVUFSRFJBSUwQERIfChtFWFBMQUlOX1JFQVNPTl9DT0RFX0VYUElSRVMQEhIhCh1FWFBMQUlOX1JFQVNPTl9DT0RFX05PX0xFQURFUhATEiEKHUVYUExBSU5fUkVBU09OX0NPREVfSEVMRF9CQUNLEBQSJAogRVhQTEFJTl9SRUFTT05fQ09ERV9XT1JLRVJTX0JVU1kQFRIdChlFWFBMQUlOX1JFQVNPTl9DT0RFX0xJTUlUEBYSIAocRVhQTEFJTl9SRUFTT05fQ09ERV9TRVFVRU5DRRAXEiYKIkVYUExBSU5fUkVBU09OX0NPREVfV0FJVFNfRk9SX1NURVAQGBIgChxFWFBMQUlOX1JFQVNPTl9DT0RFX0RFQURMT0NLEBkSJAogRVhQTEFJTl9SRUFTT05fQ09ERV9TSUdOQUxfVEFLRU4QGhIiCh5FWFBMQUlOX1JFQVNPTl9DT0RFX0NBTkNFTExJTkcQGxIoCiRFWFBMQUlOX1JFQVNPTl9DT0RFX0hBTkRMRVJfU1RPUFBJTkcQHRIeChpFWFBMQUlOX1JFQVNPTl9DT0RFX1BBUktFRBAcKokECgxSZW1lZHlBY3Rpb24SHQoZUkVNRURZX0FDVElPTl9VTlNQRUNJRklFRBAAEhcKE1JFTUVEWV9BQ1RJT05fUkVUUlkQARIYChRSRU1FRFlfQUNUSU9OX0NBTkNFTBACEiEKHVJFTUVEWV9BQ1RJT05fQ0FOQ0VMX0JZX0ZPUkNFEAMSIQodUkVNRURZX0FDVElPTl9DQU5DRUxfQU5EX1VORE8QBBIZChVSRU1FRFlfQUNUSU9OX0FQUFJPVkUQBRIYChRSRU1FRFlfQUNUSU9OX1NJR05BTBAGEhkKFVJFTUVEWV9BQ1RJT05fRVhQTEFJThAHEhwKGFJFTUVEWV9BQ1RJT05fTElTVF9TVEVQUxAIEh4KGlJFTUVEWV9BQ1RJT05fTElTVF9CVURHRVRTEAkSHgoaUkVNRURZX0FDVElPTl9SRVNVTUVfUVVFVUUQChIfChtSRU1FRFlfQUNUSU9OX1JFU1VNRV9RVUVVRVMQCxInCiNSRU1FRFlfQUNUSU9OX1NFVF9RVUVVRV9DT05DVVJSRU5DWRAMEh4KGlJFTUVEWV9BQ1RJT05fUkVTVU1FX0xJTUlUEA0SJwojUkVNRURZX0FDVElPTl9TRVRfTElNSVRfQ09OQ1VSUkVOQ1kQDhIgChxSRU1FRFlfQUNUSU9OX1NFVF9MSU1JVF9SQVRFEA8ymAEKDkV4cGxhaW5TZXJ2aWNlEoUBCgpFeHBsYWluSm9iEhsuY29ydm8udjEuRXhwbGFpbkpvYlJlcXVlc3QaHC5jb3J2by52MS5FeHBsYWluSm9iUmVzcG9uc2UiPJACAaK1GBAKBGpvYnMSBHJlYWQYBCADgtPkkwIfEh0vYXBpL3YxL2pvYnMve2pvYl9pZH0vZXhwbGFpbkIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * One reason why a job is not running. Which fields are set depends on `code`.
@@ -89,7 +89,8 @@ export type ExplainReason = Message<"corvo.v1.ExplainReason"> & {
   actor: string;
 
   /**
-   * When the situation began, for example when the queue was paused.
+   * When the situation began, for example when the queue was paused. For a limit that is full, it is the earliest
+   * start of the jobs in `job_ids`.
    *
    * @generated from field: google.protobuf.Timestamp at = 10;
    */
@@ -103,11 +104,11 @@ export type ExplainReason = Message<"corvo.v1.ExplainReason"> & {
   detail: string;
 
   /**
-   * A CLI command that would unblock the job, if there is one.
+   * What would unblock the job, or tell you more, if there is such an action.
    *
-   * @generated from field: string remedy = 12;
+   * @generated from field: corvo.v1.Remedy remedy = 12;
    */
-  remedy: string;
+  remedy?: Remedy | undefined;
 
   /**
    * Depending on `code`, the job's limit key, its sequence key, its group, the signal that it is waiting for, or the
@@ -124,6 +125,62 @@ export type ExplainReason = Message<"corvo.v1.ExplainReason"> & {
  */
 export const ExplainReasonSchema: GenMessage<ExplainReason> = /*@__PURE__*/
   messageDesc(file_corvo_v1_explain, 0);
+
+/**
+ * An action with its arguments. The CLI shows it as a command, and the dashboard as a button.
+ *
+ * @generated from message corvo.v1.Remedy
+ */
+export type Remedy = Message<"corvo.v1.Remedy"> & {
+  /**
+   * What to do. It determines which of the other fields are set.
+   *
+   * @generated from field: corvo.v1.RemedyAction action = 1;
+   */
+  action: RemedyAction;
+
+  /**
+   * The job to act on, which is not always the explained job.
+   *
+   * @generated from field: string job_id = 2;
+   */
+  jobId: string;
+
+  /**
+   * The queue, pattern, limit, hold or signal to act on.
+   *
+   * @generated from field: string name = 3;
+   */
+  name: string;
+
+  /**
+   * The limit's key. It is empty for a limit without keys.
+   *
+   * @generated from field: string key = 4;
+   */
+  key: string;
+
+  /**
+   * The suggested new value of a limit.
+   *
+   * @generated from field: int64 value = 5;
+   */
+  value: bigint;
+
+  /**
+   * The namespace of the pattern or limit, if it is not the one that you made the request in.
+   *
+   * @generated from field: string namespace = 6;
+   */
+  namespace: string;
+};
+
+/**
+ * Describes the message corvo.v1.Remedy.
+ * Use `create(RemedySchema)` to create a new message.
+ */
+export const RemedySchema: GenMessage<Remedy> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_explain, 1);
 
 /**
  * The job that ultimately blocks the explained job, and why it has not finished.
@@ -165,7 +222,7 @@ export type RootCause = Message<"corvo.v1.RootCause"> & {
  * Use `create(RootCauseSchema)` to create a new message.
  */
 export const RootCauseSchema: GenMessage<RootCause> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_explain, 1);
+  messageDesc(file_corvo_v1_explain, 2);
 
 /**
  * The parameters of `ExplainJob`.
@@ -195,7 +252,7 @@ export type ExplainJobRequest = Message<"corvo.v1.ExplainJobRequest"> & {
  * Use `create(ExplainJobRequestSchema)` to create a new message.
  */
 export const ExplainJobRequestSchema: GenMessage<ExplainJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_explain, 2);
+  messageDesc(file_corvo_v1_explain, 3);
 
 /**
  * Why a job is not running, and when it is likely to start.
@@ -290,7 +347,7 @@ export type ExplainJobResponse = Message<"corvo.v1.ExplainJobResponse"> & {
  * Use `create(ExplainJobResponseSchema)` to create a new message.
  */
 export const ExplainJobResponseSchema: GenMessage<ExplainJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_explain, 3);
+  messageDesc(file_corvo_v1_explain, 4);
 
 /**
  * A reason why a job is not running. The description of each code says which fields of `ExplainReason` contain the
@@ -364,7 +421,8 @@ export enum ExplainReasonCode {
   HELD = 8,
 
   /**
-   * The job is running on the worker given in `workers`. `until` is the time at which its lease expires.
+   * The job is running on the worker given in `workers`. `at` is the time at which it started, and `until` is the time
+   * at which its lease expires.
    *
    * @generated from enum value: EXPLAIN_REASON_CODE_RUNNING = 9;
    */
@@ -479,7 +537,7 @@ export enum ExplainReasonCode {
 
   /**
    * The job is suspended until a step finishes. `name` is the step, `detail` says what the step is waiting for, `until`
-   * is its deadline, and `job_ids` lists unfinished child jobs.
+   * is its deadline, and `job_ids` lists unfinished child jobs. `detail` is empty if the step only sleeps.
    *
    * @generated from enum value: EXPLAIN_REASON_CODE_WAITS_FOR_STEP = 24;
    */
@@ -530,6 +588,131 @@ export enum ExplainReasonCode {
  */
 export const ExplainReasonCodeSchema: GenEnum<ExplainReasonCode> = /*@__PURE__*/
   enumDesc(file_corvo_v1_explain, 0);
+
+/**
+ * What a remedy asks you to do. "The job" is the one in the remedy's `job_id`. REST returns the values in lower case.
+ *
+ * @generated from enum corvo.v1.RemedyAction
+ */
+export enum RemedyAction {
+  /**
+   * The default value, which the server never returns.
+   *
+   * @generated from enum value: REMEDY_ACTION_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED = 0,
+
+  /**
+   * Retry the job.
+   *
+   * @generated from enum value: REMEDY_ACTION_RETRY = 1;
+   */
+  RETRY = 1,
+
+  /**
+   * Cancel the job.
+   *
+   * @generated from enum value: REMEDY_ACTION_CANCEL = 2;
+   */
+  CANCEL = 2,
+
+  /**
+   * Cancel the job without undoing its steps.
+   *
+   * @generated from enum value: REMEDY_ACTION_CANCEL_BY_FORCE = 3;
+   */
+  CANCEL_BY_FORCE = 3,
+
+  /**
+   * Cancel the job, and undo its steps even though it has passed its point of no return.
+   *
+   * @generated from enum value: REMEDY_ACTION_CANCEL_AND_UNDO = 4;
+   */
+  CANCEL_AND_UNDO = 4,
+
+  /**
+   * Approve the job's hold, whose ID is in `name`.
+   *
+   * @generated from enum value: REMEDY_ACTION_APPROVE = 5;
+   */
+  APPROVE = 5,
+
+  /**
+   * Send the job the signal in `name`.
+   *
+   * @generated from enum value: REMEDY_ACTION_SIGNAL = 6;
+   */
+  SIGNAL = 6,
+
+  /**
+   * Ask why the job is not running.
+   *
+   * @generated from enum value: REMEDY_ACTION_EXPLAIN = 7;
+   */
+  EXPLAIN = 7,
+
+  /**
+   * Look at the job's steps, and decide which of them can run again.
+   *
+   * @generated from enum value: REMEDY_ACTION_LIST_STEPS = 8;
+   */
+  LIST_STEPS = 8,
+
+  /**
+   * Look at the budgets.
+   *
+   * @generated from enum value: REMEDY_ACTION_LIST_BUDGETS = 9;
+   */
+  LIST_BUDGETS = 9,
+
+  /**
+   * Resume the queue in `name`.
+   *
+   * @generated from enum value: REMEDY_ACTION_RESUME_QUEUE = 10;
+   */
+  RESUME_QUEUE = 10,
+
+  /**
+   * Resume the queues that were paused with the pattern in `name`.
+   *
+   * @generated from enum value: REMEDY_ACTION_RESUME_QUEUES = 11;
+   */
+  RESUME_QUEUES = 11,
+
+  /**
+   * Set the concurrency limit of the queue in `name` to `value`.
+   *
+   * @generated from enum value: REMEDY_ACTION_SET_QUEUE_CONCURRENCY = 12;
+   */
+  SET_QUEUE_CONCURRENCY = 12,
+
+  /**
+   * Resume the limit in `name` for `key`.
+   *
+   * @generated from enum value: REMEDY_ACTION_RESUME_LIMIT = 13;
+   */
+  RESUME_LIMIT = 13,
+
+  /**
+   * Set the concurrency of the limit in `name` for `key` to `value`.
+   *
+   * @generated from enum value: REMEDY_ACTION_SET_LIMIT_CONCURRENCY = 14;
+   */
+  SET_LIMIT_CONCURRENCY = 14,
+
+  /**
+   * Set the rate of the limit in `name` for `key` to `value`.
+   *
+   * @generated from enum value: REMEDY_ACTION_SET_LIMIT_RATE = 15;
+   */
+  SET_LIMIT_RATE = 15,
+}
+
+/**
+ * Describes the enum corvo.v1.RemedyAction.
+ */
+export const RemedyActionSchema: GenEnum<RemedyAction> = /*@__PURE__*/
+  enumDesc(file_corvo_v1_explain, 1);
 
 /**
  * Explains why a job is not running, without changing anything.

@@ -3,10 +3,12 @@ import {
   ExplainReasonCode as Code,
   type ExplainJobResponse,
   type ExplainReason,
+  RemedyAction,
   type RootCause,
 } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { type Job, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
-import { inNamespace } from "../../api/call.js";
+import { remedyCommand } from "@corvo/sdk/where";
+import { chosenNamespace } from "../../api/namespace.js";
 import { useNow } from "../../api/server-status.js";
 import { useAct } from "../../components/act.js";
 import { ActionButton, Button } from "../../components/button.js";
@@ -74,7 +76,9 @@ export function Why({ job, explained, steps, unreadSignals }: WhyProps) {
           {reasons
             .filter(({ code }) => code !== Code.FINISHED && code !== Code.DEPENDENCY_FAILED && !isPlace(code))
             .filter(({ code }) => code !== Code.WAITS_FOR_STEP || open.length === 0)
-            .filter(({ remedy }) => !holds.some(({ id }) => remedy.endsWith(id)))
+            .filter(
+              ({ remedy }) => !holds.some(({ id }) => remedy?.action === RemedyAction.APPROVE && remedy.name === id),
+            )
             .map((reason) => (
               <li key={`${reason.code}${reason.message}`}>
                 <span title={reason.message}>
@@ -85,11 +89,7 @@ export function Why({ job, explained, steps, unreadSignals }: WhyProps) {
                     reason.code !== Code.WAITS_FOR_JOBS &&
                     `${exact(reason.current)} / ${exact(reason.limit)}`}
                 </span>
-                <Remedy
-                  reason={reason}
-                  queue={queue}
-                  command={inNamespace(reason.code === Code.WAITS_FOR_JOBS ? (failed?.remedy ?? "") : reason.remedy)}
-                />
+                <Remedy reason={reason.code === Code.WAITS_FOR_JOBS ? (failed ?? reason) : reason} queue={queue} />
                 {reason.jobIds.length > 0 && (
                   <RelatedJobs ids={reason.code === Code.WAITS_FOR_JOBS ? reason.jobIds : reason.jobIds.slice(0, 3)} />
                 )}
@@ -115,7 +115,7 @@ export function Why({ job, explained, steps, unreadSignals }: WhyProps) {
 function RootCauseRow({ root: { jobId, queue, reason } }: { root: RootCause }) {
   const now = useNow();
   if (reason === undefined) return null;
-  const needsReview = reason.remedy.startsWith("corvo approve");
+  const needsReview = reason.remedy?.action === RemedyAction.APPROVE;
   const isHeld = needsReview && reason.code !== Code.WAITS_FOR_STEP;
   return (
     <li>
@@ -129,7 +129,7 @@ function RootCauseRow({ root: { jobId, queue, reason } }: { root: RootCause }) {
           Review job
         </Link>
       ) : (
-        <Remedy reason={reason} queue={queue} command={inNamespace(reason.remedy)} />
+        <Remedy reason={reason} queue={queue} />
       )}
     </li>
   );
@@ -142,10 +142,10 @@ const parkedText = ({ name, message }: ExplainReason): string =>
 const isPlace = (code: Code | undefined): boolean => code === Code.IN_LINE || code === Code.READY;
 
 /** A button where one click does it; elsewhere the command. */
-function Remedy({ reason, queue, command }: { reason: ExplainReason; queue: string; command: string }) {
+function Remedy({ reason, queue }: { reason: ExplainReason; queue: string }) {
   const act = useAct();
-  const { code, name, key, detail } = reason;
-  if (code === Code.LIMIT && detail === "paused")
+  const { code, name, key, remedy } = reason;
+  if (remedy?.action === RemedyAction.RESUME_LIMIT)
     return (
       <ActionButton
         call={resumeKey(name, key)}
@@ -172,6 +172,9 @@ function Remedy({ reason, queue, command }: { reason: ExplainReason; queue: stri
         Edit limit
       </Link>
     );
+  if (remedy === undefined) return <span />;
+  const action = RemedyAction[remedy.action]?.toLowerCase();
+  const command = remedyCommand({ ...remedy, action, namespace: remedy.namespace || chosenNamespace });
   if (command === "") return <span />;
   return (
     <Button icon="terminal" title={command} onClick={() => copyText(command)}>

@@ -1,5 +1,6 @@
 // Charges reported usage to budgets and ancestors, and holds or rejects work when a budget is exceeded.
 
+import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
 import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -92,7 +93,7 @@ export function explainBudgets({ s, row, queue, name, nowMs }: ExplainSubject, r
   const message = obstacleAt(nowMs);
   if (message === undefined) return;
   const untilMs = obstacleAt(nextMidnightMs(nowMs)) === undefined ? nextMidnightMs(nowMs) : undefined;
-  reasons.push({ code: ReasonCode.budgetSpent, message, untilMs, remedy: "corvo budget list" });
+  reasons.push({ code: ReasonCode.budgetSpent, message, untilMs, remedy: { action: RemedyAction.LIST_BUDGETS } });
 }
 
 function holdRunningJob(s: State, row: number, hold: NewHold): void {

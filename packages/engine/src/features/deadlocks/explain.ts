@@ -1,6 +1,7 @@
 // Follows the links of a waiting job to their end. That is either a cycle, or a job that waits for something other than a
 // job: the root cause.
 
+import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { listedMax, type Reason, ReasonCode } from "../../core/reasons.js";
 import { findSeq40 } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
@@ -42,13 +43,14 @@ function explainDeadlock(s: State, path: WaitLink[]): Reason {
   const advice = ahead
     ? ` Cancel job ${ahead} with --force and retry it, which puts it at the end of its sequence.`
     : child && ` Cancel job ${child}, which fails its parent's step.`;
+  const jobId = ahead ?? child;
   const jobs = [first, ...cycle.slice(0, -1)].filter((link) => isAccessible(s, link));
   return {
     code: ReasonCode.deadlock,
     message: `The job is ${at === 0 ? "in" : "waiting for jobs that are in"} a deadlock${description}.${advice ?? ""}`,
     jobIds: jobs.slice(0, listedMax).map(({ id }) => id),
     // A job in a deadlock could not run to undo its steps.
-    remedy: (ahead ?? child) && `corvo cancel ${ahead ?? child} --force`,
+    remedy: jobId ? { action: RemedyAction.CANCEL_BY_FORCE, jobId } : undefined,
   };
 }
 

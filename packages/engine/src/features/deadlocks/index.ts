@@ -4,10 +4,12 @@
 // and chains, which add a job only when it has nothing left to wait for.
 
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId, type Refusal, refuse } from "@corvo/protocol";
 import { defineFeature } from "../../core/feature.js";
 import { timesParked } from "../../core/lists.js";
+import type { Remedy } from "../../core/reasons.js";
 import { findQueue, findQueueByFullName } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import type { Queue } from "../../core/tables/queues.js";
@@ -27,7 +29,7 @@ export const deadlocks = defineFeature({
   queries: {
     explainWaiting,
     /** Returns the error if a retry of this `ArchivedJob` would cause a deadlock. The caller must have checked its access. */
-    retryDeadlock(s, _tenant, archived: Uint8Array): (Refusal & { remedy?: string }) | undefined {
+    retryDeadlock(s, _tenant, archived: Uint8Array): (Refusal & { remedy?: Remedy }) | undefined {
       const job = new ArchivedJobReader().read(archived);
       const queue = findQueueByFullName(s, job.buf, job.queueStart, job.queueEnd);
       return queue && retryRefusal(s, job, request.read(job.buf, job.requestStart, job.requestEnd), queue);
@@ -95,7 +97,10 @@ function retryRefusal(s: State, job: ArchivedJobReader, r: EnqueueRequestReader,
       ? "Move one of the jobs that share a sequence to another queue, and retry again."
       : `Cancel job ${ahead} with --force, retry this job, and then retry job ${ahead}.`;
   const message = `Job "${id}" cannot run again, because the jobs would wait for each other for ever: ${describeCycle(s, id, cycle)}. ${advice}`;
-  return { ...refuse("DEADLOCK", message), remedy: ahead && `corvo cancel ${ahead} --force` };
+  return {
+    ...refuse("DEADLOCK", message),
+    remedy: ahead ? { action: RemedyAction.CANCEL_BY_FORCE, jobId: ahead } : undefined,
+  };
 }
 
 function moveRefusal(s: State, row: number, targetName: Uint8Array): Refusal | undefined {

@@ -3,6 +3,7 @@
 // `lookups.ts`.
 
 import { FailDependentsCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
+import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
@@ -194,7 +195,12 @@ function explainDependencies({ s, row }: ExplainSubject, reasons: Reason[]): voi
     const which =
       ended.length === 1 ? `job ${ended[0]}, which failed, or was` : `${ended.length} jobs that failed, or were`;
     const message = `The job depends on ${which} cancelled or deleted.`;
-    reasons.push({ code: ReasonCode.dependencyFailed, message, jobIds: ended, remedy: `corvo retry ${ended[0]}` });
+    reasons.push({
+      code: ReasonCode.dependencyFailed,
+      message,
+      jobIds: ended,
+      remedy: { action: RemedyAction.RETRY, jobId: ended[0] },
+    });
   }
   const waits = timesParked(s, row, unmetDependencies);
   reasons.push({

@@ -1,8 +1,9 @@
 // Explains which limits a pending job is waiting for, and what is ahead of a job that has no exact position.
 
+import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { LimitKeyState } from "@corvo/gen/corvo/v1/limit_pb.js";
 import { quoted } from "@corvo/protocol";
-import { type ExplainSubject, formatTime, quoteForShell, type Reason, ReasonCode } from "../../core/reasons.js";
+import { type ExplainSubject, formatTime, type Reason, ReasonCode, runningTimes } from "../../core/reasons.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { resumesAttempt, schedulerFlag, schedulerList } from "../../core/tables/queues.js";
 import { none } from "./columns.js";
@@ -61,18 +62,12 @@ function describeClosedKey(
     jobIds: holders.map(({ jobId }) => jobId),
     workers: [...new Set(holders.map(({ workerId }) => workerId))].filter((id) => id !== ""),
   };
-  const remedy = (verb: string, ...flags: string[]): string | undefined => {
-    const quotedKey = quoteForShell(key);
-    if (quotedKey === undefined) return undefined;
-    const keyFlag = key === "" ? [] : [key.startsWith("-") ? `--key=${quotedKey}` : `--key ${quotedKey}`];
-    const inNamespace = tenant.allNamespaces && namespace !== 0 ? [`--namespace ${s.namespaceNames[namespace]}`] : [];
-    return ["corvo limit", verb, name, ...keyFlag, ...flags, ...inNamespace].join(" ");
-  };
+  const target = { name, key, namespace: tenant.allNamespaces && namespace !== 0 ? s.namespaceNames[namespace] : "" };
 
   if (keys.state.get(row) === LimitKeyState.PAUSED) {
     const until = untilMs === undefined ? "until someone resumes it" : `until ${formatTime(keys.timerMs.get(row))}`;
     const message = `Limit ${name} is paused${forKey} ${until}.`;
-    return { ...reason, message, detail: "paused", remedy: remedy("resume") };
+    return { ...reason, message, detail: "paused", remedy: { action: RemedyAction.RESUME_LIMIT, ...target } };
   }
   if (keys.state.get(row) === LimitKeyState.RATE_LIMITED && !isResumed)
     return {
@@ -81,7 +76,7 @@ function describeClosedKey(
       detail: "rate_limited",
       limit: rate,
       current: rate,
-      remedy: remedy("set", `--rate ${Math.min(2 * rate, unitsMax)}`),
+      remedy: { action: RemedyAction.SET_LIMIT_RATE, ...target, value: Math.min(2 * rate, unitsMax) },
     };
   const used = keys.unitsUsed.get(row);
   const savingFor = keys.savingFor.get(row);
@@ -89,13 +84,22 @@ function describeClosedKey(
   if (cost > 1 && !hasRoom) more = ` This job needs ${cost}.`;
   else if (savingFor !== none && used < concurrency)
     more = ` The rest is being saved for an earlier job that needs ${uses.cost.get(savingFor)}.`;
+  const { sentence, atMs } = runningTimes(
+    holders.map(({ startedMs }) => startedMs),
+    nowMs,
+  );
   return {
     ...reason,
-    message: `Limit ${name} allows ${concurrency} at a time${forKey}, and ${used} ${used === 1 ? "is" : "are"} in use.${more}`,
+    message: `Limit ${name} allows ${concurrency} at a time${forKey}, and ${used} ${used === 1 ? "is" : "are"} in use.${more}${sentence}`,
+    atMs,
     detail: "full",
     limit: concurrency,
     current: used,
-    remedy: remedy("set", `--concurrency ${Math.min(Math.max(2 * concurrency, used + cost), unitsMax)}`),
+    remedy: {
+      action: RemedyAction.SET_LIMIT_CONCURRENCY,
+      ...target,
+      value: Math.min(Math.max(2 * concurrency, used + cost), unitsMax),
+    },
   };
 }
 

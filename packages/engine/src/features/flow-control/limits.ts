@@ -339,14 +339,20 @@ function* runningJobsOf(flow: FlowState, key: number): Iterable<{ row: number; c
 export function holdersOf(flow: FlowState, tenant: Tenant, key: number) {
   const { s } = flow;
   let searched = 0;
-  const holders: { jobId: string; queue: string; workerId: string; cost: number }[] = [];
+  const holders: { jobId: string; queue: string; workerId: string; cost: number; startedMs: number }[] = [];
   for (const { row, cost } of runningJobsOf(flow, key)) {
     if (searched++ === holdersSearched) break;
     const queue = s.queueOfJob(row);
     if (!isVisible(s, row) || !canAccess(tenant, queue)) continue;
     const worker = s.workers.byNumber[s.jobs.worker(row)];
     const workerId = worker === undefined ? "" : textOf(worker.name, 0, worker.idBytes);
-    holders.push({ jobId: s.jobId(row), queue: nameFor(tenant, queue), workerId, cost });
+    holders.push({
+      jobId: s.jobId(row),
+      queue: nameFor(tenant, queue),
+      workerId,
+      cost,
+      startedMs: s.jobs.startedMs(row),
+    });
     if (holders.length === listedMax) break;
   }
   return holders;

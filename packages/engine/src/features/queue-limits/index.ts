@@ -1,11 +1,19 @@
 // Limits on a whole queue: how many jobs run at once, how many start within a time window, and how many may wait. A new
 // limit never affects jobs that are already running or waiting.
 
+import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
 import { command, defineFeature, perCommand } from "../../core/feature.js";
-import { commandFor, type ExplainSubject, formatTime, listedMax, type Reason, ReasonCode } from "../../core/reasons.js";
+import {
+  type ExplainSubject,
+  formatTime,
+  listedMax,
+  type Reason,
+  ReasonCode,
+  runningTimes,
+} from "../../core/reasons.js";
 import { existingQueue, getOrCreateQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
@@ -126,20 +134,24 @@ function explainLimits({ s, row: explained, queue, name, nowMs }: ExplainSubject
   if (concurrencyMax > 0 && queue.leases >= concurrencyMax) {
     const stopping = queue.revokedLeases > 0 ? `, ${queue.revokedLeases} still stopping` : "";
     const jobIds: string[] = [];
+    const startsMs: number[] = [];
     const workers = new Set<string>();
     for (let row = queue.head[List.active]; row !== -1 && jobIds.length < listedMax; row = s.jobs.next(row)) {
       jobIds.push(s.jobId(row));
+      startsMs.push(s.jobs.startedMs(row));
       const worker = s.workers.byNumber[s.jobs.worker(row)];
       if (worker !== undefined && worker.idBytes > 0) workers.add(textOf(worker.name, 0, worker.idBytes));
     }
+    const { sentence, atMs } = runningTimes(startsMs, nowMs);
     reasons.push({
       code: ReasonCode.concurrencyLimit,
-      message: `Queue ${name} has reached its concurrency limit of ${concurrencyMax} (${queue.active} running${stopping}).`,
+      message: `Queue ${name} has reached its concurrency limit of ${concurrencyMax} (${queue.active} running${stopping}).${sentence}`,
+      atMs,
       limit: concurrencyMax,
       current: queue.leases,
       jobIds,
       workers: [...workers],
-      remedy: commandFor("set-concurrency", name, concurrencyMax * 2),
+      remedy: { action: RemedyAction.SET_QUEUE_CONCURRENCY, name, value: concurrencyMax * 2 },
     });
   }
   if (throttle === undefined || throttle.room(nowMs) > 0) return;

@@ -5,6 +5,7 @@
 // `replace` and `collect` change its payload instead of adding a job (see `merging.ts`). Jobs that are imported, retried
 // or moved are only appended, though `deadlocks` can move a retried job ahead of the jobs that depend on it.
 
+import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { FlowReader, SequenceReader } from "@corvo/gen/corvo/v1/flow_fast.js";
 import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
 import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
@@ -207,6 +208,6 @@ function explainSequence({ s, row }: ExplainSubject, reasons: Reason[]): void {
     jobIds: [id],
     name,
     // Nobody should approve the first job without seeing why it is held.
-    remedy: state === JobState.held ? `corvo explain ${id}` : undefined,
+    remedy: state === JobState.held ? { action: RemedyAction.EXPLAIN, jobId: id } : undefined,
   });
 }

@@ -1,19 +1,12 @@
 // Tells users what a workflow is waiting for, and what would let it go on.
 
+import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { StepKind, UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { quoted } from "@corvo/protocol";
-import {
-  type ExplainSubject,
-  formatTime,
-  listedMax,
-  quoteForShell,
-  type Reason,
-  ReasonCode,
-} from "../../core/reasons.js";
+import { type ExplainSubject, formatTime, listedMax, type Reason, ReasonCode } from "../../core/reasons.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState, jobStateNames } from "../../core/tables/job-table.js";
 import { lastError } from "../../lifecycle/explain.js";
-import { approveCommand } from "../../lifecycle/holds.js";
 import { parkedFlag } from "../../lifecycle/suspension.js";
 import { runningFunctions } from "./functions.js";
 import { isSuspended } from "./outcomes.js";
@@ -39,14 +32,14 @@ export function explainSteps({ s, row }: ExplainSubject, reasons: Reason[]): voi
 function explainParked(run: Run): Reason {
   const id = run.s.jobId(run.row);
   const detail = lastError(run.s, run.row);
-  const parked = { code: ReasonCode.parked, detail, remedy: `corvo retry ${id}` };
+  const parked = { code: ReasonCode.parked, detail, remedy: { action: RemedyAction.RETRY, jobId: id } };
   if (endingOf(run) !== 0) {
     const { step: name, jobId } = describeUndo(currentUndo(run)!.load());
     const message = `The job is parked, because the undo of step ${quoted(name)} has failed. A retry runs that undo again, and a retry with --skip-undo gives it up.`;
     return { ...parked, message, name, jobIds: jobId ? [jobId] : [] };
   }
   const refusal = unfinishedRefusal(run);
-  const cancel = `corvo cancel ${id}${pinOf(run) && " --undo-anyway"}`;
+  const cancel = { action: pinOf(run) ? RemedyAction.CANCEL_AND_UNDO : RemedyAction.CANCEL, jobId: id };
   if (refusal !== undefined) return { ...parked, message: `The job is parked. ${refusal.message}`, remedy: cancel };
   const message = `The job is parked, and nothing has been undone. When you have fixed the cause of its error, a retry continues it. To continue all parked jobs after a deploy, run \`corvo bulk retry --state parked\`.`;
   return { ...parked, message };
@@ -59,7 +52,7 @@ function explainEnding(run: Run): Reason {
   if (undo?.state === UndoState.STARTED) {
     const { step: name, jobId } = describeUndo(undo);
     const message = `The job is rolling back, and job ${jobId} is undoing step ${quoted(name)}.`;
-    return { ...reason, message, name, jobIds: [jobId], remedy: `corvo explain ${jobId}` };
+    return { ...reason, message, name, jobIds: [jobId], remedy: { action: RemedyAction.EXPLAIN, jobId } };
   }
   const jobIds = childIds(stepsOf(run).filter((step) => step.hasChild && !readStep(step).detached));
   if (jobIds.length > 0) return { ...reason, message: `${ending} when its children have ended.`, jobIds };
@@ -124,20 +117,16 @@ function explainWait(run: Run, wait: Step): Reason {
   ];
   if (options.length === 0) {
     const message = `The job is sleeping in step ${quoted(name)} until ${formatTime(untilMs)}.`;
-    return { code, message, name, detail: "its deadline", untilMs };
+    return { code, message, name, untilMs };
   }
   if (options.length > listedMax) options.splice(listedMax, Infinity, `${options.length - listedMax} more`);
   const detail = options.join(" or ");
   const message = `The job is waiting in step ${quoted(name)} for ${detail}. The step times out at ${formatTime(untilMs)}.`;
   const jobIds = childIds(children.map((step) => findStep(run, step)!));
-  const remedy = question === "" ? withName(`corvo job signal ${id}`, signals.at(0)) : approveCommand(id, holdId);
-  return { code, message, name, detail, untilMs, jobIds, remedy };
-}
-
-/** Appends a name to a CLI command, or returns undefined if the name would not be read as a plain argument. */
-function withName(command: string, name: string | undefined): string | undefined {
-  const argument = name === undefined || name.startsWith("-") ? undefined : quoteForShell(name);
-  return argument && `${command} ${argument}`;
+  const reason = { code, message, name, detail, untilMs, jobIds };
+  if (question !== "") return { ...reason, remedy: { action: RemedyAction.APPROVE, jobId: id, name: holdId } };
+  if (signals.length > 0) return { ...reason, remedy: { action: RemedyAction.SIGNAL, jobId: id, name: signals[0] } };
+  return reason;
 }
 
 function explainCalls(calls: Step[]): Reason {

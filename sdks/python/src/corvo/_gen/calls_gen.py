@@ -20,6 +20,7 @@ from .._core.conversions import Duration
 from .flow_types import Flow, decode_flow
 from .words_gen import (
     WaitCode,
+    RemedyAction,
     WaitKind,
     JobState,
     FailureKind,
@@ -43,6 +44,7 @@ from .._core.threads import iterate, run
 from .types_gen import (
     Explanation,
     WaitReason,
+    Remedy,
     RootCause,
     QueueInfo,
     Retention,
@@ -141,6 +143,7 @@ from .types_gen import (
     BulkResult,
     decode_explanation,
     decode_wait_reason,
+    decode_remedy,
     decode_root_cause,
     decode_queue_info,
     decode_retention,

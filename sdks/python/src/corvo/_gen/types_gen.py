@@ -20,6 +20,7 @@ from .._core.conversions import Duration
 from .flow_types import Flow, decode_flow
 from .words_gen import (
     WaitCode,
+    RemedyAction,
     WaitKind,
     JobState,
     FailureKind,
@@ -128,9 +129,10 @@ class WaitReason:
         limit: The limit that is involved, such as a queue's concurrency limit.
         current: The current value that is being compared with `limit`.
         actor: The name of the user or API key that caused the situation, for example by pausing the queue.
-        at: When the situation began, for example when the queue was paused.
+        at: When the situation began, for example when the queue was paused. For a limit that is full, it is
+            the earliest start of the jobs in `job_ids`.
         detail: Further details, such as the last error or why the job was held.
-        remedy: A CLI command that would unblock the job, if there is one.
+        remedy: What would unblock the job, or tell you more, if there is such an action.
         key: Depending on `code`, the job's limit key, its sequence key, its group, the signal that it is
             waiting for, or the pattern that has paused its queue.
     """
@@ -146,7 +148,7 @@ class WaitReason:
     actor: str | None
     at: datetime | None
     detail: str | None
-    remedy: str | None
+    remedy: Remedy | None
     key: str | None
 
 
@@ -163,8 +165,40 @@ def decode_wait_reason(message: explain_pb2.ExplainReason) -> WaitReason:
         actor=message.actor or None,
         at=message.at.ToDatetime(UTC) if message.HasField("at") else None,
         detail=message.detail or None,
-        remedy=message.remedy or None,
+        remedy=decode_remedy(message.remedy) if message.HasField("remedy") else None,
         key=message.key or None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class Remedy:
+    """An action with its arguments. The CLI shows it as a command, and the dashboard as a button.
+
+    Attributes:
+        action: What to do. It determines which of the other fields are set.
+        job_id: The job to act on, which is not always the explained job.
+        name: The queue, pattern, limit, hold or signal to act on.
+        key: The limit's key. It is empty for a limit without keys.
+        value: The suggested new value of a limit.
+        namespace: The namespace of the pattern or limit, if it is not the one that you made the request in.
+    """
+
+    action: RemedyAction
+    job_id: str | None
+    name: str | None
+    key: str | None
+    value: int
+    namespace: str | None
+
+
+def decode_remedy(message: explain_pb2.Remedy) -> Remedy:
+    return Remedy(
+        action=convert.enum_word(explain_pb2.RemedyAction, "REMEDY_ACTION_", message.action),
+        job_id=message.job_id or None,
+        name=message.name or None,
+        key=message.key or None,
+        value=message.value,
+        namespace=message.namespace or None,
     )
 
 

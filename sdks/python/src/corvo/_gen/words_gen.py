@@ -26,6 +26,8 @@ WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "thr
 """A reason why a job is not running. The description of each code says which fields of `ExplainReason` contain the
 details.
 """
+RemedyAction = Literal["retry", "cancel", "cancel_by_force", "cancel_and_undo", "approve", "signal", "explain", "list_steps", "list_budgets", "resume_queue", "resume_queues", "set_queue_concurrency", "resume_limit", "set_limit_concurrency", "set_limit_rate"]
+"""What a remedy asks you to do. "The job" is the one in the remedy's `job_id`."""
 WaitKind = Literal["signal", "sleep", "question", "child", "race", "attempt"]
 """What a workflow is waiting for at one step."""
 JobState = Literal["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]
