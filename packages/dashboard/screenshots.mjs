@@ -20,12 +20,13 @@ async function allPages(url) {
   };
   const job = async (filter, test = () => true) =>
     `jobs/${(await api("jobs/search", { ...filter, limit: 500 })).jobs.find(test).id}`;
-  const plain = `queues limits jobs workflows failures schedules batches workers tail inbox runs cost cluster
+  const plain = `queues limits jobs workflows failures schedules batches workers tail inbox cost cluster
     operations webhooks api-keys roles namespaces audit-logs settings`.split(/\s+/);
   return {
     overview: "",
     ...Object.fromEntries(plain.map((name) => [name, name])),
     queue: "queues/emails.send",
+    "queue-settings": "queues/emails.send?tab=settings",
     "queue-with-groups": "queues/documents.summarize",
     "queue-with-workflows": "queues/orders.return",
     "waiting-jobs": "jobs?q=state:waiting",

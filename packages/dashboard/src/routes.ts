@@ -31,7 +31,6 @@ export const routes: readonly (readonly [pattern: string, page: Page])[] = [
   ["workers", page(() => import("./features/workers/workers.js"))],
   ["tail", page(() => import("./features/tail/tail.js"))],
   ["inbox", page(() => import("./features/inbox/inbox.js"))],
-  ["runs", page(() => import("./features/runs/runs.js"))],
   ["cost", page(() => import("./features/cost/cost.js"))],
   ["cluster", page(() => import("./features/cluster/cluster.js"))],
   ["operations", page(() => import("./features/operations/operations.js"))],

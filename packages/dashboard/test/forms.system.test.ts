@@ -153,7 +153,7 @@ it("saves a backup that can be restored, and draws how long commits take", async
 it("sets the limits of a queue and a budget, with every field as it was typed", async () => {
   const own = await serveInRealTime();
   await own.rest.add("limited");
-  const { page } = await open(`${own.url}/ui/queues/limited`);
+  const { page } = await open(`${own.url}/ui/queues/limited?tab=settings`);
   const dialog = page.getByRole("dialog");
   for (const [title, value] of Object.entries({
     "Concurrency limit": 3,

@@ -59,6 +59,15 @@ it("adds a limit, changes one of its values without losing the others, and delet
   expect(faults).toEqual([]);
 });
 
+it("a queue's page starts with its jobs and the limits that apply to them", async () => {
+  const { page } = await open(`${server.ui}queues/documents.summarize`);
+  const limits = page.getByRole("region", { name: "Limits", exact: true });
+  const firstJob = page.getByRole("table", { name: "Jobs" }).locator("[data-row]").first();
+  for (const early of [limits.getByRole("link", { name: "tenant" }), firstJob])
+    expect((await early.boundingBox())!.y).toBeLessThan(600);
+  expect(await page.getByText(/no limit|Retention/).count()).toBe(0);
+});
+
 it("shows a queue's groups and demand, and changes a weight and the ageing", async () => {
   const queue = "queues/documents.summarize";
   const { page, faults } = await open(server.ui + queue);
@@ -66,6 +75,7 @@ it("shows a queue's groups and demand, and changes a weight and the ageing", asy
   await page.getByRole("button", { name: "Edit the weight of initech" }).click();
   await answer(page, "7");
   await page.locator('[data-row="initech"]').getByText("7", { exact: true }).waitFor();
+  await page.getByRole("navigation", { name: "Queue" }).getByRole("link", { name: "Settings" }).click();
   await page.getByRole("button", { name: "Edit: Priority ageing" }).click();
   await page.keyboard.press("ControlOrMeta+a");
   await page.keyboard.type("90\n");

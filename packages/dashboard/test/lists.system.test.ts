@@ -187,7 +187,11 @@ it("shows what each step of an agent has cost, with the same sum everywhere", as
   const steps = (await server.rest.get(`jobs/${id}/iterations`)).json.iterations as { cost_usd?: number }[];
   const sum = steps.reduce((all, { cost_usd: cost = 0 }) => all + cost, 0);
   expect(agent.total_cost_usd).toBeCloseTo(sum, 9);
-  const { page } = await open(`${server.ui}runs`);
+  const { page } = await open(`${server.ui}jobs?q=agent:true`);
+  await page.getByRole("button", { name: "Columns" }).click();
+  for (const name of ["Cost", "Iteration"]) await page.getByRole("checkbox", { name }).check();
+  await page.getByRole("button", { name: "Show columns" }).click();
+  await page.locator(`[data-row="${id}"]`).getByText(`${agent.iteration}/${agent.max_iterations}`).first().waitFor();
   const text = `$${sum.toFixed(2)}`;
   await page.locator(`[data-row="${id}"]`).getByText(text).waitFor();
   await page.locator(`[data-row="${id}"]`).getByRole("link").click();

@@ -44,7 +44,6 @@ export const navigation: readonly { title: string; pages: readonly Destination[]
     title: "Agents",
     pages: [
       { to: "inbox", label: "Inbox", icon: "inbox", key: "i", method: "SearchService/SearchJobs" },
-      { to: "runs", label: "Agent runs", icon: "runs", key: "r", method: "SearchService/SearchJobs" },
       { to: "cost", label: "Cost and budgets", icon: "cost", key: "c", method: "BudgetService/ListBudgets" },
     ],
   },

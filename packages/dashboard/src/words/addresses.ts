@@ -10,3 +10,5 @@ export function jobsWhere(query: string): string {
 export function limitAt(name: string, key = ""): string {
   return withQuery(at("limits", name), { key });
 }
+
+export const queueSettings = (name: string): string => withQuery(at("queues", name), { tab: "settings" });

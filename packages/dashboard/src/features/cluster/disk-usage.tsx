@@ -4,7 +4,7 @@ import type { ReactNode } from "react";
 import { Bar } from "../../components/data.js";
 import { usePolled } from "../../live/use-polled.js";
 import { Link } from "../../router/link.js";
-import { at } from "../../router/location.js";
+import { queueSettings } from "../../words/addresses.js";
 import { bytes } from "../../words/numbers.js";
 
 const queuesShown = 7;
@@ -44,7 +44,7 @@ export function DiskUsage({ nodeId, usage }: { nodeId: string; usage: Usage }) {
         </div>
         {queues.length === 0 && <p className="muted">No queue has finished jobs or large payloads.</p>}
         {queues.map(({ name, size }) => (
-          <Share key={name} name={<Link to={at("queues", name)}>{name}</Link>} size={size} of={queues[0].size} />
+          <Share key={name} name={<Link to={queueSettings(name)}>{name}</Link>} size={size} of={queues[0].size} />
         ))}
       </div>
     </section>

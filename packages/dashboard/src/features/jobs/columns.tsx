@@ -66,7 +66,7 @@ const age: Column<ListedJob> = {
 };
 const ran: Column<ListedJob> = { title: "Duration", number: true, cell: ({ job }) => <Ran job={job} /> };
 
-export const jobColumns = [idWithQueue, queue, state, why, tries, age, ran];
+const jobColumns = [idWithQueue, queue, state, why, tries, age, ran];
 /** The columns for a list of jobs that are all in the same queue. */
 export const queueJobColumns = [id, state, why, tries, age, ran];
 
@@ -85,6 +85,13 @@ const choices: readonly Column<ListedJob>[] = [
   { title: "Group", width: upTo(120), cell: ({ job }) => job.flow?.group || none },
   { title: "Sequence", width: upTo(140), cell: ({ job }) => job.flow?.sequence?.key || none },
   { title: "Cost", width: upTo(64), number: true, cell: ({ job }) => (job.costUsd > 0 ? money(job.costUsd) : none) },
+  {
+    title: "Iteration",
+    width: upTo(72),
+    number: true,
+    cell: ({ job: { agent } }) =>
+      agent ? [agent.iteration, ...(agent.maxIterations ? [agent.maxIterations] : [])].join("/") : none,
+  },
   { ...tries, width: "52px" },
   { ...age, width: "64px" },
   { ...ran, width: "64px" },

@@ -175,7 +175,7 @@ function NoJobs({ query }: { query: string }) {
 const partialPagesMax = 8;
 
 /** Loads the next page when the user scrolls near the bottom of the list. */
-export function More({ list }: { list: ReturnType<typeof useJobs>["list"] }) {
+function More({ list }: { list: ReturnType<typeof useJobs>["list"] }) {
   const end = useRef<HTMLDivElement>(null);
   const { hasNextPage, isFetchingNextPage, fetchNextPage, data, error } = list;
   const pages = data?.pages ?? [];

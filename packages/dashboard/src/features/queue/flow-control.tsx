@@ -3,6 +3,7 @@
 
 import { skipToken } from "@connectrpc/connect-query";
 import { type Limit, LimitService } from "@corvo/gen/corvo/v1/limit_pb.js";
+import type { Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { type Group, SchedulingService } from "@corvo/gen/corvo/v1/scheduling_pb.js";
 import { matchesPattern } from "@corvo/sdk/where";
 import { useState } from "react";
@@ -13,7 +14,7 @@ import { ActionButton } from "../../components/button.js";
 import { Amount } from "../../components/data.js";
 import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
-import { Empty, Loaded } from "../../components/panel-state.js";
+import { Loaded } from "../../components/panel-state.js";
 import { type Column, DataTable, useStableOrder } from "../../components/table.js";
 import { useLive } from "../../live/use-live.js";
 import { Link } from "../../router/link.js";
@@ -22,42 +23,52 @@ import { inQuotes } from "../../words/conditions.js";
 import { count, exact } from "../../words/numbers.js";
 import { ClosedKeys } from "../limits/limits.js";
 import { setWeight } from "./calls.js";
+import { hasLimits, Limits } from "./limits.js";
 
 const { listGroups, getDemand, setGroupWeight } = SchedulingService.method;
 const { listLimits } = LimitService.method;
 const groupsShown = 10;
 const everyMs = 5000;
 
-/** Shows the queue's groups and limits. It draws nothing for a queue that has neither. */
-export function FlowControl({ queue }: { queue: string }) {
-  const session = useSession();
-  const found = useLive(listGroups, session.may(listGroups) ? { name: queue, limit: groupsShown } : skipToken, {
-    everyMs,
-  });
-  const allLimits = useLive(listLimits, session.may(listLimits) ? {} : skipToken, { everyMs });
-  const limits =
-    allLimits.data?.limits.filter(
-      ({ queues, patterns }) => queues.includes(queue) || patterns.some((pattern) => matchesPattern(pattern, queue)),
-    ) ?? [];
-  const groups = useStableOrder(found.data?.groups ?? [], ({ group }) => group, `${found.isPlaceholderData} ${queue}`);
-  if (groups.length + limits.length === 0 && !found.error) return null;
+/** Shows the limits that can hold back the queue's jobs: the named ones, and those of its own that are set. */
+export function AppliedLimits({ queue }: { queue: Queue }) {
+  const { name } = queue;
+  const { data } = useLive(listLimits, useSession().may(listLimits) ? {} : skipToken, { everyMs });
+  const named = data?.limits.filter(
+    ({ queues, patterns }) => queues.includes(name) || patterns.some((pattern) => matchesPattern(pattern, name)),
+  );
   return (
-    <section className="band" aria-label="Groups and limits">
-      <div className="w4 flush">
-        {session.may(listGroups) && (
-          <Loaded query={found}>{({ sampled }) => <Groups queue={queue} groups={groups} sampled={sampled} />}</Loaded>
-        )}
+    <section className="w2 flush limits" aria-labelledby="limits">
+      <div className="pad">
+        <div className="cap">
+          <h2 id="limits">Limits</h2>
+        </div>
+        <Limits queue={queue} onlyInUse />
+        {named?.length === 0 && !hasLimits(queue) && <p className="muted">No limit applies to this queue.</p>}
       </div>
-      <div className="w2 flush">
-        {limits.length > 0 && (
-          <DataTable
-            label="Limits that the queue's jobs can use"
-            layout="t-qlimits"
-            columns={limitColumns}
-            rows={limits}
-            idOf={({ name }) => name}
-          />
-        )}
+      {named !== undefined && named.length > 0 && (
+        <DataTable
+          label="Limits that the queue's jobs can use"
+          layout="t-qlimits"
+          columns={limitColumns}
+          rows={named}
+          idOf={({ name }) => name}
+        />
+      )}
+    </section>
+  );
+}
+
+/** Shows the queue's busiest groups. It draws nothing for a queue that has none. */
+export function BusiestGroups({ queue }: { queue: string }) {
+  const request = useSession().may(listGroups) ? { name: queue, limit: groupsShown } : skipToken;
+  const found = useLive(listGroups, request, { everyMs });
+  const groups = useStableOrder(found.data?.groups ?? [], ({ group }) => group, `${found.isPlaceholderData} ${queue}`);
+  if (groups.length === 0 && !found.error) return null;
+  return (
+    <section className="band" aria-label="Groups">
+      <div className="w6 flush">
+        <Loaded query={found}>{({ sampled }) => <Groups queue={queue} groups={groups} sampled={sampled} />}</Loaded>
       </div>
     </section>
   );
@@ -110,17 +121,7 @@ function Groups({ queue, groups, sampled }: { queue: string; groups: readonly Gr
   ];
   return (
     <>
-      {groups.length === 0 ? (
-        <Empty title="No groups">None of the queue's unfinished jobs belongs to a group.</Empty>
-      ) : (
-        <DataTable
-          label="Busiest groups"
-          layout="t-groups"
-          columns={columns}
-          rows={groups}
-          idOf={({ group }) => group}
-        />
-      )}
+      <DataTable label="Busiest groups" layout="t-groups" columns={columns} rows={groups} idOf={({ group }) => group} />
       {(sampled || groups.length === groupsShown) && (
         <p className="table-note">
           {sampled

@@ -9,51 +9,57 @@ import { exact } from "../../words/numbers.js";
 import * as calls from "./calls.js";
 
 /** A queue's concurrency limit, rate limit, maximum sizes and priority ageing, each editable in place. */
-export function Limits({ queue }: { queue: Queue }) {
+export function Limits({ queue, onlyInUse = false }: { queue: Queue; onlyInUse?: boolean }) {
+  const shown = limitsOf(queue).filter(({ value }) => value > 0 || !onlyInUse);
+  if (shown.length === 0) return null;
+  return (
+    <dl>
+      {shown.map((limit) => (
+        <Limit key={limit.title} {...limit} />
+      ))}
+    </dl>
+  );
+}
+
+export const hasLimits = (queue: Queue): boolean => limitsOf(queue).some(({ value }) => value > 0);
+
+function limitsOf(queue: Queue): LimitProps[] {
   const { name, maxConcurrency, rateLimit, rateWindowMs, maxDepth, maxGroupDepth, ageingMs } = queue;
   const seconds = rateWindowMs / 1000;
-  return (
-    <section className="w2 limits" aria-labelledby="limits">
-      <div className="cap">
-        <h2 id="limits">Limits</h2>
-        <span className="t-12 muted">0 means no limit</span>
-      </div>
-      <dl>
-        <Limit
-          title="Concurrency limit"
-          value={maxConcurrency}
-          callFor={(max) => calls.setConcurrency(name, max)}
-          done={(max) => `Concurrency limit of ${name} ${max === 0 ? "removed" : `set to ${max}`}`}
-          effect={(max) => limitEffect(queue, max)}
-        />
-        <Limit
-          title={`Rate limit (per ${seconds === 0 || seconds === 1 ? "second" : `${seconds} s`})`}
-          value={rateLimit}
-          callFor={(rate) => calls.setThrottle(name, rate, rateWindowMs || 1000)}
-          done={(rate) => `Rate limit of ${name} ${rate === 0 ? "removed" : `set to ${rate}`}`}
-        />
-        <Limit
-          title="Maximum queue size"
-          value={maxDepth}
-          callFor={(max) => calls.setDepth(name, max)}
-          done={(max) => `Maximum size of ${name} ${max === 0 ? "removed" : `set to ${max}`}`}
-        />
-        <Limit
-          title="Maximum size of each group"
-          value={maxGroupDepth}
-          callFor={(max) => calls.setGroupDepth(name, max)}
-          done={(max) => `Maximum group size of ${name} ${max === 0 ? "removed" : `set to ${max}`}`}
-        />
-        <Limit
-          title="Priority ageing (seconds per level)"
-          value={Number(ageingMs) / 1000}
-          none="off"
-          callFor={(perLevel) => calls.setAgeing(name, perLevel)}
-          done={(perLevel) => `Priority ageing of ${name} ${perLevel === 0 ? "turned off" : `set to ${perLevel} s`}`}
-        />
-      </dl>
-    </section>
-  );
+  return [
+    {
+      title: "Concurrency limit",
+      value: maxConcurrency,
+      callFor: (max) => calls.setConcurrency(name, max),
+      done: (max) => `Concurrency limit of ${name} ${max === 0 ? "removed" : `set to ${max}`}`,
+      effect: (max) => limitEffect(queue, max),
+    },
+    {
+      title: `Rate limit (per ${seconds === 0 || seconds === 1 ? "second" : `${seconds} s`})`,
+      value: rateLimit,
+      callFor: (rate) => calls.setThrottle(name, rate, rateWindowMs || 1000),
+      done: (rate) => `Rate limit of ${name} ${rate === 0 ? "removed" : `set to ${rate}`}`,
+    },
+    {
+      title: "Maximum queue size",
+      value: maxDepth,
+      callFor: (max) => calls.setDepth(name, max),
+      done: (max) => `Maximum size of ${name} ${max === 0 ? "removed" : `set to ${max}`}`,
+    },
+    {
+      title: "Maximum size of each group",
+      value: maxGroupDepth,
+      callFor: (max) => calls.setGroupDepth(name, max),
+      done: (max) => `Maximum group size of ${name} ${max === 0 ? "removed" : `set to ${max}`}`,
+    },
+    {
+      title: "Priority ageing (seconds per level)",
+      value: Number(ageingMs) / 1000,
+      none: "off",
+      callFor: (perLevel) => calls.setAgeing(name, perLevel),
+      done: (perLevel) => `Priority ageing of ${name} ${perLevel === 0 ? "turned off" : `set to ${perLevel} s`}`,
+    },
+  ];
 }
 
 interface LimitProps {

@@ -24,9 +24,9 @@ import { useLive } from "../../live/use-live.js";
 import { usePolled } from "../../live/use-polled.js";
 import { type Stats, useStats } from "../../live/use-stats.js";
 import { Link } from "../../router/link.js";
-import { navigate, withQuery } from "../../router/location.js";
+import { at, navigate, useQueryParameter, withQuery } from "../../router/location.js";
 import type { PageProps } from "../../router/match.js";
-import { jobsWhere } from "../../words/addresses.js";
+import { jobsWhere, queueSettings } from "../../words/addresses.js";
 import { inQuotes } from "../../words/conditions.js";
 import { amount, count, duration, exact, rate } from "../../words/numbers.js";
 import { addUp, eachStep, lastStepMs, quantile, type Range, sumOf } from "../../words/series.js";
@@ -38,7 +38,7 @@ import { NewJobsButton } from "../jobs/list.js";
 import { useJobs } from "../jobs/use-jobs.js";
 import { useQueueActions } from "./actions.js";
 import * as calls from "./calls.js";
-import { Demand, FlowControl } from "./flow-control.js";
+import { AppliedLimits, BusiestGroups, Demand } from "./flow-control.js";
 import { Limits } from "./limits.js";
 import { Storage } from "./storage.js";
 
@@ -46,6 +46,7 @@ export default function QueuePage({ params: { name } }: PageProps) {
   const queues = usePolled("queues");
   const workers = usePolled("workers") ?? [];
   const [adds, setAdds] = useState(false);
+  const showsSettings = useQueryParameter("tab")[0] === "settings";
   const now = useNow();
   const { menu, pause, resumeItem, dialog } = useQueueActions(() => navigate("queues"));
   const queue = queues?.find((each) => each.name === name);
@@ -69,7 +70,7 @@ export default function QueuePage({ params: { name } }: PageProps) {
       >
         {queue && (
           <>
-            <RangeMenu />
+            {!showsSettings && <RangeMenu />}
             {queue.paused ? (
               <ActionButton call={resumeItem(queue).call} kind="main" icon="resume" onClick={resumeItem(queue).act}>
                 {resumeItem(queue).label}
@@ -86,7 +87,17 @@ export default function QueuePage({ params: { name } }: PageProps) {
         )}
       </PageHead>
       {queue ? (
-        <Content queue={queue} workers={own} />
+        <>
+          <nav className="tabs" aria-label="Queue">
+            <Link to={at("queues", name)} aria-current={showsSettings ? undefined : "page"}>
+              Activity
+            </Link>
+            <Link to={queueSettings(name)} aria-current={showsSettings ? "page" : undefined}>
+              Settings
+            </Link>
+          </nav>
+          {showsSettings ? <Settings queue={queue} /> : <Activity queue={queue} workers={own} />}
+        </>
       ) : queues ? (
         <Empty title="Queue not found">A queue is created when its first job is enqueued.</Empty>
       ) : (
@@ -114,7 +125,32 @@ function Summary({ queue, now }: { queue: Queue; now: number }) {
   );
 }
 
-function Content({ queue, workers }: { queue: Queue; workers: readonly Worker[] }) {
+function Settings({ queue }: { queue: Queue }) {
+  return (
+    <>
+      <section className="band" aria-label="Queue limits">
+        <div className="w2 limits">
+          <div className="cap">
+            <h2>Limits</h2>
+            <span className="t-12 muted">0 means no limit</span>
+          </div>
+          <Limits queue={queue} />
+        </div>
+        <p className="w4 muted">
+          These limits apply to the whole queue. Limits for each customer, and limits that several queues share, are
+          under{" "}
+          <Link className="link" to="limits">
+            Limits
+          </Link>
+          .
+        </p>
+      </section>
+      <Storage queue={queue} />
+    </>
+  );
+}
+
+function Activity({ queue, workers }: { queue: Queue; workers: readonly Worker[] }) {
   const range = useRange();
   const session = useSession();
   const stats = useStats(range, queue.name, 5000);
@@ -122,20 +158,7 @@ function Content({ queue, workers }: { queue: Queue; workers: readonly Worker[] 
   return (
     <>
       <Numbers queue={queue} stats={stats.data} workers={workers.length} slots={slots} />
-      <section className="band" aria-label={range.label}>
-        {stats.failure ? (
-          <div className="w4 flush">
-            <Failed error={stats.failure} />
-          </div>
-        ) : (
-          <Charts stats={stats} range={range} />
-        )}
-        <Limits queue={queue} />
-      </section>
-      <WorkflowChart queue={queue} stats={stats} range={range} />
-      <Storage queue={queue} />
-      <FlowControl queue={queue.name} />
-      <section className="band" aria-label="Jobs and workers">
+      <section className="band" aria-label="Jobs and limits">
         <div className="w4 flush">
           <Tabs
             label="Jobs"
@@ -163,11 +186,23 @@ function Content({ queue, workers }: { queue: Queue; workers: readonly Worker[] 
               )}
           />
         </div>
+        <AppliedLimits queue={queue} />
+      </section>
+      <BusiestGroups queue={queue.name} />
+      <section className="band" aria-label={range.label}>
+        {stats.failure ? (
+          <div className="w4 flush">
+            <Failed error={stats.failure} />
+          </div>
+        ) : (
+          <Charts stats={stats} range={range} />
+        )}
         <div className="w2 flush">
           <Demand queue={queue.name} />
           <Workers workers={workers} />
         </div>
       </section>
+      <WorkflowChart queue={queue} stats={stats} range={range} />
     </>
   );
 }
