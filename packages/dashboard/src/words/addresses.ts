@@ -1,4 +1,4 @@
-// Builds the addresses of job searches and of a limit's keys.
+// Builds the addresses of job searches, of a limit's keys and of a queue's settings.
 import { at, withQuery } from "../router/location.js";
 
 /** Returns the address of a job search. `query` has conditions like `state:dead queue:emails.*`. */

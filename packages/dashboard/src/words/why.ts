@@ -48,7 +48,7 @@ export function reasonText(reason: ExplainReason, nowMs: number): string {
     case Code.RETRY_BACKOFF:
       return `${detail ? `${firstLine(detail)}, ` : ""}next retry in ${left || "a moment"}`;
     case Code.RUNNING:
-      return `running on ${workers[0] ?? "a worker"}${left && `, lease expires in ${left}`}`;
+      return `running${at === undefined ? "" : ` for ${duration(Math.max(0, nowMs - at))}`} on ${workers[0] ?? "a worker"}`;
     case Code.LEASE_WAITS_FOR_WORKER:
       return `${workers[0] ?? "its worker"} is not responding${left && `, lease expires in ${left}`}`;
     case Code.WAITS_FOR_JOBS:

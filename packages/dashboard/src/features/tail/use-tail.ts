@@ -3,6 +3,7 @@ import { createClient } from "@connectrpc/connect";
 import { EventService } from "@corvo/gen/corvo/v1/event_pb.js";
 import { type SubscribeEvent, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { useEffect, useRef, useState } from "react";
+import { useSession } from "../../api/session.js";
 import { binaryTransport } from "../../api/transport.js";
 import { useStream } from "../../live/use-stream.js";
 
@@ -23,20 +24,25 @@ export function useTail(paused: boolean) {
   /** What has not been drawn yet, oldest first. `count` includes the events that were dropped while paused. */
   const arrived = useRef({ events: [] as SubscribeEvent[], count: 0, leftOut: 0 });
   const position = useRef<bigint>(undefined);
+  // Without this permission, the page cannot ask for the newest event's number, and never skips ahead.
+  const mayList = useSession().may(EventService.method.listEvents);
 
   const error = useStream("events", async (options) => {
-    const { lastSeq } = await listEvents({ limit: 1 }, { signal: options.signal });
-    const behind = Number(lastSeq - (position.current ?? lastSeq));
-    if (behind > eventsKept) arrived.current.leftOut += behind;
-    if (behind > eventsKept || behind <= 0) position.current = lastSeq;
+    if (mayList) {
+      const { lastSeq } = await listEvents({ limit: 1 }, { signal: options.signal });
+      const behind = Number(lastSeq - (position.current ?? lastSeq));
+      if (behind > eventsKept) arrived.current.leftOut += behind;
+      if (behind > eventsKept || behind <= 0) position.current = lastSeq;
+    }
     setHasStarted(true);
     // A busy server has more events than a browser can read. Each stream therefore ends after a while, and the next one
     // skips ahead if the page has fallen behind.
     let left = eventsKept;
-    for await (const event of subscribe({ lastEventId: position.current }, options)) {
+    const start = { lastEventId: position.current, fromNow: position.current === undefined };
+    for await (const event of subscribe(start, options)) {
       if (options.signal.aborted || left-- === 0) break;
       if (event.type === "") continue; // It only keeps the connection alive.
-      if (event.type === "gap") arrived.current.leftOut += Number(event.seq - position.current!);
+      if (event.type === "gap") arrived.current.leftOut += Number(event.seq - (position.current ?? event.seq));
       else {
         arrived.current.events.push(event);
         arrived.current.count++;
