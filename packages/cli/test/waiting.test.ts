@@ -124,7 +124,7 @@ test.each(RemedyActionSchema.values.slice(1))("the remedy $localName is a valid 
 });
 
 test("a job that hangs, and one that waits for its limit, both say how long it has been running", async () => {
-  await corvo("limit set exports --queue exports --concurrency 2");
+  await corvo("limit set exports --queues exports --concurrency 2");
   const add = () => admin().add("exports", { flow: { limits: [{ name: "exports" }] } });
   const [hung, , waiting] = [await add(), await add(), await add()];
   for (const ms of [10_000, 20_000]) {

@@ -65,7 +65,7 @@ function listEvents(
  * Converts an event to its API message. `view` is set if the caller may see only some queues. The queue name is then
  * converted to the name that the caller uses, and event data that would reveal server-wide spending is omitted.
  */
-export function eventMessage(event: EventRecord, type: string, view: EventView | undefined): EventMessage {
+function eventMessage(event: EventRecord, type: string, view: EventView | undefined): EventMessage {
   const isHidden = view !== undefined && revealsOthers(type, event.data);
   return {
     seq: BigInt(event.seq),
