@@ -127,10 +127,10 @@ test("a job that hangs, and one that waits for its limit, both say how long it h
   await corvo("limit set exports --queues exports --concurrency 2");
   const add = () => admin().add("exports", { flow: { limits: [{ name: "exports" }] } });
   const [hung, , waiting] = [await add(), await add(), await add()];
-  for (const ms of [10_000, 20_000]) {
-    await admin().take("exports");
+  for (const ms of [2000, 6000]) {
+    await admin().take("exports", 60);
     await server.advance(ms);
   }
-  expect((await corvo(`explain ${hung}`)).out).toContain("The job has been running for 30s on");
-  expect((await corvo(`explain ${waiting}`)).out).toContain("2 jobs have been running for 20s to 30s.");
+  expect((await corvo(`explain ${hung}`)).out).toContain("The job has been running for 8s on");
+  expect((await corvo(`explain ${waiting}`)).out).toContain("2 jobs have been running for 6s to 8s.");
 });
