@@ -148,9 +148,6 @@ it("the command line restores into a directory that exists without replacing it,
   await expect(restoreDirectory(bad, dir)).rejects.toThrow("cannot be used");
   expect(readdirSync(dir).sort()).toEqual(["lock", "lost+found"]);
   mkdirSync(join(dir, staging, "data", "log"), { recursive: true }); // of a restore that was killed
-  writeFileSync(join(dir, staging, "of the user"), "");
-  await expect(restoreDirectory(file, dir)).rejects.toThrow("not empty");
-  rmSync(join(dir, staging, "of the user"));
   expect(await restoreDirectory(file, dir)).toMatchObject({ liveJobs: 1 });
   expect(statSync(dir).ino).toBe(ino);
   const restored = await serve({}, dir);

@@ -31,7 +31,7 @@ export class DiskLoss {
     process.stderr.write("\nKilled the server and deleted its data directory. Restoring it from the backup…\n");
     const args = [join(root, "packages/cli/bin/corvo.mjs"), "restore", this.#url, "--data-dir", node.dataDir];
     const env = { ...process.env, CORVO_BACKUP_KEY: this.#key };
-    const { stdout } = await promisify(execFile)(process.execPath, [...args, "-o", "json"], { env });
+    const { stdout } = await promisify(execFile)(process.execPath, [...args, "--take-over", "-o", "json"], { env });
     this.#restoredMs = Date.parse(JSON.parse(stdout).at);
     await nodes.restart(node);
   }

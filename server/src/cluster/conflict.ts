@@ -1,6 +1,6 @@
 // Stops a node whose data directory is not the one that its peers or its backup expect. A starting node throws a
 // `Conflict` and exits. A running node calls `stopServing`, and stays up so that an operator can still read its jobs.
-import { readdirSync, statSync } from "node:fs";
+import { existsSync, readdirSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { refuse } from "@corvo/protocol";
 import type { Replica } from "@corvo/replica";
@@ -38,7 +38,9 @@ export function moveAside(dataDir: string, jobs: number | undefined, next?: stri
   const root = resolve(dataDir);
   const held = jobs === undefined ? "its jobs could not be counted" : `it holds ${jobs} ${jobs === 1 ? "job" : "jobs"}`;
   const advice = `move the data directory aside (${held})`;
-  const aside = `aside-${Date.now()}`;
+  let number = 1;
+  while (existsSync(`${root}.aside-${number}`) || existsSync(join(root, `aside-${number}`))) number++;
+  const aside = `aside-${number}`;
   const then = next === undefined ? "" : ` && ${next}`;
   if (statSync(root).dev === statSync(join(root, "..")).dev)
     return `${advice} with \`mv ${shellWord(root)} ${shellWord(`${root}.${aside}`)}${then}\``;

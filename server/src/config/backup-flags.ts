@@ -52,7 +52,7 @@ export const backupFlags: readonly ServerFlag[] = [
     kind: "bool",
     default: "false",
     description:
-      "If the data directory is empty, restore the latest state from --backup-url before starting. Only a single server can use this.",
+      "If the data directory is empty, restore the latest state from --backup-url and take that backup over. Only a single server can use this.",
   },
   {
     name: "inspect",
