@@ -67,8 +67,8 @@ test("a replacement server gets the backup by following its errors, after any mi
   await shell((await refusal(node, "it holds 1 job"))[0]);
   await run(withBackup, checkAndAdd);
 
-  await shell(`corvo cluster recover --data-dir ${dir} --yes`);
-  await run(withoutBackup, checkAndAdd);
+  rmSync(dir, { recursive: true });
+  await shell(`corvo restore ${url} --data-dir ${dir}`);
   await shell((await refusal(node, "belongs to cluster"))[1]);
   await run(withBackup, checkAndAdd);
   expect((await shell(`corvo verify ${url}`)).stdout).toContain(`intact  ${ids.length} live`);

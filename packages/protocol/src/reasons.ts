@@ -205,8 +205,8 @@ const table = {
    */
   NOT_LEADER: { code: "unavailable", status: 503, restCode: "LEADER_UNAVAILABLE" },
   /**
-   * The server accepts no writes, because it runs with `--inspect` or another server has restored its backup and taken
-   * its place. Send the request to the live server.
+   * The server accepts no writes, because it runs with `--inspect` or its data directory conflicts with its backup or its
+   * peers. Send the request to the live server.
    */
   READ_ONLY: { code: "unavailable", status: 503, restCode: "READ_ONLY" },
   /** The node is shutting down. Retry on another node, or wait until the node has restarted. */

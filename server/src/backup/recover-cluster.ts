@@ -223,7 +223,8 @@ function wholeLog(log: LogStore): LogStore {
   const { found } = log;
   const hardState = { term: found.lastTerm, vote: 0, ...found.hardState, commit: found.lastIndex };
   return {
-    found: { ...found, hardState },
+    // The log of a restored directory is empty until its first start, which resets it to the snapshot.
+    found: found.lastIndex === 0 ? found : { ...found, hardState },
     firstIndex: log.firstIndex,
     lastIndex: log.lastIndex,
     bytes: log.bytes,
@@ -231,7 +232,9 @@ function wholeLog(log: LogStore): LogStore {
     append: async () => {},
     dropThrough: async () => {},
     roll: async () => {},
-    resetTo: async () => {},
+    async resetTo(index) {
+      Object.assign(this, { firstIndex: index + 1, lastIndex: index });
+    },
     close: async () => {},
   };
 }
