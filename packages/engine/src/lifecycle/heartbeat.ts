@@ -78,7 +78,7 @@ export function heartbeat(s: State, c: Command): Refusal | undefined {
     }
     const revoked = reason === "" ? undefined : findRevokedLease(s, r.jobsKeyStart[i], r.jobsKeyEnd[i], update);
     if (revoked !== undefined) {
-      renewRevokedLease(s, revoked, s.servingMs + renewalMs(update.leaseDuration * 1000, revoked.leaseMs));
+      renewRevokedLease(revoked, s.servingMs + renewalMs(update.leaseDuration * 1000, revoked.leaseMs));
       stop = revoked.cause;
       endsMs = revoked.expiresMs + s.pausedMs;
     }

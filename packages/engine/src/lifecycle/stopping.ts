@@ -33,7 +33,7 @@ const hasDeadline = jobFlag(28);
 const stopRequests = defineTable({
   kind: 63,
   owner: "namespace",
-  relativeTimers: true,
+  servingTimers: true,
   value: RevokedLeaseSchema,
   numbers: ["seq", "fromMs", "untilMs", "createdMs", "queue", "fence", "expiresMs"],
   integers: ["cause", "attempt", "leaseMs"],
@@ -104,7 +104,7 @@ export function startTimeLimit(s: State, row: number): void {
   const request = addRequest(s, row, s.servingMs + limit.ms);
   s.jobs.setFlag(row, hasDeadline);
   s.jobs.setDueMs(row, Math.min(s.jobs.dueMs(row), request.untilMs));
-  setTimer(s, request);
+  request.dueMs = request.fromMs;
 }
 
 /**
@@ -127,7 +127,7 @@ export function revokeLease(s: State, row: number, cause: StopCause): void {
   lease.fence = jobs.fence(row);
   lease.attempt = jobs.attempt(row);
   lease.leaseMs = jobs.leaseMs(row);
-  renewRevokedLease(s, lease, jobs.dueMs(row));
+  renewRevokedLease(lease, jobs.dueMs(row));
   queue.revokedLeases++;
   jobs.clearFlag(row, hasDeadline);
   park(s, row, behindOwnLease);
@@ -137,9 +137,9 @@ export function revokeLease(s: State, row: number, cause: StopCause): void {
 }
 
 /** Lets a revoked lease last until this serving time, but not beyond its grace period. */
-export function renewRevokedLease(s: State, lease: StopRequest, expiresMs: number): void {
+export function renewRevokedLease(lease: StopRequest, expiresMs: number): void {
   lease.expiresMs = Math.min(expiresMs, lease.untilMs);
-  setTimer(s, lease);
+  lease.dueMs = lease.expiresMs + 1;
 }
 
 /** Finds the revoked lease that a request refers to. `idStart` and `idEnd` locate the job's ID in the claim's buffer. */
@@ -229,19 +229,9 @@ function removeRequest(s: State, request: StopRequest): void {
   bySeq(s).delete(seq);
 }
 
-/** Returns the log time at which a time limit is reached, or a revoked lease has expired. An outage postpones it. */
-function timerMs(s: State, request: StopRequest): number {
-  return (request.isRevoked ? request.expiresMs + 1 : request.fromMs) + s.pausedMs;
-}
-
-function setTimer(s: State, request: StopRequest): void {
-  request.dueMs = Math.max(1, timerMs(s, request));
-}
-
 function fireTimer(s: State, request: StopRequest): void {
   const row = liveJobRow(s, request.seq);
-  if (timerMs(s, request) > s.logTimeMs) setTimer(s, request);
-  else if (request.isRevoked) endRevokedLease(s, request);
+  if (request.isRevoked) endRevokedLease(s, request);
   else if (row !== -1) interruptWorker(s, row);
 }
 

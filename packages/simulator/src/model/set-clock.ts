@@ -22,11 +22,9 @@ export function setClock(state: State, ms: number): void {
     const retries = job.state === "retrying" || (job.state === "held" && job.failedMs !== undefined);
     if (job.dueMs !== undefined && (retries || (job.delayed && job.state !== "active"))) job.dueMs += ms;
     if (job.state === "active") job.startedMs! += ms;
-    if (job.stop) job.stop.timerMs += ms;
     job.pendingSinceMs += ms;
     job.dueByMs! += ms;
   }
-  for (const lease of state.revoked) lease.timerMs += ms;
   for (const key of allKeys(state)) key.pausedUntilMs += ms;
   for (const queue of state.queues.values()) queue.grantsMs = queue.grantsMs.map((at) => at + ms);
   for (const worker of state.workers.values()) {

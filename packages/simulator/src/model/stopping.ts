@@ -10,7 +10,7 @@ import { namespaceOf } from "./workflows.js";
 export interface StopRequest {
   fromMs: number;
   untilMs: number;
-  /** The log time of the next tick that it needs, which does not know of later outages. */
+  /** The serving time of the next tick that it needs. */
   timerMs: number;
   /** See `State.made`. */
   made: number;
@@ -27,7 +27,7 @@ export interface RevokedLease extends StopRequest, Pick<Job, "fence" | "workerId
 
 export function requestStop(state: State, job: Job, afterMs: number): StopRequest {
   const fromMs = state.servingMs + afterMs;
-  return { fromMs, untilMs: fromMs + job.graceMs, timerMs: fromMs + state.pausedMs, made: ++state.made };
+  return { fromMs, untilMs: fromMs + job.graceMs, timerMs: fromMs, made: ++state.made };
 }
 
 export const isOverTimeLimit = (state: State, job: Job): boolean => state.servingMs >= (job.stop?.fromMs ?? Infinity);
@@ -43,14 +43,14 @@ export function revokeLease(state: State, job: Job, cause: string): void {
     untilMs: Math.min(request.untilMs, state.servingMs + job.graceMs),
     units: [...job.uses, ...sharedKeys(state, job).map((key) => ({ key, cost: 1 }))],
   };
-  renewRevokedLease(state, lease, job.leaseEndsServingMs!);
+  renewRevokedLease(lease, job.leaseEndsServingMs!);
   state.revoked.push(lease);
   if (job.flow?.sequence) job.isBehind = true;
 }
 
-export function renewRevokedLease(state: State, lease: RevokedLease, expiresMs: number): void {
+export function renewRevokedLease(lease: RevokedLease, expiresMs: number): void {
   lease.expiresMs = Math.min(expiresMs, lease.untilMs);
-  lease.timerMs = lease.expiresMs + state.pausedMs + 1;
+  lease.timerMs = lease.expiresMs + 1;
 }
 
 /** Finds the revoked lease that a worker means. Without a token or a frame's worker, it can only mean this one. */
@@ -76,14 +76,10 @@ function endRevokedLease(state: State, lease: RevokedLease): void {
 
 /** Returns the timers of all requests to stop. */
 export function stopTimers(state: State): { atMs: number; made: number; come: () => void }[] {
-  const timer = (request: StopRequest, servingMs: number, fire: () => void) => ({
-    atMs: request.timerMs,
-    made: request.made,
-    come: () => (servingMs > state.servingMs ? void (request.timerMs = servingMs + state.pausedMs) : fire()),
-  });
+  const timer = ({ timerMs, made }: StopRequest, come: () => void) => ({ atMs: timerMs + state.pausedMs, made, come });
   const limited = [...state.jobs.values()].flatMap((job) => (job.state === "active" && job.stop) || []);
   return [
-    ...limited.map((request) => timer(request, request.fromMs, () => void (request.timerMs = Infinity))),
-    ...state.revoked.map((lease) => timer(lease, lease.expiresMs + 1, () => endRevokedLease(state, lease))),
+    ...limited.map((request) => timer(request, () => void (request.timerMs = Infinity))),
+    ...state.revoked.map((lease) => timer(lease, () => endRevokedLease(state, lease))),
   ];
 }

@@ -61,15 +61,15 @@ function promote(state: State, job: Job): void {
 }
 
 /**
- * Fires the timers of everything else. If two are due at the same time, the older object goes first.
+ * Fires the timers of everything else, starting with the requests to stop. If two are due at the same time, the older object goes first.
  */
 function tickOthers(state: State): void {
   foldBuckets(state);
   if (state.swept.every((job) => groupOf(job) === undefined)) state.groupsDestroyedMs = undefined;
   for (;;) {
-    const next = moments(state)
-      .filter(({ atMs }) => atMs <= state.nowMs)
-      .sort((a, b) => a.atMs - b.atMs || a.made - b.made)[0];
+    const [next] = [stopTimers(state), moments(state)].flatMap((timers) =>
+      timers.filter(({ atMs }) => atMs <= state.nowMs).sort((a, b) => a.atMs - b.atMs || a.made - b.made),
+    );
     if (!next) return;
     next.come();
   }
@@ -98,7 +98,6 @@ function moments(state: State): Moment[] {
       made: task.made,
       come: () => forgetBulkTask(state, task),
     })),
-    ...stopTimers(state),
     { atMs: state.releaseMs ?? Infinity, made: state.releaseMade, come: () => releaseDue(state) },
   ];
 }
@@ -109,7 +108,7 @@ export function nextTickMs(state: State): number {
     ...timers(state).map(firesMs),
     nextFoldMs(state),
     state.groupsDestroyedMs ?? Infinity,
-    ...moments(state).map(({ atMs }) => atMs),
+    ...[...stopTimers(state), ...moments(state)].map(({ atMs }) => atMs),
   );
 }
 

@@ -239,7 +239,7 @@ function heartbeat(state: State, command: CommandOf<"heartbeat">): Outcome {
       state.servingMs + (leaseDuration > 0 ? leaseDuration * 1_000 : Math.max(leaseMsDefault, leaseMs));
     if (!job || status !== "acked") {
       const revoked = findRevokedLease(state, jobId, update.fence);
-      if (revoked) renewRevokedLease(state, revoked, renewedMs(revoked.leaseMs));
+      if (revoked) renewRevokedLease(revoked, renewedMs(revoked.leaseMs));
       responses[jobId] = { status: "cancel", reason: status, budgetExceeded: false, stop: revoked?.cause };
       continue;
     }
