@@ -5,10 +5,11 @@ export { type RunningServer, type RunOptions, runServer, startServer, withVirtua
 export {
   type DirectoryRequest,
   listBackupPeriods,
+  recoverCluster,
   restoreDirectory,
   restoreFromBucket,
 } from "./backup/continuous/commands.js";
-export { type RecoveredCluster, recoverCluster } from "./backup/recover-cluster.js";
+export type { RecoveredCluster } from "./backup/recover-cluster.js";
 export { examineBackupFile, RestoreRejected } from "./backup/restore.js";
 export { RestoreWarnings } from "./backup/restore-warnings.js";
 export { type LiveServer, Undelete, type UndeleteSelection } from "./backup/undelete/undelete.js";

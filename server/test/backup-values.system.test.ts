@@ -7,7 +7,7 @@ import { createConnectTransport } from "@connectrpc/connect-node";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { verifyDataDirectory } from "@corvo/storage";
 import { expect, onTestFinished, test } from "vitest";
-import { recoverCluster } from "../src/backup/recover-cluster.js";
+import { recoverCluster } from "../src/backup/continuous/commands.js";
 import { restoreDirectory } from "../src/index.js";
 import { admin } from "./auth-server.js";
 import { damageArchive, findInArchive } from "./damage-archive.js";

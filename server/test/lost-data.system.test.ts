@@ -5,7 +5,7 @@ import { sleep } from "@corvo/protocol";
 import { LogEndLost, markDelayMs, verifyDataDirectory } from "@corvo/storage";
 import { beforeEach, expect, test } from "vitest";
 import { freePort } from "../../packages/bench/src/free-port.js";
-import { recoverCluster } from "../src/backup/recover-cluster.js";
+import { recoverCluster } from "../src/backup/continuous/commands.js";
 import type { ClusterFile } from "../src/cluster/cluster-file.js";
 import { resolveServerOptions, startServer } from "../src/index.js";
 import { openStoresOfShard } from "../src/shards/stores.js";

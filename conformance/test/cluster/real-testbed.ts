@@ -8,7 +8,7 @@ import { errorCode, nodeDisk } from "@corvo/storage";
 import type { Command, Outcome } from "../../../packages/simulator/src/model/command.js";
 import { encodeCommand, methodOf } from "../../../packages/simulator/src/wire/commands.js";
 import { decodeOutcome } from "../../../packages/simulator/src/wire/outcomes.js";
-import { recoverCluster } from "../../../server/src/backup/recover-cluster.js";
+import { recoverCluster } from "../../../server/src/backup/continuous/commands.js";
 import { readClusterFile, writeClusterFile } from "../../../server/src/cluster/cluster-file.js";
 import { cleanUps } from "../../../server/test/clean-up.js";
 import { breakSectorAt, withBadSectors } from "../../../server/test/damage-archive.js";

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { recoverCluster } from "./recover-cluster.js";
+import { recoverCluster } from "./continuous/commands.js";
 import { staging } from "./restore.js";
 
 it.each([true, false])("leaves the data of an interrupted recovery alone (examine: %s)", async (examine) => {

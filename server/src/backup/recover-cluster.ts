@@ -19,11 +19,10 @@ import { directoryOfShard, noteShards, shardsOf } from "../config/shard-director
 import { compileCore } from "../shards/replica.js";
 import { nodeRandom } from "../util/random.js";
 import { serverVersion } from "../util/version.js";
-import { type DirectoryRequest, writeCluster } from "./continuous/commands.js";
 import { applyPendingRestore, lockForRestore, previousData, RestoreRejected, staging, writeSynced } from "./restore.js";
 import { newClusterId, openFresh, type RestoredShards, together } from "./restore-parts.js";
 
-/** Describes the data that `recoverCluster` has recovered. */
+/** Describes the data that `recoverDirectory` has recovered. */
 export interface RecoveredCluster extends Omit<RestoredBackup, "meta"> {
   /**
    * The Raft term and index of this node's last log entry. With several shards, `term` is the highest term and `index`
@@ -55,11 +54,12 @@ class RecoveryFailed extends Error {
 /**
  * Creates a new single-node cluster from the data of a stopped node. Every entry in the node's Raft log is treated as
  * committed, because the old cluster may have committed the last entries without this node learning of it. The old data
- * is kept in `before-restore`. With `examine`, nothing is changed.
+ * is kept in `before-restore`. With `examine`, nothing is changed. `write` calls `copy`, and may take over a backup.
  */
-export async function recoverCluster(
+export async function recoverDirectory(
   dataDir: string,
-  { examine = false, ...request }: { examine?: boolean } & DirectoryRequest = {},
+  examine: boolean,
+  write: <T extends RestoredShards>(target: string, copy: (clusterId?: string) => Promise<T>) => Promise<T>,
 ): Promise<RecoveredCluster> {
   const root = resolve(dataDir);
   // The path must be the whole data directory and not one shard's folder. The server locks only the whole directory,
@@ -89,7 +89,7 @@ export async function recoverCluster(
       meta: _,
       ends: __,
       ...found
-    } = await writeCluster(target, request, copy).catch(async (cause) => {
+    } = await write(target, copy).catch(async (cause) => {
       await rm(join(root, staging), { recursive: true, force: true });
       throw cause;
     });

@@ -1,10 +1,11 @@
-// Implements `corvo backup list`, `corvo restore` into a directory, and `corvo verify` for a continuous backup. Only a
-// takeover writes to the bucket.
+// Implements the commands that work without a server: `corvo backup list`, `corvo restore` into a directory,
+// `corvo cluster recover`, and `corvo verify` for a continuous backup. Only a takeover writes to the bucket.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Clock, systemClock } from "@corvo/protocol";
 import type { BucketOptions } from "../../config/backup-flags.js";
+import { recoverDirectory } from "../recover-cluster.js";
 import { fillDirectory, withArchive } from "../restore.js";
 import { type RestoredShards, type RestoreRequest, restoreInto } from "../restore-parts.js";
 import { RestoreWarnings } from "../restore-warnings.js";
@@ -57,7 +58,7 @@ export interface DirectoryRequest {
 }
 
 /** Calls `write` to fill the directory `root`, as part of a takeover if the request asks for one. */
-export async function writeCluster<T extends RestoredShards>(
+async function writeCluster<T extends RestoredShards>(
   root: string,
   request: DirectoryRequest,
   write: (clusterId?: string) => Promise<T>,
@@ -83,6 +84,10 @@ export function restoreDirectory(path: string, dataDir: string, request: Restore
       writeCluster(root, request, (clusterId) => restoreInto(root, file, { ...request, clusterId })),
     ),
   );
+}
+
+export function recoverCluster(dataDir: string, request: { examine?: boolean } & DirectoryRequest = {}) {
+  return recoverDirectory(dataDir, request.examine ?? false, (root, copy) => writeCluster(root, request, copy));
 }
 
 export interface BucketRestore extends Omit<TimelineRestore, "nowMs">, Omit<DirectoryRequest, "warnings"> {
