@@ -126,6 +126,19 @@ export const jobRows: readonly Row[] = [
   },
   {
     method: "POST",
+    path: "/jobs/await",
+    cases: [
+      {
+        what: "the jobs with a wanted state, and an error for an unknown one",
+        given: twoTagged,
+        body: { job_ids: ["{id}", ghost], states: ["pending"] },
+        status: 200,
+        answers: { jobs: [{ id: "{id}" }], errors: [{ job_id: ghost, reason: "NOT_FOUND" }] },
+      },
+    ],
+  },
+  {
+    method: "POST",
     path: "/jobs/bulk-get",
     cases: [
       {

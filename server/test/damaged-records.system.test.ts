@@ -93,6 +93,10 @@ test("requests for several jobs serve the intact ones, and name the others", asy
     expect(json, path).toMatchObject({ damaged_job_ids, ...expected });
     expect(headers["corvo-warning"]).toContain(lost);
   }
+  expect((await rest.post("jobs/await", { job_ids: [lost, kept] })).json).toMatchObject({
+    jobs: [{ id: kept }],
+    errors: [{ job_id: lost, reason: "DATA_LOST" }],
+  });
   expect((await rest.get("search/fulltext?q=secret")).json).toMatchObject({ results: [{ id: kept }], damaged_job_ids });
   expect((await rest.post("jobs/count", { filter })).json).toMatchObject({ total: 1, at_least: true });
 });

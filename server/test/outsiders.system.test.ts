@@ -118,6 +118,7 @@ function samples({ name, fences }: Known, id: string): Record<string, JsonValue 
     topics: LiveTopicSchema.values.map((topic) => topic.name),
     url: nowhere,
     window_ms: 1000,
+    "AwaitJobsRequest.timeout_ms": 0,
     "ChangeJobPriorityRequest.priority": "high",
     "DeleteLimitRequest.name": `${name}.unused`,
     "FindJobRequest.unique_key": name,

@@ -48,6 +48,8 @@ export class Replica {
   onApplied: ((index: number, commands: number, waitedMs: number, applyMs: number) => void) | undefined;
   /** Called when the leader or the nodes have changed, and when this node begins to serve. */
   onMembership: (() => void) | undefined;
+  /** Called when this node is no longer the leader. */
+  onLeadershipLost: (() => void) | undefined;
   /** Returns the total `memoryBytes` of this node's other shards, which count against the same `memoryBytesMax`. */
   otherShardsMemory: () => number = () => 0;
   readonly level: Level;
@@ -565,6 +567,7 @@ export class Replica {
     for (const reply of this.fairShare.takeAll()) reply?.reject(notLeader());
     this.handingOver.rejectHeld();
     this.waiters.wakeAll();
+    this.onLeadershipLost?.();
     this.waits.check();
   }
 }

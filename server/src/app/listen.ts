@@ -126,7 +126,12 @@ export async function listen(
   };
   const rest = restHandler(wiring, published, shared);
   requests.nameRoutes(routes, rest.table);
-  const placement = placementOf(wiring, new ForwardRules(published, rest.table, options.shards), shared, observers);
+  const { placement, forwardings } = placementOf(
+    wiring,
+    new ForwardRules(published, rest.table, options.shards),
+    shared,
+    observers,
+  );
   let isStopping = false;
   const readiness = () => (isStopping ? "the server is stopping" : whyNotReady({ ...rpc, ...node }));
   const serving: ListenerOptions = {
@@ -168,7 +173,9 @@ export async function listen(
       // End all long polls and event streams first. They would otherwise stay open and delay the shutdown of the
       // listener.
       wiring.outputStreams.close();
-      for (const { native } of ofShards) {
+      for (const one of forwardings) one.endWaits();
+      for (const { native, services } of ofShards) {
+        services.jobWaits.close();
         native.replica.endLongPolls();
         native.leaseWatches.close();
         native.events.close();
@@ -196,7 +203,7 @@ function placingNamespaces(
 }
 
 /**
- * Creates the object that decides whether this node serves a request itself or forwards it to the leader. Returns
+ * Creates the object that decides whether this node serves a request itself or forwards it to the leader. It is
  * undefined on a standalone server.
  */
 function placementOf(wiring: Wiring, rules: ForwardRules, shared: Shared, { metrics }: Observers) {
@@ -210,7 +217,9 @@ function placementOf(wiring: Wiring, rules: ForwardRules, shared: Shared, { metr
         count: (outcome) => metrics.forwarded.inc({ outcome }),
       }),
   );
-  return forwardings.length > 1 ? new ShardPlacement(first, rules, clusters, forwardings) : forwardings.at(0);
+  const placement =
+    forwardings.length > 1 ? new ShardPlacement(first, rules, clusters, forwardings) : forwardings.at(0);
+  return { placement, forwardings };
 }
 
 function restHandler(wiring: Wiring, routes: readonly Route[], shared: Shared): RestHandler {

@@ -36,6 +36,7 @@ import { WorkerRegistry } from "../features/workers/worker-registry.js";
 import type { MetricsDeps } from "../monitoring/metrics/metrics.js";
 import type { RpcDeps } from "../rpc/deps.js";
 import { IndexWaits } from "../rpc/index-waits.js";
+import { JobWaits } from "../rpc/job-waits.js";
 import { openLimits } from "../rpc/open-limits.js";
 import { ReadTurns } from "../rpc/read-turns.js";
 import { archiveStatus } from "../shards/archive-health.js";
@@ -159,12 +160,14 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
       checkHost: hostCheck(options),
     };
     const events = new EventHub(replica.engine.events, clock);
+    const jobWaits = new JobWaits(rpc);
+    replica.onLeadershipLost = () => jobWaits.endAll();
     const workers = new WorkerRegistry(() => clock.nowMs());
     const workerCommands = new WorkerCommands(replica, workers);
     const leaseWatches = new LeaseWatches(replica.engine, clock);
     const bulkRunner = new BulkRunner(replica, replica.archive, clock, shard.log);
     const ofWorkers = { ...rpc, workers, workerCommands, clusterId: first.stores.identity.clusterId };
-    const services = { ...ofWorkers, view, clientNames, events, bulkRunner, shard, shards, serverSettings };
+    const services = { ...ofWorkers, view, clientNames, events, jobWaits, bulkRunner, shard, shards, serverSettings };
     const clusterServices = { ...ofWorkers, ...node, view, shardLoads, commitTimes };
     return {
       rpc,
@@ -172,12 +175,13 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
       services,
       clusterServices,
       live: { ...services, membership, clusterStatus: (call) => clusterStatus(clusterServices, call) },
-      codeq: { ...rpc, ...node, ...codeqParts, events, workerCommands, search: searchService(services) },
+      codeq: { ...rpc, ...node, ...codeqParts, events, jobWaits, workerCommands, search: searchService(services) },
       applied() {
         if (shard === first) firstCopy?.applied();
         serverSettings.applied();
         indexWaits.applied();
         leaseWatches.applied();
+        jobWaits.applied();
         events.notify();
         guard.directory.refresh();
       },

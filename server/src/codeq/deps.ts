@@ -10,7 +10,7 @@ import type { ArtifactSpace } from "./artifact-space.js";
 import type { CodeqMemory } from "./memory.js";
 import type { CodeqMetrics } from "./metrics.js";
 
-export interface CodeqDeps extends RpcDeps, NodeDeps, Pick<ServiceDeps, "events" | "workerCommands"> {
+export interface CodeqDeps extends RpcDeps, NodeDeps, Pick<ServiceDeps, "events" | "jobWaits" | "workerCommands"> {
   /** Corvo's own search, on which codeQ's lists of tasks are built. */
   readonly search: ReturnType<typeof searchService>;
   /** Authenticates codeQ clients. */

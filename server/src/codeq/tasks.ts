@@ -3,6 +3,7 @@
 import type { DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import type { JobBrief, JobRecord } from "@corvo/engine";
 import { type CreateTaskRequest, TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
+import { parseJobId } from "@corvo/protocol";
 import { type Call, type Route, RpcError, rejected } from "@corvo/transport";
 import { isEnded } from "../features/artifacts/stored-outcome.js";
 import { findWholeJob } from "../rpc/find-job.js";
@@ -16,7 +17,6 @@ import { jobIdOf } from "./ids.js";
 import { checkOutcomes } from "./outcomes.js";
 import { limitTexts } from "./short-fields.js";
 import { resultOf, taskMessage } from "./task.js";
-import { JobEnds } from "./wait.js";
 
 const batchMax = 100;
 const claimMax = 10;
@@ -33,7 +33,6 @@ export function taskRoutes(deps: CodeqDeps): Route[] {
   const creator = new TaskCreator(deps);
   const claims = new TaskClaims(deps);
   const holder = new TaskHolder(deps);
-  const ends = new JobEnds(deps);
   const { method } = TaskService;
   const one = async (call: Call, id: string, missing: string): Promise<JobRecord> => {
     const job = await findWholeJob(deps, call, jobIdOf(id));
@@ -111,7 +110,8 @@ export function taskRoutes(deps: CodeqDeps): Route[] {
       const found = await one(call, id, "task not found").then((job) =>
         isEnded(job.state) || seconds === 0 ? job : job.id,
       );
-      if (typeof found === "string") await ends.wait(call, found, seconds * 1000);
+      if (typeof found === "string")
+        await deps.jobWaits.wait(call, { ids: [parseJobId(found)!], forMs: seconds * 1000 });
       const job = typeof found === "string" ? await one(call, id, "task not found") : found;
       if (!isEnded(job.state)) throw rejected("NOT_FOUND", "result not found");
       return { task: taskOf(call, job), result: resultOf(job) };

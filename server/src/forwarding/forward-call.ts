@@ -23,6 +23,7 @@ import {
 } from "@corvo/transport";
 import { askLeader, isNotAdmitted, isSuccess, type LeaderResponse } from "../cluster/ask-leader.js";
 import type { Cluster } from "../cluster/cluster.js";
+import { serverStopping } from "../util/messages.js";
 import { leaderHeader, requestHeaders, withTimeLeft } from "./forward-headers.js";
 import { relayResponse } from "./forward-response.js";
 import type { RetryableRequest } from "./retryable.js";
@@ -73,6 +74,8 @@ export interface ForwardedCall {
    * because this node may not know at first which shard stores the caller's namespace.
    */
   reroute?: () => Cluster;
+  /** While the call is open, this set has a function that rejects it with `SHUTTING_DOWN`. */
+  endsAtShutdown?: Set<() => void>;
 }
 
 /**
@@ -90,7 +93,14 @@ export async function forwardCall(cluster: Cluster, budget: Budget, waitMs: numb
   const anonymous = budget.anonymousPart(peer);
   let known: BudgetPart | undefined;
   const gone = new AbortController();
+  const end = (): void => {
+    if (res.headersSent) return;
+    gone.abort();
+    respondWithError(req, res, call.isRpc, serverStopping());
+  };
+  call.endsAtShutdown?.add(end);
   res.once("close", () => {
+    call.endsAtShutdown?.delete(end);
     anonymous.release();
     known?.release();
     gone.abort();

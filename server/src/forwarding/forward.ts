@@ -2,6 +2,7 @@
 // validates a forwarded request against its own state. The forwarding node looks at the credential for only two
 // purposes: to count the request's memory against the right client, and to decide whether to accept a large body.
 import type { DescMethod } from "@bufbuild/protobuf";
+import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { findVerb, sleep, sleepOrAbort } from "@corvo/protocol";
 import {
@@ -76,6 +77,8 @@ export class Forwarding implements Placement {
    * majority of the nodes.
    */
   readonly #lease: SharedPoll;
+  /** Each function ends one forwarded call of `AwaitJobs`. */
+  readonly #waits = new Set<() => void>();
 
   constructor(
     private readonly cluster: Cluster,
@@ -174,7 +177,9 @@ export class Forwarding implements Placement {
       if (leader !== undefined && !cluster.leads) return false;
       await sleep(cluster.clock, pauseMs);
     }
-    const isStale = cluster.isRecent && request.header[noStaleHeader] !== "1";
+    // From stale state, `AwaitJobs` would report that a new job does not exist.
+    const isWait = this.rules.methodOf(request.verb, request.path) === JobService.method.awaitJobs;
+    const isStale = cluster.isRecent && request.header[noStaleHeader] !== "1" && !isWait;
     if (isStale) request.addHeader(staleHeader, "true");
     // No leader was found in time. If a stale read is allowed, this node serves the request. Otherwise, the request is
     // forwarded, which means that it keeps waiting for a leader and is rejected if none is elected.
@@ -201,6 +206,7 @@ export class Forwarding implements Placement {
             count,
             namesLeader: !belongsToServer(method),
             reroute,
+            endsAtShutdown: method === JobService.method.awaitJobs ? this.#waits : undefined,
           })
         : forwardStream(cluster, req, res, isRpc, count, method === WorkerService.method.streamLifecycle);
     done.catch((cause) => {
@@ -248,6 +254,11 @@ export class Forwarding implements Placement {
         "The request is too large for an unauthenticated client. Send an API key.",
       );
     return caller;
+  }
+
+  /** Rejects the forwarded requests that wait for jobs to finish, because they would delay the shutdown. */
+  endWaits(): void {
+    for (const end of this.#waits) end();
   }
 
   /** Makes a listener serve the requests that other nodes forward to this node. */

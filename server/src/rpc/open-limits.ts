@@ -6,6 +6,8 @@ import type { ServerOptions } from "../config/options.js";
 /** The server-wide limits on open event streams and on waiting fetches. One API key can use a third of each limit. */
 const eventStreamsMax = 12_000;
 const waitingFetchesMax = 60_000;
+/** The maximum number of jobs that requests wait for. Each takes a few hundred bytes of memory. */
+const awaitedJobsMax = 600_000;
 /** The maximum number of running and waiting searches. A single client can use half of them. */
 const searchesMax = 256;
 /**
@@ -37,6 +39,7 @@ export interface OpenLimits {
   readonly lifecycleStreams: OpenLimit | undefined;
   readonly eventStreams: OpenLimit;
   readonly waitingFetches: OpenLimit;
+  readonly awaitedJobs: OpenLimit;
   readonly waitingReads: OpenLimit;
   readonly searches: OpenLimit;
   readonly bulkActions: OpenLimit;
@@ -62,6 +65,7 @@ export function openLimits({ streamsOpenMax }: ServerOptions, namesOf: ClientNam
       streamsOpenMax === 0 ? undefined : new OpenLimit("open lifecycle streams", 2 * streamsOpenMax, tenants),
     eventStreams: new OpenLimit("open event streams", eventStreamsMax, namesOf),
     waitingFetches: new OpenLimit("waiting fetches", waitingFetchesMax, namesOf),
+    awaitedJobs: new OpenLimit("awaited jobs", awaitedJobsMax, namesOf),
     waitingReads: new OpenLimit("reads waiting for a log index", waitingReadsMax, namesOf, "OVERLOADED"),
     searches: new OpenLimit("searches", searchesMax, tenants, "OVERLOADED"),
     bulkActions: new OpenLimit("bulk actions", bulkActionsMax, tenants, "OVERLOADED"),

@@ -88,3 +88,8 @@ export function toRpcError(refusal: Refusal): RpcError {
     retryAfterMs: refusal.retryAfterMs,
   });
 }
+
+/** Returns the error that sends a waiting caller to another node. */
+export function serverStopping(): RpcError {
+  return rejected("SHUTTING_DOWN", "The server is shutting down. Try again shortly.", { retryAfterMs: 100 });
+}

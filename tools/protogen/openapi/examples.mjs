@@ -80,6 +80,7 @@ export const examples = {
   GetJob: { response: job },
   FindJob: { request: { idempotency_key: "order-7" }, response: job },
   BulkGetJobs: { request: { job_ids: [jobId, other] }, response: { jobs: [job] } },
+  AwaitJobs: { request: { job_ids: [jobId, other], timeout_ms: 30000 }, response: { jobs: [job], errors: [] } },
   RetryJob: done("retried"),
   CancelJob: done("cancelled"),
   HoldJob: done("held"),

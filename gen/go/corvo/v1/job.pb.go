@@ -1443,6 +1443,230 @@ func (x *BulkGetJobsResponse) GetDamagedJobIds() []string {
 	return nil
 }
 
+// The parameters of `AwaitJobs`.
+type AwaitJobsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The IDs of the jobs to wait for. Without any, the server responds at once.
+	JobIds []string `protobuf:"bytes,1,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
+	// Also returns a job when it has one of these states, such as `held`. A job that is completed, dead or cancelled is
+	// always returned.
+	States []JobState `protobuf:"varint,2,rep,packed,name=states,proto3,enum=corvo.v1.JobState" json:"states,omitempty"`
+	// How long to wait, in milliseconds. The default is 30 seconds, and 0 responds at once.
+	TimeoutMs *uint32 `protobuf:"varint,3,opt,name=timeout_ms,json=timeoutMs,proto3,oneof" json:"timeout_ms,omitempty"`
+	// Lets you change which jobs you wait for without cancelling a request. Choose a random ID. When another request with
+	// the same ID arrives, this one responds at once.
+	WaitId string `protobuf:"bytes,4,opt,name=wait_id,json=waitId,proto3" json:"wait_id,omitempty"`
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
+	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AwaitJobsRequest) Reset() {
+	*x = AwaitJobsRequest{}
+	mi := &file_corvo_v1_job_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AwaitJobsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AwaitJobsRequest) ProtoMessage() {}
+
+func (x *AwaitJobsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_job_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AwaitJobsRequest.ProtoReflect.Descriptor instead.
+func (*AwaitJobsRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *AwaitJobsRequest) GetJobIds() []string {
+	if x != nil {
+		return x.JobIds
+	}
+	return nil
+}
+
+func (x *AwaitJobsRequest) GetStates() []JobState {
+	if x != nil {
+		return x.States
+	}
+	return nil
+}
+
+func (x *AwaitJobsRequest) GetTimeoutMs() uint32 {
+	if x != nil && x.TimeoutMs != nil {
+		return *x.TimeoutMs
+	}
+	return 0
+}
+
+func (x *AwaitJobsRequest) GetWaitId() string {
+	if x != nil {
+		return x.WaitId
+	}
+	return ""
+}
+
+func (x *AwaitJobsRequest) GetMinIndex() uint64 {
+	if x != nil {
+		return x.MinIndex
+	}
+	return 0
+}
+
+// The result of `AwaitJobs`.
+type AwaitJobsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The jobs that have finished or have a wanted state, in the order of the request. The list ends before it would
+	// exceed about 2 MiB, but a larger job is returned alone.
+	Jobs []*Job `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	// The jobs for which it is pointless to wait any longer.
+	Errors []*AwaitError `protobuf:"bytes,2,rep,name=errors,proto3" json:"errors,omitempty"`
+	// The position in the replicated log that this response reflects.
+	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AwaitJobsResponse) Reset() {
+	*x = AwaitJobsResponse{}
+	mi := &file_corvo_v1_job_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AwaitJobsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AwaitJobsResponse) ProtoMessage() {}
+
+func (x *AwaitJobsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_job_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AwaitJobsResponse.ProtoReflect.Descriptor instead.
+func (*AwaitJobsResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *AwaitJobsResponse) GetJobs() []*Job {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *AwaitJobsResponse) GetErrors() []*AwaitError {
+	if x != nil {
+		return x.Errors
+	}
+	return nil
+}
+
+func (x *AwaitJobsResponse) GetLogIndex() uint64 {
+	if x != nil {
+		return x.LogIndex
+	}
+	return 0
+}
+
+// The error that `GetJob` would return for an awaited job.
+type AwaitError struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ID of the job, as it was in the request.
+	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	// The Connect error code, for example `not_found`.
+	Code string `protobuf:"bytes,2,opt,name=code,proto3" json:"code,omitempty"`
+	// `NOT_FOUND` if the job does not exist or you may not see it, and `DATA_LOST` if it is damaged on disk.
+	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	// A human-readable description of the error.
+	Message       string `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AwaitError) Reset() {
+	*x = AwaitError{}
+	mi := &file_corvo_v1_job_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AwaitError) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AwaitError) ProtoMessage() {}
+
+func (x *AwaitError) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_job_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AwaitError.ProtoReflect.Descriptor instead.
+func (*AwaitError) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *AwaitError) GetJobId() string {
+	if x != nil {
+		return x.JobId
+	}
+	return ""
+}
+
+func (x *AwaitError) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *AwaitError) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *AwaitError) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
 // The parameters of `RetryJob`.
 type RetryJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1472,7 +1696,7 @@ type RetryJobRequest struct {
 
 func (x *RetryJobRequest) Reset() {
 	*x = RetryJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[9]
+	mi := &file_corvo_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1484,7 +1708,7 @@ func (x *RetryJobRequest) String() string {
 func (*RetryJobRequest) ProtoMessage() {}
 
 func (x *RetryJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[9]
+	mi := &file_corvo_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1497,7 +1721,7 @@ func (x *RetryJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryJobRequest.ProtoReflect.Descriptor instead.
 func (*RetryJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RetryJobRequest) GetJobId() string {
@@ -1565,7 +1789,7 @@ type RetryJobResponse struct {
 
 func (x *RetryJobResponse) Reset() {
 	*x = RetryJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[10]
+	mi := &file_corvo_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1577,7 +1801,7 @@ func (x *RetryJobResponse) String() string {
 func (*RetryJobResponse) ProtoMessage() {}
 
 func (x *RetryJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[10]
+	mi := &file_corvo_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1590,7 +1814,7 @@ func (x *RetryJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryJobResponse.ProtoReflect.Descriptor instead.
 func (*RetryJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RetryJobResponse) GetStatus() string {
@@ -1641,7 +1865,7 @@ type CancelJobRequest struct {
 
 func (x *CancelJobRequest) Reset() {
 	*x = CancelJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[11]
+	mi := &file_corvo_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1653,7 +1877,7 @@ func (x *CancelJobRequest) String() string {
 func (*CancelJobRequest) ProtoMessage() {}
 
 func (x *CancelJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[11]
+	mi := &file_corvo_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1666,7 +1890,7 @@ func (x *CancelJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelJobRequest.ProtoReflect.Descriptor instead.
 func (*CancelJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CancelJobRequest) GetJobId() string {
@@ -1731,7 +1955,7 @@ type CancelJobResponse struct {
 
 func (x *CancelJobResponse) Reset() {
 	*x = CancelJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[12]
+	mi := &file_corvo_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1743,7 +1967,7 @@ func (x *CancelJobResponse) String() string {
 func (*CancelJobResponse) ProtoMessage() {}
 
 func (x *CancelJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[12]
+	mi := &file_corvo_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1756,7 +1980,7 @@ func (x *CancelJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelJobResponse.ProtoReflect.Descriptor instead.
 func (*CancelJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *CancelJobResponse) GetStatus() string {
@@ -1788,7 +2012,7 @@ type HoldJobRequest struct {
 
 func (x *HoldJobRequest) Reset() {
 	*x = HoldJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[13]
+	mi := &file_corvo_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1800,7 +2024,7 @@ func (x *HoldJobRequest) String() string {
 func (*HoldJobRequest) ProtoMessage() {}
 
 func (x *HoldJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[13]
+	mi := &file_corvo_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1813,7 +2037,7 @@ func (x *HoldJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldJobRequest.ProtoReflect.Descriptor instead.
 func (*HoldJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *HoldJobRequest) GetJobId() string {
@@ -1862,7 +2086,7 @@ type HoldJobResponse struct {
 
 func (x *HoldJobResponse) Reset() {
 	*x = HoldJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[14]
+	mi := &file_corvo_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1874,7 +2098,7 @@ func (x *HoldJobResponse) String() string {
 func (*HoldJobResponse) ProtoMessage() {}
 
 func (x *HoldJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[14]
+	mi := &file_corvo_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1887,7 +2111,7 @@ func (x *HoldJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldJobResponse.ProtoReflect.Descriptor instead.
 func (*HoldJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *HoldJobResponse) GetStatus() string {
@@ -1921,7 +2145,7 @@ type ApproveJobRequest struct {
 
 func (x *ApproveJobRequest) Reset() {
 	*x = ApproveJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[15]
+	mi := &file_corvo_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1933,7 +2157,7 @@ func (x *ApproveJobRequest) String() string {
 func (*ApproveJobRequest) ProtoMessage() {}
 
 func (x *ApproveJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[15]
+	mi := &file_corvo_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1946,7 +2170,7 @@ func (x *ApproveJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveJobRequest.ProtoReflect.Descriptor instead.
 func (*ApproveJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ApproveJobRequest) GetJobId() string {
@@ -1998,7 +2222,7 @@ type ApproveJobResponse struct {
 
 func (x *ApproveJobResponse) Reset() {
 	*x = ApproveJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[16]
+	mi := &file_corvo_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2010,7 +2234,7 @@ func (x *ApproveJobResponse) String() string {
 func (*ApproveJobResponse) ProtoMessage() {}
 
 func (x *ApproveJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[16]
+	mi := &file_corvo_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2023,7 +2247,7 @@ func (x *ApproveJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveJobResponse.ProtoReflect.Descriptor instead.
 func (*ApproveJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ApproveJobResponse) GetStatus() string {
@@ -2072,7 +2296,7 @@ type RejectJobRequest struct {
 
 func (x *RejectJobRequest) Reset() {
 	*x = RejectJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[17]
+	mi := &file_corvo_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2084,7 +2308,7 @@ func (x *RejectJobRequest) String() string {
 func (*RejectJobRequest) ProtoMessage() {}
 
 func (x *RejectJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[17]
+	mi := &file_corvo_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2097,7 +2321,7 @@ func (x *RejectJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RejectJobRequest.ProtoReflect.Descriptor instead.
 func (*RejectJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RejectJobRequest) GetJobId() string {
@@ -2170,7 +2394,7 @@ type RejectJobResponse struct {
 
 func (x *RejectJobResponse) Reset() {
 	*x = RejectJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[18]
+	mi := &file_corvo_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2182,7 +2406,7 @@ func (x *RejectJobResponse) String() string {
 func (*RejectJobResponse) ProtoMessage() {}
 
 func (x *RejectJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[18]
+	mi := &file_corvo_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2195,7 +2419,7 @@ func (x *RejectJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RejectJobResponse.ProtoReflect.Descriptor instead.
 func (*RejectJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RejectJobResponse) GetStatus() string {
@@ -2231,7 +2455,7 @@ type MoveJobRequest struct {
 
 func (x *MoveJobRequest) Reset() {
 	*x = MoveJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[19]
+	mi := &file_corvo_v1_job_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2243,7 +2467,7 @@ func (x *MoveJobRequest) String() string {
 func (*MoveJobRequest) ProtoMessage() {}
 
 func (x *MoveJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[19]
+	mi := &file_corvo_v1_job_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2256,7 +2480,7 @@ func (x *MoveJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveJobRequest.ProtoReflect.Descriptor instead.
 func (*MoveJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *MoveJobRequest) GetJobId() string {
@@ -2298,7 +2522,7 @@ type MoveJobResponse struct {
 
 func (x *MoveJobResponse) Reset() {
 	*x = MoveJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[20]
+	mi := &file_corvo_v1_job_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2310,7 +2534,7 @@ func (x *MoveJobResponse) String() string {
 func (*MoveJobResponse) ProtoMessage() {}
 
 func (x *MoveJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[20]
+	mi := &file_corvo_v1_job_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2323,7 +2547,7 @@ func (x *MoveJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveJobResponse.ProtoReflect.Descriptor instead.
 func (*MoveJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *MoveJobResponse) GetStatus() string {
@@ -2354,7 +2578,7 @@ type DeleteJobRequest struct {
 
 func (x *DeleteJobRequest) Reset() {
 	*x = DeleteJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[21]
+	mi := &file_corvo_v1_job_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2366,7 +2590,7 @@ func (x *DeleteJobRequest) String() string {
 func (*DeleteJobRequest) ProtoMessage() {}
 
 func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[21]
+	mi := &file_corvo_v1_job_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2379,7 +2603,7 @@ func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DeleteJobRequest) GetJobId() string {
@@ -2428,7 +2652,7 @@ type DeleteJobResponse struct {
 
 func (x *DeleteJobResponse) Reset() {
 	*x = DeleteJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[22]
+	mi := &file_corvo_v1_job_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2440,7 +2664,7 @@ func (x *DeleteJobResponse) String() string {
 func (*DeleteJobResponse) ProtoMessage() {}
 
 func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[22]
+	mi := &file_corvo_v1_job_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2453,7 +2677,7 @@ func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobResponse.ProtoReflect.Descriptor instead.
 func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{22}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DeleteJobResponse) GetStatus() string {
@@ -2480,7 +2704,7 @@ type RequeueJobRequest struct {
 
 func (x *RequeueJobRequest) Reset() {
 	*x = RequeueJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[23]
+	mi := &file_corvo_v1_job_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2492,7 +2716,7 @@ func (x *RequeueJobRequest) String() string {
 func (*RequeueJobRequest) ProtoMessage() {}
 
 func (x *RequeueJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[23]
+	mi := &file_corvo_v1_job_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2505,7 +2729,7 @@ func (x *RequeueJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequeueJobRequest.ProtoReflect.Descriptor instead.
 func (*RequeueJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{23}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RequeueJobRequest) GetJobId() string {
@@ -2540,7 +2764,7 @@ type RequeueJobResponse struct {
 
 func (x *RequeueJobResponse) Reset() {
 	*x = RequeueJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[24]
+	mi := &file_corvo_v1_job_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2552,7 +2776,7 @@ func (x *RequeueJobResponse) String() string {
 func (*RequeueJobResponse) ProtoMessage() {}
 
 func (x *RequeueJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[24]
+	mi := &file_corvo_v1_job_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2565,7 +2789,7 @@ func (x *RequeueJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequeueJobResponse.ProtoReflect.Descriptor instead.
 func (*RequeueJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{24}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RequeueJobResponse) GetStatus() string {
@@ -2595,7 +2819,7 @@ type ChangeJobPriorityRequest struct {
 
 func (x *ChangeJobPriorityRequest) Reset() {
 	*x = ChangeJobPriorityRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[25]
+	mi := &file_corvo_v1_job_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2607,7 +2831,7 @@ func (x *ChangeJobPriorityRequest) String() string {
 func (*ChangeJobPriorityRequest) ProtoMessage() {}
 
 func (x *ChangeJobPriorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[25]
+	mi := &file_corvo_v1_job_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2620,7 +2844,7 @@ func (x *ChangeJobPriorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeJobPriorityRequest.ProtoReflect.Descriptor instead.
 func (*ChangeJobPriorityRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{25}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ChangeJobPriorityRequest) GetJobId() string {
@@ -2662,7 +2886,7 @@ type ChangeJobPriorityResponse struct {
 
 func (x *ChangeJobPriorityResponse) Reset() {
 	*x = ChangeJobPriorityResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[26]
+	mi := &file_corvo_v1_job_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2674,7 +2898,7 @@ func (x *ChangeJobPriorityResponse) String() string {
 func (*ChangeJobPriorityResponse) ProtoMessage() {}
 
 func (x *ChangeJobPriorityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[26]
+	mi := &file_corvo_v1_job_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2687,7 +2911,7 @@ func (x *ChangeJobPriorityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeJobPriorityResponse.ProtoReflect.Descriptor instead.
 func (*ChangeJobPriorityResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{26}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ChangeJobPriorityResponse) GetStatus() string {
@@ -2825,7 +3049,25 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x13BulkGetJobsResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\r.corvo.v1.JobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\x12.\n" +
-	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\x82\x03\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\xee\x01\n" +
+	"\x10AwaitJobsRequest\x12 \n" +
+	"\ajob_ids\x18\x01 \x03(\tB\a\x8a\xb5\x18\x03h\xe8\aR\x06jobIds\x122\n" +
+	"\x06states\x18\x02 \x03(\x0e2\x12.corvo.v1.JobStateB\x06\x8a\xb5\x18\x02h\x14R\x06states\x125\n" +
+	"\n" +
+	"timeout_ms\x18\x03 \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00\x00L\xed@H\x00R\ttimeoutMs\x88\x01\x01\x12 \n" +
+	"\await_id\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\x06waitId\x12\x1c\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndexB\r\n" +
+	"\v_timeout_ms\"\x9a\x01\n" +
+	"\x11AwaitJobsResponse\x12)\n" +
+	"\x04jobs\x18\x01 \x03(\v2\r.corvo.v1.JobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x124\n" +
+	"\x06errors\x18\x02 \x03(\v2\x14.corvo.v1.AwaitErrorB\x06\x8a\xb5\x18\x02\x18\x01R\x06errors\x12$\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"i\n" +
+	"\n" +
+	"AwaitError\x12\x15\n" +
+	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x12\n" +
+	"\x04code\x18\x02 \x01(\tR\x04code\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x18\n" +
+	"\amessage\x18\x04 \x01(\tR\amessage\"\x82\x03\n" +
 	"\x0fRetryJobRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
@@ -2950,7 +3192,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x15CANCEL_CAUSE_REPLACED\x10\x03\x12\x17\n" +
 	"\x13CANCEL_CAUSE_BUDGET\x10\x04\x12\x17\n" +
 	"\x13CANCEL_CAUSE_PARENT\x10\x05\x12\x19\n" +
-	"\x15CANCEL_CAUSE_DEADLOCK\x10\x062\xa8\x0f\n" +
+	"\x15CANCEL_CAUSE_DEADLOCK\x10\x062\xbb\x10\n" +
 	"\n" +
 	"JobService\x12v\n" +
 	"\x06GetJob\x12\x17.corvo.v1.GetJobRequest\x1a\x18.corvo.v1.GetJobResponse\"9\xa2\xb5\x18\x10\n" +
@@ -2958,7 +3200,9 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\aFindJob\x12\x18.corvo.v1.FindJobRequest\x1a\x19.corvo.v1.FindJobResponse\"8\xa2\xb5\x18\x10\n" +
 	"\x04jobs\x12\x04read\x18\x04 \x02\x82\xd3\xe4\x93\x02\x1b:\x01*b\x03job\"\x11/api/v1/jobs/find\x90\x02\x01\x12\x9b\x01\n" +
 	"\vBulkGetJobs\x12\x1c.corvo.v1.BulkGetJobsRequest\x1a\x1d.corvo.v1.BulkGetJobsResponse\"O\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x12\n" +
-	"\x04jobs\x12\x04read\x18\x03 \x03@\x01\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/api/v1/jobs/bulk-get\x90\x02\x01\x12\xa4\x01\n" +
+	"\x04jobs\x12\x04read\x18\x03 \x03@\x01\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/api/v1/jobs/bulk-get\x90\x02\x01\x12\x90\x01\n" +
+	"\tAwaitJobs\x12\x1a.corvo.v1.AwaitJobsRequest\x1a\x1b.corvo.v1.AwaitJobsResponse\"J\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x10\n" +
+	"\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02\x17:\x01*\"\x12/api/v1/jobs/await\x90\x02\x01\x12\xa4\x01\n" +
 	"\bRetryJob\x12\x19.corvo.v1.RetryJobRequest\x1a\x1a.corvo.v1.RetryJobResponse\"a\x92\xb5\x18\x112\vRETRY_ERROR@\x01P\x01\xa2\xb5\x18\x13\n" +
 	"\x04jobs\x12\x05retry\x18\x06 \x03@\x01\xaa\xb5\x18\v\b\n" +
 	"\x12\x05retry \x01\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/api/v1/jobs/{job_id}/retry\x12\xab\x01\n" +
@@ -2998,7 +3242,7 @@ func file_corvo_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_corvo_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_corvo_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_corvo_v1_job_proto_goTypes = []any{
 	(JobState)(0),                     // 0: corvo.v1.JobState
 	(FailureKind)(0),                  // 1: corvo.v1.FailureKind
@@ -3012,90 +3256,98 @@ var file_corvo_v1_job_proto_goTypes = []any{
 	(*FindJobResponse)(nil),           // 9: corvo.v1.FindJobResponse
 	(*BulkGetJobsRequest)(nil),        // 10: corvo.v1.BulkGetJobsRequest
 	(*BulkGetJobsResponse)(nil),       // 11: corvo.v1.BulkGetJobsResponse
-	(*RetryJobRequest)(nil),           // 12: corvo.v1.RetryJobRequest
-	(*RetryJobResponse)(nil),          // 13: corvo.v1.RetryJobResponse
-	(*CancelJobRequest)(nil),          // 14: corvo.v1.CancelJobRequest
-	(*CancelJobResponse)(nil),         // 15: corvo.v1.CancelJobResponse
-	(*HoldJobRequest)(nil),            // 16: corvo.v1.HoldJobRequest
-	(*HoldJobResponse)(nil),           // 17: corvo.v1.HoldJobResponse
-	(*ApproveJobRequest)(nil),         // 18: corvo.v1.ApproveJobRequest
-	(*ApproveJobResponse)(nil),        // 19: corvo.v1.ApproveJobResponse
-	(*RejectJobRequest)(nil),          // 20: corvo.v1.RejectJobRequest
-	(*RejectJobResponse)(nil),         // 21: corvo.v1.RejectJobResponse
-	(*MoveJobRequest)(nil),            // 22: corvo.v1.MoveJobRequest
-	(*MoveJobResponse)(nil),           // 23: corvo.v1.MoveJobResponse
-	(*DeleteJobRequest)(nil),          // 24: corvo.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),         // 25: corvo.v1.DeleteJobResponse
-	(*RequeueJobRequest)(nil),         // 26: corvo.v1.RequeueJobRequest
-	(*RequeueJobResponse)(nil),        // 27: corvo.v1.RequeueJobResponse
-	(*ChangeJobPriorityRequest)(nil),  // 28: corvo.v1.ChangeJobPriorityRequest
-	(*ChangeJobPriorityResponse)(nil), // 29: corvo.v1.ChangeJobPriorityResponse
-	(*timestamppb.Timestamp)(nil),     // 30: google.protobuf.Timestamp
-	(*AgentState)(nil),                // 31: corvo.v1.AgentState
-	(*JobArtifact)(nil),               // 32: corvo.v1.JobArtifact
-	(*Flow)(nil),                      // 33: corvo.v1.Flow
-	(*AwaitedStep)(nil),               // 34: corvo.v1.AwaitedStep
-	(*Hold)(nil),                      // 35: corvo.v1.Hold
-	(*JobBatch)(nil),                  // 36: corvo.v1.JobBatch
-	(*Undoing)(nil),                   // 37: corvo.v1.Undoing
+	(*AwaitJobsRequest)(nil),          // 12: corvo.v1.AwaitJobsRequest
+	(*AwaitJobsResponse)(nil),         // 13: corvo.v1.AwaitJobsResponse
+	(*AwaitError)(nil),                // 14: corvo.v1.AwaitError
+	(*RetryJobRequest)(nil),           // 15: corvo.v1.RetryJobRequest
+	(*RetryJobResponse)(nil),          // 16: corvo.v1.RetryJobResponse
+	(*CancelJobRequest)(nil),          // 17: corvo.v1.CancelJobRequest
+	(*CancelJobResponse)(nil),         // 18: corvo.v1.CancelJobResponse
+	(*HoldJobRequest)(nil),            // 19: corvo.v1.HoldJobRequest
+	(*HoldJobResponse)(nil),           // 20: corvo.v1.HoldJobResponse
+	(*ApproveJobRequest)(nil),         // 21: corvo.v1.ApproveJobRequest
+	(*ApproveJobResponse)(nil),        // 22: corvo.v1.ApproveJobResponse
+	(*RejectJobRequest)(nil),          // 23: corvo.v1.RejectJobRequest
+	(*RejectJobResponse)(nil),         // 24: corvo.v1.RejectJobResponse
+	(*MoveJobRequest)(nil),            // 25: corvo.v1.MoveJobRequest
+	(*MoveJobResponse)(nil),           // 26: corvo.v1.MoveJobResponse
+	(*DeleteJobRequest)(nil),          // 27: corvo.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),         // 28: corvo.v1.DeleteJobResponse
+	(*RequeueJobRequest)(nil),         // 29: corvo.v1.RequeueJobRequest
+	(*RequeueJobResponse)(nil),        // 30: corvo.v1.RequeueJobResponse
+	(*ChangeJobPriorityRequest)(nil),  // 31: corvo.v1.ChangeJobPriorityRequest
+	(*ChangeJobPriorityResponse)(nil), // 32: corvo.v1.ChangeJobPriorityResponse
+	(*timestamppb.Timestamp)(nil),     // 33: google.protobuf.Timestamp
+	(*AgentState)(nil),                // 34: corvo.v1.AgentState
+	(*JobArtifact)(nil),               // 35: corvo.v1.JobArtifact
+	(*Flow)(nil),                      // 36: corvo.v1.Flow
+	(*AwaitedStep)(nil),               // 37: corvo.v1.AwaitedStep
+	(*Hold)(nil),                      // 38: corvo.v1.Hold
+	(*JobBatch)(nil),                  // 39: corvo.v1.JobBatch
+	(*Undoing)(nil),                   // 40: corvo.v1.Undoing
 }
 var file_corvo_v1_job_proto_depIdxs = []int32{
-	30, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
-	30, // 1: corvo.v1.JobError.started_at:type_name -> google.protobuf.Timestamp
+	33, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
+	33, // 1: corvo.v1.JobError.started_at:type_name -> google.protobuf.Timestamp
 	1,  // 2: corvo.v1.JobError.kind:type_name -> corvo.v1.FailureKind
 	0,  // 3: corvo.v1.Job.state:type_name -> corvo.v1.JobState
-	30, // 4: corvo.v1.Job.lease_expires_at:type_name -> google.protobuf.Timestamp
-	30, // 5: corvo.v1.Job.scheduled_at:type_name -> google.protobuf.Timestamp
-	30, // 6: corvo.v1.Job.expire_at:type_name -> google.protobuf.Timestamp
-	30, // 7: corvo.v1.Job.created_at:type_name -> google.protobuf.Timestamp
-	30, // 8: corvo.v1.Job.started_at:type_name -> google.protobuf.Timestamp
-	30, // 9: corvo.v1.Job.completed_at:type_name -> google.protobuf.Timestamp
-	30, // 10: corvo.v1.Job.failed_at:type_name -> google.protobuf.Timestamp
+	33, // 4: corvo.v1.Job.lease_expires_at:type_name -> google.protobuf.Timestamp
+	33, // 5: corvo.v1.Job.scheduled_at:type_name -> google.protobuf.Timestamp
+	33, // 6: corvo.v1.Job.expire_at:type_name -> google.protobuf.Timestamp
+	33, // 7: corvo.v1.Job.created_at:type_name -> google.protobuf.Timestamp
+	33, // 8: corvo.v1.Job.started_at:type_name -> google.protobuf.Timestamp
+	33, // 9: corvo.v1.Job.completed_at:type_name -> google.protobuf.Timestamp
+	33, // 10: corvo.v1.Job.failed_at:type_name -> google.protobuf.Timestamp
 	3,  // 11: corvo.v1.Job.errors:type_name -> corvo.v1.JobError
-	31, // 12: corvo.v1.Job.agent:type_name -> corvo.v1.AgentState
-	30, // 13: corvo.v1.Job.cancelled_at:type_name -> google.protobuf.Timestamp
+	34, // 12: corvo.v1.Job.agent:type_name -> corvo.v1.AgentState
+	33, // 13: corvo.v1.Job.cancelled_at:type_name -> google.protobuf.Timestamp
 	5,  // 14: corvo.v1.Job.waiting_for:type_name -> corvo.v1.JobDependency
-	30, // 15: corvo.v1.Job.schedule_slot_at:type_name -> google.protobuf.Timestamp
-	32, // 16: corvo.v1.Job.artifacts:type_name -> corvo.v1.JobArtifact
-	33, // 17: corvo.v1.Job.flow:type_name -> corvo.v1.Flow
-	34, // 18: corvo.v1.Job.awaited:type_name -> corvo.v1.AwaitedStep
-	35, // 19: corvo.v1.Job.holds:type_name -> corvo.v1.Hold
-	36, // 20: corvo.v1.Job.callback_of:type_name -> corvo.v1.JobBatch
+	33, // 15: corvo.v1.Job.schedule_slot_at:type_name -> google.protobuf.Timestamp
+	35, // 16: corvo.v1.Job.artifacts:type_name -> corvo.v1.JobArtifact
+	36, // 17: corvo.v1.Job.flow:type_name -> corvo.v1.Flow
+	37, // 18: corvo.v1.Job.awaited:type_name -> corvo.v1.AwaitedStep
+	38, // 19: corvo.v1.Job.holds:type_name -> corvo.v1.Hold
+	39, // 20: corvo.v1.Job.callback_of:type_name -> corvo.v1.JobBatch
 	2,  // 21: corvo.v1.Job.cancel_cause:type_name -> corvo.v1.CancelCause
 	0,  // 22: corvo.v1.Job.ending:type_name -> corvo.v1.JobState
-	37, // 23: corvo.v1.Job.undoing:type_name -> corvo.v1.Undoing
+	40, // 23: corvo.v1.Job.undoing:type_name -> corvo.v1.Undoing
 	4,  // 24: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
 	4,  // 25: corvo.v1.FindJobResponse.job:type_name -> corvo.v1.Job
 	4,  // 26: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
-	6,  // 27: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
-	8,  // 28: corvo.v1.JobService.FindJob:input_type -> corvo.v1.FindJobRequest
-	10, // 29: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
-	12, // 30: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
-	14, // 31: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
-	16, // 32: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
-	18, // 33: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
-	20, // 34: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
-	22, // 35: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
-	26, // 36: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
-	28, // 37: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
-	24, // 38: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
-	7,  // 39: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
-	9,  // 40: corvo.v1.JobService.FindJob:output_type -> corvo.v1.FindJobResponse
-	11, // 41: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
-	13, // 42: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
-	15, // 43: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
-	17, // 44: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
-	19, // 45: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
-	21, // 46: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
-	23, // 47: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
-	27, // 48: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
-	29, // 49: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
-	25, // 50: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
-	39, // [39:51] is the sub-list for method output_type
-	27, // [27:39] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	0,  // 27: corvo.v1.AwaitJobsRequest.states:type_name -> corvo.v1.JobState
+	4,  // 28: corvo.v1.AwaitJobsResponse.jobs:type_name -> corvo.v1.Job
+	14, // 29: corvo.v1.AwaitJobsResponse.errors:type_name -> corvo.v1.AwaitError
+	6,  // 30: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
+	8,  // 31: corvo.v1.JobService.FindJob:input_type -> corvo.v1.FindJobRequest
+	10, // 32: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
+	12, // 33: corvo.v1.JobService.AwaitJobs:input_type -> corvo.v1.AwaitJobsRequest
+	15, // 34: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
+	17, // 35: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
+	19, // 36: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
+	21, // 37: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
+	23, // 38: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
+	25, // 39: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
+	29, // 40: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
+	31, // 41: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
+	27, // 42: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
+	7,  // 43: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
+	9,  // 44: corvo.v1.JobService.FindJob:output_type -> corvo.v1.FindJobResponse
+	11, // 45: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
+	13, // 46: corvo.v1.JobService.AwaitJobs:output_type -> corvo.v1.AwaitJobsResponse
+	16, // 47: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
+	18, // 48: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
+	20, // 49: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
+	22, // 50: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
+	24, // 51: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
+	26, // 52: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
+	30, // 53: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
+	32, // 54: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
+	28, // 55: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
+	43, // [43:56] is the sub-list for method output_type
+	30, // [30:43] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_job_proto_init() }
@@ -3108,13 +3360,14 @@ func file_corvo_v1_job_proto_init() {
 	file_corvo_v1_queue_proto_init()
 	file_corvo_v1_worker_proto_init()
 	file_corvo_v1_job_proto_msgTypes[1].OneofWrappers = []any{}
+	file_corvo_v1_job_proto_msgTypes[9].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_job_proto_rawDesc), len(file_corvo_v1_job_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   27,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -21,7 +21,7 @@ from connectrpc.protocol import ProtocolType
 from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DEFAULT_READ_MAX_BYTES, Endpoint, EndpointSync
 from pyqwest import Client, SyncClient
 
-from .job_pb2 import ApproveJobRequest, ApproveJobResponse, BulkGetJobsRequest, BulkGetJobsResponse, CancelJobRequest, CancelJobResponse, ChangeJobPriorityRequest, ChangeJobPriorityResponse, DeleteJobRequest, DeleteJobResponse, FindJobRequest, FindJobResponse, GetJobRequest, GetJobResponse, HoldJobRequest, HoldJobResponse, MoveJobRequest, MoveJobResponse, RejectJobRequest, RejectJobResponse, RequeueJobRequest, RequeueJobResponse, RetryJobRequest, RetryJobResponse
+from .job_pb2 import ApproveJobRequest, ApproveJobResponse, AwaitJobsRequest, AwaitJobsResponse, BulkGetJobsRequest, BulkGetJobsResponse, CancelJobRequest, CancelJobResponse, ChangeJobPriorityRequest, ChangeJobPriorityResponse, DeleteJobRequest, DeleteJobResponse, FindJobRequest, FindJobResponse, GetJobRequest, GetJobResponse, HoldJobRequest, HoldJobResponse, MoveJobRequest, MoveJobResponse, RejectJobRequest, RejectJobResponse, RequeueJobRequest, RequeueJobResponse, RetryJobRequest, RetryJobResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Mapping
@@ -61,6 +61,14 @@ class JobService(Protocol):
         """
         Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
         MiB, the request fails with `TOO_LARGE`.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def await_jobs(self, request: AwaitJobsRequest, ctx: RequestContext[AwaitJobsRequest, AwaitJobsResponse], /) -> AwaitJobsResponse:
+        """
+        Waits until at least one of several jobs has finished, and returns the finished jobs with their results. A job that
+        does not exist or cannot be read also ends the wait, and is listed in `errors`. The response is empty if the time is
+        up or the cluster's leader changes. Call the method again for the jobs that it has not returned.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -181,6 +189,17 @@ class JobServiceASGIApplication(ConnectASGIApplication[JobService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.bulk_get_jobs,
+                ),
+                "/corvo.v1.JobService/AwaitJobs": Endpoint.unary(
+                    method=MethodInfo(
+                        name="AwaitJobs",
+                        service_name="corvo.v1.JobService",
+                        input=AwaitJobsRequest,
+                        output=AwaitJobsResponse,
+                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.await_jobs,
                 ),
                 "/corvo.v1.JobService/RetryJob": Endpoint.unary(
                     method=MethodInfo(
@@ -395,6 +414,33 @@ class JobServiceClient(ConnectClient):
                 service_name="corvo.v1.JobService",
                 input=BulkGetJobsRequest,
                 output=BulkGetJobsResponse,
+                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+            use_get=use_get,
+        )
+    async def await_jobs(
+        self,
+        request: AwaitJobsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> AwaitJobsResponse:
+        """
+        Waits until at least one of several jobs has finished, and returns the finished jobs with their results. A job that
+        does not exist or cannot be read also ends the wait, and is listed in `errors`. The response is empty if the time is
+        up or the cluster's leader changes. Call the method again for the jobs that it has not returned.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="AwaitJobs",
+                service_name="corvo.v1.JobService",
+                input=AwaitJobsRequest,
+                output=AwaitJobsResponse,
                 idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
                 stream_type=StreamType.UNARY,
             ),
@@ -654,6 +700,14 @@ class JobServiceSync(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    def await_jobs(self, request: AwaitJobsRequest, ctx: RequestContext[AwaitJobsRequest, AwaitJobsResponse], /) -> AwaitJobsResponse:
+        """
+        Waits until at least one of several jobs has finished, and returns the finished jobs with their results. A job that
+        does not exist or cannot be read also ends the wait, and is listed in `errors`. The response is empty if the time is
+        up or the cluster's leader changes. Call the method again for the jobs that it has not returned.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     def retry_job(self, request: RetryJobRequest, ctx: RequestContext[RetryJobRequest, RetryJobResponse], /) -> RetryJobResponse:
         """
         Makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its attempts back,
@@ -769,6 +823,17 @@ class JobServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.bulk_get_jobs,
+                ),
+                "/corvo.v1.JobService/AwaitJobs": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="AwaitJobs",
+                        service_name="corvo.v1.JobService",
+                        input=AwaitJobsRequest,
+                        output=AwaitJobsResponse,
+                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.await_jobs,
                 ),
                 "/corvo.v1.JobService/RetryJob": EndpointSync.unary(
                     method=MethodInfo(
@@ -983,6 +1048,33 @@ class JobServiceClientSync(ConnectClientSync):
                 service_name="corvo.v1.JobService",
                 input=BulkGetJobsRequest,
                 output=BulkGetJobsResponse,
+                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+            use_get=use_get,
+        )
+    def await_jobs(
+        self,
+        request: AwaitJobsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> AwaitJobsResponse:
+        """
+        Waits until at least one of several jobs has finished, and returns the finished jobs with their results. A job that
+        does not exist or cannot be read also ends the wait, and is listed in `errors`. The response is empty if the time is
+        up or the cluster's leader changes. Call the method again for the jobs that it has not returned.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="AwaitJobs",
+                service_name="corvo.v1.JobService",
+                input=AwaitJobsRequest,
+                output=AwaitJobsResponse,
                 idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
                 stream_type=StreamType.UNARY,
             ),

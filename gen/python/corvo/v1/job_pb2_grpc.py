@@ -52,6 +52,11 @@ class JobServiceStub:
                 request_serializer=corvo_dot_v1_dot_job__pb2.BulkGetJobsRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_job__pb2.BulkGetJobsResponse.FromString,
                 _registered_method=True)
+        self.AwaitJobs = channel.unary_unary(
+                '/corvo.v1.JobService/AwaitJobs',
+                request_serializer=corvo_dot_v1_dot_job__pb2.AwaitJobsRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_job__pb2.AwaitJobsResponse.FromString,
+                _registered_method=True)
         self.RetryJob = channel.unary_unary(
                 '/corvo.v1.JobService/RetryJob',
                 request_serializer=corvo_dot_v1_dot_job__pb2.RetryJobRequest.SerializeToString,
@@ -124,6 +129,15 @@ class JobServiceServicer:
     def BulkGetJobs(self, request, context):
         """Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
         MiB, the request fails with `TOO_LARGE`.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def AwaitJobs(self, request, context):
+        """Waits until at least one of several jobs has finished, and returns the finished jobs with their results. A job that
+        does not exist or cannot be read also ends the wait, and is listed in `errors`. The response is empty if the time is
+        up or the cluster's leader changes. Call the method again for the jobs that it has not returned.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -226,6 +240,11 @@ def add_JobServiceServicer_to_server(servicer, server):
                     servicer.BulkGetJobs,
                     request_deserializer=corvo_dot_v1_dot_job__pb2.BulkGetJobsRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_job__pb2.BulkGetJobsResponse.SerializeToString,
+            ),
+            'AwaitJobs': grpc.unary_unary_rpc_method_handler(
+                    servicer.AwaitJobs,
+                    request_deserializer=corvo_dot_v1_dot_job__pb2.AwaitJobsRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_job__pb2.AwaitJobsResponse.SerializeToString,
             ),
             'RetryJob': grpc.unary_unary_rpc_method_handler(
                     servicer.RetryJob,
@@ -357,6 +376,33 @@ class JobService:
             '/corvo.v1.JobService/BulkGetJobs',
             corvo_dot_v1_dot_job__pb2.BulkGetJobsRequest.SerializeToString,
             corvo_dot_v1_dot_job__pb2.BulkGetJobsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def AwaitJobs(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.JobService/AwaitJobs',
+            corvo_dot_v1_dot_job__pb2.AwaitJobsRequest.SerializeToString,
+            corvo_dot_v1_dot_job__pb2.AwaitJobsResponse.FromString,
             options,
             channel_credentials,
             insecure,

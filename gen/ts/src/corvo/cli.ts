@@ -355,6 +355,12 @@ export const methods = {
   bulkGetJobs: {"routes":[{"verb":"POST","path":"/api/v1/jobs/bulk-get","hasBody":true}],"isRead":true,"rowsField":"jobs","fields":[
     {"name":"job_ids","kind":"text","repeated":true,"required":true,"help":["The IDs of the jobs to return."]},
   ]},
+  awaitJobs: {"routes":[{"verb":"POST","path":"/api/v1/jobs/await","hasBody":true}],"isRead":true,"rowsField":"jobs","fields":[
+    {"name":"job_ids","kind":"text","repeated":true,"help":["The IDs of the jobs to wait for.","Without any, the server responds at once."]},
+    {"name":"states","kind":"text","repeated":true,"words":["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"],"help":["Also returns a job when it has one of these states, such as held.","A job that is completed, dead or cancelled is always returned."]},
+    {"name":"timeout_ms","kind":"milliseconds","optional":true,"max":60000,"help":["How long to wait.","The default is 30 seconds, and 0 responds at once."]},
+    {"name":"wait_id","kind":"text","help":["Lets you change which jobs you wait for without cancelling a request.","Choose a random ID.","When another request with the same ID arrives, this one responds at once."]},
+  ]},
   retryJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/retry","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
     {"name":"if_state","kind":"text","repeated":true,"words":["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"],"help":["Retries the job only if it is in one of these states, and fails with WRONG_STATE otherwise.","For example, scheduled prevents a second click on \"Send now\" from repeating a job that has just completed.","If you list active, a running job's worker is asked to stop, and the job starts again when that lease has ended."]},

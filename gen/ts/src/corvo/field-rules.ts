@@ -364,6 +364,13 @@ export const BulkGetJobsRequestRules = /*@__PURE__*/ (() => ({
   jobIds: { ...noRules, required: true, maxItems: 1000 },
 }))();
 
+export const AwaitJobsRequestRules = /*@__PURE__*/ (() => ({
+  jobIds: { ...noRules, maxItems: 1000 },
+  states: { ...noRules, maxItems: 20 },
+  timeoutMs: { ...noRules, max: 60000 },
+  waitId: { ...noRules, maxLength: 128 },
+}))();
+
 export const RetryJobRequestRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
   requestId: { ...noRules, maxLength: 128 },

@@ -70,6 +70,7 @@ export interface Responses {
   getJob: Job;
   findJob: Job;
   bulkGetJobs: BulkGetJobsResponse;
+  awaitJobs: AwaitJobsResponse;
   retryJob: RetryJobResponse;
   cancelJob: CancelJobResponse;
   holdJob: HoldJobResponse;
@@ -702,6 +703,11 @@ export interface Job {
 export interface BulkGetJobsResponse {
   jobs: Job[];
   damaged_job_ids?: string[];
+}
+
+export interface AwaitJobsResponse {
+  jobs: Job[];
+  errors: AwaitError[];
 }
 
 export interface RetryJobResponse {
@@ -1525,6 +1531,13 @@ export interface Hold {
 export interface JobBatch {
   id: string;
   counts?: BatchCounts;
+}
+
+export interface AwaitError {
+  job_id?: string;
+  code?: string;
+  reason?: string;
+  message?: string;
 }
 
 export interface JobSummary {

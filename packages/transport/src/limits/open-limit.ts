@@ -20,13 +20,18 @@ export class OpenLimit {
     this.#limit = new SharedLimit(max);
   }
 
+  /** How much of the limit is in use. */
+  get used(): number {
+    return this.#limit.used;
+  }
+
   /**
    * Counts a call, or throws if there are too many. Call the returned function when it finishes; calling it twice is
-   * harmless.
+   * harmless. `count` is how much of the limit the call takes.
    */
-  enter({ principal, peer }: Pick<Call, "principal" | "peer">): () => void {
+  enter({ principal, peer }: Pick<Call, "principal" | "peer">, count = 1): () => void {
     const client = this.namesOf(principal, peer);
-    if (!this.#limit.add(client, 1)) {
+    if (!this.#limit.add(client, count)) {
       this.rejected++;
       throw rejected(this.reason, `There are too many ${this.what}. Wait for some to finish, then try again.`, {
         retryAfterMs: 1000,
@@ -34,7 +39,7 @@ export class OpenLimit {
     }
     let open = true;
     return () => {
-      if (open) this.#limit.add(client, -1);
+      if (open) this.#limit.add(client, -count);
       open = false;
     };
   }

@@ -45,9 +45,10 @@ export function reportsIndex(method: DescMethod): boolean {
 
 /**
  * The `logIndex` interceptor skips these methods. Most of them query the search index, which can lag behind the Raft
- * log, so their handlers set the log index header themselves. The remaining methods read no replicated state.
+ * log, so their handlers set the log index header themselves. So does `AwaitJobs`, which reads after its wait. The
+ * remaining methods read no replicated state.
  */
 const methodsThatSetIndex = new Set([
   ...["SearchJobs", "SearchFulltext", "CountJobs", "CompareErrorGroup", "PreviewBulk", "GetChildren"],
-  ...["Bulk", "GetServerInfo", "CaptureProfile"],
+  ...["AwaitJobs", "Bulk", "GetServerInfo", "CaptureProfile"],
 ]);

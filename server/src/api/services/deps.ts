@@ -8,6 +8,7 @@ import type { SearchDeps } from "../../features/search/queries.js";
 import type { WorkerCommands } from "../../features/workers/worker-commands.js";
 import type { WorkerRegistry } from "../../features/workers/worker-registry.js";
 import type { RpcDeps } from "../../rpc/deps.js";
+import type { JobWaits } from "../../rpc/job-waits.js";
 import type { NodeDeps } from "../../shards/deps.js";
 import type { Shards } from "../../shards/open.js";
 import type { ServerSettings } from "../../shards/server-settings.js";
@@ -24,6 +25,7 @@ export interface WorkerServiceDeps extends RpcDeps {
 /** Holds the dependencies of the services that handle the jobs, queues and webhooks of one shard. */
 export interface ServiceDeps extends WorkerServiceDeps, SearchDeps {
   readonly events: EventHub;
+  readonly jobWaits: JobWaits;
   readonly bulkRunner: BulkRunner;
   /**
    * The shard that these services belong to. The `shards` field below lists all shards, which the services need because

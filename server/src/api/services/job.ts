@@ -1,8 +1,10 @@
 // Looks up jobs by ID or by key, both unfinished jobs in memory and finished jobs in the archive. RPCs that change a job go
 // directly to the engine, so they have no handlers in this file.
 
+import type { MessageInitShape } from "@bufbuild/protobuf";
 import { copiedOptions, type JobRecord, readOptions } from "@corvo/engine";
 import {
+  type AwaitErrorSchema,
   type FindJobRequest,
   type Job,
   JobErrorSchema,
@@ -12,14 +14,15 @@ import {
 } from "@corvo/gen/corvo/v1/job_pb.js";
 import { type JobSummary, JobSummarySchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { errorCause, errorWords, firstLine, isRefusal, limits, quoted, toMessage } from "@corvo/protocol";
+import { errorCause, errorWords, firstLine, isRefusal, limits, parseJobId, quoted, toMessage } from "@corvo/protocol";
 import { type Call, RpcError, rejected } from "@corvo/transport";
 import { artifactsOf } from "../../features/artifacts/stored-outcome.js";
 import { readsOf } from "../../rpc/context.js";
 import { findWholeJob, isDataLost, jobNotFound, warnOfDamage } from "../../rpc/find-job.js";
+import { applied, setLogIndex } from "../../rpc/index-waits.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
-import { toRpcError } from "../../util/messages.js";
+import { serverStopping, toRpcError } from "../../util/messages.js";
 import { longRead } from "../interceptors/read-turns.js";
 import { dependencies } from "./dependencies.js";
 import type { ServiceDeps } from "./deps.js";
@@ -44,7 +47,57 @@ export const jobService = (deps: ServiceDeps): Handlers<typeof JobService> => ({
     const call = callOf(context);
     return warnOfDamage(call, await longRead(deps, call, () => jobsWithIds(deps, call, jobIds)));
   },
+  async awaitJobs({ jobIds, states, timeoutMs = awaitMsDefault, waitId, minIndex }, context) {
+    const call = callOf(context);
+    await applied(deps, call, Number(minIndex));
+    const asked = [...new Set(jobIds)].map((text) => ({ text, id: parseJobId(text) }));
+    const ids = asked.flatMap(({ id }) => id ?? []);
+    // The response must be on its way before the call's deadline.
+    const leftMs = (call.deadlineMs ?? Infinity) - deps.clock.monotonicMs() - 50;
+    const forMs = ids.length < asked.length ? 0 : Math.min(timeoutMs, leftMs);
+    await deps.jobWaits.wait(call, { ids, states, forMs, waitId });
+    const isReady = deps.jobWaits.readiness(call, states);
+    const ready = asked.filter(({ id }) => id === undefined || isReady(id)).map(({ text }) => text);
+    if (ready.length === 0 && deps.jobWaits.isClosed) throw serverStopping();
+    const index = deps.replica.engine.appliedIndex;
+    setLogIndex(call, index);
+    return { ...(await awaitedJobs(deps, call, ready, states)), logIndex: BigInt(index) };
+  },
 });
+
+const awaitMsDefault = 30_000;
+/** This leaves room below the 4 MiB that gRPC clients accept by default. */
+const awaitedBytesMax = 2 * 1024 * 1024;
+
+/** Reads as many of the jobs that have ended a wait as fit into a response. */
+async function awaitedJobs(deps: ServiceDeps, call: Call, jobIds: readonly string[], states: readonly JobState[]) {
+  const jobs: Job[] = [];
+  const errors: MessageInitShape<typeof AwaitErrorSchema>[] = [];
+  let temporary: RpcError | undefined;
+  let bytes = 0;
+  for (const jobId of jobIds) {
+    await deps.readTurns.next(call);
+    if (call.aborted) break;
+    try {
+      const record = await findWholeJob(deps, call, jobId);
+      if (record === undefined) throw jobNotFound(jobId);
+      // The job may have been retried, or have moved on, since it ended the wait.
+      if (!finishedStates.includes(record.state) && !states.includes(record.state)) continue;
+      bytes += textBytes(record);
+      if (bytes > awaitedBytesMax && jobs.length > 0) break;
+      jobs.push(await fullJob(deps, call, record));
+    } catch (cause) {
+      if (!(cause instanceof RpcError)) throw cause;
+      if (cause.more.retryAfterMs !== undefined) temporary = cause;
+      else errors.push({ jobId, code: cause.code, reason: cause.reason, message: cause.message });
+    }
+  }
+  // A job whose record is being repaired is left out. An empty response would make the caller ask again without a pause.
+  if (temporary !== undefined && jobs.length + errors.length === 0) throw temporary;
+  return { jobs, errors };
+}
+
+const finishedStates = [JobState.COMPLETED, JobState.DEAD, JobState.CANCELLED];
 
 function keyOf({ idempotencyKey, queue, uniqueKey }: FindJobRequest) {
   if (idempotencyKey && !queue && !uniqueKey) return { idempotencyKey };

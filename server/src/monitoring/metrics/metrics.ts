@@ -144,6 +144,11 @@ export class Metrics {
       "Number of fetch requests that are waiting for a job (long polls).",
       totalOf(source, (replica) => replica.waiters.size),
     );
+    gauge(
+      "corvo_awaited_jobs",
+      "Number of jobs whose results callers are waiting for.",
+      () => source.open.awaitedJobs.used,
+    );
 
     this.node = new NodeMetrics(this.registry, replicas, source.options.dataDir, clock);
     archiveMetrics(this.registry, () => archiveStatus(source.shards), clock);

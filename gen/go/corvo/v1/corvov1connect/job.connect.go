@@ -41,6 +41,8 @@ const (
 	JobServiceFindJobProcedure = "/corvo.v1.JobService/FindJob"
 	// JobServiceBulkGetJobsProcedure is the fully-qualified name of the JobService's BulkGetJobs RPC.
 	JobServiceBulkGetJobsProcedure = "/corvo.v1.JobService/BulkGetJobs"
+	// JobServiceAwaitJobsProcedure is the fully-qualified name of the JobService's AwaitJobs RPC.
+	JobServiceAwaitJobsProcedure = "/corvo.v1.JobService/AwaitJobs"
 	// JobServiceRetryJobProcedure is the fully-qualified name of the JobService's RetryJob RPC.
 	JobServiceRetryJobProcedure = "/corvo.v1.JobService/RetryJob"
 	// JobServiceCancelJobProcedure is the fully-qualified name of the JobService's CancelJob RPC.
@@ -73,6 +75,10 @@ type JobServiceClient interface {
 	// Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
 	// MiB, the request fails with `TOO_LARGE`.
 	BulkGetJobs(context.Context, *connect.Request[v1.BulkGetJobsRequest]) (*connect.Response[v1.BulkGetJobsResponse], error)
+	// Waits until at least one of several jobs has finished, and returns the finished jobs with their results. A job that
+	// does not exist or cannot be read also ends the wait, and is listed in `errors`. The response is empty if the time is
+	// up or the cluster's leader changes. Call the method again for the jobs that it has not returned.
+	AwaitJobs(context.Context, *connect.Request[v1.AwaitJobsRequest]) (*connect.Response[v1.AwaitJobsResponse], error)
 	// Makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its attempts back,
 	// and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails
 	// with `WRONG_STATE` if the job is pending, active or held, and with `ALREADY_EXISTS` if another job now holds the
@@ -142,6 +148,13 @@ func NewJobServiceClient(httpClient connect.HTTPClient, baseURL string, opts ...
 			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
 			connect.WithClientOptions(opts...),
 		),
+		awaitJobs: connect.NewClient[v1.AwaitJobsRequest, v1.AwaitJobsResponse](
+			httpClient,
+			baseURL+JobServiceAwaitJobsProcedure,
+			connect.WithSchema(jobServiceMethods.ByName("AwaitJobs")),
+			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+			connect.WithClientOptions(opts...),
+		),
 		retryJob: connect.NewClient[v1.RetryJobRequest, v1.RetryJobResponse](
 			httpClient,
 			baseURL+JobServiceRetryJobProcedure,
@@ -204,6 +217,7 @@ type jobServiceClient struct {
 	getJob            *connect.Client[v1.GetJobRequest, v1.GetJobResponse]
 	findJob           *connect.Client[v1.FindJobRequest, v1.FindJobResponse]
 	bulkGetJobs       *connect.Client[v1.BulkGetJobsRequest, v1.BulkGetJobsResponse]
+	awaitJobs         *connect.Client[v1.AwaitJobsRequest, v1.AwaitJobsResponse]
 	retryJob          *connect.Client[v1.RetryJobRequest, v1.RetryJobResponse]
 	cancelJob         *connect.Client[v1.CancelJobRequest, v1.CancelJobResponse]
 	holdJob           *connect.Client[v1.HoldJobRequest, v1.HoldJobResponse]
@@ -228,6 +242,11 @@ func (c *jobServiceClient) FindJob(ctx context.Context, req *connect.Request[v1.
 // BulkGetJobs calls corvo.v1.JobService.BulkGetJobs.
 func (c *jobServiceClient) BulkGetJobs(ctx context.Context, req *connect.Request[v1.BulkGetJobsRequest]) (*connect.Response[v1.BulkGetJobsResponse], error) {
 	return c.bulkGetJobs.CallUnary(ctx, req)
+}
+
+// AwaitJobs calls corvo.v1.JobService.AwaitJobs.
+func (c *jobServiceClient) AwaitJobs(ctx context.Context, req *connect.Request[v1.AwaitJobsRequest]) (*connect.Response[v1.AwaitJobsResponse], error) {
+	return c.awaitJobs.CallUnary(ctx, req)
 }
 
 // RetryJob calls corvo.v1.JobService.RetryJob.
@@ -286,6 +305,10 @@ type JobServiceHandler interface {
 	// Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
 	// MiB, the request fails with `TOO_LARGE`.
 	BulkGetJobs(context.Context, *connect.Request[v1.BulkGetJobsRequest]) (*connect.Response[v1.BulkGetJobsResponse], error)
+	// Waits until at least one of several jobs has finished, and returns the finished jobs with their results. A job that
+	// does not exist or cannot be read also ends the wait, and is listed in `errors`. The response is empty if the time is
+	// up or the cluster's leader changes. Call the method again for the jobs that it has not returned.
+	AwaitJobs(context.Context, *connect.Request[v1.AwaitJobsRequest]) (*connect.Response[v1.AwaitJobsResponse], error)
 	// Makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its attempts back,
 	// and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails
 	// with `WRONG_STATE` if the job is pending, active or held, and with `ALREADY_EXISTS` if another job now holds the
@@ -351,6 +374,13 @@ func NewJobServiceHandler(svc JobServiceHandler, opts ...connect.HandlerOption) 
 		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
 		connect.WithHandlerOptions(opts...),
 	)
+	jobServiceAwaitJobsHandler := connect.NewUnaryHandler(
+		JobServiceAwaitJobsProcedure,
+		svc.AwaitJobs,
+		connect.WithSchema(jobServiceMethods.ByName("AwaitJobs")),
+		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+		connect.WithHandlerOptions(opts...),
+	)
 	jobServiceRetryJobHandler := connect.NewUnaryHandler(
 		JobServiceRetryJobProcedure,
 		svc.RetryJob,
@@ -413,6 +443,8 @@ func NewJobServiceHandler(svc JobServiceHandler, opts ...connect.HandlerOption) 
 			jobServiceFindJobHandler.ServeHTTP(w, r)
 		case JobServiceBulkGetJobsProcedure:
 			jobServiceBulkGetJobsHandler.ServeHTTP(w, r)
+		case JobServiceAwaitJobsProcedure:
+			jobServiceAwaitJobsHandler.ServeHTTP(w, r)
 		case JobServiceRetryJobProcedure:
 			jobServiceRetryJobHandler.ServeHTTP(w, r)
 		case JobServiceCancelJobProcedure:
@@ -450,6 +482,10 @@ func (UnimplementedJobServiceHandler) FindJob(context.Context, *connect.Request[
 
 func (UnimplementedJobServiceHandler) BulkGetJobs(context.Context, *connect.Request[v1.BulkGetJobsRequest]) (*connect.Response[v1.BulkGetJobsResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.JobService.BulkGetJobs is not implemented"))
+}
+
+func (UnimplementedJobServiceHandler) AwaitJobs(context.Context, *connect.Request[v1.AwaitJobsRequest]) (*connect.Response[v1.AwaitJobsResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.JobService.AwaitJobs is not implemented"))
 }
 
 func (UnimplementedJobServiceHandler) RetryJob(context.Context, *connect.Request[v1.RetryJobRequest]) (*connect.Response[v1.RetryJobResponse], error) {

@@ -26,6 +26,7 @@ const (
 	JobService_GetJob_FullMethodName            = "/corvo.v1.JobService/GetJob"
 	JobService_FindJob_FullMethodName           = "/corvo.v1.JobService/FindJob"
 	JobService_BulkGetJobs_FullMethodName       = "/corvo.v1.JobService/BulkGetJobs"
+	JobService_AwaitJobs_FullMethodName         = "/corvo.v1.JobService/AwaitJobs"
 	JobService_RetryJob_FullMethodName          = "/corvo.v1.JobService/RetryJob"
 	JobService_CancelJob_FullMethodName         = "/corvo.v1.JobService/CancelJob"
 	JobService_HoldJob_FullMethodName           = "/corvo.v1.JobService/HoldJob"
@@ -54,6 +55,10 @@ type JobServiceClient interface {
 	// Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
 	// MiB, the request fails with `TOO_LARGE`.
 	BulkGetJobs(ctx context.Context, in *BulkGetJobsRequest, opts ...grpc.CallOption) (*BulkGetJobsResponse, error)
+	// Waits until at least one of several jobs has finished, and returns the finished jobs with their results. A job that
+	// does not exist or cannot be read also ends the wait, and is listed in `errors`. The response is empty if the time is
+	// up or the cluster's leader changes. Call the method again for the jobs that it has not returned.
+	AwaitJobs(ctx context.Context, in *AwaitJobsRequest, opts ...grpc.CallOption) (*AwaitJobsResponse, error)
 	// Makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its attempts back,
 	// and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails
 	// with `WRONG_STATE` if the job is pending, active or held, and with `ALREADY_EXISTS` if another job now holds the
@@ -123,6 +128,16 @@ func (c *jobServiceClient) BulkGetJobs(ctx context.Context, in *BulkGetJobsReque
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(BulkGetJobsResponse)
 	err := c.cc.Invoke(ctx, JobService_BulkGetJobs_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *jobServiceClient) AwaitJobs(ctx context.Context, in *AwaitJobsRequest, opts ...grpc.CallOption) (*AwaitJobsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AwaitJobsResponse)
+	err := c.cc.Invoke(ctx, JobService_AwaitJobs_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -236,6 +251,10 @@ type JobServiceServer interface {
 	// Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
 	// MiB, the request fails with `TOO_LARGE`.
 	BulkGetJobs(context.Context, *BulkGetJobsRequest) (*BulkGetJobsResponse, error)
+	// Waits until at least one of several jobs has finished, and returns the finished jobs with their results. A job that
+	// does not exist or cannot be read also ends the wait, and is listed in `errors`. The response is empty if the time is
+	// up or the cluster's leader changes. Call the method again for the jobs that it has not returned.
+	AwaitJobs(context.Context, *AwaitJobsRequest) (*AwaitJobsResponse, error)
 	// Makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its attempts back,
 	// and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails
 	// with `WRONG_STATE` if the job is pending, active or held, and with `ALREADY_EXISTS` if another job now holds the
@@ -289,6 +308,9 @@ func (UnimplementedJobServiceServer) FindJob(context.Context, *FindJobRequest) (
 }
 func (UnimplementedJobServiceServer) BulkGetJobs(context.Context, *BulkGetJobsRequest) (*BulkGetJobsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method BulkGetJobs not implemented")
+}
+func (UnimplementedJobServiceServer) AwaitJobs(context.Context, *AwaitJobsRequest) (*AwaitJobsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AwaitJobs not implemented")
 }
 func (UnimplementedJobServiceServer) RetryJob(context.Context, *RetryJobRequest) (*RetryJobResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RetryJob not implemented")
@@ -388,6 +410,24 @@ func _JobService_BulkGetJobs_Handler(srv interface{}, ctx context.Context, dec f
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(JobServiceServer).BulkGetJobs(ctx, req.(*BulkGetJobsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _JobService_AwaitJobs_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AwaitJobsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(JobServiceServer).AwaitJobs(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: JobService_AwaitJobs_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(JobServiceServer).AwaitJobs(ctx, req.(*AwaitJobsRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -572,6 +612,10 @@ var JobService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "BulkGetJobs",
 			Handler:    _JobService_BulkGetJobs_Handler,
+		},
+		{
+			MethodName: "AwaitJobs",
+			Handler:    _JobService_AwaitJobs_Handler,
 		},
 		{
 			MethodName: "RetryJob",

@@ -24,7 +24,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/job.proto.
  */
 export const file_corvo_v1_job: GenFile = /*@__PURE__*/
-  fileDesc("ChJjb3J2by92MS9qb2IucHJvdG8SCGNvcnZvLnYxIr0CCghKb2JFcnJvchISCgJpZBgBIAEoA0IGirUYAhgBEhYKBmpvYl9pZBgCIAEoCUIGirUYAhgBEhcKB2F0dGVtcHQYAyABKAVCBoq1GAIYARIVCgVlcnJvchgEIAEoCUIGirUYAhgBEhEKCWJhY2t0cmFjZRgFIAEoCRIuCgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIRCgl3b3JrZXJfaWQYZCABKAkSLgoKc3RhcnRlZF9hdBhlIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFgoOd29ya2VyX3ZlcnNpb24YZiABKAkSIwoEa2luZBhnIAEoDjIVLmNvcnZvLnYxLkZhaWx1cmVLaW5kEhIKCmVycm9yX3R5cGUYaCABKAkiwQ8KA0pvYhIUCgJpZBgBIAEoCUIIirUYBBgBQAMSFQoFcXVldWUYAiABKAlCBoq1GAIYARIpCgVzdGF0ZRgDIAEoDjISLmNvcnZvLnYxLkpvYlN0YXRlQgaKtRgCGAESHgoMcGF5bG9hZF9qc29uGAQgASgJQgiKtRgECAEYARIYCghwcmlvcml0eRgFIAEoBUIGirUYAhgBEhcKB2F0dGVtcHQYBiABKAVCBoq1GAIYARIbCgttYXhfcmV0cmllcxgHIAEoBUIGirUYAhgBEh0KDXJldHJ5X2JhY2tvZmYYCCABKAlCBoq1GAIYARInChNyZXRyeV9iYXNlX2RlbGF5X21zGAkgASgDQgqKtRgGGAEyAm1zEiYKEnJldHJ5X21heF9kZWxheV9tcxgKIAEoA0IKirUYBhgBMgJtcxISCgp1bmlxdWVfa2V5GAsgASgJEhEKCXdvcmtlcl9pZBgMIAEoCRIYCghob3N0bmFtZRgNIAEoCUIGirUYAkAJEhkKCXRhZ3NfanNvbhgOIAEoCUIGirUYAggBEh0KDXByb2dyZXNzX2pzb24YDyABKAlCBoq1GAIIARIfCg9jaGVja3BvaW50X2pzb24YECABKAlCBoq1GAIIARIbCgtyZXN1bHRfanNvbhgRIAEoCUIGirUYAggBEjQKEGxlYXNlX2V4cGlyZXNfYXQYEiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjAKDHNjaGVkdWxlZF9hdBgTIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLQoJZXhwaXJlX2F0GBQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIZCglwYXJlbnRfaWQYFSABKAlCBoq1GAJACBIuCgpjcmVhdGVkX2F0GBYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpzdGFydGVkX2F0GBcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgxjb21wbGV0ZWRfYXQYGCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi0KCWZhaWxlZF9hdBgZIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIgoGZXJyb3JzGBogAygLMhIuY29ydm8udjEuSm9iRXJyb3ISIwoFYWdlbnQYGyABKAsyFC5jb3J2by52MS5BZ2VudFN0YXRlEhMKC2hvbGRfcmVhc29uGBwgASgJEg0KBWZlbmNlGB0gASgEEjAKDGNhbmNlbGxlZF9hdBgeIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoNcmV2aXNpb25fbm90ZRh4IAEoCRIRCglyZXZpc2lvbnMYeSABKAUSEAoIY29zdF91c2QYeiABKAESEAoIcmVsZWFzZXMYeyABKA0SFgoOcmVsZWFzZV9yZWFzb24YfCABKAkSGAoIY2hhaW5faWQYdSABKAlCBoq1GAJABxIXCgpjaGFpbl9zdGVwGHYgASgFSACIAQESIwoRY2hhaW5fY29uZmlnX2pzb24YdyABKAlCCIq1GAQIAUAFEiwKC3dhaXRpbmdfZm9yGHMgAygLMhcuY29ydm8udjEuSm9iRGVwZW5kZW5jeRIQCghiYXRjaF9pZBh0IAEoCRIcCgtzY2hlZHVsZV9pZBiWASABKAlCBoq1GAJAARI1ChBzY2hlZHVsZV9zbG90X2F0GJcBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoMY2FsbGJhY2tfdXJsGJgBIAEoCRIQCgdjcmVhdG9yGJEBIAEoCRIpCglhcnRpZmFjdHMYmQEgAygLMhUuY29ydm8udjEuSm9iQXJ0aWZhY3QSHQoEZmxvdxiGASABKAsyDi5jb3J2by52MS5GbG93EiAKDXRpbWVfbGltaXRfbXMYhwEgASgDQgiKtRgEMgJtcxITCgpzdGVwX2NvdW50GKABIAEoDRIUCgtwYXJlbnRfc3RlcBihASABKAkSJwoHYXdhaXRlZBiiASABKAsyFS5jb3J2by52MS5Bd2FpdGVkU3RlcBIeCgVob2xkcxijASADKAsyDi5jb3J2by52MS5Ib2xkEhgKD2lkZW1wb3RlbmN5X2tleRiqASABKAkSKAoLY2FsbGJhY2tfb2YYqwEgASgLMhIuY29ydm8udjEuSm9iQmF0Y2gSFQoMcmVzdWx0X2Vycm9yGKwBIAEoCRIsCgxjYW5jZWxfY2F1c2UYrQEgASgOMhUuY29ydm8udjEuQ2FuY2VsQ2F1c2USIwoGZW5kaW5nGKQBIAEoDjISLmNvcnZvLnYxLkpvYlN0YXRlEhMKCnVuZG9fY291bnQYpQEgASgNEhUKDHVuZG9uZV9jb3VudBimASABKA0SGwoScG9pbnRfb2Zfbm9fcmV0dXJuGKcBIAEoCRIjCgd1bmRvaW5nGKgBIAEoCzIRLmNvcnZvLnYxLlVuZG9pbmcSGwoKcmV0cmllZF9hcxipASABKAlCBoq1GAJAAxITCgpzdGFibGVfa2V5GLIBIAEoCUINCgtfY2hhaW5fc3RlcCJlCg1Kb2JEZXBlbmRlbmN5EhgKBmpvYl9pZBgBIAEoCUIIirUYBBgBQAMSFQoFc3RhdGUYAiABKAlCBoq1GAIYARITCgNtZXQYAyABKAhCBoq1GAIYARIOCgZyZWFzb24YBCABKAkiMwoNR2V0Sm9iUmVxdWVzdBIOCgZqb2JfaWQYASABKAkSEgoJbWluX2luZGV4GL8BIAEoBCJICg5HZXRKb2JSZXNwb25zZRIaCgNqb2IYASABKAsyDS5jb3J2by52MS5Kb2ISGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABImAKDkZpbmRKb2JSZXF1ZXN0EhcKD2lkZW1wb3RlbmN5X2tleRgBIAEoCRINCgVxdWV1ZRgCIAEoCRISCgp1bmlxdWVfa2V5GAMgASgJEhIKCW1pbl9pbmRleBi/ASABKAQiUQoPRmluZEpvYlJlc3BvbnNlEiIKA2pvYhgBIAEoCzINLmNvcnZvLnYxLkpvYkIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJEChJCdWxrR2V0Sm9ic1JlcXVlc3QSGgoHam9iX2lkcxgBIAMoCUIJirUYBVgBaOgHEhIKCW1pbl9pbmRleBi/ASABKAQidwoTQnVsa0dldEpvYnNSZXNwb25zZRIjCgRqb2JzGAEgAygLMg0uY29ydm8udjEuSm9iQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABEh8KD2RhbWFnZWRfam9iX2lkcxhmIAMoCUIGirUYAkADIr4CCg9SZXRyeUpvYlJlcXVlc3QSFgoGam9iX2lkGAEgASgJQgaKtRgCWAESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBKTAQoIaWZfc3RhdGUYfSADKAlCgAGKtRh8aBCiAXRYAYoBB3BlbmRpbmeKAQZhY3RpdmWKAQRoZWxkigEJY29tcGxldGVkigEIcmV0cnlpbmeKAQRkZWFkigEJY2FuY2VsbGVkigEJc2NoZWR1bGVkigEHd2FpdGluZ4oBDHJvbGxpbmdfYmFja4oBBnBhcmtlZOgBARIOCgZhc19uZXcYeSABKAgSHQoJZnJvbV9zdGVwGHggASgJQgqKtRgGYP8B6AEBEhEKCXNraXBfdW5kbxh6IAEoCDoGmrUYAggBImMKEFJldHJ5Sm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESEwoLaG9sZF9yZWFzb24YAiABKAkSGgoKbmV3X2pvYl9pZBgDIAEoCUIGirUYAkADOgaatRgCCAEivAIKEENhbmNlbEpvYlJlcXVlc3QSFgoGam9iX2lkGAEgASgJQgaKtRgCWAESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIXCgRub3RlGHsgASgJQgmKtRgFQAFggCASDgoFZm9yY2UYnwEgASgIEhQKC3VuZG9fYW55d2F5GKABIAEoCBKTAQoIaWZfc3RhdGUYfSADKAlCgAGKtRh8aBCiAXRYAYoBB3BlbmRpbmeKAQZhY3RpdmWKAQRoZWxkigEJY29tcGxldGVkigEIcmV0cnlpbmeKAQRkZWFkigEJY2FuY2VsbGVkigEJc2NoZWR1bGVkigEHd2FpdGluZ4oBDHJvbGxpbmdfYmFja4oBBnBhcmtlZOgBAToGmrUYAggBIisKEUNhbmNlbEpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIowCCg5Ib2xkSm9iUmVxdWVzdBIWCgZqb2JfaWQYASABKAlCBoq1GAJYARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhcKBG5vdGUYeyABKAlCCYq1GAVAAWCAIBKTAQoIaWZfc3RhdGUYfSADKAlCgAGKtRh8aBCiAXRYAYoBB3BlbmRpbmeKAQZhY3RpdmWKAQRoZWxkigEJY29tcGxldGVkigEIcmV0cnlpbmeKAQRkZWFkigEJY2FuY2VsbGVkigEJc2NoZWR1bGVkigEHd2FpdGluZ4oBDHJvbGxpbmdfYmFja4oBBnBhcmtlZOgBASIpCg9Ib2xkSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEinwEKEUFwcHJvdmVKb2JSZXF1ZXN0EhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSFwoEbm90ZRh7IAEoCUIJirUYBUABYIAgEhwKB2hvbGRfaWQYfSABKAlCC4q1GAdAAWBA6AEBOgaatRgCCAEiRgoSQXBwcm92ZUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhgKCGRlY2lzaW9uGGQgASgJQgaKtRgCIAEi9QEKEFJlamVjdEpvYlJlcXVlc3QSFgoGam9iX2lkGAEgASgJQgaKtRgCWAESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIOCgZyZXZpc2UYeCABKAgSIQoMcGF5bG9hZF9qc29uGHkgASgJQguKtRgHCAE4AcgBARIkCg9jaGVja3BvaW50X2pzb24YeiABKAlCC4q1GAcIAcABgIAQEhUKBG5vdGUYeyABKAlCB4q1GANggCASHAoHaG9sZF9pZBh9IAEoCUILirUYB0ABYEDoAQE6Bpq1GAIIASJFChFSZWplY3RKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIYCghkZWNpc2lvbhhkIAEoCUIGirUYAiABIn8KDk1vdmVKb2JSZXF1ZXN0EhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEhgKBXF1ZXVlGAIgASgJQgmKtRgFWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIikKD01vdmVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASKNAgoQRGVsZXRlSm9iUmVxdWVzdBIWCgZqb2JfaWQYASABKAlCBoq1GAJYARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEg4KBWZvcmNlGJ8BIAEoCBKTAQoIaWZfc3RhdGUYfSADKAlCgAGKtRh8aBCiAXRYAYoBB3BlbmRpbmeKAQZhY3RpdmWKAQRoZWxkigEJY29tcGxldGVkigEIcmV0cnlpbmeKAQRkZWFkigEJY2FuY2VsbGVkigEJc2NoZWR1bGVkigEHd2FpdGluZ4oBDHJvbGxpbmdfYmFja4oBBnBhcmtlZOgBAToGmrUYAggBIisKEURlbGV0ZUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBImAKEVJlcXVldWVKb2JSZXF1ZXN0EhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLAoSUmVxdWV1ZUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIrIBChhDaGFuZ2VKb2JQcmlvcml0eVJlcXVlc3QSFgoGam9iX2lkGAEgASgJQgaKtRgCWAESQQoIcHJpb3JpdHkYAiABKAlCL4q1GCtYAbICJmNyaXRpY2FsIGhpZ2ggbm9ybWFsIGxvdyAzIDQgNSA2IDcgOCA5EhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIzChlDaGFuZ2VKb2JQcmlvcml0eVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBKqYCCghKb2JTdGF0ZRIZChVKT0JfU1RBVEVfVU5TUEVDSUZJRUQQABIVChFKT0JfU1RBVEVfUEVORElORxABEhQKEEpPQl9TVEFURV9BQ1RJVkUQAhISCg5KT0JfU1RBVEVfSEVMRBADEhcKE0pPQl9TVEFURV9DT01QTEVURUQQBBIWChJKT0JfU1RBVEVfUkVUUllJTkcQBRISCg5KT0JfU1RBVEVfREVBRBAGEhcKE0pPQl9TVEFURV9DQU5DRUxMRUQQBxIXChNKT0JfU1RBVEVfU0NIRURVTEVEEAgSFQoRSk9CX1NUQVRFX1dBSVRJTkcQCRIaChZKT0JfU1RBVEVfUk9MTElOR19CQUNLEAoSFAoQSk9CX1NUQVRFX1BBUktFRBALKrgCCgtGYWlsdXJlS2luZBIcChhGQUlMVVJFX0tJTkRfVU5TUEVDSUZJRUQQABIYChRGQUlMVVJFX0tJTkRfSEFORExFUhABEh4KGkZBSUxVUkVfS0lORF9MRUFTRV9FWFBJUkVEEAISGwoXRkFJTFVSRV9LSU5EX1RJTUVfTElNSVQQAxIYChRGQUlMVVJFX0tJTkRfRVhQSVJFRBAEEhgKFEZBSUxVUkVfS0lORF9EQU1BR0VEEAUSIwofRkFJTFVSRV9LSU5EX0RFUEVOREVOQ1lfTUlTU0lORxAGEhkKFUZBSUxVUkVfS0lORF9SRUpFQ1RFRBAHEh0KGUZBSUxVUkVfS0lORF9TVEVQX01JU1RBS0UQCBIhCh1GQUlMVVJFX0tJTkRfUk9MTEJBQ0tfQkxPQ0tFRBAJKscBCgtDYW5jZWxDYXVzZRIcChhDQU5DRUxfQ0FVU0VfVU5TUEVDSUZJRUQQABIYChRDQU5DRUxfQ0FVU0VfUkVRVUVTVBABEhgKFENBTkNFTF9DQVVTRV9IQU5ETEVSEAISGQoVQ0FOQ0VMX0NBVVNFX1JFUExBQ0VEEAMSFwoTQ0FOQ0VMX0NBVVNFX0JVREdFVBAEEhcKE0NBTkNFTF9DQVVTRV9QQVJFTlQQBRIZChVDQU5DRUxfQ0FVU0VfREVBRExPQ0sQBjKoDwoKSm9iU2VydmljZRJ2CgZHZXRKb2ISFy5jb3J2by52MS5HZXRKb2JSZXF1ZXN0GhguY29ydm8udjEuR2V0Sm9iUmVzcG9uc2UiOZACAaK1GBAKBGpvYnMSBHJlYWQYBCADgtPkkwIcYgNqb2ISFS9hcGkvdjEvam9icy97am9iX2lkfRJ4CgdGaW5kSm9iEhguY29ydm8udjEuRmluZEpvYlJlcXVlc3QaGS5jb3J2by52MS5GaW5kSm9iUmVzcG9uc2UiOJACAaK1GBAKBGpvYnMSBHJlYWQYBCACgtPkkwIbOgEqYgNqb2IiES9hcGkvdjEvam9icy9maW5kEpsBCgtCdWxrR2V0Sm9icxIcLmNvcnZvLnYxLkJ1bGtHZXRKb2JzUmVxdWVzdBodLmNvcnZvLnYxLkJ1bGtHZXRKb2JzUmVzcG9uc2UiT5ACAZK1GBIyEFZBTElEQVRJT05fRVJST1KitRgSCgRqb2JzEgRyZWFkGAMgA0ABgtPkkwIaOgEqIhUvYXBpL3YxL2pvYnMvYnVsay1nZXQSpAEKCFJldHJ5Sm9iEhkuY29ydm8udjEuUmV0cnlKb2JSZXF1ZXN0GhouY29ydm8udjEuUmV0cnlKb2JSZXNwb25zZSJhkrUYETILUkVUUllfRVJST1JAAVABorUYEwoEam9icxIFcmV0cnkYBiADQAGqtRgLCAoSBXJldHJ5IAGC0+STAiA6ASoiGy9hcGkvdjEvam9icy97am9iX2lkfS9yZXRyeRKrAQoJQ2FuY2VsSm9iEhouY29ydm8udjEuQ2FuY2VsSm9iUmVxdWVzdBobLmNvcnZvLnYxLkNhbmNlbEpvYlJlc3BvbnNlImWStRgSMgxDQU5DRUxfRVJST1JAAVABorUYFAoEam9icxIGY2FuY2VsGAYgA0ABqrUYDAgLEgZjYW5jZWwgAYLT5JMCIToBKiIcL2FwaS92MS9qb2JzL3tqb2JfaWR9L2NhbmNlbBKbAQoHSG9sZEpvYhIYLmNvcnZvLnYxLkhvbGRKb2JSZXF1ZXN0GhkuY29ydm8udjEuSG9sZEpvYlJlc3BvbnNlIluStRgQMgpIT0xEX0VSUk9SQAFQAaK1GBAKBGpvYnMSBGhvbGQYBiADqrUYCggMEgRob2xkIAGC0+STAh86ASoiGi9hcGkvdjEvam9icy97am9iX2lkfS9ob2xkErABCgpBcHByb3ZlSm9iEhsuY29ydm8udjEuQXBwcm92ZUpvYlJlcXVlc3QaHC5jb3J2by52MS5BcHByb3ZlSm9iUmVzcG9uc2UiZ5K1GBMyDUFQUFJPVkVfRVJST1JAAVABorUYEwoEam9icxIHYXBwcm92ZRgGIAOqtRgNCA0SB2FwcHJvdmUgAYLT5JMCIjoBKiIdL2FwaS92MS9qb2JzL3tqb2JfaWR9L2FwcHJvdmUSqQEKCVJlamVjdEpvYhIaLmNvcnZvLnYxLlJlamVjdEpvYlJlcXVlc3QaGy5jb3J2by52MS5SZWplY3RKb2JSZXNwb25zZSJjkrUYEjIMUkVKRUNUX0VSUk9SQAFQAaK1GBIKBGpvYnMSBnJlamVjdBgGIAOqtRgMCA4SBnJlamVjdCABgtPkkwIhOgEqIhwvYXBpL3YxL2pvYnMve2pvYl9pZH0vcmVqZWN0EpkBCgdNb3ZlSm9iEhguY29ydm8udjEuTW92ZUpvYlJlcXVlc3QaGS5jb3J2by52MS5Nb3ZlSm9iUmVzcG9uc2UiWZK1GA4yCk1PVkVfRVJST1JQAaK1GBAKBGpvYnMSBG1vdmUYBiADqrUYCggPEgRtb3ZlIAGC0+STAh86ASoiGi9hcGkvdjEvam9icy97am9iX2lkfS9tb3ZlEqwBCgpSZXF1ZXVlSm9iEhsuY29ydm8udjEuUmVxdWV1ZUpvYlJlcXVlc3QaHC5jb3J2by52MS5SZXF1ZXVlSm9iUmVzcG9uc2UiY5K1GA8yDVJFUVVFVUVfRVJST1KitRgTCgRqb2JzEgdyZXF1ZXVlGAYgA6q1GA0ILRIHcmVxdWV1ZSABgtPkkwIiOgEqIh0vYXBpL3YxL2pvYnMve2pvYl9pZH0vcmVxdWV1ZRLOAQoRQ2hhbmdlSm9iUHJpb3JpdHkSIi5jb3J2by52MS5DaGFuZ2VKb2JQcmlvcml0eVJlcXVlc3QaIy5jb3J2by52MS5DaGFuZ2VKb2JQcmlvcml0eVJlc3BvbnNlInCStRgQMg5QUklPUklUWV9FUlJPUqK1GBYKBGpvYnMSCHByaW9yaXR5GAYgA0ABqrUYFQgsEg9jaGFuZ2VfcHJpb3JpdHkgAYLT5JMCIzoBKiIeL2FwaS92MS9qb2JzL3tqb2JfaWR9L3ByaW9yaXR5EpsBCglEZWxldGVKb2ISGi5jb3J2by52MS5EZWxldGVKb2JSZXF1ZXN0GhsuY29ydm8udjEuRGVsZXRlSm9iUmVzcG9uc2UiVZK1GA4yDERFTEVURV9FUlJPUqK1GBIKBGpvYnMSBmRlbGV0ZRgGIAOqtRgMCBASBmRlbGV0ZSABgtPkkwIXKhUvYXBpL3YxL2pvYnMve2pvYl9pZH1CKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_flow, file_corvo_v1_hold, file_corvo_v1_queue, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChJjb3J2by92MS9qb2IucHJvdG8SCGNvcnZvLnYxIr0CCghKb2JFcnJvchISCgJpZBgBIAEoA0IGirUYAhgBEhYKBmpvYl9pZBgCIAEoCUIGirUYAhgBEhcKB2F0dGVtcHQYAyABKAVCBoq1GAIYARIVCgVlcnJvchgEIAEoCUIGirUYAhgBEhEKCWJhY2t0cmFjZRgFIAEoCRIuCgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIRCgl3b3JrZXJfaWQYZCABKAkSLgoKc3RhcnRlZF9hdBhlIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFgoOd29ya2VyX3ZlcnNpb24YZiABKAkSIwoEa2luZBhnIAEoDjIVLmNvcnZvLnYxLkZhaWx1cmVLaW5kEhIKCmVycm9yX3R5cGUYaCABKAkiwQ8KA0pvYhIUCgJpZBgBIAEoCUIIirUYBBgBQAMSFQoFcXVldWUYAiABKAlCBoq1GAIYARIpCgVzdGF0ZRgDIAEoDjISLmNvcnZvLnYxLkpvYlN0YXRlQgaKtRgCGAESHgoMcGF5bG9hZF9qc29uGAQgASgJQgiKtRgECAEYARIYCghwcmlvcml0eRgFIAEoBUIGirUYAhgBEhcKB2F0dGVtcHQYBiABKAVCBoq1GAIYARIbCgttYXhfcmV0cmllcxgHIAEoBUIGirUYAhgBEh0KDXJldHJ5X2JhY2tvZmYYCCABKAlCBoq1GAIYARInChNyZXRyeV9iYXNlX2RlbGF5X21zGAkgASgDQgqKtRgGGAEyAm1zEiYKEnJldHJ5X21heF9kZWxheV9tcxgKIAEoA0IKirUYBhgBMgJtcxISCgp1bmlxdWVfa2V5GAsgASgJEhEKCXdvcmtlcl9pZBgMIAEoCRIYCghob3N0bmFtZRgNIAEoCUIGirUYAkAJEhkKCXRhZ3NfanNvbhgOIAEoCUIGirUYAggBEh0KDXByb2dyZXNzX2pzb24YDyABKAlCBoq1GAIIARIfCg9jaGVja3BvaW50X2pzb24YECABKAlCBoq1GAIIARIbCgtyZXN1bHRfanNvbhgRIAEoCUIGirUYAggBEjQKEGxlYXNlX2V4cGlyZXNfYXQYEiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjAKDHNjaGVkdWxlZF9hdBgTIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLQoJZXhwaXJlX2F0GBQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIZCglwYXJlbnRfaWQYFSABKAlCBoq1GAJACBIuCgpjcmVhdGVkX2F0GBYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpzdGFydGVkX2F0GBcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgxjb21wbGV0ZWRfYXQYGCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi0KCWZhaWxlZF9hdBgZIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIgoGZXJyb3JzGBogAygLMhIuY29ydm8udjEuSm9iRXJyb3ISIwoFYWdlbnQYGyABKAsyFC5jb3J2by52MS5BZ2VudFN0YXRlEhMKC2hvbGRfcmVhc29uGBwgASgJEg0KBWZlbmNlGB0gASgEEjAKDGNhbmNlbGxlZF9hdBgeIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoNcmV2aXNpb25fbm90ZRh4IAEoCRIRCglyZXZpc2lvbnMYeSABKAUSEAoIY29zdF91c2QYeiABKAESEAoIcmVsZWFzZXMYeyABKA0SFgoOcmVsZWFzZV9yZWFzb24YfCABKAkSGAoIY2hhaW5faWQYdSABKAlCBoq1GAJABxIXCgpjaGFpbl9zdGVwGHYgASgFSACIAQESIwoRY2hhaW5fY29uZmlnX2pzb24YdyABKAlCCIq1GAQIAUAFEiwKC3dhaXRpbmdfZm9yGHMgAygLMhcuY29ydm8udjEuSm9iRGVwZW5kZW5jeRIQCghiYXRjaF9pZBh0IAEoCRIcCgtzY2hlZHVsZV9pZBiWASABKAlCBoq1GAJAARI1ChBzY2hlZHVsZV9zbG90X2F0GJcBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoMY2FsbGJhY2tfdXJsGJgBIAEoCRIQCgdjcmVhdG9yGJEBIAEoCRIpCglhcnRpZmFjdHMYmQEgAygLMhUuY29ydm8udjEuSm9iQXJ0aWZhY3QSHQoEZmxvdxiGASABKAsyDi5jb3J2by52MS5GbG93EiAKDXRpbWVfbGltaXRfbXMYhwEgASgDQgiKtRgEMgJtcxITCgpzdGVwX2NvdW50GKABIAEoDRIUCgtwYXJlbnRfc3RlcBihASABKAkSJwoHYXdhaXRlZBiiASABKAsyFS5jb3J2by52MS5Bd2FpdGVkU3RlcBIeCgVob2xkcxijASADKAsyDi5jb3J2by52MS5Ib2xkEhgKD2lkZW1wb3RlbmN5X2tleRiqASABKAkSKAoLY2FsbGJhY2tfb2YYqwEgASgLMhIuY29ydm8udjEuSm9iQmF0Y2gSFQoMcmVzdWx0X2Vycm9yGKwBIAEoCRIsCgxjYW5jZWxfY2F1c2UYrQEgASgOMhUuY29ydm8udjEuQ2FuY2VsQ2F1c2USIwoGZW5kaW5nGKQBIAEoDjISLmNvcnZvLnYxLkpvYlN0YXRlEhMKCnVuZG9fY291bnQYpQEgASgNEhUKDHVuZG9uZV9jb3VudBimASABKA0SGwoScG9pbnRfb2Zfbm9fcmV0dXJuGKcBIAEoCRIjCgd1bmRvaW5nGKgBIAEoCzIRLmNvcnZvLnYxLlVuZG9pbmcSGwoKcmV0cmllZF9hcxipASABKAlCBoq1GAJAAxITCgpzdGFibGVfa2V5GLIBIAEoCUINCgtfY2hhaW5fc3RlcCJlCg1Kb2JEZXBlbmRlbmN5EhgKBmpvYl9pZBgBIAEoCUIIirUYBBgBQAMSFQoFc3RhdGUYAiABKAlCBoq1GAIYARITCgNtZXQYAyABKAhCBoq1GAIYARIOCgZyZWFzb24YBCABKAkiMwoNR2V0Sm9iUmVxdWVzdBIOCgZqb2JfaWQYASABKAkSEgoJbWluX2luZGV4GL8BIAEoBCJICg5HZXRKb2JSZXNwb25zZRIaCgNqb2IYASABKAsyDS5jb3J2by52MS5Kb2ISGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABImAKDkZpbmRKb2JSZXF1ZXN0EhcKD2lkZW1wb3RlbmN5X2tleRgBIAEoCRINCgVxdWV1ZRgCIAEoCRISCgp1bmlxdWVfa2V5GAMgASgJEhIKCW1pbl9pbmRleBi/ASABKAQiUQoPRmluZEpvYlJlc3BvbnNlEiIKA2pvYhgBIAEoCzINLmNvcnZvLnYxLkpvYkIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJEChJCdWxrR2V0Sm9ic1JlcXVlc3QSGgoHam9iX2lkcxgBIAMoCUIJirUYBVgBaOgHEhIKCW1pbl9pbmRleBi/ASABKAQidwoTQnVsa0dldEpvYnNSZXNwb25zZRIjCgRqb2JzGAEgAygLMg0uY29ydm8udjEuSm9iQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABEh8KD2RhbWFnZWRfam9iX2lkcxhmIAMoCUIGirUYAkADIsEBChBBd2FpdEpvYnNSZXF1ZXN0EhgKB2pvYl9pZHMYASADKAlCB4q1GANo6AcSKgoGc3RhdGVzGAIgAygOMhIuY29ydm8udjEuSm9iU3RhdGVCBoq1GAJoFBIqCgp0aW1lb3V0X21zGAMgASgNQhGKtRgNMgJtc3kAAAAAAEztQEgAiAEBEhgKB3dhaXRfaWQYBCABKAlCB4q1GANggAESEgoJbWluX2luZGV4GL8BIAEoBEINCgtfdGltZW91dF9tcyKCAQoRQXdhaXRKb2JzUmVzcG9uc2USIwoEam9icxgBIAMoCzINLmNvcnZvLnYxLkpvYkIGirUYAhgBEiwKBmVycm9ycxgCIAMoCzIULmNvcnZvLnYxLkF3YWl0RXJyb3JCBoq1GAIYARIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiSwoKQXdhaXRFcnJvchIOCgZqb2JfaWQYASABKAkSDAoEY29kZRgCIAEoCRIOCgZyZWFzb24YAyABKAkSDwoHbWVzc2FnZRgEIAEoCSK+AgoPUmV0cnlKb2JSZXF1ZXN0EhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSkwEKCGlmX3N0YXRlGH0gAygJQoABirUYfGgQogF0WAGKAQdwZW5kaW5nigEGYWN0aXZligEEaGVsZIoBCWNvbXBsZXRlZIoBCHJldHJ5aW5nigEEZGVhZIoBCWNhbmNlbGxlZIoBCXNjaGVkdWxlZIoBB3dhaXRpbmeKAQxyb2xsaW5nX2JhY2uKAQZwYXJrZWToAQESDgoGYXNfbmV3GHkgASgIEh0KCWZyb21fc3RlcBh4IAEoCUIKirUYBmD/AegBARIRCglza2lwX3VuZG8YeiABKAg6Bpq1GAIIASJjChBSZXRyeUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhMKC2hvbGRfcmVhc29uGAIgASgJEhoKCm5ld19qb2JfaWQYAyABKAlCBoq1GAJAAzoGmrUYAggBIrwCChBDYW5jZWxKb2JSZXF1ZXN0EhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSFwoEbm90ZRh7IAEoCUIJirUYBUABYIAgEg4KBWZvcmNlGJ8BIAEoCBIUCgt1bmRvX2FueXdheRigASABKAgSkwEKCGlmX3N0YXRlGH0gAygJQoABirUYfGgQogF0WAGKAQdwZW5kaW5nigEGYWN0aXZligEEaGVsZIoBCWNvbXBsZXRlZIoBCHJldHJ5aW5nigEEZGVhZIoBCWNhbmNlbGxlZIoBCXNjaGVkdWxlZIoBB3dhaXRpbmeKAQxyb2xsaW5nX2JhY2uKAQZwYXJrZWToAQE6Bpq1GAIIASIrChFDYW5jZWxKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASKMAgoOSG9sZEpvYlJlcXVlc3QSFgoGam9iX2lkGAEgASgJQgaKtRgCWAESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIXCgRub3RlGHsgASgJQgmKtRgFQAFggCASkwEKCGlmX3N0YXRlGH0gAygJQoABirUYfGgQogF0WAGKAQdwZW5kaW5nigEGYWN0aXZligEEaGVsZIoBCWNvbXBsZXRlZIoBCHJldHJ5aW5nigEEZGVhZIoBCWNhbmNlbGxlZIoBCXNjaGVkdWxlZIoBB3dhaXRpbmeKAQxyb2xsaW5nX2JhY2uKAQZwYXJrZWToAQEiKQoPSG9sZEpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIp8BChFBcHByb3ZlSm9iUmVxdWVzdBIWCgZqb2JfaWQYASABKAlCBoq1GAJYARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhcKBG5vdGUYeyABKAlCCYq1GAVAAWCAIBIcCgdob2xkX2lkGH0gASgJQguKtRgHQAFgQOgBAToGmrUYAggBIkYKEkFwcHJvdmVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIYCghkZWNpc2lvbhhkIAEoCUIGirUYAiABIvUBChBSZWplY3RKb2JSZXF1ZXN0EhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSDgoGcmV2aXNlGHggASgIEiEKDHBheWxvYWRfanNvbhh5IAEoCUILirUYBwgBOAHIAQESJAoPY2hlY2twb2ludF9qc29uGHogASgJQguKtRgHCAHAAYCAEBIVCgRub3RlGHsgASgJQgeKtRgDYIAgEhwKB2hvbGRfaWQYfSABKAlCC4q1GAdAAWBA6AEBOgaatRgCCAEiRQoRUmVqZWN0Sm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESGAoIZGVjaXNpb24YZCABKAlCBoq1GAIgASJ/Cg5Nb3ZlSm9iUmVxdWVzdBIWCgZqb2JfaWQYASABKAlCBoq1GAJYARIYCgVxdWV1ZRgCIAEoCUIJirUYBVgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIpCg9Nb3ZlSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEijQIKEERlbGV0ZUpvYlJlcXVlc3QSFgoGam9iX2lkGAEgASgJQgaKtRgCWAESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIOCgVmb3JjZRifASABKAgSkwEKCGlmX3N0YXRlGH0gAygJQoABirUYfGgQogF0WAGKAQdwZW5kaW5nigEGYWN0aXZligEEaGVsZIoBCWNvbXBsZXRlZIoBCHJldHJ5aW5nigEEZGVhZIoBCWNhbmNlbGxlZIoBCXNjaGVkdWxlZIoBB3dhaXRpbmeKAQxyb2xsaW5nX2JhY2uKAQZwYXJrZWToAQE6Bpq1GAIIASIrChFEZWxldGVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJgChFSZXF1ZXVlSm9iUmVxdWVzdBIWCgZqb2JfaWQYASABKAlCBoq1GAJYARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIiwKElJlcXVldWVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASKyAQoYQ2hhbmdlSm9iUHJpb3JpdHlSZXF1ZXN0EhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEkEKCHByaW9yaXR5GAIgASgJQi+KtRgrWAGyAiZjcml0aWNhbCBoaWdoIG5vcm1hbCBsb3cgMyA0IDUgNiA3IDggORIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiMwoZQ2hhbmdlSm9iUHJpb3JpdHlSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASqmAgoISm9iU3RhdGUSGQoVSk9CX1NUQVRFX1VOU1BFQ0lGSUVEEAASFQoRSk9CX1NUQVRFX1BFTkRJTkcQARIUChBKT0JfU1RBVEVfQUNUSVZFEAISEgoOSk9CX1NUQVRFX0hFTEQQAxIXChNKT0JfU1RBVEVfQ09NUExFVEVEEAQSFgoSSk9CX1NUQVRFX1JFVFJZSU5HEAUSEgoOSk9CX1NUQVRFX0RFQUQQBhIXChNKT0JfU1RBVEVfQ0FOQ0VMTEVEEAcSFwoTSk9CX1NUQVRFX1NDSEVEVUxFRBAIEhUKEUpPQl9TVEFURV9XQUlUSU5HEAkSGgoWSk9CX1NUQVRFX1JPTExJTkdfQkFDSxAKEhQKEEpPQl9TVEFURV9QQVJLRUQQCyq4AgoLRmFpbHVyZUtpbmQSHAoYRkFJTFVSRV9LSU5EX1VOU1BFQ0lGSUVEEAASGAoURkFJTFVSRV9LSU5EX0hBTkRMRVIQARIeChpGQUlMVVJFX0tJTkRfTEVBU0VfRVhQSVJFRBACEhsKF0ZBSUxVUkVfS0lORF9USU1FX0xJTUlUEAMSGAoURkFJTFVSRV9LSU5EX0VYUElSRUQQBBIYChRGQUlMVVJFX0tJTkRfREFNQUdFRBAFEiMKH0ZBSUxVUkVfS0lORF9ERVBFTkRFTkNZX01JU1NJTkcQBhIZChVGQUlMVVJFX0tJTkRfUkVKRUNURUQQBxIdChlGQUlMVVJFX0tJTkRfU1RFUF9NSVNUQUtFEAgSIQodRkFJTFVSRV9LSU5EX1JPTExCQUNLX0JMT0NLRUQQCSrHAQoLQ2FuY2VsQ2F1c2USHAoYQ0FOQ0VMX0NBVVNFX1VOU1BFQ0lGSUVEEAASGAoUQ0FOQ0VMX0NBVVNFX1JFUVVFU1QQARIYChRDQU5DRUxfQ0FVU0VfSEFORExFUhACEhkKFUNBTkNFTF9DQVVTRV9SRVBMQUNFRBADEhcKE0NBTkNFTF9DQVVTRV9CVURHRVQQBBIXChNDQU5DRUxfQ0FVU0VfUEFSRU5UEAUSGQoVQ0FOQ0VMX0NBVVNFX0RFQURMT0NLEAYyuxAKCkpvYlNlcnZpY2USdgoGR2V0Sm9iEhcuY29ydm8udjEuR2V0Sm9iUmVxdWVzdBoYLmNvcnZvLnYxLkdldEpvYlJlc3BvbnNlIjmQAgGitRgQCgRqb2JzEgRyZWFkGAQgA4LT5JMCHGIDam9iEhUvYXBpL3YxL2pvYnMve2pvYl9pZH0SeAoHRmluZEpvYhIYLmNvcnZvLnYxLkZpbmRKb2JSZXF1ZXN0GhkuY29ydm8udjEuRmluZEpvYlJlc3BvbnNlIjiQAgGitRgQCgRqb2JzEgRyZWFkGAQgAoLT5JMCGzoBKmIDam9iIhEvYXBpL3YxL2pvYnMvZmluZBKbAQoLQnVsa0dldEpvYnMSHC5jb3J2by52MS5CdWxrR2V0Sm9ic1JlcXVlc3QaHS5jb3J2by52MS5CdWxrR2V0Sm9ic1Jlc3BvbnNlIk+QAgGStRgSMhBWQUxJREFUSU9OX0VSUk9SorUYEgoEam9icxIEcmVhZBgDIANAAYLT5JMCGjoBKiIVL2FwaS92MS9qb2JzL2J1bGstZ2V0EpABCglBd2FpdEpvYnMSGi5jb3J2by52MS5Bd2FpdEpvYnNSZXF1ZXN0GhsuY29ydm8udjEuQXdhaXRKb2JzUmVzcG9uc2UiSpACAZK1GBIyEFZBTElEQVRJT05fRVJST1KitRgQCgRqb2JzEgRyZWFkGAQgA4LT5JMCFzoBKiISL2FwaS92MS9qb2JzL2F3YWl0EqQBCghSZXRyeUpvYhIZLmNvcnZvLnYxLlJldHJ5Sm9iUmVxdWVzdBoaLmNvcnZvLnYxLlJldHJ5Sm9iUmVzcG9uc2UiYZK1GBEyC1JFVFJZX0VSUk9SQAFQAaK1GBMKBGpvYnMSBXJldHJ5GAYgA0ABqrUYCwgKEgVyZXRyeSABgtPkkwIgOgEqIhsvYXBpL3YxL2pvYnMve2pvYl9pZH0vcmV0cnkSqwEKCUNhbmNlbEpvYhIaLmNvcnZvLnYxLkNhbmNlbEpvYlJlcXVlc3QaGy5jb3J2by52MS5DYW5jZWxKb2JSZXNwb25zZSJlkrUYEjIMQ0FOQ0VMX0VSUk9SQAFQAaK1GBQKBGpvYnMSBmNhbmNlbBgGIANAAaq1GAwICxIGY2FuY2VsIAGC0+STAiE6ASoiHC9hcGkvdjEvam9icy97am9iX2lkfS9jYW5jZWwSmwEKB0hvbGRKb2ISGC5jb3J2by52MS5Ib2xkSm9iUmVxdWVzdBoZLmNvcnZvLnYxLkhvbGRKb2JSZXNwb25zZSJbkrUYEDIKSE9MRF9FUlJPUkABUAGitRgQCgRqb2JzEgRob2xkGAYgA6q1GAoIDBIEaG9sZCABgtPkkwIfOgEqIhovYXBpL3YxL2pvYnMve2pvYl9pZH0vaG9sZBKwAQoKQXBwcm92ZUpvYhIbLmNvcnZvLnYxLkFwcHJvdmVKb2JSZXF1ZXN0GhwuY29ydm8udjEuQXBwcm92ZUpvYlJlc3BvbnNlImeStRgTMg1BUFBST1ZFX0VSUk9SQAFQAaK1GBMKBGpvYnMSB2FwcHJvdmUYBiADqrUYDQgNEgdhcHByb3ZlIAGC0+STAiI6ASoiHS9hcGkvdjEvam9icy97am9iX2lkfS9hcHByb3ZlEqkBCglSZWplY3RKb2ISGi5jb3J2by52MS5SZWplY3RKb2JSZXF1ZXN0GhsuY29ydm8udjEuUmVqZWN0Sm9iUmVzcG9uc2UiY5K1GBIyDFJFSkVDVF9FUlJPUkABUAGitRgSCgRqb2JzEgZyZWplY3QYBiADqrUYDAgOEgZyZWplY3QgAYLT5JMCIToBKiIcL2FwaS92MS9qb2JzL3tqb2JfaWR9L3JlamVjdBKZAQoHTW92ZUpvYhIYLmNvcnZvLnYxLk1vdmVKb2JSZXF1ZXN0GhkuY29ydm8udjEuTW92ZUpvYlJlc3BvbnNlIlmStRgOMgpNT1ZFX0VSUk9SUAGitRgQCgRqb2JzEgRtb3ZlGAYgA6q1GAoIDxIEbW92ZSABgtPkkwIfOgEqIhovYXBpL3YxL2pvYnMve2pvYl9pZH0vbW92ZRKsAQoKUmVxdWV1ZUpvYhIbLmNvcnZvLnYxLlJlcXVldWVKb2JSZXF1ZXN0GhwuY29ydm8udjEuUmVxdWV1ZUpvYlJlc3BvbnNlImOStRgPMg1SRVFVRVVFX0VSUk9SorUYEwoEam9icxIHcmVxdWV1ZRgGIAOqtRgNCC0SB3JlcXVldWUgAYLT5JMCIjoBKiIdL2FwaS92MS9qb2JzL3tqb2JfaWR9L3JlcXVldWUSzgEKEUNoYW5nZUpvYlByaW9yaXR5EiIuY29ydm8udjEuQ2hhbmdlSm9iUHJpb3JpdHlSZXF1ZXN0GiMuY29ydm8udjEuQ2hhbmdlSm9iUHJpb3JpdHlSZXNwb25zZSJwkrUYEDIOUFJJT1JJVFlfRVJST1KitRgWCgRqb2JzEghwcmlvcml0eRgGIANAAaq1GBUILBIPY2hhbmdlX3ByaW9yaXR5IAGC0+STAiM6ASoiHi9hcGkvdjEvam9icy97am9iX2lkfS9wcmlvcml0eRKbAQoJRGVsZXRlSm9iEhouY29ydm8udjEuRGVsZXRlSm9iUmVxdWVzdBobLmNvcnZvLnYxLkRlbGV0ZUpvYlJlc3BvbnNlIlWStRgOMgxERUxFVEVfRVJST1KitRgSCgRqb2JzEgZkZWxldGUYBiADqrUYDAgQEgZkZWxldGUgAYLT5JMCFyoVL2FwaS92MS9qb2JzL3tqb2JfaWR9QilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_flow, file_corvo_v1_hold, file_corvo_v1_queue, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * The error from one failed attempt.
@@ -811,6 +811,137 @@ export const BulkGetJobsResponseSchema: GenMessage<BulkGetJobsResponse> = /*@__P
   messageDesc(file_corvo_v1_job, 8);
 
 /**
+ * The parameters of `AwaitJobs`.
+ *
+ * @generated from message corvo.v1.AwaitJobsRequest
+ */
+export type AwaitJobsRequest = Message<"corvo.v1.AwaitJobsRequest"> & {
+  /**
+   * The IDs of the jobs to wait for. Without any, the server responds at once.
+   *
+   * @generated from field: repeated string job_ids = 1;
+   */
+  jobIds: string[];
+
+  /**
+   * Also returns a job when it has one of these states, such as `held`. A job that is completed, dead or cancelled is
+   * always returned.
+   *
+   * @generated from field: repeated corvo.v1.JobState states = 2;
+   */
+  states: JobState[];
+
+  /**
+   * How long to wait, in milliseconds. The default is 30 seconds, and 0 responds at once.
+   *
+   * @generated from field: optional uint32 timeout_ms = 3;
+   */
+  timeoutMs?: number | undefined;
+
+  /**
+   * Lets you change which jobs you wait for without cancelling a request. Choose a random ID. When another request with
+   * the same ID arrives, this one responds at once.
+   *
+   * @generated from field: string wait_id = 4;
+   */
+  waitId: string;
+
+  /**
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
+   *
+   * @generated from field: uint64 min_index = 191;
+   */
+  minIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.AwaitJobsRequest.
+ * Use `create(AwaitJobsRequestSchema)` to create a new message.
+ */
+export const AwaitJobsRequestSchema: GenMessage<AwaitJobsRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_job, 9);
+
+/**
+ * The result of `AwaitJobs`.
+ *
+ * @generated from message corvo.v1.AwaitJobsResponse
+ */
+export type AwaitJobsResponse = Message<"corvo.v1.AwaitJobsResponse"> & {
+  /**
+   * The jobs that have finished or have a wanted state, in the order of the request. The list ends before it would
+   * exceed about 2 MiB, but a larger job is returned alone.
+   *
+   * @generated from field: repeated corvo.v1.Job jobs = 1;
+   */
+  jobs: Job[];
+
+  /**
+   * The jobs for which it is pointless to wait any longer.
+   *
+   * @generated from field: repeated corvo.v1.AwaitError errors = 2;
+   */
+  errors: AwaitError[];
+
+  /**
+   * The position in the replicated log that this response reflects.
+   *
+   * @generated from field: uint64 log_index = 192;
+   */
+  logIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.AwaitJobsResponse.
+ * Use `create(AwaitJobsResponseSchema)` to create a new message.
+ */
+export const AwaitJobsResponseSchema: GenMessage<AwaitJobsResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_job, 10);
+
+/**
+ * The error that `GetJob` would return for an awaited job.
+ *
+ * @generated from message corvo.v1.AwaitError
+ */
+export type AwaitError = Message<"corvo.v1.AwaitError"> & {
+  /**
+   * The ID of the job, as it was in the request.
+   *
+   * @generated from field: string job_id = 1;
+   */
+  jobId: string;
+
+  /**
+   * The Connect error code, for example `not_found`.
+   *
+   * @generated from field: string code = 2;
+   */
+  code: string;
+
+  /**
+   * `NOT_FOUND` if the job does not exist or you may not see it, and `DATA_LOST` if it is damaged on disk.
+   *
+   * @generated from field: string reason = 3;
+   */
+  reason: string;
+
+  /**
+   * A human-readable description of the error.
+   *
+   * @generated from field: string message = 4;
+   */
+  message: string;
+};
+
+/**
+ * Describes the message corvo.v1.AwaitError.
+ * Use `create(AwaitErrorSchema)` to create a new message.
+ */
+export const AwaitErrorSchema: GenMessage<AwaitError> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_job, 11);
+
+/**
  * The parameters of `RetryJob`.
  *
  * @generated from message corvo.v1.RetryJobRequest
@@ -877,7 +1008,7 @@ export type RetryJobRequest = Message<"corvo.v1.RetryJobRequest"> & {
  * Use `create(RetryJobRequestSchema)` to create a new message.
  */
 export const RetryJobRequestSchema: GenMessage<RetryJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 9);
+  messageDesc(file_corvo_v1_job, 12);
 
 /**
  * The result of `RetryJob`.
@@ -913,7 +1044,7 @@ export type RetryJobResponse = Message<"corvo.v1.RetryJobResponse"> & {
  * Use `create(RetryJobResponseSchema)` to create a new message.
  */
 export const RetryJobResponseSchema: GenMessage<RetryJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 10);
+  messageDesc(file_corvo_v1_job, 13);
 
 /**
  * The parameters of `CancelJob`.
@@ -980,7 +1111,7 @@ export type CancelJobRequest = Message<"corvo.v1.CancelJobRequest"> & {
  * Use `create(CancelJobRequestSchema)` to create a new message.
  */
 export const CancelJobRequestSchema: GenMessage<CancelJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 11);
+  messageDesc(file_corvo_v1_job, 14);
 
 /**
  * The result of `CancelJob`.
@@ -1003,7 +1134,7 @@ export type CancelJobResponse = Message<"corvo.v1.CancelJobResponse"> & {
  * Use `create(CancelJobResponseSchema)` to create a new message.
  */
 export const CancelJobResponseSchema: GenMessage<CancelJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 12);
+  messageDesc(file_corvo_v1_job, 15);
 
 /**
  * The parameters of `HoldJob`.
@@ -1055,7 +1186,7 @@ export type HoldJobRequest = Message<"corvo.v1.HoldJobRequest"> & {
  * Use `create(HoldJobRequestSchema)` to create a new message.
  */
 export const HoldJobRequestSchema: GenMessage<HoldJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 13);
+  messageDesc(file_corvo_v1_job, 16);
 
 /**
  * The result of `HoldJob`.
@@ -1076,7 +1207,7 @@ export type HoldJobResponse = Message<"corvo.v1.HoldJobResponse"> & {
  * Use `create(HoldJobResponseSchema)` to create a new message.
  */
 export const HoldJobResponseSchema: GenMessage<HoldJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 14);
+  messageDesc(file_corvo_v1_job, 17);
 
 /**
  * The parameters of `ApproveJob`.
@@ -1130,7 +1261,7 @@ export type ApproveJobRequest = Message<"corvo.v1.ApproveJobRequest"> & {
  * Use `create(ApproveJobRequestSchema)` to create a new message.
  */
 export const ApproveJobRequestSchema: GenMessage<ApproveJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 15);
+  messageDesc(file_corvo_v1_job, 18);
 
 /**
  * The result of `ApproveJob`.
@@ -1159,7 +1290,7 @@ export type ApproveJobResponse = Message<"corvo.v1.ApproveJobResponse"> & {
  * Use `create(ApproveJobResponseSchema)` to create a new message.
  */
 export const ApproveJobResponseSchema: GenMessage<ApproveJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 16);
+  messageDesc(file_corvo_v1_job, 19);
 
 /**
  * The parameters of `RejectJob`.
@@ -1236,7 +1367,7 @@ export type RejectJobRequest = Message<"corvo.v1.RejectJobRequest"> & {
  * Use `create(RejectJobRequestSchema)` to create a new message.
  */
 export const RejectJobRequestSchema: GenMessage<RejectJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 17);
+  messageDesc(file_corvo_v1_job, 20);
 
 /**
  * The result of `RejectJob`.
@@ -1265,7 +1396,7 @@ export type RejectJobResponse = Message<"corvo.v1.RejectJobResponse"> & {
  * Use `create(RejectJobResponseSchema)` to create a new message.
  */
 export const RejectJobResponseSchema: GenMessage<RejectJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 18);
+  messageDesc(file_corvo_v1_job, 21);
 
 /**
  * The parameters of `MoveJob`.
@@ -1309,7 +1440,7 @@ export type MoveJobRequest = Message<"corvo.v1.MoveJobRequest"> & {
  * Use `create(MoveJobRequestSchema)` to create a new message.
  */
 export const MoveJobRequestSchema: GenMessage<MoveJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 19);
+  messageDesc(file_corvo_v1_job, 22);
 
 /**
  * The result of `MoveJob`.
@@ -1330,7 +1461,7 @@ export type MoveJobResponse = Message<"corvo.v1.MoveJobResponse"> & {
  * Use `create(MoveJobResponseSchema)` to create a new message.
  */
 export const MoveJobResponseSchema: GenMessage<MoveJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 20);
+  messageDesc(file_corvo_v1_job, 23);
 
 /**
  * The parameters of `DeleteJob`.
@@ -1381,7 +1512,7 @@ export type DeleteJobRequest = Message<"corvo.v1.DeleteJobRequest"> & {
  * Use `create(DeleteJobRequestSchema)` to create a new message.
  */
 export const DeleteJobRequestSchema: GenMessage<DeleteJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 21);
+  messageDesc(file_corvo_v1_job, 24);
 
 /**
  * The result of `DeleteJob`.
@@ -1402,7 +1533,7 @@ export type DeleteJobResponse = Message<"corvo.v1.DeleteJobResponse"> & {
  * Use `create(DeleteJobResponseSchema)` to create a new message.
  */
 export const DeleteJobResponseSchema: GenMessage<DeleteJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 22);
+  messageDesc(file_corvo_v1_job, 25);
 
 /**
  * The parameters of `RequeueJob`.
@@ -1439,7 +1570,7 @@ export type RequeueJobRequest = Message<"corvo.v1.RequeueJobRequest"> & {
  * Use `create(RequeueJobRequestSchema)` to create a new message.
  */
 export const RequeueJobRequestSchema: GenMessage<RequeueJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 23);
+  messageDesc(file_corvo_v1_job, 26);
 
 /**
  * The result of `RequeueJob`.
@@ -1460,7 +1591,7 @@ export type RequeueJobResponse = Message<"corvo.v1.RequeueJobResponse"> & {
  * Use `create(RequeueJobResponseSchema)` to create a new message.
  */
 export const RequeueJobResponseSchema: GenMessage<RequeueJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 24);
+  messageDesc(file_corvo_v1_job, 27);
 
 /**
  * The parameters of `ChangeJobPriority`.
@@ -1505,7 +1636,7 @@ export type ChangeJobPriorityRequest = Message<"corvo.v1.ChangeJobPriorityReques
  * Use `create(ChangeJobPriorityRequestSchema)` to create a new message.
  */
 export const ChangeJobPriorityRequestSchema: GenMessage<ChangeJobPriorityRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 25);
+  messageDesc(file_corvo_v1_job, 28);
 
 /**
  * The result of `ChangeJobPriority`.
@@ -1526,7 +1657,7 @@ export type ChangeJobPriorityResponse = Message<"corvo.v1.ChangeJobPriorityRespo
  * Use `create(ChangeJobPriorityResponseSchema)` to create a new message.
  */
 export const ChangeJobPriorityResponseSchema: GenMessage<ChangeJobPriorityResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 26);
+  messageDesc(file_corvo_v1_job, 29);
 
 /**
  * The state of a job. REST returns states in lower case and without the prefix, for example `pending`.
@@ -1813,6 +1944,18 @@ export const JobService: GenService<{
     methodKind: "unary";
     input: typeof BulkGetJobsRequestSchema;
     output: typeof BulkGetJobsResponseSchema;
+  },
+  /**
+   * Waits until at least one of several jobs has finished, and returns the finished jobs with their results. A job that
+   * does not exist or cannot be read also ends the wait, and is listed in `errors`. The response is empty if the time is
+   * up or the cluster's leader changes. Call the method again for the jobs that it has not returned.
+   *
+   * @generated from rpc corvo.v1.JobService.AwaitJobs
+   */
+  awaitJobs: {
+    methodKind: "unary";
+    input: typeof AwaitJobsRequestSchema;
+    output: typeof AwaitJobsResponseSchema;
   },
   /**
    * Makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its attempts back,
