@@ -223,6 +223,14 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   },
   /** Sends a request and goes on without its answer. A later step `answer` waits for that. */
   begin: async (player, args) => player.begin(args),
+  /** Begins `finished` for each of these IDs at once. The `answer` says how many jobs are `cancelled`. */
+  async beginWaits(player, { value }) {
+    const waits = (value as string[]).map((id) => player.must("finished", { id }));
+    const count = (jobs: Made[]) => ({
+      result: { cancelled: jobs.filter(({ state }) => state === "cancelled").length },
+    });
+    player.begun.push(Promise.all(waits).then(count));
+  },
   /** Adds a job and brings it into a state. */
   make: (player, args) => player.make(args),
 };
@@ -316,7 +324,8 @@ export class Player {
   readonly duplicatesBefore: number;
   otherServer: OtherServer | undefined;
   page: OutputPage | undefined;
-  private begun: Promise<Answer> | undefined;
+  /** The requests whose answers no step has taken yet. */
+  readonly begun: Promise<Answer>[] = [];
   /** A handler blocks as long as this file exists: a blocked driver reads no requests. */
   private readonly blocking = join(tmpdir(), `corvo-block-${randomUUID()}`);
 
@@ -369,11 +378,11 @@ export class Player {
 
   /** `{ verb, … }`, as for `do`. */
   begin(args: Args): void {
-    this.begun = this.request("do", args);
+    this.begun.push(this.request("do", args));
   }
 
   async request(verb: string, args: Args): Promise<Answer> {
-    if (verb === "answer") return this.begun ?? Promise.reject(new Error("no request has begun"));
+    if (verb === "answer") return this.begun.pop() ?? Promise.reject(new Error("no request has begun"));
     if (verb === "do") {
       // A case that runs with several verbs gives all of them the same arguments, but only `fail` takes an error.
       const { verb: named, error, ...more } = args;

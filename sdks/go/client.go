@@ -43,7 +43,6 @@ type forOtherPackages = core.Private[sharedClient]
 type sharedClient struct {
 	*transport.Client
 	Enqueuer     *enqueue.Enqueuer
-	Waiters      *enqueue.Waiters
 	Prepare      func(proto.Message, []CallOption) error
 	ValidateOnly bool
 }
@@ -96,7 +95,7 @@ func (c *Client) AtLeast(logIndex uint64) *Client {
 func (c *Client) with(mode readMode) *Client {
 	other := *c
 	other.reads = mode
-	other.forOtherPackages = core.Hide(sharedClient{c.conn, c.enqueuer, c.waiters, other.prepare, mode.validateOnly})
+	other.forOtherPackages = core.Hide(sharedClient{c.conn, c.enqueuer, other.prepare, mode.validateOnly})
 	other.addGroups()
 	return &other
 }

@@ -89,27 +89,13 @@ func (c *Client) Revise(ctx context.Context, id string, revision Revision, optio
 
 // Finished waits until a job is completed, dead or cancelled, and returns it. It waits as long as the context allows,
 // even through server outages, and fails with [NotFound] if the job does not exist or was deleted. Many calls can wait
-// at once, because they share one event stream.
+// at once, because they share their requests.
 func (c *Client) Finished(ctx context.Context, id string) (*JobInfo, error) {
-	w := c.waiters.Add(id) // before the first read, so that no end falls between the two
-	defer c.waiters.Remove(w)
-	for {
-		job, err := c.Job(ctx, id)
-		if err != nil && !core.IsTemporary(err) { // a server that is away comes back
-			return nil, err
-		}
-		queue := ""
-		switch {
-		case job == nil:
-		case job.State.Ended():
-			return job, nil
-		default:
-			queue = job.Queue
-		}
-		if err := c.waiters.Sleep(ctx, w, queue); err != nil {
-			return nil, err
-		}
+	job, err := c.waiters.Finished(ctx, id)
+	if err != nil {
+		return nil, err
 	}
+	return Ptr(decodeJobInfo(job)), nil
 }
 
 // Call enqueues a job, waits for it to finish, and decodes its result into the value that result points to. Pass nil if

@@ -94,7 +94,8 @@ test("@last is the job that was added last, of this server", async () => {
 });
 
 test("enqueue --wait: the result alone on standard output, and the exit code of wait", async () => {
-  const jobIs = (job: object) => server.on(`GET /api/v1/jobs/${jobA}`, 200, { id: jobA, queue: "mail", ...job });
+  const jobIs = (job: object) =>
+    server.on("POST /api/v1/jobs/await", 200, { jobs: [{ id: jobA, queue: "mail", ...job }], errors: [] });
   jobIs({ state: "completed", result: { message_id: "<a1@smtp>", n: 12345678901234567890n.toString() } });
   expect(await corvo("enqueue mail '{}' --wait")).toMatchObject({
     code: 0,

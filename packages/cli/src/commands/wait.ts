@@ -1,22 +1,21 @@
-// `corvo wait` blocks until jobs reach a state. It polls the jobs, and uses the event stream, when available, to notice
-// changes sooner.
+// `corvo wait` blocks until jobs reach a state. It asks the server with the long poll `AwaitJobs`.
 
-import type { Job } from "@corvo/gen/corvo/rest-types.js";
+import type { Job, Responses } from "@corvo/gen/corvo/rest-types.js";
+import type { ApiResponse } from "../core/client.js";
 import { type CommandSpec, flagValue } from "../core/command.js";
-import { eventsOf, openEvents } from "../core/event-stream.js";
-import { exitCodes, Failure, ServerError } from "../core/failure.js";
+import { exitCodes, Failure } from "../core/failure.js";
 import { failureText, type Session } from "../core/session.js";
 import { jobIds, jobsNote } from "../input/jobs.js";
 import { deadlineMs, jobStates, parseChoice } from "../input/values.js";
 import { describeHold } from "../output/holds.js";
 import { oneLine } from "../output/table.js";
-import { unescapeHtmlCharacters } from "../text/json.js";
+import { elements, objectFields, unescapeHtmlCharacters } from "../text/json.js";
 
-/** The maximum number of jobs whose events are followed. If there are more, they are only polled. */
-const followedMax = 50;
-/** How often the jobs are polled, with and without a connected event stream. */
-const pollMs = { followed: 5_000, alone: 1_000 };
-const callsInFlight = 16;
+/** The most job IDs that one call takes. */
+const groupSizeMax = 1_000;
+const callMs = 10_000;
+/** How long to pause while the server is unreachable. */
+const retryMs = 1_000;
 const finalStates: readonly string[] = ["completed", "dead", "cancelled"];
 
 interface Waiting {
@@ -27,10 +26,8 @@ interface Waiting {
   until: string;
   met: number;
   failures: Failure[];
-  /** The IDs of the holds that the user has already been told about. */
-  reportedHolds: Set<string>;
-  /** The IDs of the jobs that were parked when they were last checked. */
-  parked: Set<string>;
+  /** The notes about held and parked jobs that the user has already seen. */
+  notes: Set<string>;
 }
 
 export const wait: CommandSpec = {
@@ -63,15 +60,7 @@ export const wait: CommandSpec = {
     const timeout = flagValue(flags, "timeout");
     const endMs = deadlineMs(session, timeout);
     const ids = await jobIds(session, args);
-    const waiting: Waiting = {
-      ids: new Set(ids),
-      until,
-      met: 0,
-      failures: [],
-      reportedHolds: new Set(),
-      parked: new Set(),
-    };
-    return await waitFor(session, waiting, endMs);
+    return await waitFor(session, { ids: new Set(ids), until, met: 0, failures: [], notes: new Set() }, endMs);
   },
 };
 
@@ -82,86 +71,78 @@ export async function waitForCompletion(
   timeout: string | undefined,
   print: (job: string) => boolean,
 ): Promise<number> {
-  const endMs = deadlineMs(session, timeout);
-  return await waitFor(
-    session,
-    {
-      ids: new Set([id]),
-      until: "completed",
-      met: 0,
-      failures: [],
-      reportedHolds: new Set(),
-      parked: new Set(),
-      print,
-    },
-    endMs,
-  );
+  const waiting: Waiting = { ids: new Set([id]), until: "completed", met: 0, failures: [], notes: new Set(), print };
+  return await waitFor(session, waiting, deadlineMs(session, timeout));
 }
 
 async function waitFor(session: Session, waiting: Waiting, endMs: number): Promise<number> {
   const interrupted = session.io.interruption();
-  const following = new AbortController();
-  const changes = followChanges(session, [...waiting.ids], following.signal);
-  try {
-    for (let first = true; ; first = false) {
-      await checkJobs(session, waiting, first);
-      const left = endMs - session.io.nowMs();
-      if (waiting.ids.size === 0) return outcome(waiting);
-      if (left <= 0) return timedOut(session, waiting);
-      if (interrupted.aborted) return exitCodes.interrupted;
-      await changes.next(Math.min(left, changes.isConnected() ? pollMs.followed : pollMs.alone), interrupted);
-    }
-  } finally {
-    following.abort();
-  }
-}
-
-/** Checks all remaining jobs, and removes those that have reached the state or no longer can. */
-async function checkJobs(session: Session, waiting: Waiting, first: boolean): Promise<void> {
+  const failed = new AbortController();
+  const signal = AbortSignal.any([interrupted, failed.signal]);
   const ids = [...waiting.ids];
-  for (let from = 0; from < ids.length; from += callsInFlight) {
-    await Promise.all(ids.slice(from, from + callsInFlight).map((id) => checkJob(session, waiting, id, first)));
+  const groups: Promise<void>[] = [];
+  for (let from = 0; from < ids.length; from += groupSizeMax)
+    groups.push(waitForGroup(session, waiting, ids.slice(from, from + groupSizeMax), endMs, signal));
+  await Promise.all(groups).finally(() => failed.abort());
+  if (waiting.ids.size === 0) return outcome(waiting);
+  return interrupted.aborted ? exitCodes.interrupted : timedOut(session, waiting);
+}
+
+/** Returns when each of the jobs has reached the state or no longer can, when the time is up, or at the signal. */
+async function waitForGroup(session: Session, waiting: Waiting, ids: string[], endMs: number, signal: AbortSignal) {
+  const wanted = waiting.until === "finished" ? [] : [waiting.until];
+  // The first call does not wait, so that it tells a job that never existed from one that is deleted later.
+  let timeoutMs = 0;
+  // A job that is held or parked would end every call at once, so the call after such a response ignores these states.
+  let needsPerson = false;
+  for (let first = true; ids.length > 0 && !signal.aborted; first = false) {
+    const states: string[] = needsPerson ? wanted : [...wanted, "held", "parked"];
+    const request = { job_ids: ids, states, timeout_ms: timeoutMs };
+    try {
+      const response = await session.client.call("awaitJobs", request, { serverWaitMs: timeoutMs, signal });
+      report(session, waiting, response, first);
+      needsPerson = response.body.jobs.some(({ id }) => waiting.ids.has(id));
+      ids = ids.filter((id) => waiting.ids.has(id));
+      // A response has only as many jobs as fit, so more may be ready even if the time is up.
+      if (response.body.jobs.length > 0 && !needsPerson) continue;
+    } catch (error) {
+      if (signal.aborted) return;
+      // A restarting server comes back. A rejected request would be rejected again.
+      if (first || !(error instanceof Failure) || error.exitCode !== exitCodes.unreachable) throw error;
+      await session.io.sleep(Math.max(0, Math.min(retryMs, endMs - session.io.nowMs())), signal);
+    } finally {
+      timeoutMs = Math.max(0, Math.min(callMs, Math.ceil(endMs - session.io.nowMs())));
+    }
+    if (timeoutMs === 0) return;
   }
 }
 
-async function checkJob(session: Session, waiting: Waiting, id: string, first: boolean): Promise<void> {
-  let response: string;
-  try {
-    response = (await session.client.call("getJob", { job_id: id })).text;
-  } catch (error) {
-    if (!(error instanceof Failure)) throw error;
-    // A restarting server comes back. A rejected request would be rejected again.
-    if (error.exitCode === exitCodes.unreachable && !first) return;
-    if (!(error instanceof ServerError) || error.status !== 404) throw error;
-    return reportFailure(
-      session,
-      waiting,
-      id,
-      first
-        ? error
-        : new Failure(exitCodes.notMet, `job ${id} no longer exists: it was deleted, or purged after it finished`),
-    );
+function report(session: Session, waiting: Waiting, response: ApiResponse<Responses["awaitJobs"]>, first: boolean) {
+  for (const { job_id: id = "", reason, message = "" } of response.body.errors) {
+    const gone = `job ${id} no longer exists: it was deleted, or purged after it finished`;
+    if (reason !== "NOT_FOUND") reportFailure(session, waiting, id, new Failure(exitCodes.failed, message));
+    else if (first) reportFailure(session, waiting, id, new Failure(exitCodes.notFound, message));
+    else reportFailure(session, waiting, id, new Failure(exitCodes.notMet, gone));
   }
-  const job = JSON.parse(response) as Job;
-  if (job.state === "held") reportHolds(session, waiting, job);
-  reportParking(session, waiting, job);
-  if (job.state === waiting.until || (waiting.until === "finished" && finalStates.includes(job.state)))
-    return reportSuccess(session, waiting, job, response);
-  if (finalStates.includes(job.state)) return reportFailure(session, waiting, id, failureOf(job, waiting.until));
-}
-
-function reportHolds(session: Session, { reportedHolds }: Waiting, { id, holds = [] }: Job): void {
-  for (const hold of holds) {
-    if (!reportedHolds.has(hold.id)) session.note(`note: job ${id} is held\n${describeHold(id, hold)}`);
-    reportedHolds.add(hold.id);
+  // Parsing can change the numbers in payloads and results, so each job is printed from the response's text.
+  const texts = elements(objectFields(response.text)?.get("jobs") ?? "[]") ?? [];
+  for (const [at, job] of response.body.jobs.entries()) {
+    const isFinal = finalStates.includes(job.state);
+    reportNeedOfPerson(session, waiting, job);
+    if (job.state === waiting.until || (waiting.until === "finished" && isFinal))
+      reportSuccess(session, waiting, job, texts[at]);
+    else if (isFinal) reportFailure(session, waiting, job.id, failureOf(job, waiting.until));
   }
 }
 
-/** A parked job is unfinished, so the wait goes on, although it needs a person. */
-function reportParking(session: Session, { parked }: Waiting, { id, state, errors }: Job): void {
-  if (state !== "parked") return void parked.delete(id);
-  if (!parked.has(id)) session.note(`note: job ${id} is parked: ${oneLine(errors?.at(-1)?.error ?? "")}`);
-  parked.add(id);
+/** A job that is held or parked is unfinished, so the wait goes on, although it needs a person. */
+function reportNeedOfPerson(session: Session, { notes }: Waiting, { id, state, holds = [], errors }: Job): void {
+  const news = state === "held" ? holds.map((hold) => `note: job ${id} is held\n${describeHold(id, hold)}`) : [];
+  if (state === "parked") news.push(`note: job ${id} is parked: ${oneLine(errors?.at(-1)?.error ?? "")}`);
+  for (const note of news) {
+    if (!notes.has(note)) session.note(note);
+    notes.add(note);
+  }
 }
 
 function reportSuccess(session: Session, waiting: Waiting, job: Job, response: string): void {
@@ -204,52 +185,4 @@ function timedOut(session: Session, waiting: Waiting): number {
     ),
   );
   return waiting.met > 0 ? exitCodes.partly : exitCodes.unreachable;
-}
-
-interface ChangeSignal {
-  /** Resolves after an event of one of the jobs, after the timeout, or at Ctrl-C. */
-  next(ms: number, interrupted: AbortSignal): Promise<void>;
-  /** Returns true while the event stream is connected, which allows slower polling. */
-  isConnected(): boolean;
-}
-
-/**
- * Follows the events of the jobs. Without a stream (too many jobs, no permission, a broken connection), only polling
- * remains.
- */
-function followChanges(session: Session, ids: readonly string[], signal: AbortSignal): ChangeSignal {
-  let isConnected = false;
-  let notify = (): void => {};
-  let missed = false;
-  const follow = async (): Promise<void> => {
-    const stream = await openEvents(session.client, { from: "now", job_ids: ids.join(",") }, signal);
-    isConnected = true;
-    notify();
-    missed = true;
-    for await (const _ of eventsOf(stream)) {
-      missed = true;
-      notify();
-    }
-  };
-  if (ids.length > 0 && ids.length <= followedMax) {
-    // Whatever ended the stream, the jobs are polled anyway.
-    follow()
-      .catch(() => {})
-      .finally(() => {
-        isConnected = false;
-      });
-  }
-  return {
-    isConnected: () => isConnected,
-    async next(ms, interrupted) {
-      const over = new AbortController();
-      notify = () => over.abort();
-      if (missed) over.abort();
-      missed = false;
-      const any = AbortSignal.any([over.signal, interrupted]);
-      await session.io.sleep(ms, any);
-      notify = () => {};
-      missed = false;
-    },
-  };
 }

@@ -1,8 +1,6 @@
 package enqueue
 
-// This file lets tests take the clock out of enqueuing and waiting.
-
-import "time"
+// This file lets tests take the clock out of enqueuing.
 
 // Waiting returns the number of calls that wait for a frame.
 func (e *Enqueuer) Waiting() (calls int) {
@@ -26,12 +24,3 @@ func (e *Enqueuer) Hold() (resume func()) {
 		e.passTurn()
 	}
 }
-
-// OnlyEventsWake keeps Finished from reading a job by the clock while it has a stream, and keeps that stream for linger
-// after the last call. foreign is how many events of other jobs in a second end it.
-func (ws *Waiters) OnlyEventsWake(linger time.Duration, foreign int) {
-	ws.withEvents, ws.watchLinger, ws.foreignEventsMax = readPace{least: time.Hour}, linger, foreign
-}
-
-// NeverPoll keeps Finished from reading a job by the clock while it has no stream.
-func (ws *Waiters) NeverPoll() { ws.withoutEvents = readPace{least: time.Hour} }

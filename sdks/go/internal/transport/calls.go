@@ -31,7 +31,9 @@ func (c *Client) send(ctx context.Context, request any, try func(context.Context
 	var answer any
 	err := c.repeat(ctx, func(ctx context.Context) error {
 		t := ctx.Value(targetKey{}).(target)
-		if _, waitsForJob := request.(*corvov1.FetchBatchRequest); !waitsForJob {
+		switch request.(type) {
+		case *corvov1.FetchBatchRequest, *corvov1.AwaitJobsRequest: // A late response to these is no sign of trouble.
+		default:
 			t.watch.sent()
 			defer func() { t.watch.ended(ctx.Err() == context.DeadlineExceeded) }()
 		}
@@ -93,6 +95,15 @@ func (c *Client) WaitingFetch(wait time.Duration) Method[corvov1.FetchBatchReque
 		}
 		return response, err
 	}
+}
+
+// AwaitJobs is the [Method] of that name, on a connection for calls that stay open.
+func (c *Client) AwaitJobs(
+	ctx context.Context, request *connect.Request[corvov1.AwaitJobsRequest],
+) (*connect.Response[corvov1.AwaitJobsResponse], error) {
+	t := ctx.Value(targetKey{}).(target)
+	t.kind = requestWait
+	return c.jobs.AwaitJobs(onto(ctx, t), request)
 }
 
 // Lasting is the context of a call that is not repeated and has no time limit of its own. It ends with the client.

@@ -43,11 +43,11 @@ type Client struct {
 	Life context.Context
 	// The internal packages call these services.
 	Worker corvov1connect.WorkerServiceClient
-	Events corvov1connect.EventServiceClient
 	Output corvov1connect.OutputServiceClient
 	Step   corvov1connect.StepServiceClient
 
 	auth corvov1connect.AuthServiceClient
+	jobs corvov1connect.JobServiceClient
 	// frames sends a single frame as a unary call to the path of the stream.
 	frames    *connect.Client[Frame, FrameResponse]
 	connector *connector
@@ -77,8 +77,8 @@ func New(o Options) (*Client, error) {
 		return nil, err
 	}
 	c.Worker, c.auth = Service(c, corvov1connect.NewWorkerServiceClient), Service(c, corvov1connect.NewAuthServiceClient)
-	c.Events, c.Output = Service(c, corvov1connect.NewEventServiceClient), Service(c, corvov1connect.NewOutputServiceClient)
-	c.Step = Service(c, corvov1connect.NewStepServiceClient)
+	c.Output = Service(c, corvov1connect.NewOutputServiceClient)
+	c.Step, c.jobs = Service(c, corvov1connect.NewStepServiceClient), Service(c, corvov1connect.NewJobServiceClient)
 	c.frames = connect.NewClient[Frame, FrameResponse](c.connector, framesURL, sendLimit)
 	servers.serves, servers.proxy = c.serves, c.connector.proxy
 	if o.FollowsLeader {

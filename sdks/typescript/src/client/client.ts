@@ -153,7 +153,7 @@ export class CorvoClient extends ClientBase {
 
   /**
    * Waits until a job is `completed`, `dead` or `cancelled`, and returns it with its `state`, `result` and `errors`. It
-   * keeps waiting through server outages. Many calls can wait at once, because they share one event stream.
+   * keeps waiting through server outages. Many calls can wait at once, because they share their requests.
    *
    * Rejects with the reason `NOT_FOUND` if the job does not exist or was deleted, and with `CANCELLED` if the signal is
    * aborted or the client is closed.
@@ -163,8 +163,8 @@ export class CorvoClient extends ClientBase {
     options: { signal?: AbortSignal } = {},
   ): Promise<JobInfo<Result>> {
     checkOptions("finished", options, { signal: true });
-    this.waiters ??= new JobWaiters(this, this.life.signal);
-    return this.waiters.finished(id, options.signal) as Promise<JobInfo<Result>>;
+    this.waiters ??= new JobWaiters(this.caller, this.life.signal);
+    return this.waiters.finished(checkedText(id, "jobId"), options.signal) as Promise<JobInfo<Result>>;
   }
 
   /**

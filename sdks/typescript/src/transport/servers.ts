@@ -65,7 +65,8 @@ export class Servers implements FrameRoutes {
     unary: async (...call) => {
       const url = this.currentUrl;
       const [{ name }, , , , request] = call;
-      const isLongPoll = name.startsWith("Fetch") || (name === "StreamLifecycle" && "waitMs" in request);
+      const isLongPoll =
+        name.startsWith("Fetch") || name === "AwaitJobs" || (name === "StreamLifecycle" && "waitMs" in request);
       const response = await this.observe(url, this.of(url).transport.unary(...call), isLongPoll);
       this.considerLeader(url, response.header.get(leaderHeader));
       return response;

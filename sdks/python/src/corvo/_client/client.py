@@ -54,7 +54,7 @@ class Client(WorkCalls, JobCalls, StepCalls):
         """Closes the connections. Running and later calls raise `CorvoError` with the reason `CANCELLED`."""
         if self._connection.servers:
             self._connection.servers.close()
-        self._job_waiters.wake_all()
+        self._job_waiters.close()
 
     @cached_property
     def search(self) -> Search:
@@ -149,7 +149,7 @@ class Client(WorkCalls, JobCalls, StepCalls):
     ) -> JobInfo[Result]:
         """Waits until a job is completed, dead or cancelled, and returns it with its `state`, `result` and `errors`.
 
-        It keeps waiting through server outages. Many callers can wait at once, because they share one event stream.
+        It keeps waiting through server outages. Many callers can wait at once, because they share their requests.
 
         Args:
             job: The job's definition. With it, `result` has the handler's return type, such as a dataclass.

@@ -1,42 +1,34 @@
-"""Waits for jobs to finish. All callers of a client share one stream of events.
-
-Events only wake a caller: the state of its job decides. The stream does not filter by job, because a filter cannot
-change, and each stream needs a connection of its own.
-"""
+"""Waits for jobs to finish. The callers of a client wait in groups, and each group has one `AwaitJobs` call open."""
 
 from __future__ import annotations
 
 import asyncio
-import math
+import os
+import re
 import threading
 import time
+import uuid
+from concurrent.futures import Future, wait
 from contextlib import suppress
 from dataclasses import replace
 
-from .._core.errors import CorvoError, error_of, is_temporary
-from .._core.threads import iterate, post, run
-from .._gen.types_gen import Event, JobInfo
-from .._gen.words_gen import EventType
+from corvo.v1.job_pb2 import AwaitJobsRequest, AwaitJobsResponse, Job
+
+from .._core.errors import CorvoError, closed_error, error_of, is_temporary
+from .._core.threads import post, run
+from .._gen.types_gen import JobInfo, decode_job_info
 from .._transport.connection import Connection
-from .._transport.servers import Servers
-from .._transport.wire import Cancellable
 from .job_calls import JobCalls
 
-FINAL = frozenset({"completed", "dead", "cancelled"})
-"""The states of a job that has finished."""
-
-_OF_JOBS: tuple[EventType, ...] = ("completed", "dead", "cancelled", "deleted")
-_OF_QUEUES: tuple[EventType, ...] = ("queue_cleared", "queue_deleted")
-_LOOK_AGAIN_S = 5.0
-"""A job is also read this often without an event, because a restore can replace it silently."""
-_POLL_S = 0.1
-"""How often a job is read while there is no stream."""
-_FOREIGN_MAX = 2_000
-"""Above this many events per second about other jobs, polling is cheaper than the stream."""
-_REST_S = 30.0
-"""How long to poll after the stream was too busy or was rejected."""
-_LINGER_S = 0.25
-"""The stream outlives the last caller, so that calls in a row share it."""
+_GROUP_SIZE_MAX = 1_000
+"""The most job IDs that one call takes."""
+_WAIT_MS = 10_000
+_CALL_S = 25.0
+"""A call may take this long. It is longer than the server waits, to allow for an election."""
+_RETRY_S = 0.25
+"""The pause after a call has used up its tries."""
+_PLAUSIBLE_ID = re.compile(r"\w{1,64}", re.ASCII)
+"""Arbitrary text in place of a job ID could make the server reject the call that other callers share."""
 
 
 class JobFailedError(CorvoError):
@@ -55,38 +47,69 @@ class JobFailedError(CorvoError):
         self.job = job
 
 
-class _Waiter:
-    """A caller. Any thread can wake it, also before it sleeps."""
+class _Group:
+    """Callers that share a call, which runs in a thread.
 
-    def __init__(self, blocking: bool) -> None:
-        self.queue: str | None = None
-        self._loop = None if blocking else asyncio.get_running_loop()
-        self.woken = threading.Event() if blocking else asyncio.Event()
+    When one joins, the group sends a new call with the same wait ID, which makes the server respond to the previous
+    one. Cancelling that one instead would cost a connection.
+    """
 
-    def wake(self) -> None:
-        if self._loop:
-            post(self._loop, self.woken.set)
-        else:
-            self.woken.set()
+    def __init__(self, connection: Connection, lock: threading.Lock) -> None:
+        self.waiters: dict[Future[Job], str] = {}
+        """The ID of each caller's job."""
+        self._connection = replace(connection, wire=connection.wire.blocking())
+        self._lock = lock
+        self._wait_id = uuid.uuid4().hex
+        self._open = 0
+        """At most two calls are open: the newest, and the one that it is replacing."""
+        self._sent = 0
+        self._is_outdated = False
 
-    async def sleep(self, seconds: float) -> None:
-        if isinstance(self.woken, threading.Event):
-            self.woken.wait(seconds)
-            return
-        with suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
-                await self.woken.wait()
+    def add(self, waiter: Future[Job], job_id: str) -> None:
+        """The caller holds the lock."""
+        self.waiters[waiter] = job_id
+        self._is_outdated = True
+        if self._open < 2:
+            threading.Thread(target=self._call_while_needed, name="corvo-await", daemon=True).start()
+            self._open += 1
 
+    def _call_while_needed(self) -> None:
+        number = 0
+        while True:
+            with self._lock:
+                if not (self.waiters and (self._is_outdated or number == self._sent)):
+                    self._open -= 1
+                    return
+                self._is_outdated = False
+                number = self._sent = self._sent + 1
+                # A response is only for those who were there before its request, because their job may be retried.
+                waiters = self.waiters.copy()
+            outcomes = self._call(list(waiters.values()))
+            with self._lock:
+                over = [one for one, job_id in waiters.items() if job_id in outcomes and one in self.waiters]
+                for waiter in over:
+                    del self.waiters[waiter]
+            for waiter in over:
+                outcome = outcomes[waiters[waiter]]
+                if isinstance(outcome, Exception):
+                    waiter.set_exception(outcome)
+                else:
+                    waiter.set_result(outcome)
 
-async def _read(connection: Connection, job_id: str, until: float) -> JobInfo | None:
-    """Reads the job. Returns None after a temporary error, and raises any other error."""
-    longest = min(connection.timeout, max(1.0, until - time.monotonic()))
-    try:
-        return await JobCalls(replace(connection, timeout=longest)).job(job_id)
-    except CorvoError as error:
-        if is_temporary(error):
-            return None
-        raise
+    def _call(self, job_ids: list[str]) -> dict[str, Job | Exception]:
+        """Returns the outcomes of the jobs whose wait is over, by their IDs."""
+        request = AwaitJobsRequest(job_ids=job_ids, timeout_ms=_WAIT_MS, wait_id=self._wait_id)
+        try:
+            response = run(self._connection.call(request, AwaitJobsResponse, timeout=_CALL_S))
+        except Exception as error:  # noqa: BLE001 - raised in each caller
+            if not (isinstance(error, CorvoError) and is_temporary(error)):
+                return dict.fromkeys(job_ids, error)
+            time.sleep(max(_RETRY_S, error.retry_after or 0))
+            return {}
+        outcomes: dict[str, Job | Exception] = {job.id: job for job in response.jobs}
+        for one in response.errors:
+            outcomes[one.job_id] = error_of(one.message, reason=one.reason, code=one.code)
+        return outcomes
 
 
 class JobWaiters:
@@ -94,114 +117,55 @@ class JobWaiters:
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
-        self._lock = threading.Lock()
-        self._waiters: dict[str, set[_Waiter]] = {}
-        self._left_at = 0.0
-        self._watcher: threading.Thread | None = None
-        self._live: Cancellable | None = None
-        """The stream's transport. It is set only while the stream is open, so that no finished job can be missed."""
+        self._by_process: dict[int, tuple[threading.Lock, list[_Group]]] = {}
+        """A forked process has none of its parent's threads, so it needs its own lock and groups."""
+
+    def _of_process(self) -> tuple[threading.Lock, list[_Group]]:
+        return self._by_process.setdefault(os.getpid(), (threading.Lock(), []))
 
     async def finished(self, connection: Connection, job_id: str, timeout: float | None) -> JobInfo:
         """See `Client.finished`. `connection` is the caller's, with its options."""
-        until = math.inf if timeout is None else time.monotonic() + timeout
-        waiter = _Waiter(blocking=connection.wire.blocking() is connection.wire)
-        with self._lock:  # before the first read, so that no end falls between the two
-            self._waiters.setdefault(job_id, set()).add(waiter)
+        if not _PLAUSIBLE_ID.fullmatch(job_id):
+            raise error_of(f"job {job_id!r} not found", reason="NOT_FOUND", code="not_found")
+        waiter: Future[Job] = Future()
+        lock, groups = self._of_process()
+        with lock:
+            group = next((one for one in groups if len(one.waiters) < _GROUP_SIZE_MAX), None)
+            if group is None:
+                groups.append(group := _Group(self._connection, lock))
+            group.add(waiter, job_id)
         try:
-            while True:
-                job = await _read(connection, job_id, until)
-                if job and job.state in FINAL:
-                    return job
-                left = until - time.monotonic()
-                if left <= 0:
-                    message = "timed out while waiting for job " + job_id
-                    message += f", which is still {job.state}" if job else ", because the server did not respond"
-                    raise error_of(message, reason="TIMEOUT", code="deadline_exceeded")
-                if job:
-                    waiter.queue = job.queue
-                self._start()
-                await waiter.sleep(min(left, self._interval()))
-                waiter.woken.clear()
+            if connection.wire.blocking() is connection.wire:
+                wait([waiter], timeout)
+            else:
+                loop, done = asyncio.get_running_loop(), asyncio.Event()
+                waiter.add_done_callback(lambda _: post(loop, done.set))
+                with suppress(TimeoutError):
+                    await asyncio.wait_for(done.wait(), timeout)
         finally:
-            with self._lock:
-                self._waiters[job_id].discard(waiter)
-                if not self._waiters[job_id]:
-                    del self._waiters[job_id]
-                self._left_at = time.monotonic()
+            with lock:
+                group.waiters.pop(waiter, None)
+        return decode_job_info(waiter.result()) if waiter.done() else await _after_timeout(connection, job_id)
 
-    def wake_all(self, queue: str | None = None) -> None:
-        """Makes all callers read their jobs again, or only the callers whose job may be in `queue`."""
-        with self._lock:
-            waiters = [one for some in self._waiters.values() for one in some]
-        for one in waiters:
-            if queue is None or one.queue in (None, queue):
-                one.wake()
+    def close(self) -> None:
+        """Ends all waits at once, even while their calls pause between two tries."""
+        lock, groups = self._of_process()
+        with lock:
+            for group in groups:
+                while group.waiters:
+                    group.waiters.popitem()[0].set_exception(closed_error())
 
-    def _interval(self) -> float:
-        """At most 100 reads a second beside a stream, and 500 without one."""
-        jobs = len(self._waiters)
-        return max(_LOOK_AGAIN_S, jobs / 100) if self._live else max(_POLL_S, jobs / 500)
 
-    def _start(self) -> None:
-        with self._lock:
-            if self._connection.servers and not (self._watcher and self._watcher.is_alive()):
-                self._watcher = threading.Thread(
-                    target=self._watch, args=(self._connection.servers,), name="corvo-endings", daemon=True
-                )
-                self._watcher.start()
-
-    def _watch(self, servers: Servers) -> None:
-        """Starts the thread that reads events, and ends it when no caller waits any more."""
-        wire = Cancellable(servers)
-        threading.Thread(target=self._read, args=(wire,), name="corvo-events", daemon=True).start()
-        while True:
-            wire.pause(_LINGER_S)
-            with self._lock:
-                if not self._waiters and time.monotonic() - self._left_at >= _LINGER_S:
-                    self._watcher = self._live = None
-                    wire.end()
-                    return
-
-    def _read(self, wire: Cancellable) -> None:
-        """Callers never get the errors of the stream: they poll, for example if their key may not read events."""
-        while not wire.ended:
-            rest = _REST_S
-            try:
-                self._follow(wire)
-            except CorvoError as error:
-                rest = 1.0 if is_temporary(error) else _REST_S
-            with self._lock:
-                was_live = self._live is wire
-                if was_live:
-                    self._live = None
-            if was_live:
-                self.wake_all()
-            wire.pause(rest)
-
-    def _follow(self, wire: Cancellable) -> None:
-        """Returns when there are too many events of other jobs."""
-        calls = JobCalls(replace(self._connection, wire=wire))
-        newest = run(calls.events(limit=1)).newest
-        with self._lock:
-            if wire.ended:
-                return
-            self._live = wire
-        self.wake_all()  # for ends before `newest`
-        since, foreign = time.monotonic(), 0
-        for event in iterate(calls.subscribe(types=_OF_JOBS + _OF_QUEUES, after=newest)):
-            if time.monotonic() - since > 1:
-                since, foreign = time.monotonic(), 0
-            foreign += not self._tell(event)
-            if foreign > _FOREIGN_MAX + len(self._waiters):
-                return
-
-    def _tell(self, event: Event) -> bool:
-        """Wakes the callers that an event concerns. Returns False if nobody waits for its job."""
-        if not event.job_id:
-            self.wake_all(event.queue if event.type in _OF_QUEUES else None)  # otherwise a gap
-            return True
-        with self._lock:
-            waiters = list(self._waiters.get(event.job_id, ()))
-        for one in waiters:
-            one.wake()
-        return bool(waiters)
+async def _after_timeout(connection: Connection, job_id: str) -> JobInfo:
+    """Reads the job once, so that even a timeout of 0 returns a finished job, and the error can name its state."""
+    try:
+        job = await JobCalls(replace(connection, timeout=min(connection.timeout, 1.0))).job(job_id)
+    except CorvoError as error:
+        if not is_temporary(error):
+            raise
+        why = "because the server did not respond"
+    else:
+        if job.state in ("completed", "dead", "cancelled"):
+            return job
+        why = f"which is still {job.state}"
+    raise error_of(f"timed out while waiting for job {job_id}, {why}", reason="TIMEOUT", code="deadline_exceeded")

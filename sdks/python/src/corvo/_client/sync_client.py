@@ -220,7 +220,7 @@ class SyncClient(SyncClientBase):
     ) -> JobInfo[Result]:
         """Waits until a job is completed, dead or cancelled, and returns it with its `state`, `result` and `errors`.
 
-        It keeps waiting through server outages. Many callers can wait at once, because they share one event stream.
+        It keeps waiting through server outages. Many callers can wait at once, because they share their requests.
 
         Args:
             job: The job's definition. With it, `result` has the handler's return type, such as a dataclass.

@@ -17,6 +17,7 @@ from typing import Protocol, TypeVar
 
 from google.protobuf.message import DecodeError, Message
 
+from corvo.v1.job_pb2 import AwaitJobsRequest
 from corvo.v1.output_pb2 import ReadOutputRequest
 from corvo.v1.worker_pb2 import LifecycleStreamRequest, LifecycleStreamResponse, SubscribeRequest
 
@@ -152,6 +153,8 @@ class _HttpWire:
 
 def _long_poll_seconds(request: Message) -> float:
     """Returns how many seconds the server may wait for a job before it responds."""
+    if isinstance(request, AwaitJobsRequest):
+        return request.timeout_ms / 1000
     return request.wait_ms / 1000 if isinstance(request, LifecycleStreamRequest) else 0.0
 
 
