@@ -80,6 +80,10 @@ test("requests for several jobs serve the intact ones, and name the others", asy
   for (const text of ["<job 1>", "<large>"]) damageArchive(server.dir, text);
   await backUp(server);
 
+  expect((await rest.post("jobs/await", { job_ids: [lost, kept] })).json).toMatchObject({
+    jobs: [{ id: kept }],
+    errors: [{ job_id: lost, reason: "DATA_LOST" }],
+  });
   const damaged_job_ids = [large, lost];
   const filter = { payload_contains: "secret", state: ["cancelled", "pending"] };
   for (const [path, body, expected] of [
@@ -93,10 +97,6 @@ test("requests for several jobs serve the intact ones, and name the others", asy
     expect(json, path).toMatchObject({ damaged_job_ids, ...expected });
     expect(headers["corvo-warning"]).toContain(lost);
   }
-  expect((await rest.post("jobs/await", { job_ids: [lost, kept] })).json).toMatchObject({
-    jobs: [{ id: kept }],
-    errors: [{ job_id: lost, reason: "DATA_LOST" }],
-  });
   expect((await rest.get("search/fulltext?q=secret")).json).toMatchObject({ results: [{ id: kept }], damaged_job_ids });
   expect((await rest.post("jobs/count", { filter })).json).toMatchObject({ total: 1, at_least: true });
 });
