@@ -97,7 +97,9 @@ describe("a start that fails says why and ends", () => {
     const segment = join(dir, "log", "0000000001.seg");
     writeFileSync(segment, readFileSync(segment).fill(0, 8192));
     expect(await failedStart({}, dir)).toEqual({
-      message: expect.stringMatching(/^log: the log ends at index \d+, but a snapshot contains entries up to \d+, so /),
+      message: expect.stringMatching(
+        /^log at offset 0: the log ends at index \d+, but a snapshot contains entries up to \d+, so /,
+      ),
       hint: expect.stringMatching(/^make a copy of .+, then restore a backup\. To continue without/),
     });
     const lossy = await serve({ durable: "false" }, dir);
@@ -167,6 +169,7 @@ test.each([
     "log/1.seg at offset 0: x",
     /corvo verify \/srv\/data to see what is damaged$/,
   ],
+  [system("ERR_DLOPEN_FAILED", {}), /^cannot load a native library: /, /noexec/],
   [new Error("something else"), "something else", /--log-level debug/],
 ])("%s is said as a sentence, with what to do next", (cause, message, hint) => {
   const failure = startFailure(cause, { dataDir: "/srv/data" });

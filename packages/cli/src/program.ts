@@ -21,6 +21,7 @@ import { type CommonFlags, colorsFor, failureText, printFailure, Session } from 
 import { helpTopics } from "./help-topics.js";
 import { rejectEmptyValues } from "./input/empty-values.js";
 import { overview, suggestCommand, suggestVerb } from "./overview.js";
+import { usageMistake } from "./text/foreign-errors.js";
 import { wrapParagraphs } from "./text/format.js";
 
 const common = "Common options:";
@@ -283,15 +284,9 @@ function configureErrors(command: Command, io: Io, name: string, suggest?: (word
     writeOut: (text) => io.stdout(text),
     writeErr: (text) => io.stderr(text),
     outputError: (text) => {
-      const [first, ...rest] = text.trimEnd().split("\n");
-      const unknown = /unknown command '(.*)'$/.exec(first)?.[1];
-      const similar = /^\(Did you mean (.*)\?\)$/.exec(rest.join(" "))?.[1];
+      const { message, unknown, similar } = usageMistake(text);
       const suggestion = (unknown && suggest?.(unknown)) || (similar && `did you mean ${similar}?`);
       const colors = colorsFor(undefined, io.stderrIsTty, io.env);
-      const message = first
-        .replace(/^error: /, "")
-        .replace(/'([^']*)'/g, '"$1"')
-        .replace(/\.$/, "");
       io.stderr(
         failureText(
           new Failure(exitCodes.usage, message, {

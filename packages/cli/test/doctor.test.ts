@@ -184,7 +184,7 @@ test("if no server serves, it explains each of them", async () => {
 
 test("it checks the directory of each node in data/node-N, and says why a node does not start", async () => {
   const files = { "/data/node-1/identity": "", "/data/node-2/shards.json": "" };
-  const torn = { path: "log/1", what: "a torn last record", lost: "nothing that was acknowledged" };
+  const torn = { path: "log/1", what: "a torn last record", harmless: true };
   const well = await corvo("doctor", { files, ...verifying(torn) });
   expect(well.out).not.toMatch(/^(warn|fail)/m);
   expect(well.out).toContain("no server is using /data/node-2, and its files are intact");

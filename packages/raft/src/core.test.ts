@@ -13,6 +13,7 @@ import {
   Transition,
 } from "./contract.js";
 import type { WasmRaftCore } from "./core.js";
+import { isCommitBeyondLog } from "./foreign-errors.js";
 
 // Properties that a server relies on. They are checked for every build of the core, with any toolchain.
 
@@ -278,6 +279,13 @@ describe("bad input and bad ends", () => {
       expect(() => n.core(1).step(new Uint8Array(length).fill(255))).toThrow(Rejected);
     n.propose(1, 3);
     expect(n.core(1).commit).toBe(3);
+  });
+
+  test("the panic of a member that has lost its log is told from other panics", () => {
+    const n = net([1, 2, 3]).elected(1);
+    n.peers.set(2, new Peer(module, 2, [1, 2, 3]));
+    expect(() => n.tick(2)).toThrow(expect.toSatisfy(isCommitBeyondLog));
+    expect(() => n.core(3).die(3)).toThrow(expect.toSatisfy((error) => !isCommitBeyondLog(error)));
   });
 
   test.each([

@@ -1,5 +1,6 @@
 export { type ConfChange, ConfChangeType, type ConfState, confOf } from "./contract.js";
 export { Diverged } from "./divergence.js";
+export { isCommitBeyondLog } from "./foreign-errors.js";
 export type { TermSpan } from "./history.js";
 export { decodeConf, encodeConf } from "./layout.js";
 export type { Network } from "./network.js";

@@ -13,6 +13,7 @@ import {
   encodeSegmentHeader,
   formatOfSegment,
   getU64,
+  hasSegmentMagic,
   kinds,
   putU64,
   recordHeaderBytes,
@@ -271,7 +272,7 @@ async function begin(file: BackupFile): Promise<{ reader: SegmentReader; meta: B
   if (typeof header === "string")
     throw new BackupDamaged(
       0,
-      header === "this is not a segment file: the magic number is missing" ? "the file is not a Corvo backup" : header,
+      head.length < segmentHeaderBytes || hasSegmentMagic(head) ? header : "the file is not a Corvo backup",
     );
   if (header.purpose !== "backup")
     throw new BackupDamaged(0, `this is a ${header.purpose} file from a data directory, not a backup`);

@@ -4,7 +4,7 @@
 import { ArchiveSegments } from "./archive/archive-segments.js";
 import type { RepairableArchive } from "./archive/archive-store.js";
 import { archiveDirectory } from "./archive/scan.js";
-import { DataDirectoryError, type Disk, readWholeFile, writeWholeFile } from "./disk/disk.js";
+import { DataDirectoryError, type Disk, readWholeFile, WrongDirectory, writeWholeFile } from "./disk/disk.js";
 import type { FailpointHook } from "./disk/failpoints.js";
 import { type SpaceReserve, worsePressure } from "./disk/space.js";
 import {
@@ -156,14 +156,11 @@ async function readIdentity(disk: Disk, options: StorageOptions): Promise<Direct
   const given = options.identity ?? {};
   for (const key of ["clusterId", "nodeId", "shard"] as const) {
     if (given[key] !== undefined && given[key] !== identity[key]) {
-      throw new DataDirectoryError(
-        "identity",
-        `the directory belongs to ${key} ${identity[key]}, not to ${given[key]}`,
-      );
+      throw new WrongDirectory("identity", `the directory belongs to ${key} ${identity[key]}, not to ${given[key]}`);
     }
   }
   if (options.logBackend !== undefined && options.logBackend !== identity.log) {
-    throw new DataDirectoryError(
+    throw new WrongDirectory(
       "identity",
       `the log in this directory uses the backend ${identity.log}; start with --raft-store ${identity.log}, or use an empty data directory`,
     );

@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { OtherVersion } from "@corvo/protocol/formats";
-import { LogEndLost } from "@corvo/storage";
+import { LogEndLost, WrongDirectory } from "@corvo/storage";
 import { BackupError } from "../backup/continuous/errors.js";
 import { clusterFileName } from "../cluster/cluster-file.js";
 import { Conflict } from "../cluster/conflict.js";
@@ -27,7 +27,12 @@ const checkHint = (dir: string): string =>
 const anotherPlace = "use another directory with --data-dir";
 
 export function startFailure(cause: Error, options: Pick<ServerOptions, "dataDir"> & Addresses): StartFailure {
-  if (cause instanceof BackupError || cause instanceof Conflict || cause instanceof OtherVersion)
+  if (
+    cause instanceof BackupError ||
+    cause instanceof Conflict ||
+    cause instanceof OtherVersion ||
+    cause instanceof WrongDirectory
+  )
     return { message: cause.message, hint: cause.hint };
   if (cause.name === "JoinRefused")
     return {
@@ -41,9 +46,7 @@ export function startFailure(cause: Error, options: Pick<ServerOptions, "dataDir
       message: cause.message,
       hint: `check this machine's disk and memory, then move ${options.dataDir} away and start the node with --join`,
     };
-  // A failure to load a native library is recognized by its message, because an error loses its `code` when it is
-  // passed from another thread.
-  if (cause.message.includes("failed to map segment from shared object"))
+  if ((cause as SystemError).code === "ERR_DLOPEN_FAILED")
     return {
       message: `cannot load a native library: ${cause.message}`,
       hint: "if that folder is mounted with noexec, set CORVO_CACHE_DIR to a folder that allows programs to run",
@@ -141,18 +144,7 @@ const ofData = new Set(["DataDirectoryError", "LogDamaged", "SnapshotDamaged", "
 function ofContent(cause: Error, dataDir: string): StartFailure | undefined {
   const { name, message } = cause;
   if (!ofData.has(name)) return undefined;
-  if (/ is in use by /.test(message)) return { message, hint: `stop that server, or ${anotherPlace}` };
-  if (/the data directory has one shard/.test(message))
-    return {
-      message,
-      hint: "to split the data into shards, run corvo backup create FILE, then corvo restore FILE --data-dir NEW --raft-shards N",
-    };
-  if (/--raft-shards/.test(message))
-    return {
-      message,
-      hint: `the number of shards in a data directory cannot change; keep that number, or ${anotherPlace}`,
-    };
-  if (cause instanceof LogEndLost || /--durable=false/.test(message))
+  if (cause instanceof LogEndLost)
     return {
       message,
       hint: `make a copy of ${dataDir}, then restore a backup. To continue without the lost data instead, start once with --durable=false, stop the server, and start it as usual`,

@@ -3,7 +3,14 @@
 import { readFileSync } from "node:fs";
 import { uptime } from "node:os";
 import { decodeConf } from "@corvo/raft";
-import { DataDirectoryError, type LogFound, SnapshotDamaged, type Storage, type StoredSnapshot } from "@corvo/storage";
+import {
+  DataDirectoryError,
+  LogEndLost,
+  type LogFound,
+  SnapshotDamaged,
+  type Storage,
+  type StoredSnapshot,
+} from "@corvo/storage";
 import type { ServerOptions } from "../config/options.js";
 import type { Log } from "../util/log.js";
 import type { ClusterFile } from "./cluster-file.js";
@@ -23,7 +30,7 @@ export async function assertLogReachesSnapshot(storage: Storage, durable: boolea
   if (isNew || log.lastIndex >= newest.index) return;
   const what = `the log ends at index ${log.lastIndex}, but a snapshot contains entries up to ${newest.index}, so the end of the log is lost, including any requests acknowledged after that snapshot`;
   if (hasOthers(newest, storage.identity.nodeId)) throw new DataDirectoryError("log", what);
-  if (durable) throw new DataDirectoryError("log", `${what}, unless the server ran with --durable=false`);
+  if (durable) throw new LogEndLost("log", 0, `${what}, unless the server ran with --durable=false`);
   const usable = await newestIntact(storage);
   // If the newest snapshot is damaged, the node starts from an older one. The log has to be reset only if it ends
   // before that snapshot too.

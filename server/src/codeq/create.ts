@@ -13,7 +13,7 @@ import { EnqueueBatchResponseSchema, EnqueueOutcome, EnqueueResponseSchema } fro
 import { commandRule, isRefusal, limits, Verb } from "@corvo/protocol";
 import { type Call, RpcError, rejected } from "@corvo/transport";
 import type { BackoffPolicy, CodeqSettings } from "../config/codeq/settings.js";
-import { hostCheck, privateHostText } from "../features/webhooks/addresses.js";
+import { hostCheck } from "../features/webhooks/addresses.js";
 import { executeOwn } from "../rpc/commands.js";
 import { timestamp } from "../util/messages.js";
 import { executeBatch } from "./batch.js";
@@ -136,7 +136,7 @@ export class TaskCreator {
     } catch (cause) {
       if (!(cause instanceof RpcError)) throw cause;
       if (cause.more.field === "queue" && cause.code !== "resource_exhausted") throw invalidRequest("invalid command");
-      if (cause.more.field === "callback_url") throw invalidRequest(webhookError(cause));
+      if (cause.more.field === "callback_url") throw invalidRequest(webhookError(task.webhook, deps));
       if (cause.more.field === "delay_ms")
         throw invalidRequest(`invalid 'delaySeconds' (must be <= ${limits.delayMsMax / 1000})`);
       if (cause.more.field === "payload_json" && cause.reason === "INVALID_JSON")
@@ -150,10 +150,10 @@ export class TaskCreator {
  * Returns codeQ's error message for an invalid webhook URL. Corvo rejects private addresses that codeQ accepts, so in
  * that case the message also keeps Corvo's explanation of what to do.
  */
-function webhookError({ message }: RpcError): string {
-  return message.endsWith(privateHostText(""))
-    ? message.replace(/^.*?: /, "invalid webhook url: ")
-    : "invalid webhook url";
+function webhookError(url: string, { options }: CodeqDeps): string {
+  const host = URL.parse(url)?.hostname;
+  const problem = host && hostCheck(options)?.(host);
+  return problem ? `invalid webhook url: ${problem}` : "invalid webhook url";
 }
 
 function byQueue(items: readonly Item[]): Item[][] {

@@ -5,10 +5,10 @@ import { mkdir, readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import {
   copiedSnapshots,
-  DataDirectoryError,
   nodeDisk,
   readWholeFile,
   shardDirectoryName,
+  WrongDirectory,
   writeWholeFile,
 } from "@corvo/storage";
 import { joinHostPort, parseBind } from "./cluster-options.js";
@@ -82,16 +82,27 @@ export async function settleShards({ dataDir, shards }: ServerOptions): Promise<
   const found = noted ?? (await directoriesIn(root));
   if (noted === shards) return;
   if (found === shards) return await noteShards(root, shards);
+  const keepShards =
+    "the number of shards in a data directory cannot change; keep that number, or use another directory with --data-dir";
   if (found !== undefined)
-    throw new DataDirectoryError(
+    throw new WrongDirectory(
       fileName,
       `the data directory has ${found} shards, not ${shards}; use --raft-shards ${found}`,
+      keepShards,
     );
   if (shards === 1) return;
   if (existsSync(join(root, "identity")))
-    throw new DataDirectoryError("identity", `the data directory has one shard, not ${shards}; omit --raft-shards`);
+    throw new WrongDirectory(
+      "identity",
+      `the data directory has one shard, not ${shards}; omit --raft-shards`,
+      "to split the data into shards, run corvo backup create FILE, then corvo restore FILE --data-dir NEW --raft-shards N",
+    );
   if (existsSync(join(root, "snapshots")) && (await copiedSnapshots(nodeDisk(root))).length > 0)
-    throw new DataDirectoryError("snapshots", `the copied snapshots have one shard, not ${shards}; omit --raft-shards`);
+    throw new WrongDirectory(
+      "snapshots",
+      `the copied snapshots have one shard, not ${shards}; omit --raft-shards`,
+      keepShards,
+    );
   await noteShards(root, shards);
 }
 

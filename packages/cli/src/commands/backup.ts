@@ -123,7 +123,7 @@ export async function saveDownload(session: Session, path: string, parts: AsyncI
       throw new Failure(exitCodes.wrongState, `${path} already exists`, {
         hint: "choose another file name; Corvo never overwrites an existing file",
       });
-    if (code === "ECONNRESET" || message === "aborted")
+    if (code === "ECONNRESET")
       throw new Failure(exitCodes.unreachable, "the server closed the connection during the backup", {
         hint: "try again",
       });

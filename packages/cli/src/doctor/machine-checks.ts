@@ -123,8 +123,7 @@ async function usage(session: Session, path: string): Promise<Finding> {
     const user = await io.machine.userOf(path);
     if (user !== undefined) return ok("data", `${path} is in use by ${user}`);
     const { problems } = await (await io.load.storage()).verifyDataDirectory(path);
-    // A crash can leave an incomplete last record, which the next start removes.
-    const damage = problems.find(({ lost }) => lost !== "nothing that was acknowledged");
+    const damage = problems.find(({ harmless }) => !harmless);
     if (damage === undefined) return ok("data", `no server is using ${path}, and its files are intact`);
     return fail(
       "data",

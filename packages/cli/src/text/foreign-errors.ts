@@ -1,4 +1,5 @@
-// Translates the errors of `JSON.parse`, OpenSSL and the database drivers, which describe some problems only in their text.
+// Translates the errors of `JSON.parse`, OpenSSL, commander and the database drivers, which describe some problems only
+// in their text.
 
 /** Whether a TLS handshake has got a response in plain text. */
 export const isWithoutTls = ({ message }: Error): boolean =>
@@ -6,6 +7,19 @@ export const isWithoutTls = ({ message }: Error): boolean =>
 
 /** Whether a query of PostgreSQL or SQLite has not found the outbox table. */
 export const isOutboxMissing = (message: string): boolean => /corvo_outbox" does not exist|no such table/.test(message);
+
+/** Splits an error of commander into its message, the command that it does not know, and the name that it suggests. */
+export function usageMistake(text: string): { message: string; unknown?: string; similar?: string } {
+  const [first, ...rest] = text.trimEnd().split("\n");
+  return {
+    message: first
+      .replace(/^error: /, "")
+      .replace(/'([^']*)'/g, '"$1"')
+      .replace(/\.$/, ""),
+    unknown: /unknown command '(.*)'$/.exec(first)?.[1],
+    similar: /^\(Did you mean (.*)\?\)$/.exec(rest.join(" "))?.[1],
+  };
+}
 
 /** Where and why a text is not JSON. */
 export interface JsonMistake {

@@ -2,7 +2,7 @@
 
 import * as fs from "node:fs";
 import * as path from "node:path";
-import { DataDirectoryError } from "./disk.js";
+import { WrongDirectory } from "./disk.js";
 import { nodeDisk } from "./node-disk.js";
 
 /**
@@ -49,7 +49,7 @@ export async function lockDirectory(root: string, mode: LockMode = "exclusive"):
   }
 }
 
-class DirectoryInUse extends DataDirectoryError {
+class DirectoryInUse extends WrongDirectory {
   constructor(
     root: string,
     /** The process that holds the lock, for example `process 12`. */
@@ -58,6 +58,7 @@ class DirectoryInUse extends DataDirectoryError {
     super(
       root,
       `the data directory is in use by ${holder}; stop that process first, because only one process can use a data directory`,
+      "stop that server, or use another directory with --data-dir",
     );
   }
 }

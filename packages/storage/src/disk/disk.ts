@@ -129,7 +129,7 @@ export function nameOf(path: string): string {
   return path.slice(path.lastIndexOf("/") + 1);
 }
 
-/** Thrown if a data directory is invalid: a file is missing or damaged, or it belongs to another node or cluster. */
+/** Thrown if a data directory cannot be used. Unless this is a `WrongDirectory`, a file is missing or damaged. */
 export class DataDirectoryError extends Error {
   constructor(
     readonly path: string,
@@ -137,5 +137,17 @@ export class DataDirectoryError extends Error {
   ) {
     super(`${path}: ${what}`);
     this.name = "DataDirectoryError";
+  }
+}
+
+/** Thrown if a data directory is intact, but is in use or does not fit the server's flags. */
+export class WrongDirectory extends DataDirectoryError {
+  constructor(
+    path: string,
+    what: string,
+    /** The next step for the operator. */
+    readonly hint = "use another directory with --data-dir",
+  ) {
+    super(path, what);
   }
 }

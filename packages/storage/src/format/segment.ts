@@ -135,11 +135,15 @@ export function headerProblem(bytes: Uint8Array, expected: SegmentIdentity): str
   return `the header belongs to another file: ${differs.map((key) => `${key} is ${found[key]}, not ${expected[key]}`).join(", ")}`;
 }
 
+/** Whether the bytes begin like the header of a segment, which may still be damaged. */
+export const hasSegmentMagic = (bytes: Uint8Array): boolean =>
+  Buffer.from(bytes.subarray(0, 8)).toString("latin1") === "CORVOSEG";
+
 /** Returns the storage format of an intact header of any version, and undefined for anything else. */
 export function formatOfSegment(bytes: Uint8Array): number | undefined {
   const isIntact =
     bytes.length >= segmentHeaderBytes &&
-    Buffer.from(bytes.subarray(0, 8)).toString("latin1") === "CORVOSEG" &&
+    hasSegmentMagic(bytes) &&
     seedOf(bytes) === checksum(bytes.subarray(0, segmentHeaderBytes - 4));
   return isIntact ? bytes[8] | (bytes[9] << 8) : undefined;
 }
@@ -148,7 +152,7 @@ export function formatOfSegment(bytes: Uint8Array): number | undefined {
 export function decodeSegmentHeader(bytes: Uint8Array): SegmentIdentity | string {
   if (bytes.length < segmentHeaderBytes) return `the header is truncated after ${bytes.length} bytes`;
   const header = Buffer.from(bytes.buffer, bytes.byteOffset, segmentHeaderBytes);
-  if (header.toString("latin1", 0, 8) !== "CORVOSEG") return "this is not a segment file: the magic number is missing";
+  if (!hasSegmentMagic(header)) return "this is not a segment file: the magic number is missing";
   if (seedOf(header) !== checksum(header.subarray(0, segmentHeaderBytes - 4))) return "the header's checksum is wrong";
   // The version of a whole directory is checked first, so this file does not belong to the others.
   if (header.readUInt16LE(8) !== formats.storage)

@@ -3,6 +3,7 @@
 import type { ClassicLevel } from "classic-level";
 import { errorCode } from "../disk/disk.js";
 import type { DiskPressure, SpaceReserve } from "../disk/space.js";
+import { isLevelDiskFull } from "./foreign-errors.js";
 import { type Append, GroupCommit } from "./group-commit.js";
 import { describeLoss, HardStateFile, hardStatePath, logEndOf, readSlots, whyUnusable } from "./hard-state.js";
 import {
@@ -351,8 +352,7 @@ export async function openDatabase(options: { levelPath?: string }, createIfMiss
     const { cause } = error as { cause?: unknown };
     const why = `LevelDB cannot open the log: ${cause instanceof Error ? cause.message : error}`;
     // LevelDB writes when it opens. A full disk must not be mistaken for damage, or the node would give up its data.
-    if (/No space left|quota exceeded/i.test(why))
-      throw Object.assign(new Error(why), { code: "ENOSPC", syscall: "write" });
+    if (isLevelDiskFull(cause)) throw Object.assign(new Error(why), { code: "ENOSPC", syscall: "write" });
     throw new LogDamaged(name, 0, why);
   }
   return database;

@@ -1,6 +1,7 @@
 // Reads all of a segment log without changing it, and tells a torn last write from real damage. Both startup and `corvo
 // verify` use it.
 
+import { formats } from "@corvo/protocol/formats";
 import type { Disk, DiskFile } from "../disk/disk.js";
 import type { StorageIdentity } from "../format/identity.js";
 import {
@@ -8,6 +9,7 @@ import {
   alignmentOf,
   decodeSegmentHeader,
   encodeSegmentHeader,
+  formatOfSegment,
   headerProblem,
   kinds,
   recordHeaderBytes,
@@ -177,8 +179,7 @@ async function scanSegment(
   const header = headerProblem(headerBytes, expected);
   if (header !== undefined) scan.problems.push({ path: file.path, offset: 0, what: header });
   // An intact header of another node or of a newer version means that the file is not ours to drop.
-  if (header !== undefined && (typeof stored !== "string" || stored.endsWith("is unknown")))
-    scan.isDamagedInside = true;
+  if (header !== undefined && formatOfSegment(headerBytes) === formats.storage) scan.isDamagedInside = true;
   // The correct header is known without reading it, so records after a damaged header can still be checked.
   const seed = seedOf(encodeSegmentHeader(expected));
   const segment: ScannedSegment = {

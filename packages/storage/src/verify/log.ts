@@ -134,6 +134,7 @@ async function checkEnd(
     index,
     what: `${what}: the write of the last record was interrupted before it was synced to disk`,
     lost: "nothing that was acknowledged",
+    harmless: true,
     next: "run corvo verify --repair or start the server; either one removes the incomplete record",
   };
   report.problems.push(problem);

@@ -14,6 +14,8 @@ export interface VerifiedFile {
 export interface VerifyProblem extends Problem {
   /** The data that cannot be read, and where else it is stored. */
   lost: string;
+  /** Set for the incomplete last record that a crash can leave. Nothing is lost, and the next start removes it. */
+  harmless?: boolean;
   /** The recommended action. */
   next: string;
   /** What a repair has changed, if there was one. */

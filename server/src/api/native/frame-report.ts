@@ -11,6 +11,7 @@ import {
   type FrameError,
   FrameErrorSchema,
   LifecycleStreamRequestSchema,
+  type LifecycleStreamResponse,
   LifecycleStreamResponseSchema,
   type QueueSet,
   QueueSetSchema,
@@ -39,7 +40,9 @@ export class FrameReport {
    */
   readonly body: Uint8Array;
   /** The message of the first error found in this request, or an empty string if there is no error. */
-  error: string;
+  private readonly error: string;
+  /** Whether the request was invalid in part, or was rejected for another reason than the server's load. */
+  isClientAtFault: boolean;
   /**
    * A hash of `body`, which lets the engine recognize a retry of the same request. It is undefined if the client did
    * not set `retry_id`.
@@ -101,6 +104,7 @@ export class FrameReport {
       this.body = withoutEnqueues(check.bytes);
       check.check(this.body, options);
     }
+    this.isClientAtFault = this.error !== "";
     const frame = check.frame;
     this.requestIdHi = frame.requestIdHi;
     this.requestIdLo = frame.requestIdLo;
@@ -234,12 +238,17 @@ export class FrameReport {
       enqueue,
     );
     if (fetch.length > 0) message.fetchError = frameError(fetch[0]);
-    const isValidationFirst =
-      partOf(validationError) === partOf(engineError)
-        ? this.rejectedEnqueues[0] === message.enqueueOutcomes.indexOf(EnqueueOutcome.REFUSED)
-        : partOf(validationError) < partOf(engineError);
+    const isValidationFirst = this.isFirstErrorOurs(message);
     message.error = engineError === "" || (validationError !== "" && isValidationFirst) ? validationError : engineError;
     return toBinary(LifecycleStreamResponseSchema, message);
+  }
+
+  /** Whether validation caused the first error in a merged response. Acks come first, then the fetch, then new jobs. */
+  private isFirstErrorOurs({ outcomes, fetchError, enqueueOutcomes }: LifecycleStreamResponse): boolean {
+    const ack = outcomes.findIndex((one) => one === AckOutcome.REFUSED || one === AckOutcome.BUDGET_EXCEEDED);
+    if (ack >= 0) return ack === this.rejectedAcks[0];
+    if (fetchError !== undefined) return (this.faults?.fetch.length ?? 0) > 0;
+    return enqueueOutcomes.indexOf(EnqueueOutcome.REFUSED) === this.rejectedEnqueues[0];
   }
 
   /**
@@ -248,8 +257,10 @@ export class FrameReport {
    */
   rejectionResponse(refusal: Refusal): Uint8Array {
     const what = this.fetches ? "fetch" : this.enqueues + this.rejectedJobs > 0 ? "enqueue" : "ack";
-    this.error = `${refusal.reason === "OVERLOADED" ? "OVERLOADED: " : ""}${what}: ${refusal.message}`;
-    const { requestId, error } = this;
+    const isOverloaded = refusal.reason === "OVERLOADED";
+    this.isClientAtFault = !isOverloaded;
+    const error = `${isOverloaded ? "OVERLOADED: " : ""}${what}: ${refusal.message}`;
+    const { requestId } = this;
     const response = create(LifecycleStreamResponseSchema, { requestId, error, frameError: frameError(refusal) });
     return toBinary(LifecycleStreamResponseSchema, response);
   }
@@ -284,14 +295,6 @@ function withInvalid<Outcome>(
     }
   }
   return [outcomes, errors];
-}
-
-/**
- * Returns the processing stage that an error message comes from, judging by its prefix: 0 for acknowledging jobs, 1 for
- * fetching and 2 for enqueuing. Returns -1 if the message has no such prefix.
- */
-function partOf(error: string): number {
-  return ["ack", "fetch", "enqueue"].indexOf(/^(?:OVERLOADED: )?(\w+):/.exec(error)?.[1] ?? "");
 }
 
 export function withoutQueueSet(frame: Uint8Array): Uint8Array {

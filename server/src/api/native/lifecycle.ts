@@ -295,7 +295,7 @@ class LifecycleStream implements BidiStream {
     // The server normally throttles a stream whose requests keep failing. Requests from the SDKs, which we recognize by
     // their `retry_id`, are exempt. An SDK batches many unrelated calls into one request, and one invalid call must not
     // delay the others.
-    const isStrike = report.error !== "" && !report.error.startsWith("OVERLOADED:") && !report.hasRetryId;
+    const isStrike = report.isClientAtFault && !report.hasRetryId;
     this.strikes = isStrike ? this.strikes + 1 : 0;
     if (!this.isClosed) return this.out.send(bytes);
   }

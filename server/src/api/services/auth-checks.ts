@@ -6,10 +6,7 @@ import { type Principal, principalOf } from "../../auth/principal.js";
 
 /** Returns the error for an invalid request field. `restCode` is the error code that REST clients receive. */
 export function invalid(field: string, message: string, restCode = "AUTH_ERROR"): RpcError {
-  return rejected(message.endsWith("is required") ? "REQUIRED" : "INVALID_VALUE", message, {
-    field,
-    restCode,
-  });
+  return rejected("INVALID_VALUE", message, { field, restCode });
 }
 
 const fieldLimits = new FieldLimits();

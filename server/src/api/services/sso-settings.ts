@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { create, fromBinary } from "@bufbuild/protobuf";
 import * as pb from "@corvo/gen/corvo/v1/auth_pb.js";
 import { toMessage } from "@corvo/protocol";
+import { rejected } from "@corvo/transport";
 import type { Principal } from "../../auth/principal.js";
 import { forbidden } from "../../auth/refusals.js";
 import { issuerFault, readGrant, readGroupRolesJson, type SsoSettings, withStored } from "../../config/sso-settings.js";
@@ -32,7 +33,8 @@ export const ssoMethods = (deps: RpcDeps): Handlers<typeof pb.AuthService> => ({
     const call = callOf(context);
     const required = { oidc_issuer_url: request.oidcIssuerUrl, oidc_client_id: request.oidcClientId };
     for (const [field, value] of Object.entries(required))
-      if (request.provider === "oidc" && value === "") throw invalid(field, `${field} is required`);
+      if (request.provider === "oidc" && value === "")
+        throw rejected("REQUIRED", `${field} is required`, { field, restCode: "AUTH_ERROR" });
     if (Buffer.byteLength(request.groupRoleMappingsJson) > mappingsBytesMax)
       throw invalid(
         "group_role_mappings",
