@@ -253,7 +253,7 @@ def test_plain_bytes_in_a_model_are_rejected_wherever_another_language_may_write
 
 
 def test_the_result_of_a_step_may_have_plain_bytes_that_are_text() -> None:
-    codec = codec_for(TextModel, keeps_times=True)
+    codec = codec_for(TextModel, stays_in_python=True)
     assert codec.decode(codec.checked(TextModel(data=b"text"))) == TextModel(data=b"text")
     with pytest.raises(ValueError, match=r"result\.data is binary data.* corvo\.Bytes"):
         codec.checked(TextModel(data=b"\xff"))
@@ -290,8 +290,6 @@ def test_json_from_go_and_typescript_is_accepted(declared: Any, text: str, expec
 
 def test_a_result_keeps_what_its_type_lacks() -> None:
     assert '"more":1' in Codec(Loose, "result").encode(Wider())
-    codec: Codec[Any] = Codec(dict[str, Any], "result", keeps_times=True)
-    assert codec.decode(codec.encode({"on": date.min})) == {"on": date.min}
 
 
 def test_the_second_parameter_must_be_the_job() -> None:

@@ -97,7 +97,7 @@ async def test_work_rejects_a_step() -> None:
     assert ran == []
 
 
-async def test_results_keep_their_declared_types_and_their_times(play: Play) -> None:
+async def test_results_keep_their_declared_types(play: Play) -> None:
     now = datetime.now(UTC)
 
     async def charge() -> Receipt:
@@ -107,10 +107,11 @@ async def test_results_keep_their_declared_types_and_their_times(play: Play) -> 
         values = [
             await job.step("typed", charge),
             await job.step("pair", lambda n=2: (1, n)),
-            await job.step("times", lambda: {"at": now, "day": now.date()}),
+            await job.step("times", lambda: now, returns=datetime),
+            await job.step("opaque", lambda: {"$corvo.date": "2040-01-02"}),
             await job.map("items", [Receipt(1), now], lambda item, job: job.step("a", lambda: 1)),
         ]
-        return values == [Receipt(5), [1, 2], {"at": now, "day": now.date()}, [1, 1]]
+        return values == [Receipt(5), [1, 2], now, {"$corvo.date": "2040-01-02"}, [1, 1]]
 
     assert (await play(handler)).result is True
 

@@ -71,7 +71,8 @@ class Interpreter:
                 function = partial(self._function, name, instruction)
                 return await job.step(name, function, returns=kind, max_attempts=instruction.get("attempts"), **given)
             case {"sleepUntilStored": name, "time": text}:
-                return await job.sleep_until(name, await job.step(f"{name}-time", lambda: datetime.fromisoformat(text)))
+                time = await job.step(f"{name}-time", lambda: datetime.fromisoformat(text), returns=datetime)
+                return await job.sleep_until(name, time)
             case {"edge": name}:
                 return EDGE_VALUES[name]
             case {"sleep": name, "until": until}:

@@ -12,7 +12,7 @@ import math
 import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from datetime import date, datetime, timedelta
+from datetime import datetime, timedelta
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Annotated, Any, Generic, TypeVar, cast
 
@@ -29,7 +29,6 @@ _SCALARS = frozenset({str, int, bool, type(None)})
 _CONVERTED_KEY = re.compile(r'"(?:[-\d][-+.e\d]*|true|false|null)":')
 """Matches the keys that may have been numbers, booleans or None."""
 _SURROGATE = re.compile(r"[\ud800-\udfff]")
-_TIME_TAGS: dict[str, type[date]] = {"$corvo.datetime": datetime, "$corvo.date": date}
 
 
 class _Missing:
@@ -58,12 +57,12 @@ Bytes = Annotated[bytes, _Base64()]
 """Binary data in a pydantic model, which would treat plain `bytes` as UTF-8 text. It is sent as base64."""
 
 
-def json_text(value: object, what: str, encoder: json.JSONEncoder | None = None) -> str:
+def json_text(value: object, what: str) -> str:
     """Serializes a value. Raises `TypeError` or `ValueError` with `what` in the message if JSON would lose a part."""
     if value is None:  # the result of most handlers
         return "null"
     try:
-        text = (encoder or _ENCODER).encode(value)
+        text = _ENCODER.encode(value)
         if not text.isascii():
             text.encode()  # raises for half of a surrogate pair
     except (TypeError, ValueError) as error:
@@ -95,11 +94,11 @@ def parsed(text: str, empty: Any = None) -> Any:
 class Codec(Generic[T]):
     """Turns values of one type into JSON text and back."""
 
-    def __init__(self, declared: Any, what: str, *, keeps_times: bool = False) -> None:
-        """`keeps_times` is for values that stay in Python. It tags times, so that they need no declared type."""
+    def __init__(self, declared: Any, what: str, *, stays_in_python: bool = False) -> None:
+        """A value that `stays_in_python` may have fields of plain `bytes`, which other languages would misread."""
         self.what = what
         self.declared = declared
-        self._keeps_times = keeps_times
+        self._stays_in_python = stays_in_python
         self._takes_all = declared in (Any, object)
         # Jobs that only pass IDs around never have to import pydantic.
         self._is_scalar = isinstance(declared, type) and declared in _SCALARS
@@ -110,7 +109,7 @@ class Codec(Generic[T]):
     def _typed(self) -> TypedJson:
         from .typed_json import TypedJson  # noqa: PLC0415
 
-        return TypedJson(self.declared, self.what, stays_in_python=self._keeps_times)
+        return TypedJson(self.declared, self.what, stays_in_python=self._stays_in_python)
 
     def checked(self, value: T) -> str:
         """Serializes a payload. Raises `ValueError`, with the field, unless `decode` would return the same value."""
@@ -130,23 +129,19 @@ class Codec(Generic[T]):
 
     def encode(self, value: T) -> str:
         """Serializes a result. If it does not fit its type, it is kept as plain JSON, because the work is done."""
-        encoder = _TIME_ENCODER if self._keeps_times else None
-        if self._takes_all or value is None or (encoder and isinstance(value, date)):
-            return json_text(value, self.what, encoder)
+        if self._takes_all or value is None:
+            return json_text(value, self.what)
         try:
             return self.checked(value)
         except ValueError:
             _reject_parts(value, self.what, _value_problem)  # A model would write NaN as null.
             with suppress(TypeError):
-                return json_text(value, self.what, encoder)
+                return json_text(value, self.what)
             raise
 
     def decode(self, text: str) -> T:
         """Parses JSON. Raises `ValueError`, with the field, if it does not fit the type."""
         value: T
-        if self._keeps_times and '{"$corvo.date' in text:
-            value = _TIME_DECODER.decode(text)
-            return value if self._takes_all else cast(T, self._typed.convert(value))
         if self._takes_all or self._is_scalar:
             value = json.loads(text)
             if self._takes_all or type(value) is self.declared:
@@ -195,23 +190,6 @@ def _fields(value: object) -> dict[str, Any]:
 
 
 _ENCODER = json.JSONEncoder(default=_fields, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
-
-
-def _tagged_time(value: object) -> dict[str, Any]:
-    for tag, kind in _TIME_TAGS.items():
-        if isinstance(value, kind):
-            return {tag: value.isoformat()}
-    return _fields(value)
-
-
-def _untagged_time(fields: dict[str, Any]) -> Any:
-    if len(fields) == 1 and (tag := next(iter(fields))) in _TIME_TAGS:
-        return _TIME_TAGS[tag].fromisoformat(fields[tag])
-    return fields
-
-
-_TIME_ENCODER = json.JSONEncoder(default=_tagged_time, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
-_TIME_DECODER = json.JSONDecoder(object_hook=_untagged_time)
 
 
 def _parts(value: Any) -> Mapping[Any, Any] | None:
@@ -267,7 +245,7 @@ def _type_problem(error: Exception, value: object) -> str:
         return ""
     if isinstance(value, Exception):
         return f"is an exception: {value}"
-    return f"has the type {type(value).__name__}, which JSON lacks. Convert it, or declare its type in the job."
+    return f"has the type {type(value).__name__}, which JSON lacks. Convert it, or declare its type."
 
 
 def _binary_problem(value: object) -> str:

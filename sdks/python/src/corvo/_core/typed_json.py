@@ -57,13 +57,6 @@ class TypedJson:
         except ValidationError as error:
             raise self._explained(error) from None
 
-    def convert(self, parsed: object) -> Any:
-        """Validates a value that is already parsed. Strict mode would not turn a dictionary into a dataclass here."""
-        try:
-            return self._validator.validate_python(parsed, strict=False)
-        except ValidationError as error:
-            raise self._explained(error) from None
-
     def _explained(self, error: ValidationError) -> ValueError:
         problems = []
         for one in error.errors()[:_LISTED_ERRORS_MAX]:

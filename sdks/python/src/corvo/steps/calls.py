@@ -145,8 +145,8 @@ class Steps:
         Args:
             function: Takes a `StepRun` or no argument, and must not make other calls. It runs in a task of its own,
                 and its result is awaited if necessary. The result passes through JSON, and can have up to 256 KiB.
-            returns: The result's type. Default: the function's return annotation, or else plain JSON values and
-                times. A result that does not fit, or cannot be stored, parks the job.
+            returns: The result's type. Default: the function's return annotation, or else plain JSON values, which
+                do not include times. A result that does not fit, or cannot be stored, parks the job.
             reserve_usd: Reserves this many US dollars in the job's budgets before the function runs. If the function
                 reports no usage, or any tokens without a cost, the whole amount is charged, even if it fails.
             max_attempts: How often the function may run in total, from 1 to 1,000. Default: as often as the job.
@@ -176,7 +176,7 @@ class Steps:
                 undo=undo and enqueue_request(*undo._arguments),
                 irreversible=irreversible,
             )
-            codec = codec_for(return_type(function) if returns is MISSING else returns, keeps_times=True)
+            codec = codec_for(return_type(function) if returns is MISSING else returns, stays_in_python=True)
             limit = None if timeout is None else seconds("timeout", timeout, 0.001)
         runs = StepFunction(function, codec, limit, reserve_usd, self._context.outcome_of, self._blocking)
         return await self._decode(await self._record(start, runs), codec)

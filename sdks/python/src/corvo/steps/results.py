@@ -72,16 +72,16 @@ def _jsonable(value: object) -> Any:
 
 
 @lru_cache(maxsize=1024)
-def _cached_codec(declared: Any, keeps_times: bool) -> Codec[Any]:
-    return Codec(declared, "result", keeps_times=keeps_times)
+def _cached_codec(declared: Any, stays_in_python: bool) -> Codec[Any]:
+    return Codec(declared, "result", stays_in_python=stays_in_python)
 
 
-def codec_for(declared: Any, *, keeps_times: bool = False) -> Codec[Any]:
+def codec_for(declared: Any, *, stays_in_python: bool = False) -> Codec[Any]:
     """Returns the codec for a type. Raises `TypeError` if the type has no JSON form."""
     try:
-        return _cached_codec(declared, keeps_times)
+        return _cached_codec(declared, stays_in_python)
     except TypeError:  # An annotated type may not be hashable.
-        return Codec(declared, "result", keeps_times=keeps_times)
+        return Codec(declared, "result", stays_in_python=stays_in_python)
 
 
 def return_type(function: Callable[..., Any]) -> Any:
