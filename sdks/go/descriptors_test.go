@@ -42,6 +42,7 @@ var notOffered = map[string][]string{
 		"FetchBatchRequest.job_defaults",
 	},
 	"only Django's tasks report an error's class":   {"FailRequest.error_type"},
+	"only Celery repeats a task in another job":     {"FailRequest.cancel"},
 	"only a worker fetches by a pattern":            {"FetchBatchRequest.pattern"},
 	"a worker has a single queue set":               {"QueueSelector.exclude"},
 	"a worker repeats its declaration instead":      {"DeclareSchedulesRequest.force"},

@@ -210,6 +210,7 @@ export function workerLine(
             backtrace: args.get("backtrace"),
             retryAfterMs: args.has("after") ? Number(args.get("after")) : undefined,
             final: args.has("final"),
+            cancel: args.has("cancel"),
             reason: pb.FailureReason[args.get("reason")?.toUpperCase() as keyof typeof pb.FailureReason],
             failedSteps: list(args.get("steps")),
             ...claim,

@@ -102,6 +102,7 @@ async def test_every_field_of_the_requests_for_jobs_can_be_set() -> None:
     await client.commit("j", result_error="e")
     await client.fail("j", "e", backtrace="b", fence=1, retry_after=1, final=True, limits=limits)
     await client.fail("j", "e", reason="exhausted", failed_steps=["s"])
+    await client.fail("j", "e", cancel=True)
     flags: Any = {"cancel": True, "count_attempt": True, "unstarted": True}
     await client.release("j", fence=1, checkpoint=1, delay=1, reason="r", limits=limits, **flags)
     await client.heartbeat({"j": corvo.Heartbeat(fence=1, lease=1, progress={}, checkpoint={}, usage=USAGE)})

@@ -132,7 +132,10 @@ export const relations = {
   SetLimitKeyRequest: [when("rate", 0, withoutRate)],
   AckRequest: [resultOrError, implies(hasArtifacts, completes)],
   AckBatchItem: [resultOrError, implies(hasArtifacts, { properties: { agent_status: notUnfinished } })],
-  FailRequest: [when("final", true, { properties: { retry_after_ms: { type: "null" } } })],
+  FailRequest: [
+    when("final", true, { properties: { retry_after_ms: { type: "null" } } }),
+    when("cancel", true, { properties: { retry_after_ms: { type: "null" }, final: { not: { const: true } } } }),
+  ],
   ReleaseRequest: [when("cancel", true, { properties: undelayed })],
   // The field has no format in its proto, because an age can be longer than the 366 days of other durations.
   PurgeJobsRequest: [{ properties: { older_than: durationOrEmpty } }],

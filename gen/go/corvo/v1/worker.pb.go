@@ -4648,7 +4648,10 @@ type FailRequest struct {
 	FailedSteps []string `protobuf:"bytes,123,rep,name=failed_steps,json=failedSteps,proto3" json:"failed_steps,omitempty"`
 	// The name of the error's class, such as `builtins.ValueError`, for programs that read the job's errors. Text beyond
 	// 255 bytes is truncated.
-	ErrorType     string `protobuf:"bytes,124,opt,name=error_type,json=errorType,proto3" json:"error_type,omitempty"`
+	ErrorType string `protobuf:"bytes,124,opt,name=error_type,json=errorType,proto3" json:"error_type,omitempty"`
+	// Records the error, and cancels the job instead of retrying it or making it dead. Use this when another job repeats
+	// the work. You cannot combine this field with `retry_after_ms`, `final` or `reason`.
+	Cancel        bool `protobuf:"varint,125,opt,name=cancel,proto3" json:"cancel,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4779,6 +4782,13 @@ func (x *FailRequest) GetErrorType() string {
 		return x.ErrorType
 	}
 	return ""
+}
+
+func (x *FailRequest) GetCancel() bool {
+	if x != nil {
+		return x.Cancel
+	}
+	return false
 }
 
 // The result of `Fail`.
@@ -6816,7 +6826,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x03key\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x03key\x12$\n" +
 	"\tcompleted\x18\x04 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\tcompleted\x12'\n" +
 	"\vresult_json\x18\x05 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\n" +
-	"resultJson:\x06\x9a\xb5\x18\x02\b\x01\"\xe3\x04\n" +
+	"resultJson:\x06\x9a\xb5\x18\x02\b\x01\"\xfb\x04\n" +
 	"\vFailRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\"\n" +
 	"\x05error\x18\x02 \x01(\tB\f\x8a\xb5\x18\b\xb8\x01\x01\xd0\x01\x80\x80\x04R\x05error\x12*\n" +
@@ -6833,7 +6843,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x06reason\x18z \x01(\x0e2\x17.corvo.v1.FailureReasonR\x06reason\x122\n" +
 	"\ffailed_steps\x18{ \x03(\tB\x0f\x8a\xb5\x18\vh\x90N\xa2\x01\x05X\x01`\xff\x01R\vfailedSteps\x12*\n" +
 	"\n" +
-	"error_type\x18| \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\xff\x01R\terrorType:\x06\x9a\xb5\x18\x02\b\x01B\x11\n" +
+	"error_type\x18| \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\xff\x01R\terrorType\x12\x16\n" +
+	"\x06cancel\x18} \x01(\bR\x06cancel:\x06\x9a\xb5\x18\x02\b\x01B\x11\n" +
 	"\x0f_retry_after_ms\"\xb1\x01\n" +
 	"\fFailResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12B\n" +

@@ -861,6 +861,7 @@ class FailRequest(_message.Message):
     REASON_FIELD_NUMBER: _ClassVar[int]
     FAILED_STEPS_FIELD_NUMBER: _ClassVar[int]
     ERROR_TYPE_FIELD_NUMBER: _ClassVar[int]
+    CANCEL_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     error: str
     backtrace: str
@@ -875,7 +876,8 @@ class FailRequest(_message.Message):
     reason: FailureReason
     failed_steps: _containers.RepeatedScalarFieldContainer[str]
     error_type: str
-    def __init__(self, job_id: _Optional[str] = ..., error: _Optional[str] = ..., backtrace: _Optional[str] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., retry_after_ms: _Optional[int] = ..., final: _Optional[bool] = ..., limits: _Optional[_Iterable[_Union[_flow_pb2.LimitReport, _Mapping]]] = ..., reason: _Optional[_Union[FailureReason, str]] = ..., failed_steps: _Optional[_Iterable[str]] = ..., error_type: _Optional[str] = ...) -> None: ...
+    cancel: bool
+    def __init__(self, job_id: _Optional[str] = ..., error: _Optional[str] = ..., backtrace: _Optional[str] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., retry_after_ms: _Optional[int] = ..., final: _Optional[bool] = ..., limits: _Optional[_Iterable[_Union[_flow_pb2.LimitReport, _Mapping]]] = ..., reason: _Optional[_Union[FailureReason, str]] = ..., failed_steps: _Optional[_Iterable[str]] = ..., error_type: _Optional[str] = ..., cancel: _Optional[bool] = ...) -> None: ...
 
 class FailResponse(_message.Message):
     __slots__ = ()

@@ -308,6 +308,7 @@ export const methods = {
     {"name":"reason","kind":"text","words":["discarded","rejected","timed_out","cancelled","exhausted"],"help":["Why the handler has ended, if it discarded the job or ended with the failure of a step.","It implies {final}.","Every reason except exhausted rolls a workflow back.","A workflow that fails for good without a reason is parked."]},
     {"name":"failed_steps","kind":"text","repeated":true,"help":["The full names of the failed steps whose errors ended the handler.","A retry of the job runs them again."]},
     {"name":"error_type","kind":"text","help":["The name of the error's class, such as builtins.ValueError, for programs that read the job's errors.","Text beyond 255 bytes is truncated."]},
+    {"name":"cancel","kind":"bool","help":["Records the error, and cancels the job instead of retrying it or making it dead.","Use this when another job repeats the work.","You cannot combine this flag with {retry_after_ms}, {final} or {reason}."]},
   ]},
   commit: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/commit","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},

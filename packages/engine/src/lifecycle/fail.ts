@@ -2,7 +2,7 @@
 // the job instead of letting it die.
 
 import { putText, putUint32 } from "@corvo/gen/corvo/fast/runtime.js";
-import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
+import { CancelCause, FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { EnqueueRequestReader, FailRequestReader, FailResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandFlags, durationMs, limits, type Refusal, rangeIs, refuse, rejectAsInvalid } from "@corvo/protocol";
@@ -58,7 +58,7 @@ export function fail(s: State, c: Command): Refusal | undefined {
   const refusal = applyReports(s, row, r);
   if (refusal !== undefined) return refusal;
 
-  const final = r.final || r.reason !== 0;
+  const final = r.final || r.cancel || r.reason !== 0;
   const change = edit.clear(c.buf);
   change.reason = r.reason;
   if ((c.flags & commandFlags.damagedJob) !== 0) change.kind = FailureKind.DAMAGED;
@@ -70,8 +70,8 @@ export function fail(s: State, c: Command): Refusal | undefined {
   change.backtraceEnd = cutText(c.buf, r.backtraceStart, r.backtraceEnd, limits.errorBytesMax);
   const afterMs = r.hasRetryAfterMs ? Math.min(Math.max(r.retryAfterMs, 0), limits.delayMsMax) : undefined;
   const failedSteps = textsOf(c.buf, r.failedStepsCount, r.failedStepsStart, r.failedStepsEnd);
-  const ifFinished = jobs.hasFlag(row, cancellingFlag) ? JobState.cancelled : JobState.dead;
-  const { remaining, nextMs } = failAttempt(s, row, change, { afterMs, final, failedSteps });
+  const ifFinished = r.cancel || jobs.hasFlag(row, cancellingFlag) ? JobState.cancelled : JobState.dead;
+  const { remaining, nextMs } = failAttempt(s, row, change, { afterMs, final, cancel: r.cancel, failedSteps });
   if (!s.needsResponse) return undefined;
   putText(s.out, FailResponseTag.status, settledState(s, row, ifFinished));
   if (remaining === 0) return undefined;
@@ -93,6 +93,8 @@ interface FailOptions {
   afterMs?: number;
   /** Whether the job is dead even if it has attempts left. */
   final?: boolean;
+  /** Whether a final failure cancels the job instead of making it dead. */
+  cancel?: boolean;
   /** The failed steps whose errors ended the handler. */
   failedSteps?: readonly string[];
   /** Whether the server has ended the attempt, and not the worker. */
@@ -125,6 +127,13 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   const queue = s.queueOfJob(row);
   s.touchQueue(queue);
   queue.failed++;
+  if (options.cancel) {
+    change.facts = readFacts(s, row);
+    change.facts.cancelCause ||= CancelCause.HANDLER;
+    recordFailure(s, row, change);
+    endJob(s, row, { state: JobState.cancelled, change });
+    return { remaining, nextMs };
+  }
   const end = { state: JobState.dead, change, failedSteps: options.failedSteps };
   if (remaining === 0)
     change.error = s.hooks.extendFinalError.first(flags, s, row, errorOf(change), end) ?? change.error;

@@ -13,6 +13,8 @@ test.each([
     "delay_ms",
   ],
   [worker.FailRequestSchema, validation.validateFail, { jobId: "a", retryAfterMs: 0n, final: true }, "retry_after_ms"],
+  [worker.FailRequestSchema, validation.validateFail, { jobId: "a", retryAfterMs: 0n, cancel: true }, "retry_after_ms"],
+  [worker.FailRequestSchema, validation.validateFail, { jobId: "a", final: true, cancel: true }, "final"],
   [worker.ReleaseRequestSchema, validation.validateRelease, { jobId: "a", delayMs: 1n, cancel: true }, "delay_ms"],
 ] as [DescMessage, typeof validation.validateFail, object, string][])(
   "%s: a delay that contradicts another field is refused",

@@ -151,7 +151,9 @@ export const validateFail = hotValidator(
   (r, options) =>
     checks.checkFailRequest(r, checker, options) ??
     reportsViolation(r, options) ??
-    (r.final && r.hasRetryAfterMs ? conflict("retry_after_ms", "final") : undefined),
+    (r.final && r.hasRetryAfterMs ? conflict("retry_after_ms", "final") : undefined) ??
+    (r.cancel && r.hasRetryAfterMs ? conflict("retry_after_ms", "cancel") : undefined) ??
+    (r.cancel && (r.final || r.reason !== 0) ? conflict(r.final ? "final" : "reason", "cancel") : undefined),
 );
 
 export const validateRelease = hotValidator(

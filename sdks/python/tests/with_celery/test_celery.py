@@ -150,7 +150,10 @@ async def test_each_end_of_a_task_gives_its_job_the_right_state(open_shop: Any) 
         too_slow = shop.hold_briefly.delay("never")
         expired = shop.add.apply_async((1, 1), expires=datetime.now(UTC) - timedelta(seconds=1))
         await printed(worker, "ended retry", "ended requeue")
-        assert [shop.ended(ends[how]).result for how in ("ignore", "retry")] == ["ignored", "retried as a new job"]
+        assert shop.ended(ends["ignore"]).result == "ignored"
+        retried = shop.ended(ends["retry"])
+        assert (retried.state, [one.error for one in retried.errors]) == ("cancelled", ["ConnectionError: no route"])
+        assert "ConnectionError: no route" in [group.sample for group in shop.client.search.errors()]
         assert len(shop.jobs(ends["retry"])) == 2
         assert shop.ended(ends["requeue"]).state == "completed"
         assert error_of(shop.ended(ends["reject"])).startswith("Reject: ")

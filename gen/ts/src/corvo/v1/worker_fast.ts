@@ -9562,6 +9562,7 @@ export class FailRequestReader extends Reader {
   failedStepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   errorTypeStart = 0;
   errorTypeEnd = 0;
+  cancel = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -9593,6 +9594,7 @@ export class FailRequestReader extends Reader {
     this.failedStepsCount = 0;
     this.errorTypeStart = 0;
     this.errorTypeEnd = 0;
+    this.cancel = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -9830,6 +9832,22 @@ export class FailRequestReader extends Reader {
           this.errorTypeEnd = pos += n;
           break;
         }
+        case 125: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.cancel = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.cancel = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         case 140: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -9893,6 +9911,7 @@ export const FailRequestTag = {
   reason: 976,
   failedSteps: 986,
   errorType: 994,
+  cancel: 1000,
 } as const;
 
 /** What `encodeFailRequest` writes. What is absent or zero is not written. */
@@ -9911,6 +9930,7 @@ export interface FailRequestInit {
   reason?: number;
   failedSteps?: readonly (string | Uint8Array)[];
   errorType?: string | Uint8Array;
+  cancel?: boolean;
 }
 
 let limitsOfFailRequest = 0;
@@ -9928,6 +9948,7 @@ export function encodeFailRequest(w: Writer, init: FailRequestInit): void {
   if (init.reason !== undefined && init.reason !== 0) putInt32(w, 976, init.reason);
   if (init.failedSteps !== undefined) for (const one of init.failedSteps) putStringOrBytes(w, 986, one);
   if (init.errorType !== undefined && init.errorType.length > 0) putStringOrBytes(w, 994, init.errorType);
+  if (init.cancel !== undefined && init.cancel) putBool(w, 1000, init.cancel);
   if (init.limits !== undefined) {
     for (const one of init.limits) {
       const at = beginMessage(w, 1122, limitsOfFailRequest);

@@ -262,6 +262,7 @@ class WorkCalls(EnqueueCalls):
         fence: int = 0,
         retry_after: Duration | None = None,
         final: bool = False,
+        cancel: bool = False,
         reason: Literal["discarded", "rejected", "timed_out", "cancelled", "exhausted"] | None = None,
         failed_steps: Sequence[str] = (),
         limits: Sequence[LimitReport] = (),
@@ -274,6 +275,7 @@ class WorkCalls(EnqueueCalls):
             error_type: The name of the exception's class, such as `builtins.ValueError`.
             retry_after: The delay before the next attempt. Default: the job's backoff.
             final: True makes the job dead even if it has attempts left.
+            cancel: True records the error and cancels the job. Use it when another job repeats the work.
             reason: Why the handler has given up, which implies `final`. All but `exhausted` roll a job's steps back.
             failed_steps: The full names of the steps whose failures have ended the handler.
             limits: Reports the attempt's real cost to the job's limits, or pauses their keys.
@@ -286,6 +288,7 @@ class WorkCalls(EnqueueCalls):
             fence=fence,
             request_id=request_id or new_request_id(),
             final=final,
+            cancel=cancel,
             reason=f"FAILURE_REASON_{(reason or 'unspecified').upper()}",
             failed_steps=failed_steps,
             limits=encode_reports(limits),

@@ -122,7 +122,7 @@ class FetchedJob(Generic[In]):
 
         It is the same in every attempt and, unlike `id`, also when Corvo creates the job again after a restore.
         """
-        return self._message.stable_key or self._message.job_id
+        return str(self._message.stable_key or self._message.job_id)
 
     @property
     def idempotency_key(self) -> str | None:

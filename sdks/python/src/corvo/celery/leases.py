@@ -59,13 +59,14 @@ class Delivery:
         """Completes the job."""
         self.leases.end(self, partial(self.leases.client.ack, self.job.id, result=result) if result else None)
 
-    def fail(self, error: str, backtrace: str = "", *, final: bool = True) -> None:
-        """Makes the job dead, or else uses up one of its deliveries."""
+    def fail(self, error: str, backtrace: str = "", *, final: bool = True, cancel: bool = False) -> None:
+        """Makes the job dead. Without `final`, this uses up one of its deliveries, or cancels it with `cancel`."""
         error, backtrace = (
             text.encode(errors="backslashreplace").decode()
             for text in (error[:_ERROR_CHARACTERS_MAX], backtrace[-_ERROR_CHARACTERS_MAX:])
         )
-        self.leases.end(self, partial(self.leases.client.fail, self.job.id, error, backtrace=backtrace, final=final))
+        report = partial(self.leases.client.fail, self.job.id, error, backtrace=backtrace, final=final, cancel=cancel)
+        self.leases.end(self, report)
 
     def release(self, **options: Any) -> None:
         """Returns the job to its queue, or cancels it. It takes the options of the client's `release`."""

@@ -17,7 +17,7 @@ from typing import Any, Literal
 from billiard.einfo import ExceptionInfo
 from celery import bootsteps
 from celery.concurrency import prefork, solo
-from celery.exceptions import Ignore, Reject, Terminated, WorkerLostError
+from celery.exceptions import Ignore, Reject, Retry, Terminated, WorkerLostError
 from celery.utils.imports import symbol_by_name
 from celery.worker import state
 from celery.worker.request import Request as CeleryRequest
@@ -145,7 +145,8 @@ class Request(CeleryRequest):
     def on_failure(self, exc_info: Any, *args: Any, **kwargs: Any) -> None:
         """Makes the job dead, unless Celery retries, ignores or requeues the task."""
         self.exception = getattr(exc_info.exception, "exc", None) or exc_info.exception
-        self.failure = (f"{type(self.exception).__name__}: {self.exception}", exc_info.traceback or "")
+        cause = (isinstance(self.exception, Retry) and self.exception.exc) or self.exception
+        self.failure = (f"{type(cause).__name__}: {cause}", exc_info.traceback or "")
         try:
             super().on_failure(exc_info, *args, **kwargs)
         finally:
@@ -167,8 +168,8 @@ class Request(CeleryRequest):
         """Celery calls this for each of its decisions, even if events are off."""
         if type == "task-succeeded":
             self.delivery.complete()
-        elif type == "task-retried":
-            self.delivery.complete("retried as a new job")
+        elif type == "task-retried":  # The retry is a new job, so a dead job would invite an operator to run it twice.
+            self.delivery.fail(*self.failure, final=False, cancel=True)
         elif type == "task-revoked" and fields["terminated"]:
             self.stopped_by = "revocation"
         elif type == "task-revoked":
