@@ -32,6 +32,7 @@ export class Belief implements Cluster {
   isConfirmed = true;
   confirmations = 0;
   isRecent = true;
+  isFrozen = false;
   lacksLevelFor = () => false;
   #leader: NodeState | undefined;
   #changed: (() => void)[] = [];

@@ -27,6 +27,8 @@ export interface Cluster {
    * wait for the next leader.
    */
   readonly takesWrites: boolean;
+  /** Whether this node has stopped serving because of a conflict. */
+  readonly isFrozen: boolean;
   /**
    * The monotonic time in milliseconds at which this node's leader lease expires. Until then no other node can be the
    * leader, because a majority has recently confirmed this node's leadership.

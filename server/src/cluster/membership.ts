@@ -337,6 +337,10 @@ export class Membership implements Cluster {
     return this.opened?.replica.serving === true;
   }
 
+  get isFrozen(): boolean {
+    return this.opened?.replica.frozen !== undefined;
+  }
+
   get takesWrites(): boolean {
     return this.leads && this.opened?.replica.handingOver.isRunning === false;
   }

@@ -117,6 +117,8 @@ export class Forwarding implements Placement {
    */
   async #decideWrite(request: IncomingRequest): Promise<boolean | RpcError> {
     const { cluster } = this;
+    // A node that has stopped serving rejects the request itself, because its leader may know of no conflict.
+    if (cluster.isFrozen && !request.forwarded) return true;
     // During a rolling upgrade, the leader may run an older version that does not know this command. We handle the
     // request on this node instead, which rejects it with an error that explains the problem.
     const method = this.rules.methodOf(request.verb, request.path);

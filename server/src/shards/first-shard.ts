@@ -126,6 +126,10 @@ export class DependentCluster implements Cluster {
     return this.own.confirm(timeoutMs);
   }
 
+  get isFrozen(): boolean {
+    return this.own.isFrozen;
+  }
+
   lacksLevelFor(verb: Verb): boolean {
     return this.own.lacksLevelFor(verb);
   }
