@@ -1,7 +1,8 @@
 // Real servers refuse to start on the wrong directory for their backup, and the commands in their errors resolve that.
 import { execFile } from "node:child_process";
-import { cpSync, readdirSync, rmSync } from "node:fs";
+import { cpSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeEach, expect, test, vi } from "vitest";
 import { backupKey } from "../../../server/test/backup-bucket.js";
@@ -109,4 +110,26 @@ test("no node serves after all three were rolled back, and the restore in their 
   await shell(commandsIn(hintOf(node)!)[0]);
   await node.start();
   expect((await node.rest.job(id)).state).toBe("pending");
+});
+
+test("a node with another cluster's bucket does not join, and a member with that bucket forwards no job", async () => {
+  const [owner, leader, node] = await nodesOf([
+    `corvo server --bind :8090 --data-dir owner --read-view=false ${backup}`,
+    ...documentedWithoutSearch.slice(0, 2),
+  ]);
+  await Promise.all([owner.start(), leader.start()]);
+  const { command } = node;
+  node.command = `${command} ${backup}`;
+  await refusal(node, "leave out --backup-url");
+  expect(readdirSync(join(node.folder, "data/node-2"))).toEqual(["lock"]);
+  expect((await leader.status())?.nodes).toHaveLength(1);
+
+  // While the bucket is missing, the node cannot know.
+  await owner.kill();
+  const folder = fileURLToPath(url);
+  renameSync(folder, `${folder}.away`);
+  await node.start();
+  renameSync(`${folder}.away`, folder);
+  await node.process.line(/has stopped serving/);
+  expect((await node.rest.post("enqueue", { queue: "mail" })).json.reason).toBe("READ_ONLY");
 });

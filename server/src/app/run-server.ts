@@ -16,7 +16,7 @@ import { assertNodeInternals, collectBuffersEarly } from "@corvo/transport";
 import { ExitGate } from "@corvo/view";
 import { openPort } from "../api/open-port.js";
 import { noteUsedKeys } from "../auth/key-use.js";
-import { checkBucketAtStart } from "../backup/continuous/before-start.js";
+import { checkBucketAtStart, checkBucketBeforeJoin } from "../backup/continuous/before-start.js";
 import { ContinuousBackup } from "../backup/continuous/continuous-backup.js";
 import { BackupError } from "../backup/continuous/errors.js";
 import { restoreCopiedSnapshots } from "../backup/copied-snapshots.js";
@@ -223,9 +223,12 @@ export async function startServer(
       port && isMember ? closers.add(respondWhileStarting(port, options, log, await startsAlone(options))) : undefined;
     if (health && startup) health.whyNotReady = () => startup.reason;
     if (port) await assertOwnCluster(options, port.address.port, countJobs, signal);
-    const found = port && startup && (await findClusters(options, port.address.port, log, signal, startup, damaged));
+    const starting = options.backup && { options, backup: options.backup, log, signal };
+    const checkTarget = starting && ((url: string) => checkBucketBeforeJoin(url, starting));
+    const found =
+      port && startup && (await findClusters(options, port.address.port, log, signal, startup, damaged, checkTarget));
     const cluster = port && found && { port: port.address.port, found };
-    const bucketCheck = options.backup && (await checkBucketAtStart({ options, backup: options.backup, log, signal }));
+    const bucketCheck = starting && (await checkBucketAtStart(starting));
     const { shards } = closers.add(
       await openShards({
         options,

@@ -14,7 +14,7 @@ import { type ClusterFile, isKeyReplaced, readClusterFile, writeClusterFile } fr
 import { damagedGauge, damageIn, logDamage, raised } from "./damage.js";
 import { discover, findFormerCluster } from "./discover.js";
 import { askNeighbors } from "./identity.js";
-import { joinCluster } from "./join.js";
+import { type CheckTarget, joinCluster } from "./join.js";
 import { machineBootId } from "./log-end.js";
 import { Membership } from "./membership.js";
 import { defaultClientUrl, randomRaftId } from "./node-info.js";
@@ -65,6 +65,7 @@ export async function findCluster(
   signal: AbortSignal,
   startup: StartState,
   damaged = false,
+  checkTarget?: CheckTarget,
 ): Promise<ClusterFile | undefined> {
   const { dataDir, cluster } = options;
   const known = await readClusterFile(dataDir);
@@ -88,7 +89,7 @@ export async function findCluster(
   // A node that has data but no cluster file has been running alone until now, or has just been restored.
   if (existsSync(resolve(dataDir, "identity"))) return undefined;
   if (!startup.isAlone) startup.reason = joining;
-  const found = await joinOrBootstrap(options, port, log, signal, startup);
+  const found = await joinOrBootstrap(options, port, log, signal, startup, checkTarget);
   if (found === undefined) return undefined;
   const joined = { ...found, peerBind: joinHostPort(cluster.peerBind) };
   startup.reason = "the node is joining its cluster and copying the data from the leader";
@@ -143,11 +144,12 @@ async function joinOrBootstrap(
   log: Log,
   signal: AbortSignal,
   startup: StartState,
+  checkTarget?: CheckTarget,
 ): Promise<ClusterFile | undefined> {
   const joinAt = (nodes: readonly string[]): Promise<ClusterFile> => {
     startup.isAlone = false;
     startup.reason = joining;
-    return joinCluster(options, nodes, port, log, signal);
+    return joinCluster(options, nodes, port, log, signal, checkTarget);
   };
   const { bootstraps, join, bootstrapsTogether, expect } = options.cluster;
   if (bootstraps) {

@@ -56,10 +56,15 @@ export async function askNeighbors(
   const found = discover === undefined ? [] : await lookup(discover, { all: true }).catch(() => []);
   const scheme = options.tls === undefined ? "http" : "https";
   const urls = [...join, ...found.map(({ address: host }) => `${scheme}://${joinHostPort({ host, port })}`)];
-  return urls.map((url) => ask(url, options, signal).catch(() => undefined));
+  return urls.map((url) => askNeighbor(url, options, signal).catch(() => undefined));
 }
 
-async function ask(url: string, options: ServerOptions, signal: AbortSignal): Promise<Neighbor | undefined> {
+/** Asks one node. Resolves with undefined if it is not a Corvo node, and rejects if it does not respond. */
+export async function askNeighbor(
+  url: string,
+  options: ServerOptions,
+  signal: AbortSignal,
+): Promise<Neighbor | undefined> {
   const { keys, discover } = options.cluster;
   const challenge = randomBytes(16).toString("hex");
   const { signatures, ...body } = JSON.parse(

@@ -32,6 +32,9 @@ export class JoinRejected extends Error {
   override name = "JoinRefused";
 }
 
+/** Throws if this node must not join the cluster of the node at this URL. */
+export type CheckTarget = (url: string) => Promise<void>;
+
 /** The JSON response of JoinCluster. */
 interface Joined {
   added: boolean;
@@ -59,6 +62,7 @@ export async function joinCluster(
   port: number,
   log: Log,
   signal: AbortSignal,
+  checkTarget?: CheckTarget,
 ): Promise<ClusterFile> {
   const { clock } = options;
   const { peerBind } = options.cluster;
@@ -73,6 +77,7 @@ export async function joinCluster(
     for (let pauseMs = pauseMsFirst; ; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
       for (const target of targets) {
         await assertReleased(target, options, signal);
+        await checkTarget?.(target);
         const response = await ask(target, { options, member: raftId, key, port }, signal).catch(
           (cause: Error) => cause,
         );

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { findCluster } from "../cluster/bootstrap.js";
 import { type ClusterFile, readClusterFile, writeClusterFile } from "../cluster/cluster-file.js";
 import { waitIfDiverged } from "../cluster/diverged.js";
+import type { CheckTarget } from "../cluster/join.js";
 import { type Membership, MustReopen } from "../cluster/membership.js";
 import type { StartState } from "../cluster/startup-responses.js";
 import type { ServerOptions } from "../config/options.js";
@@ -26,6 +27,7 @@ export async function findClusters(
   signal: AbortSignal,
   startup: StartState,
   damaged: boolean,
+  checkTarget?: CheckTarget,
 ): Promise<Found> {
   await settleShards(options);
   await waitIfDiverged(options, log, signal, startup);
@@ -35,7 +37,9 @@ export async function findClusters(
     await mkdir(own.dataDir, { recursive: true });
     await deriveClusterFile(options, shard);
     const bootstraps = shard > 0 && found[0] === undefined;
-    const finding = bootstraps ? readClusterFile(own.dataDir) : findCluster(own, port, log, signal, startup, damaged);
+    const finding = bootstraps
+      ? readClusterFile(own.dataDir)
+      : findCluster(own, port, log, signal, startup, damaged, checkTarget);
     found.push(await inShard(shard, voteDuringRepair(finding, { options, shard, port, log, damaged })));
   }
   return found;

@@ -7,6 +7,7 @@ import { decodeIdentity, nodeDisk, readWholeFile } from "@corvo/storage";
 import { knowsPeers } from "../../cluster/bootstrap.js";
 import { Conflict } from "../../cluster/conflict.js";
 import { hasData, isDataFile } from "../../cluster/data-files.js";
+import { askNeighbor } from "../../cluster/identity.js";
 import type { BackupOptions } from "../../config/backup-flags.js";
 import type { ServerOptions } from "../../config/options.js";
 import { directoryOfShard, shardsOf } from "../../config/shard-directories.js";
@@ -40,32 +41,64 @@ export interface Starting {
 }
 
 /** Throws if the server must not start. Call it after the node has tried to join its cluster. */
-export async function checkBucketAtStart(starting: Starting): Promise<StartCheck> {
+export function checkBucketAtStart(starting: Starting): Promise<StartCheck> {
+  return withBucket(starting, async (bucket) => {
+    if (hasData(starting.options.dataDir)) return await checkOwner(bucket, starting);
+    await forgetShards(starting.options.dataDir);
+    await prepareEmptyDirectory(bucket, starting);
+    return "new";
+  });
+}
+
+/**
+ * Throws if the node at `url` is in a cluster that does not own the bucket. An empty node that joined it anyway could
+ * become one of its voters, and would then refuse to start.
+ */
+export async function checkBucketBeforeJoin(url: string, starting: Starting): Promise<void> {
   const { options, backup, signal } = starting;
+  const clusterId = (await askNeighbor(url, options, signal).catch(() => undefined))?.clusterId;
+  if (!clusterId) return;
+  const owner = await withBucket(starting, (bucket) => ownerWithin(startMsMax.alone, bucket, clusterId, starting));
+  if (owner === "unanswered" || owner === undefined || owner.clusterId === clusterId) return;
+  if (!hasData(options.dataDir)) await forgetShards(options.dataDir);
+  throw new Conflict(
+    `${backup.url} belongs to cluster ${owner.clusterId}, but this node was about to join cluster ${clusterId} at ${url}`,
+    `to join cluster ${owner.clusterId}, give --join the URL of one of its nodes; or, to join cluster ${clusterId}, use the backup settings of its nodes, and leave out --backup-url if they have none`,
+  );
+}
+
+async function withBucket<T>({ options, backup, signal }: Starting, use: (bucket: Bucket) => Promise<T>): Promise<T> {
   const bucket = new Bucket(backup, options.clock);
   const close = (): void => bucket.close();
   signal.addEventListener("abort", close);
   try {
-    if (hasData(options.dataDir)) return await checkOwner(bucket, starting);
-    // The number of shards may already have been recorded, which a refused start must not leave behind.
-    for (const name of (await readdir(options.dataDir)).filter(isDataFile))
-      await rm(join(options.dataDir, name), { recursive: true });
-    await prepareEmptyDirectory(bucket, starting);
-    return "new";
+    return await use(bucket);
   } finally {
     signal.removeEventListener("abort", close);
     close();
   }
 }
 
-async function checkOwner(bucket: Bucket, { options, backup, signal }: Starting): Promise<StartCheck> {
-  const { clock, dataDir } = options;
-  const clusterId = await readClusterId(dataDir);
-  const cancel = clock.after(startMsMax[(await knowsPeers(options)) ? "withPeers" : "alone"], () => bucket.close());
+/** An empty directory may already have its number of shards recorded, which a refused start must not leave behind. */
+async function forgetShards(dataDir: string): Promise<void> {
+  for (const name of (await readdir(dataDir)).filter(isDataFile)) await rm(join(dataDir, name), { recursive: true });
+}
+
+async function ownerWithin(ms: number, bucket: Bucket, clusterId: string | undefined, { options, signal }: Starting) {
+  const cancel = options.clock.after(ms, () => bucket.close());
   // The running server asks again, and reports the error.
   const owner = await readOwner(bucket, clusterId).catch(() => "unanswered" as const);
   cancel();
   signal.throwIfAborted();
+  return owner;
+}
+
+async function checkOwner(bucket: Bucket, starting: Starting): Promise<StartCheck> {
+  const { options, backup } = starting;
+  const { dataDir } = options;
+  const clusterId = await readClusterId(dataDir);
+  const waitMs = startMsMax[(await knowsPeers(options)) ? "withPeers" : "alone"];
+  const owner = await ownerWithin(waitMs, bucket, clusterId, starting);
   if (owner === "unanswered") return owner;
   if (owner === undefined || clusterId === undefined || owner.clusterId === clusterId) return "passed";
   throw otherOwner(backup, owner, { dataDir, clusterId, jobs: await countJobs(dataDir) });
