@@ -13,8 +13,11 @@ const outdir = `${here}dist`;
 const requireOfBundle =
   'import { createRequire as requireFor } from "node:module";\nconst require = requireFor(import.meta.url);';
 
-async function buildServer() {
-  const options = {
+/** Returns the options of esbuild that bundle the server. */
+export function bundleOptions() {
+  return {
+    entryPoints: [`${outdir}/index.js`],
+    outfile: `${outdir}/server.mjs`,
     bundle: true,
     platform: "node",
     format: "esm",
@@ -29,7 +32,11 @@ async function buildServer() {
     logLevel: "warning",
     banner: { js: requireOfBundle },
   };
-  await build({ ...options, entryPoints: [`${outdir}/index.js`], outfile: `${outdir}/server.mjs` });
+}
+
+async function buildServer() {
+  const options = bundleOptions();
+  await build(options);
   await build({
     ...options,
     entryPoints: [`${outdir}/backup/continuous/upload-worker.js`],

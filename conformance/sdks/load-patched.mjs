@@ -19,6 +19,7 @@ export function initialize(data) {
 
 export async function resolve(specifier, context, next) {
   const resolved = await next(specifier, context);
+  if (resolved.url === pathToFileURL(patch.original).href) return resolved;
   const url = resolved.url
     .replace(/\/server\/dist\/server\.mjs$/, "/server/dist/index.js")
     .replace(/(\/sdks\/typescript\/dist\/[\w-]+)\.mjs$/, "$1.js");

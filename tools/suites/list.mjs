@@ -59,6 +59,11 @@ export const suites = {
     secondsMin: 1500, // Its 50 rounds need about this long.
     workers: 1,
   },
+  operator: {
+    about:
+      "200 random sequences of an operator's mistakes with directories, flags, restores and buckets, and planted bugs",
+    files: /^conformance\/test\/operator\//,
+  },
   upgrade: {
     about:
       "three loaded nodes are upgraded from the last release, rolled back and upgraded again (needs Git's history)",
