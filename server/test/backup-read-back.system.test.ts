@@ -60,6 +60,16 @@ test.each(["", "/log/", "/parts/", "/bases/"])("the loss of all objects in '%s' 
   expect(await bucket.restore()).toMatchObject({ liveJobs: 16, damagedObjects: [] });
 });
 
+test("the loss of an object that was confirmed long ago leads to a new base within an hour", async () => {
+  const bucket = new TestBucket();
+  const server = await bucket.serve();
+  await addAndUpload(server, 32);
+  bucket.objects.delete(bucket.paths("/log/")[5]);
+  await server.advance(3_600_000);
+  await pass(server, 3);
+  expect(await bucket.restore()).toMatchObject({ liveJobs: 32, damagedObjects: [] });
+});
+
 test.each([/log/, /status/])("a shutdown repeats a lost upload of %s, or says that it has failed", async (pattern) => {
   for (const losses of [2, Infinity]) {
     const bucket = new TestBucket();

@@ -470,10 +470,14 @@ export class Uploader {
     if (!omitsRepairable) await this.deps.onBase();
   }
 
+  /** Deletes expired objects. It also lists the whole log after the base, which is too long for every read-back. */
   private async prune(): Promise<void> {
     const { position } = this;
     if (position === undefined) return;
+    const { history, base, confirmed } = position;
+    const isCut = base !== undefined && endOfLog(base, await history.log(base.index)).index < confirmed.index;
+    if (isCut && base === position.base) this.requireBase(position, "objects have disappeared from the bucket");
     const startMs = this.deps.shard.replica.servingMs - (await this.deps.retentionMs());
-    await pruneShard(position.history, this.nowMs(), startMs);
+    await pruneShard(history, this.nowMs(), startMs);
   }
 }
