@@ -117,6 +117,7 @@ async function run(seed: number): Promise<void> {
     client.kept.delete(id);
     client.deleted.set(id, payload);
   }
+  await world.run(() => false, 1000); // The shortest retention is a second of serving time.
   opened.replica.purge({ retention: { completedMs: yearMs, deadMs: yearMs, cancelledMs: 0 } });
   await world.await(opened.replica.whenIdle());
   await expectErased();
