@@ -18,7 +18,7 @@ const platformFiles: Record<string, string> = {
   "packages/raft/src/peers/tls-link.ts": "implements a connection of Links",
   "packages/raft/src/peers/tls-links.ts": "implements Links",
   "packages/protocol/src/request-id.ts": "hashes requests",
-  "packages/engine/src/lifecycle/stable-keys.ts": "hashes the cause of a job",
+  "packages/protocol/src/hash-parts.ts": "hashes the cause of a job",
   "packages/protocol/src/clock.ts": "implements Clock",
   "packages/view/src/view.ts": "creates the view's directory",
   "packages/view/src/thread.ts": "starts the view's threads",

@@ -12,6 +12,7 @@ export * from "./failpoint.js";
 export * from "./fair-queue.js";
 export * from "./flow-json.js";
 export * from "./frame-error.js";
+export * from "./hash-parts.js";
 export * from "./ids.js";
 export * from "./job-options-json.js";
 export * from "./json.js";

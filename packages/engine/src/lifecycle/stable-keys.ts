@@ -2,8 +2,8 @@
 // its steps start. A job that a caller asks for has its ID as its key, and stores nothing. A job that Corvo creates gets
 // a new ID if Corvo creates it again after a restore, so its key is a hash of its cause, and is stored in its request.
 
-import { createHash } from "node:crypto";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { hashParts } from "@corvo/protocol";
 import type { State } from "../core/state.js";
 import { textOf } from "../core/tables/bytes.js";
 
@@ -23,12 +23,7 @@ const keyDigits = 26;
 
 /** Returns the key of a job that Corvo creates. Other systems store these keys, so the formula must never change. */
 export function keyOfCause(...cause: Cause): string {
-  const hash = createHash("sha256");
-  for (const part of cause) {
-    const bytes = part instanceof Uint8Array ? part : Buffer.from(String(part));
-    hash.update(`${bytes.length}:`).update(bytes);
-  }
-  return `key_${hash.digest("hex").slice(0, keyDigits)}`;
+  return `key_${hashParts(cause).slice(0, keyDigits)}`;
 }
 
 const request = new EnqueueRequestReader();
