@@ -61,6 +61,30 @@ test("a moment within an object can be restored, before a queue was cleared and 
   expect((await restored.rest.take("mail")).payload).toBe("y".repeat(2000));
 });
 
+test("a clock that was briefly ahead does not hide the moments that it skipped", async () => {
+  const bucket = new TestBucket();
+  const server = await bucket.serve();
+  const shift = async (ms: number) => {
+    await addAndUpload(server);
+    server.clock.shiftWallClock(ms);
+    await addAndUpload(server);
+  };
+  await shift(dayMs / 12);
+  await shift(-dayMs / 12);
+  await server.advance(dayMs / 24);
+  await addAndUpload(server);
+  const atMs = server.clock.nowMs() - 1;
+  await addAndUpload(server);
+  expect(await bucket.restore({ atMs })).toMatchObject({ liveJobs: 5, warnings: [] });
+
+  // A moment that has really occurred twice means the first occurrence.
+  await server.advance(dayMs / 24);
+  await shift(atMs - 1000 - server.clock.nowMs() - 1000);
+  await addAndUpload(server, 2);
+  const warnings = [expect.stringContaining("occurred twice")];
+  expect(await bucket.restore({ atMs })).toMatchObject({ liveJobs: 5, warnings });
+});
+
 test("a moment that is a base's own time includes the later entries of that millisecond", async () => {
   const bucket = new TestBucket();
   await addAndUpload(await bucket.serve(), 2);

@@ -88,6 +88,8 @@ export class Replay {
      * that index does not fail the restore.
      */
     private readonly indexMin: number,
+    /** The entries up to this log index come before the target, whatever time they show. */
+    private readonly nearIndex: number,
   ) {
     this.reached = [base];
   }
@@ -134,8 +136,8 @@ export class Replay {
     );
   }
 
-  private isTooLate({ data }: LoggedEntry): boolean {
-    return this.atMs !== Infinity && this.reader.read(data).logTimeMs > this.atMs;
+  private isTooLate({ index, data }: LoggedEntry): boolean {
+    return this.atMs !== Infinity && index > this.nearIndex && this.reader.read(data).logTimeMs > this.atMs;
   }
 
   /** Applies an entry. Returns false without applying it if the entry is later than the target time. */

@@ -6,7 +6,7 @@ import type { BackupContent } from "@corvo/replica";
 import { BackupDamaged, type BackupFile, lockFile, nodeDisk } from "@corvo/storage";
 import { isoTime } from "../../util/times.js";
 import { ObjectDamaged } from "./errors.js";
-import { type Base, endOfLog, type LogObject, type ShardHistory, type Status } from "./history.js";
+import { type Base, endOfLog, type LogObject, type Moment, type ShardHistory, type Status } from "./history.js";
 import { download, missingLog, Replay } from "./replay.js";
 
 export interface ShardRestoreOptions<Result> {
@@ -69,8 +69,8 @@ export class ShardRestore<Result> {
         if (base === usable[0]) failure = gap;
         continue;
       }
-      const { objects, indexMin } = this.objectsUntilTarget(base, log);
-      const replay = new Replay(history, base, objects, atMs, indexMin);
+      const { objects, indexMin, nearIndex } = this.objectsUntilTarget(base, log);
+      const replay = new Replay(history, base, objects, atMs, indexMin, nearIndex);
       try {
         const restored = await this.restoreFrom(base, objects, replay);
         this.damage.push(...replay.damage);
@@ -117,10 +117,12 @@ export class ShardRestore<Result> {
     return missingLog(history, end.index + 1, last);
   }
 
-  private objectsUntilTarget(base: Base, log: readonly LogObject[]): { objects: LogObject[]; indexMin: number } {
+  private objectsUntilTarget(base: Base, log: readonly LogObject[]) {
     const { atMs, onWarning } = this.options;
     const end = endOfLog(base, log);
-    const moments = [base, ...log].filter(({ index }) => index <= end.index);
+    const all: Moment[] = [base, ...log].filter(({ index }) => index <= end.index);
+    const near = firstNear(all, atMs) ?? base;
+    const moments = all.slice(all.indexOf(near));
     // Find how far to replay the log. The replay must reach `enough`, the first backup object that ends at or after the
     // target time. It then tries to continue through `last`, the first object that ends strictly after that time,
     // because entries from the same millisecond can be split across objects.
@@ -135,7 +137,7 @@ export class ShardRestore<Result> {
       onWarning(
         `the server's clock was set back, so ${isoTime(atMs)} occurred twice; the first occurrence was restored`,
       );
-    return { objects: log.filter(({ first }) => first <= last.index), indexMin: enough.index };
+    return { objects: log.filter(({ first }) => first <= last.index), indexMin: enough.index, nearIndex: near.index };
   }
 
   private async restoreFrom(base: Base, objects: readonly LogObject[], replay: Replay): Promise<Result> {
@@ -163,4 +165,17 @@ export class ShardRestore<Result> {
       await rm(join(directory, baseFile));
     }
   }
+}
+
+/** Even an idle server logs an entry within this time. */
+const nearMs = 120_000;
+
+/**
+ * Returns the first moment at which the server was about to reach `atMs`. Earlier moments can show a later time, if the
+ * clock was ahead and has been corrected.
+ */
+function firstNear(moments: readonly Moment[], atMs: number): Moment | undefined {
+  const earlier = moments.filter(({ timeMs }) => timeMs <= atMs);
+  const latestMs = earlier.reduce((ms, { timeMs }) => Math.max(ms, timeMs), 0);
+  return earlier.find(({ timeMs }) => timeMs > latestMs - nearMs);
 }
