@@ -6,8 +6,8 @@ import { withoutSearch } from "./small-files.js";
 
 const dayMs = 86_400_000;
 
-async function finishJob(server: TestServer): Promise<string> {
-  const id = await server.rest.add("done");
+async function finishJob(server: TestServer, options = {}): Promise<string> {
+  const id = await server.rest.add("done", options);
   await server.rest.take("done");
   await server.rest.post(`ack/${id}`, {});
   return id;
@@ -75,6 +75,23 @@ test("retention does not count an outage, but counts an idle server that restart
   }
   // Of each 25 seconds, the log has recorded 20.
   expect(states).toEqual(["completed", "completed", "gone", "gone"]);
+});
+
+test("a unique period counts an outage, but not a jump of the clock", async () => {
+  const daily = { unique_key: "report", unique_period: 23 * 3600 };
+  let server = await serve(withoutSearch);
+  const enqueue = async () => (await server.rest.post("enqueue", { queue: "done", payload: {}, ...daily })).json.status;
+  await finishJob(server, daily);
+  for (const ms of [30 * dayMs, -30 * dayMs]) {
+    server.clock.shiftWallClock(ms);
+    await server.advance(1000);
+    expect(await enqueue()).toBe("duplicate");
+  }
+  await server.stop();
+  server.clock.jump(dayMs / 12);
+  server = await serve(withoutSearch, server.dir);
+  await server.advance((11 * dayMs) / 12);
+  expect(await enqueue()).toBe("pending");
 });
 
 test("an operator's purge counts an outage, and also reaches the jobs that finished while the clock was ahead", async () => {

@@ -57,6 +57,7 @@ export class Invariants {
     // A job that is already due stays due.
     for (const job of this.#jobs.values()) if (job.dueMs <= this.#nowMs) job.dueMs = 0;
     this.#nowMs += ms;
+    for (const one of this.#held.values()) if (one.untilMs !== undefined) one.untilMs += ms;
     for (const queue of this.#queues.values()) queue.grantsMs = queue.grantsMs.map((at) => at + ms);
     for (const job of this.#jobs.values())
       for (const due of ["dueMs", "heldDueMs"] as const)
@@ -203,7 +204,7 @@ export class Invariants {
     const key = uniqueKey ? `${queue} ${uniqueKey}` : undefined;
     const holder = key ? this.#held.get(key) : undefined;
     if (status === "duplicate") {
-      const held = holder !== undefined && this.#servingMs < (holder.untilMs ?? Infinity);
+      const held = holder !== undefined && this.#nowMs < (holder.untilMs ?? Infinity);
       return assert(
         held && holder.jobId === jobId,
         `unique keys: ${jobId} should hold key ${key}, which ${held ? `${holder.jobId} has` : "is free"}`,
@@ -231,7 +232,7 @@ export class Invariants {
   #has({ jobId, untilMs }: { jobId: string; untilMs?: number }): boolean {
     const job = this.#jobs.get(jobId);
     if (job?.mayLackKey) return false;
-    if (untilMs !== undefined) return this.#servingMs < untilMs;
+    if (untilMs !== undefined) return this.#nowMs < untilMs;
     return job?.active === true && !job.maybe && job.leaseEndsMs >= this.#servingMs && !this.#cancelled.has(jobId);
   }
 
@@ -349,7 +350,7 @@ export class Invariants {
     this.#workflows.completed(jobId);
     if (job.keyMs === 0) this.#releaseKey(jobId);
     else if (job.key && this.#held.get(job.key)?.jobId === jobId)
-      this.#held.set(job.key, { jobId, untilMs: this.#servingMs + job.keyMs });
+      this.#held.set(job.key, { jobId, untilMs: this.#nowMs + job.keyMs });
   }
 
   #failed(jobId: string, fence: number, outcome: Outcome, final: boolean): void {

@@ -63,9 +63,9 @@ class Run {
     }
   }
 
-  /** Runs a job in a queue of its own. Its keys and its request ID all have the queue's name. */
+  /** Runs a job in a queue of its own. Its key and its request ID have the queue's name. */
   private async finishJob(name: string): Promise<void> {
-    const job = { queue: name.replace(" ", "-"), uniqueKey: name, uniquePeriod: keepMs / 1000, idempotencyKey: name };
+    const job = { queue: name.replace(" ", "-"), idempotencyKey: name };
     const requestId = { id: name, hash: name };
     const jobId = await this.enqueue({ verb: "enqueue", job, requestId });
     await this.call({ verb: "fetch", queues: [job.queue], workerId: "w", hostname: "", leaseDuration: 60 });
@@ -77,7 +77,7 @@ class Run {
 
   private async check(): Promise<void> {
     for (const [id, { job, sinceMs }] of this.kept) {
-      const { queue, uniqueKey, idempotencyKey = "" } = job;
+      const { queue, idempotencyKey = "" } = job;
       const isYoung = (): boolean => this.cluster.world.nowMs - sinceMs < keptMsMin;
       const repeat = async (more: Partial<Command & { verb: "enqueue" }>): Promise<boolean> =>
         (await this.enqueue({ verb: "enqueue", job: { queue }, ...more })) === id;
@@ -85,8 +85,6 @@ class Run {
         throw new Error(`the request ID of ${id} was forgotten early`);
       if (!(await repeat({ job: { queue, idempotencyKey } })))
         throw new Error(`the idempotency key of ${id} was forgotten early`);
-      if (isYoung() && !(await repeat({ job: { queue, uniqueKey } })) && isYoung())
-        throw new Error(`the unique key of ${id} was forgotten early`);
       if (await this.onLeader(async ({ node }) => (await node.job(id)) !== undefined)) continue;
       if (isYoung()) throw new Error(`the job ${id} was forgotten early`);
       this.kept.delete(id);
@@ -136,7 +134,7 @@ test("found: a new leader that takes the time since the last entry for serving t
     leadFrom.call(this, lastMs);
     return 0;
   });
-  await expectPlantedBugFound(2, (seed) =>
+  await expectPlantedBugFound(4, (seed) =>
     run(seed).then(
       () => false,
       ({ message }: Error) => message.includes("forgotten early"),

@@ -66,7 +66,10 @@ const handlers: Handlers = {
   },
   leadership(state, { pauseMs }) {
     // The pause cannot be longer than the time since the last entry, whatever the new leader has computed.
-    state.pausedMs += Math.min(pauseMs, state.elapsedMs);
+    const outageMs = Math.min(pauseMs, state.elapsedMs);
+    state.pausedMs += outageMs;
+    // Unique periods count an outage. Only the locks of idempotency keys have a queue.
+    for (const lock of state.locks.values()) if (lock.untilMs !== undefined && !lock.queue) lock.untilMs -= outageMs;
     return { kind: "silent" };
   },
 };

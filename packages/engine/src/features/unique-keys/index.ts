@@ -75,7 +75,7 @@ export const uniqueKeys = defineFeature({
       const lock = lockOfJob(s, row);
       const { uniquePeriod } = s.readRequest(row, request);
       if (lock === -1 || uniquePeriod <= 0) return;
-      locks.of(s).keepUntil(lock, endOfPeriod(s.servingMs, uniquePeriod));
+      locks.of(s).keepUntil(lock, endOfPeriod(s.logTimeMs, uniquePeriod));
       s.jobs.clearFlag(row, holdsKey);
     },
     jobArchived(s, row, state) {
@@ -109,6 +109,7 @@ export const uniqueKeys = defineFeature({
       if (lock !== -1 && table.seq(lock) === job.seq) table.remove(lock);
     },
     beforeEntry: (s) => locks.of(s).sweep(s, expire),
+    clockStepped: (s, ms) => locks.of(s).movePeriods(ms),
     beforeSplit(s, split) {
       // An admin can move a job to another namespace while it holds its key.
       for (let row = 0; row < s.jobs.rows; row++) {
@@ -169,7 +170,7 @@ function holderOf(s: State, scope: number, key: Uint8Array): JobRef | undefined 
   if (lock === -1 || table.has(lock, Mark.remembered)) return undefined;
   const untilMs = table.untilMs(lock);
   // A job that was cleared, or deleted with its queue, no longer holds its key.
-  const holds = untilMs === 0 ? isVisible(s, liveJobRow(s, table.seq(lock))) : untilMs > s.servingMs;
+  const holds = untilMs === 0 ? isVisible(s, liveJobRow(s, table.seq(lock))) : untilMs > s.logTimeMs;
   return holds ? table.job(lock) : undefined;
 }
 
@@ -214,14 +215,14 @@ function returnUniqueKey(s: State, job: ArchivedJobReader, r: EnqueueRequestRead
   const table = locks.of(s);
   const hasCompleted = job.state === JobState.completed;
   const period = hasCompleted && job.startedMs !== 0 ? Math.max(0, r.uniquePeriod) : 0;
-  const untilMs = endOfPeriod(s.servingMsAt(job.endedMs), period);
-  const isOver = untilMs <= s.servingMs;
+  const untilMs = endOfPeriod(job.endedMs, period);
+  const isOver = untilMs <= s.logTimeMs;
   const holder = holderOfKey(s, queue, uniqueKey(r));
   if (holder !== undefined) return isOver || holder.seq === job.seq;
   const remembered = table.find(queue.serial, uniqueKey(r));
   if (isOver && remembered !== -1 && table.seq(remembered) > job.seq) return true;
   const lock = table.put(queue.serial, queue.namespace, uniqueKey(r), job);
-  if (isOver) table.remember(lock, untilMs, !hasCompleted);
+  if (isOver) table.remember(lock, s.servingMsAt(untilMs), !hasCompleted);
   else table.keepUntil(lock, untilMs);
   return true;
 }
@@ -232,7 +233,7 @@ function endOfPeriod(endedMs: number, periodSeconds: number): number {
 
 function expire(s: State, table: UniqueLocks, lock: number): void {
   if (table.scope(lock) < 0) expireIdempotencyKey(s, lock);
-  else table.remember(lock, table.untilMs(lock));
+  else table.remember(lock, s.servingMsAt(table.untilMs(lock)));
 }
 
 export function uniqueKey(r: EnqueueRequestReader): Uint8Array {

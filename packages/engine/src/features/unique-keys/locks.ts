@@ -58,10 +58,13 @@ const rememberedMaxWithLowMemory = 1000;
 export const locks = definePagedTable((s, slot) => new UniqueLocks(s, slot));
 
 export class UniqueLocks extends Pages implements PagedTable {
+  /** The unique periods. They count log time, because an outage must not make them drop new jobs for longer. */
+  private readonly periods = new TimerHeap(this, I.timer);
+  /** The idempotency keys. This heap and the two below count serving time. */
   private readonly expiries = new TimerHeap(this, I.timer);
   private readonly ofCompleted = new TimerHeap(this, I.timer);
   private readonly ofFailed = new TimerHeap(this, I.timer);
-  readonly heaps = [this.expiries, this.ofCompleted, this.ofFailed];
+  readonly heaps = [this.periods, this.expiries, this.ofCompleted, this.ofFailed];
   private readonly index = new HashIndex();
 
   private readonly arena: Arena;
@@ -82,7 +85,7 @@ export class UniqueLocks extends Pages implements PagedTable {
   }
 
   override get bytes(): number {
-    return super.bytes + this.index.bytes + this.expiries.bytes + this.ofCompleted.bytes + this.ofFailed.bytes;
+    return super.bytes + this.index.bytes + this.heaps.reduce((sum, heap) => sum + heap.bytes, 0);
   }
 
   /** Returns the lock of a key, even if it has expired, or -1 if there is none. */
@@ -161,10 +164,11 @@ export class UniqueLocks extends Pages implements PagedTable {
   /** Passes expired locks to `expire`, which must update or remove them, and forgets the oldest remembered locks. */
   sweep(s: State, expire: (s: State, table: UniqueLocks, lock: number) => void): void {
     for (const heap of this.heaps) {
-      const isRemembered = heap !== this.expiries;
+      const isRemembered = heap === this.ofCompleted || heap === this.ofFailed;
+      const nowMs = heap === this.periods ? s.logTimeMs : s.servingMs;
       const max = !isRemembered ? Infinity : s.freeBytes === Infinity ? rememberedMax : rememberedMaxWithLowMemory;
       const countMax = forgetMax + (isRemembered ? Math.max(0, heap.size - rememberedMax) : 0);
-      for (let count = 0; count < countMax && (heap.nextMs <= s.servingMs || heap.size > max); ) {
+      for (let count = 0; count < countMax && (heap.nextMs <= nowMs || heap.size > max); ) {
         // Replicas can order the locks of one job and time differently, so these are handled together.
         const { nextMs } = heap;
         for (const seq = this.seq(heap.next); heap.nextMs === nextMs && this.seq(heap.next) === seq; count++)
@@ -172,6 +176,16 @@ export class UniqueLocks extends Pages implements PagedTable {
           else expire(s, this, heap.next);
       }
     }
+  }
+
+  /** Moves the ends of the unique periods after the clock was set. */
+  movePeriods(ms: number): void {
+    for (let lock = 0; lock < this.rows; lock++) {
+      if (this.isFree(lock) || this.untilMs(lock) === 0 || this.heapOf(lock) !== this.periods) continue;
+      this.touch(lock);
+      this.setNum(lock, F.untilMs, Math.max(1, this.untilMs(lock) + ms));
+    }
+    this.periods.reorder((lock) => this.untilMs(lock));
   }
 
   remove(lock: number): void {
@@ -199,7 +213,7 @@ export class UniqueLocks extends Pages implements PagedTable {
   createdMs(lock: number): number {
     return this.num(lock, F.createdMs);
   }
-  /** Returns the serving time at which the key becomes free, or 0 while its job is unfinished. */
+  /** Returns when the key becomes free, or 0 while its job is unfinished. */
   untilMs(lock: number): number {
     return this.num(lock, F.untilMs);
   }
@@ -254,7 +268,7 @@ export class UniqueLocks extends Pages implements PagedTable {
   }
 
   private heapOf(lock: number): TimerHeap {
-    if (!this.has(lock, Mark.remembered)) return this.expiries;
+    if (!this.has(lock, Mark.remembered)) return this.scope(lock) < 0 ? this.expiries : this.periods;
     return this.has(lock, Mark.failed) ? this.ofFailed : this.ofCompleted;
   }
 
