@@ -288,6 +288,7 @@ test("a new server waits until the previous one is silent, which then rejects wr
   const { json } = await previous.rest.post("enqueue", { queue: "mail" });
   expect(json).toMatchObject({ reason: "READ_ONLY", error: expect.stringContaining("timeline 2") });
   expect(await bucket.restore()).toMatchObject({ timeline: 2, liveJobs: 3 });
+  expect((await bucket.periods())[0]).toMatchObject({ timeline: 1, end: "replaced" });
 });
 
 test("--inspect shows a past moment, and neither changes nor sends anything", async () => {

@@ -21,6 +21,16 @@ test.each([
   expect(await corvo(line)).toMatchObject({ code: 2, err: expect.stringContaining(message) });
 });
 
+test("verify does not warn about API keys, because it restores nothing", async () => {
+  const url = `file://${temporaryDirectory()}`;
+  const live = await serve({ ...withoutSearch, "backup-url": url, "backup-key": backupKey });
+  await corvo(`key create ops --role admin --server ${live.url}`);
+  await live.advance(15_000);
+  await live.stop();
+  expect((await corvo(`restore ${url} --data-dir ${temporaryDirectory()}`)).err).toContain('"ops" in "default"');
+  expect(await corvo(`verify ${url}`)).toMatchObject({ code: 0, err: "" });
+});
+
 test("a backup in a folder is shown, listed and restored to a moment, with a progress bar", async () => {
   const url = `file://${temporaryDirectory()}`;
   const live = await serve({ ...withoutSearch, "backup-url": url, "backup-key": backupKey });

@@ -48,6 +48,11 @@ export class RestoreWarnings {
     };
   }
 
+  /** Returns the warnings that also matter if the backup is only verified. */
+  aboutData(): string[] {
+    return [...this.others];
+  }
+
   /**
    * Returns the warnings to show for a restore, including a list of the API keys that will be valid afterwards. If you
    * pass the server's current state as `replaced`, keys that are already valid now are left out of that list.

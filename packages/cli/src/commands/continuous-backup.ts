@@ -51,7 +51,7 @@ export const backups: CommandSpec = {
   flags: [endpointFlag],
   notes: [
     continuousBackupNote,
-    "Each row is a period of time that you can restore. Every takeover starts a separate backup history, and the TIMELINE column shows the number of that history. The END column shows 'gap' if the time after the row's period cannot be restored. It shows 'stopped' if a single server has shut down cleanly, and 'open' otherwise. To check the backup's data itself, run corvo verify.",
+    "Each row is a period of time that you can restore. Every takeover starts a separate backup history, and the TIMELINE column shows the number of that history. The END column shows 'gap' if the time after the row's period cannot be restored. It shows 'stopped' if a single server has shut down cleanly, 'replaced' after a takeover, and 'open' otherwise. To check the backup's data itself, run corvo verify.",
   ],
   async run(session, [url], flags) {
     const { listBackupPeriods } = await session.io.load.backups();
@@ -163,7 +163,8 @@ async function restore(session: Session, url: string, flags: Flags, dataDir?: st
     .catch((error) =>
       asFailure(signal.aborted ? new Failure(exitCodes.failed, "interrupted; nothing was restored") : error),
     );
-  for (const warning of warnings.sentences()) session.note(warning);
+  for (const warning of dataDir === undefined && !session.dryRun ? warnings.aboutData() : warnings.sentences())
+    session.note(warning);
   const { liveJobs, finishedJobs, queues, timeMs, meta } = restored;
   return {
     restored,

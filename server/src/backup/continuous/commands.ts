@@ -22,9 +22,9 @@ export interface BackupPeriod extends Period {
   shards: number;
   /**
    * How this restorable period ends. It is `gap` if the backup is missing data after the period, `stopped` if the
-   * server shut down cleanly, and `open` if the server may still be uploading.
+   * server shut down cleanly, `replaced` if another one took over before that, and `open` if it may still be uploading.
    */
-  end: "gap" | "stopped" | "open";
+  end: "gap" | "stopped" | "replaced" | "open";
 }
 
 /** Lists the time ranges for which the bucket allows a point-in-time restore, oldest first. Throws `BackupError`. */
@@ -32,11 +32,12 @@ export async function listBackupPeriods(options: BucketOptions): Promise<BackupP
   const bucket = new Bucket(options, systemClock);
   const timelines = await readTimelines(bucket);
   if (timelines.length === 0) throw noBackup(bucket);
+  const ownerNumber = Math.max(...timelines.map(({ claim }) => claim.number));
   const all: BackupPeriod[] = [];
   for (const timeline of timelines) {
     const { number, clusterId, shards } = timeline.claim;
     const periods = await periodsOf(timeline);
-    const lastEnd = timeline.isStopped ? "stopped" : "open";
+    const lastEnd = timeline.isStopped ? "stopped" : number < ownerNumber ? "replaced" : "open";
     for (const period of periods)
       all.push({ ...period, timeline: number, clusterId, shards, end: period === periods.at(-1) ? lastEnd : "gap" });
   }
