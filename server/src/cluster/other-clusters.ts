@@ -30,7 +30,7 @@ const canStop = ({ serves, isTrusted }: Neighbor): boolean => serves && isTruste
 function conflictWith(other: Neighbor, clusterId: string, dataDir: string, jobs: number | undefined): Conflict {
   return new Conflict(
     `this node is the only member of cluster ${clusterId}, but the node at ${other.url}, which it was told to join, serves cluster ${other.clusterId}`,
-    `to join cluster ${other.clusterId}, ${moveAside(dataDir, jobs)} while this node is stopped, and start it again with the same flags; or, to keep this node's jobs, as after a restore, stop all nodes of the other cluster and restart this node`,
+    `if you are rehearsing a restore, replace the cluster flags with --inspect; or, to join cluster ${other.clusterId}, ${moveAside(dataDir, jobs)} while this node is stopped, and start it again with the same flags; or, to replace that cluster with this node's jobs, stop all of its nodes and restart this node`,
   );
 }
 

@@ -156,7 +156,11 @@ export function* wrongBackup(values: Values, given: ReadonlySet<string>): Genera
   const restores = values["restore-if-empty"] === "true";
   if (values["backup-url"] === "") {
     const unused = ["backup-endpoint", "backup-interval", "backup-retention"].filter((flag) => given.has(flag));
-    for (const flag of restores ? [...unused, "restore-if-empty"] : unused) yield [flag, "needs --backup-url"];
+    for (const flag of restores ? [...unused, "restore-if-empty"] : unused)
+      yield [
+        flag,
+        "needs --backup-url; add that flag, or remove this setting from your flags, environment and --config",
+      ];
     return;
   }
   yield* wrongBucket(values);

@@ -148,7 +148,7 @@ export function otherOwner(backup: BucketOptions, owner: Owner, own: Directory):
   const recover = `corvo cluster recover ${flagsFor(backup, own.dataDir)} --backup-url ${shellWord(backup.url)} --yes`;
   return new Conflict(
     `${backup.url} belongs to cluster ${owner.clusterId} (timeline ${owner.number}), but the data directory belongs to cluster ${own.clusterId}`,
-    `if this server is not meant to replace that cluster, give --backup-url a new prefix or leave it out; or, to continue from the backup, ${restoreInstead(backup, own)}; or, to continue from this directory without the changes that only the backup has, run \`${recover}\``,
+    `if you are rehearsing a restore, add --inspect; or, to run beside that cluster, give --backup-url a new prefix; or, to continue from the backup, ${restoreInstead(backup, own)}; or, to continue from this directory without the changes that only the backup has, run \`${recover}\``,
   );
 }
 

@@ -78,7 +78,8 @@ export class CollectedJobs {
   choose(job: OfferedJob, shard: number): void {
     const copied = this.sql("SELECT progress FROM jobs WHERE seq = ?").pluck().get(job.seq);
     if (copied === undefined) this.addWorkflow(job, shard);
-    const obstacle = copied && copied !== job.progress() ? "has run or begun to roll back since the delete" : null;
+    const obstacle =
+      copied && copied !== job.progress() ? "has run or begun to roll back during or since the delete" : null;
     this.sql("UPDATE jobs SET isChosen = 1, deletedMs = ?, obstacle = ? WHERE seq = ?").run(
       job.deletedMs,
       obstacle,
@@ -120,7 +121,8 @@ export class CollectedJobs {
   /** Skips the workflows that cannot come back as a whole, and then forgets the jobs that were not chosen. */
   skipIncompleteWorkflows(): void {
     this.db.exec(`
-      UPDATE jobs SET obstacle = 'still exists, or does not match your flags' WHERE NOT isChosen;
+      UPDATE jobs SET obstacle = 'still exists, or does not match your flags. ' ||
+        'If the delete has only cancelled it, delete it too, and repeat this command without --queue' WHERE NOT isChosen;
       UPDATE jobs SET outcome = '', notes = json_array(
           format('A workflow comes back only as a whole, and its job %s %s.', blocker.jobId, blocker.obstacle))
         FROM (SELECT workflow, min(jobId) AS jobId, obstacle FROM jobs WHERE obstacle NOT NULL GROUP BY workflow) AS blocker

@@ -184,7 +184,7 @@ export class Undelete {
     return new BackupError(
       `the backup belongs to cluster ${former ?? ids.at(-1)}, not to ${this.clusterId}`,
       former === undefined
-        ? "check --server and the backup"
+        ? "check --server and the backup; to copy jobs from another cluster, export and import them"
         : `this server was restored from that cluster; to use its backup, add --cluster-id ${former}`,
     );
   }
