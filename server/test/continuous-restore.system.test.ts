@@ -85,6 +85,20 @@ test("a clock that was briefly ahead does not hide the moments that it skipped",
   expect(await bucket.restore({ atMs })).toMatchObject({ liveJobs: 5, warnings });
 });
 
+test("a base that was written while the clock was far behind is not taken for an earlier moment", async () => {
+  const bucket = new TestBucket();
+  const server = await bucket.serve();
+  await addAndUpload(server, 2);
+  const atMs = server.clock.nowMs() - 1;
+  for (const ms of [-3650 * dayMs, 3650 * dayMs]) {
+    await addAndUpload(server);
+    server.clock.shiftWallClock(ms);
+    await addAndUpload(server, 3);
+  }
+  expect(bucket.paths("bases")).toHaveLength(3);
+  expect((await bucket.restore({ atMs })).liveJobs).toBe(2);
+});
+
 test("a moment that is a base's own time includes the later entries of that millisecond", async () => {
   const bucket = new TestBucket();
   await addAndUpload(await bucket.serve(), 2);

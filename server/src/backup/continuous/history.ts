@@ -233,6 +233,17 @@ export class ShardHistory {
 }
 
 /**
+ * Returns the bases from which a replay can reach `atMs`, newest first. It starts with the one whose time is closest,
+ * because a later base can show a much earlier time if the clock was wrong.
+ */
+export function basesUntil(bases: readonly Base[], atMs: number): Base[] {
+  const earlier = bases.filter(({ timeMs }) => timeMs <= atMs).reverse();
+  if (atMs === Infinity) return earlier;
+  const closestMs = Math.max(...earlier.map(({ timeMs }) => timeMs));
+  return earlier.slice(earlier.findIndex(({ timeMs }) => timeMs === closestMs));
+}
+
+/**
  * Follows the uploaded log forward from the given log index, and returns the last point before an entry is missing or
  * the log ends.
  */

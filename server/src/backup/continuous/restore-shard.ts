@@ -6,7 +6,15 @@ import type { BackupContent } from "@corvo/replica";
 import { BackupDamaged, type BackupFile, lockFile, nodeDisk } from "@corvo/storage";
 import { isoTime } from "../../util/times.js";
 import { ObjectDamaged } from "./errors.js";
-import { type Base, endOfLog, type LogObject, type Moment, type ShardHistory, type Status } from "./history.js";
+import {
+  type Base,
+  basesUntil,
+  endOfLog,
+  type LogObject,
+  type Moment,
+  type ShardHistory,
+  type Status,
+} from "./history.js";
 import { download, missingLog, Replay } from "./replay.js";
 
 export interface ShardRestoreOptions<Result> {
@@ -53,7 +61,7 @@ export class ShardRestore<Result> {
     // `status` names the latest full backup. If that backup is missing from the listing, its manifest file has been
     // lost. We add the backup anyway, so that the attempt to restore it reports the missing file.
     if (status?.base && status.base.timeMs > (bases.at(-1)?.timeMs ?? 0)) bases.push(status.base);
-    const earlier = bases.filter(({ timeMs }) => timeMs <= atMs).reverse();
+    const earlier = basesUntil(bases, atMs);
     const usable = earlier.filter(({ index }) => index <= baseIndexMax);
     const needed = Math.max(earlier[0]?.index ?? 0, status && status.timeMs <= atMs ? status.index : 0);
     let failure: ObjectDamaged | undefined;

@@ -17,7 +17,7 @@ import type { BucketOptions } from "../../config/backup-flags.js";
 import { isoTime } from "../../util/times.js";
 import { Bucket } from "../continuous/bucket.js";
 import { BackupError, ObjectDamaged } from "../continuous/errors.js";
-import type { ShardHistory } from "../continuous/history.js";
+import { basesUntil, type ShardHistory } from "../continuous/history.js";
 import { ShardRestore } from "../continuous/restore-shard.js";
 import { chooseTimeline } from "../continuous/restore-timeline.js";
 import { noBackup, readTimelines, type Timeline } from "../continuous/timelines.js";
@@ -248,7 +248,7 @@ export class Undelete {
    */
   private async baseBefore(history: ShardHistory, sinceMs: number) {
     const bases = await history.bases();
-    const base = bases.findLast(({ timeMs }) => timeMs < sinceMs) ?? bases.at(0);
+    const base = basesUntil(bases, sinceMs - 1).at(0) ?? bases.at(0);
     if (base === undefined || base.timeMs < sinceMs) return base?.index;
     const former = this.formerClusterId;
     const advice = former ? `; for those before the server's last restore, add --cluster-id ${former}` : "";
