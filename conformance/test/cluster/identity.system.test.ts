@@ -2,7 +2,7 @@
 import { execSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { readdirSync, readFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
@@ -56,6 +56,17 @@ test.each<Record<string, string>>([{}, { "raft-store": "level" }])(
     expect(await idOf(await serveInRealTime(flags, dir))).toBe(await idOf(first));
   },
 );
+
+test("a copy of a server's directory stops serving if it is told to join that server", async () => {
+  const [{ dir }, copied] = [await strayDirectory(), temporaryDirectory()];
+  cpSync(dir, copied, { recursive: true });
+  const flags = await nodeFlags("first");
+  const original = await serveInRealTime({ ...flags, join: flags.bind }, dir);
+  const copy = await serveInRealTime(await nodeFlags("first", { join: original.url }), copied);
+  await until(async () => (await readiness(copy)) === 503);
+  expect((await copy.rest.post("enqueue", { queue: "mail" })).json.error).toContain("leads that cluster too");
+  await original.rest.add("mail");
+});
 
 test("a cluster of one does not pretend to wait for corvo cluster add", async () => {
   const { dir, id } = await strayDirectory();

@@ -19,6 +19,8 @@ export interface Identity {
   clusterId: string;
   /** Whether the node's cluster accepts jobs, which means that it has a leader and has not been stopped. */
   serves: boolean;
+  /** The ID of the node's process if it is the leader. It tells two copies of one data directory apart. */
+  leaderBootId?: string;
   /** The name of a waiting node. It is empty otherwise. */
   name: string;
   /** The URL at which to join the node, if the address at which it was asked does not fit its certificate. */
@@ -31,9 +33,9 @@ export interface Neighbor extends Identity {
   isTrusted: boolean;
 }
 
-const sign = (key: Uint8Array, challenge: string, { clusterId, serves, name, url }: Identity): string =>
+const sign = (key: Uint8Array, challenge: string, { clusterId, serves, name, url, leaderBootId }: Identity): string =>
   createHmac("sha256", key)
-    .update(JSON.stringify([identityPath, challenge, clusterId, serves, name, url]))
+    .update(JSON.stringify([identityPath, challenge, clusterId, serves, name, url, leaderBootId]))
     .digest("hex");
 
 /** Returns the body of the response to a request for `identityPath`. `target` is the request's path and query. */

@@ -4,6 +4,8 @@
 // - This node is the only member of its cluster, so that one stray node cannot stop the nodes that have the data.
 // - The other cluster accepts jobs, so that one old node that comes back cannot stop a restored cluster.
 // - The other node has this node's `--cluster-key`, if there is one, so that a stranger at that address cannot stop it.
+//
+// A second leader of this node's own cluster stops it in the same way, because one of the two then runs on a copy.
 import { sleepOrAbort } from "@corvo/protocol";
 import { decodeIdentity, nodeDisk, readWholeFile } from "@corvo/storage";
 import type { ServerOptions } from "../config/options.js";
@@ -81,6 +83,13 @@ async function clusterOfOne(dataDir: string): Promise<{ clusterId: string; isFou
   return typeof identity === "object" ? { clusterId: identity.clusterId, isFounder: true } : undefined;
 }
 
+function conflictWithCopy(other: Neighbor, dataDir: string, jobs: number): Conflict {
+  return new Conflict(
+    `this node is the only member of cluster ${other.clusterId}, but the node at ${other.url}, which it was told to join, leads that cluster too, so a data directory was rolled back or copied`,
+    `to join that node, ${moveAside(dataDir, jobs)} while this node is stopped, and start it again with the same flags; or, to keep this node's jobs, stop the other node and restart this one`,
+  );
+}
+
 interface WatchDeps {
   readonly options: ServerOptions;
   readonly log: Log;
@@ -93,12 +102,19 @@ export function watchOtherClusters({ options, log, shards, membership }: WatchDe
   const stop = new AbortController();
   const watch = async (own: Membership): Promise<void> => {
     const { clusterId } = own.self;
+    const bootId = Buffer.from(own.self.bootId).toString("hex");
+    const isSecondLeader = (node: Neighbor | undefined): node is Neighbor =>
+      node?.clusterId === clusterId && (node.leaderBootId ?? bootId) !== bootId && canStop(node);
     for (;;) {
+      // A former leader may respond just before it is removed, which leaves this node alone.
+      const hadPeers = own.hasPeers;
       const responses = await Promise.all(await askNeighbors(options, port, stop.signal));
       stop.signal.throwIfAborted();
       own.otherClusters = responses.filter((node) => isOfAnother(clusterId, node));
       const other = own.hasPeers ? undefined : own.otherClusters.find(canStop);
       if (other) stopServing(shards, conflictWith(other, clusterId, options.dataDir, jobsIn(shards)), log);
+      const copy = hadPeers || own.hasPeers ? undefined : responses.find(isSecondLeader);
+      if (copy) stopServing(shards, conflictWithCopy(copy, options.dataDir, jobsIn(shards)), log);
       await sleepOrAbort(options.clock, own.hasPeers ? intervalMs : aloneIntervalMs, stop.signal);
     }
   };

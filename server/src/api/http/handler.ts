@@ -232,7 +232,8 @@ function textRoutes(context: HttpContext): Record<string, TextRoute> {
 function ownIdentity({ clusterId, replica, membership, options }: HttpContext) {
   const serves = !replica.frozen && (replica.serving || membership?.leader !== undefined);
   const needsUrl = options.cluster.discover !== undefined && options.tls !== undefined;
-  return { clusterId, serves, url: (needsUrl && membership?.self.clientUrl) || "" };
+  const leaderBootId = replica.serving && membership ? Buffer.from(membership.self.bootId).toString("hex") : undefined;
+  return { clusterId, serves, leaderBootId, url: (needsUrl && membership?.self.clientUrl) || "" };
 }
 
 /** Returns the routes of the event streams, which write their own responses and have no time limit. */
