@@ -181,6 +181,7 @@ test("a takeover stops a running owner, and includes what it has uploaded until 
   const previous = await bucket.serve();
   await addAndUpload(previous);
   const { clock, onWait } = bucket.takeover;
+  (clock as ManualClock).shiftWallClock(120_000); // The clocks of two machines need not agree.
   const runMeanwhile = async (ms: number): Promise<void> => {
     await addAndUpload(previous, 2);
     await previous.advance(ms - 2000);

@@ -172,7 +172,15 @@ async function restoreLatest(bucket: Bucket, timelines: Timeline[], { options, l
   const restored = await fillStaging(dataDir, (root) => {
     const write = (clusterId: string) =>
       restoreTimeline(timeline, root, { clusterId, nowMs: clock.nowMs(), logBackend, warnings, onProgress });
-    return takeOver(bucket, root, { clock, signal, warnings, timelines, write, followsBucket: true });
+    return takeOver(bucket, root, {
+      clock,
+      signal,
+      warnings,
+      timelines,
+      write,
+      followsBucket: true,
+      isAbandoned: true,
+    });
   }).finally(stopReporting);
   for (const warning of [...restored.damagedObjects, ...warnings.sentences()]) log.warn(warning);
   log.info("restored the backup", {

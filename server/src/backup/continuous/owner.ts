@@ -57,6 +57,8 @@ export interface Takeover<T> {
   write(clusterId: string): Promise<T>;
   /** Whether `write` restores the bucket's latest state, so that calling it again picks up later uploads. */
   followsBucket?: boolean;
+  /** Whether the caller has already waited until the previous owner was silent. */
+  isAbandoned?: boolean;
   onWait?(ms: number): void;
 }
 
@@ -81,8 +83,10 @@ export async function takeOver<T extends RestoredShards>(bucket: Bucket, root: s
       `cluster ${owner.clusterId} has taken over ${bucket.url} in the meantime`,
       "find out who started it; to replace it, run this command again",
     );
-  const waitMs = Math.max(0, ...(await readTimelines(bucket)).map((one) => noticeMs(one, clock.nowMs())));
-  if (waitMs > 0) {
+  // A server that may still be running asks for the owner four times within its `silenceMs`, and then stops uploading.
+  const writer = (await readTimelines(bucket)).findLast(({ statuses }) => statuses.some(Boolean));
+  if (writer !== undefined && !writer.isStopped && !how.isAbandoned) {
+    const waitMs = Math.ceil(writer.silenceMs / 3);
     how.onWait?.(waitMs);
     await sleepOrAbort(clock, waitMs, how.signal);
   }
@@ -98,14 +102,6 @@ export async function takeOver<T extends RestoredShards>(bucket: Bucket, root: s
     `warning: the new data lacks changes that timeline ${claim.number} had at ${isoTime(writtenMs)}, so jobs can be missing or run again. To get them back before the backup's retention ends, run corvo restore ${bucket.url} --timeline ${claim.number} with another --data-dir`,
   );
   return restored;
-}
-
-/**
- * Returns how long a server that may still be running needs to notice a takeover and to stop uploading. It asks for the
- * owner four times within its `silenceMs`.
- */
-function noticeMs({ statuses, isStopped, writtenMs, silenceMs }: Timeline, nowMs: number): number {
-  return statuses.some(Boolean) && !isStopped && nowMs - writtenMs < silenceMs ? Math.ceil(silenceMs / 3) : 0;
 }
 
 /** Reports whether restored data has all log entries of a timeline. */
