@@ -1,5 +1,5 @@
 // Who may write to a continuous backup, and how a server starts on an empty, outdated, foreign or restored directory.
-import { cpSync, readdirSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ManualClock } from "@corvo/protocol";
@@ -58,6 +58,13 @@ test("an empty directory gets the backup or no server at all", async () => {
   await second.stop();
   bucket.failing = /./;
   expect((await (await bucket.serve(restoring, { dir })).rest.job(id)).state).toBe("pending");
+});
+
+test("a first start keeps a shard's folder that links to another disk", async () => {
+  const [dir, disk] = [temporaryDirectory(), temporaryDirectory()];
+  symlinkSync(disk, join(dir, "shard-01"));
+  await new TestBucket().serve({ "raft-shards": "2" }, { dir });
+  expect(readdirSync(disk)).toContain("identity");
 });
 
 test("a directory of another cluster does not start, or stops as soon as it reaches the bucket", async () => {

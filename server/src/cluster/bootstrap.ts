@@ -33,7 +33,7 @@ export async function mayHavePeers(options: ServerOptions): Promise<boolean> {
 }
 
 /** Reports whether this node's data directory names other members of its cluster. */
-export async function knowsPeers(options: ServerOptions): Promise<boolean> {
+async function knowsPeers(options: ServerOptions): Promise<boolean> {
   return (await clusterFiles(options)).some(({ others = [] }) => others.length > 0);
 }
 

@@ -47,8 +47,8 @@ export async function assertOwnCluster(
   signal: AbortSignal,
 ): Promise<void> {
   const { dataDir, cluster, clock } = options;
-  const own = cluster.bootstraps ? undefined : await clusterOfOne(dataDir);
-  if (own === undefined) return;
+  const own = cluster.bootstraps ? undefined : await clusterOf(dataDir);
+  if (own === undefined || own.hasPeers) return;
   if (cluster.join.length === 0 && cluster.discover === undefined) {
     if (!own.isFounder) return;
     throw new Conflict(
@@ -71,16 +71,17 @@ function firstOf<T>(values: readonly Promise<T>[], matches: (value: T) => boolea
   return Promise.any(matching).catch(() => undefined);
 }
 
-/** Describes the cluster of a data directory. Returns undefined if it has no data, or if its cluster has other nodes. */
-async function clusterOfOne(dataDir: string): Promise<{ clusterId: string; isFounder: boolean } | undefined> {
+/** Describes the cluster of a data directory without opening it. Returns undefined if it names none. */
+export async function clusterOf(dataDir: string) {
   const directory = (await shardsOf(dataDir)) === 1 ? dataDir : directoryOfShard(dataDir, 0);
   const file = await readClusterFile(directory);
-  if (file?.others?.length) return undefined;
-  if (file !== undefined) return { clusterId: file.clusterId, isFounder: file.founders.includes(file.member) };
+  const hasPeers = Boolean(file?.others?.length);
+  if (file !== undefined)
+    return { clusterId: file.clusterId, isFounder: file.founders.includes(file.member), hasPeers };
   const bytes = await readWholeFile(nodeDisk(directory), "identity");
   const identity = bytes && decodeIdentity(bytes);
   // A damaged file is reported when the directory is opened.
-  return typeof identity === "object" ? { clusterId: identity.clusterId, isFounder: true } : undefined;
+  return typeof identity === "object" ? { clusterId: identity.clusterId, isFounder: true, hasPeers } : undefined;
 }
 
 function conflictWithCopy(other: Neighbor, dataDir: string, jobs: number): Conflict {

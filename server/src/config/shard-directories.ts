@@ -1,7 +1,7 @@
 // Gives each shard its own directory and peer port, and makes sure that a data directory is always opened with the same
 // number of shards.
 import { existsSync } from "node:fs";
-import { mkdir, readdir } from "node:fs/promises";
+import { mkdir, readdir, rm, rmdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import {
   copiedSnapshots,
@@ -104,6 +104,13 @@ export async function settleShards({ dataDir, shards }: ServerOptions): Promise<
       keepShards,
     );
   await noteShards(root, shards);
+}
+
+/** Removes the number of shards from a directory without data, so that a refused start does not decide it. */
+export async function forgetShards({ dataDir, shards }: ServerOptions): Promise<void> {
+  await rm(join(dataDir, fileName), { force: true });
+  // This fails for an operator's link or mount point, which must stay.
+  for (let shard = 0; shard < shards; shard++) await rmdir(directoryOfShard(dataDir, shard)).catch(() => {});
 }
 
 /** Returns the number of shards in the file, or undefined if it is missing or damaged. */

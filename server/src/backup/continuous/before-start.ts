@@ -1,16 +1,13 @@
 // Compares the data directory with the bucket before a server opens the directory, so that a refused start changes
 // neither. An empty directory needs an empty prefix or `--restore-if-empty`, and any other must belong to the owner.
-import { readdir, rm } from "node:fs/promises";
-import { join } from "node:path";
 import { repeat, sleepOrAbort } from "@corvo/protocol";
-import { decodeIdentity, nodeDisk, readWholeFile } from "@corvo/storage";
-import { knowsPeers } from "../../cluster/bootstrap.js";
 import { Conflict } from "../../cluster/conflict.js";
-import { hasData, isDataFile } from "../../cluster/data-files.js";
+import { hasData } from "../../cluster/data-files.js";
 import { askNeighbor } from "../../cluster/identity.js";
+import { clusterOf } from "../../cluster/other-clusters.js";
 import type { BackupOptions } from "../../config/backup-flags.js";
 import type { ServerOptions } from "../../config/options.js";
-import { directoryOfShard, shardsOf } from "../../config/shard-directories.js";
+import { forgetShards } from "../../config/shard-directories.js";
 import type { Log } from "../../util/log.js";
 import { isoTime } from "../../util/times.js";
 import { countJobs } from "../count-jobs.js";
@@ -44,7 +41,7 @@ export interface Starting {
 export function checkBucketAtStart(starting: Starting): Promise<StartCheck> {
   return withBucket(starting, async (bucket) => {
     if (hasData(starting.options.dataDir)) return await checkOwner(bucket, starting);
-    await forgetShards(starting.options.dataDir);
+    await forgetShards(starting.options);
     await prepareEmptyDirectory(bucket, starting);
     return "new";
   });
@@ -60,7 +57,7 @@ export async function checkBucketBeforeJoin(url: string, starting: Starting): Pr
   if (!clusterId) return;
   const owner = await withBucket(starting, (bucket) => ownerWithin(startMsMax.alone, bucket, clusterId, starting));
   if (owner === "unanswered" || owner === undefined || owner.clusterId === clusterId) return;
-  if (!hasData(options.dataDir)) await forgetShards(options.dataDir);
+  if (!hasData(options.dataDir)) await forgetShards(options);
   throw new Conflict(
     `${backup.url} belongs to cluster ${owner.clusterId}, but this node was about to join cluster ${clusterId} at ${url}`,
     `to join cluster ${owner.clusterId}, give --join the URL of one of its nodes; or, to join cluster ${clusterId}, use the backup settings of its nodes, and leave out --backup-url if they have none`,
@@ -79,11 +76,6 @@ async function withBucket<T>({ options, backup, signal }: Starting, use: (bucket
   }
 }
 
-/** An empty directory may already have its number of shards recorded, which a refused start must not leave behind. */
-async function forgetShards(dataDir: string): Promise<void> {
-  for (const name of (await readdir(dataDir)).filter(isDataFile)) await rm(join(dataDir, name), { recursive: true });
-}
-
 async function ownerWithin(ms: number, bucket: Bucket, clusterId: string | undefined, { options, signal }: Starting) {
   const cancel = options.clock.after(ms, () => bucket.close());
   // The running server asks again, and reports the error.
@@ -96,20 +88,12 @@ async function ownerWithin(ms: number, bucket: Bucket, clusterId: string | undef
 async function checkOwner(bucket: Bucket, starting: Starting): Promise<StartCheck> {
   const { options, backup } = starting;
   const { dataDir } = options;
-  const clusterId = await readClusterId(dataDir);
-  const waitMs = startMsMax[(await knowsPeers(options)) ? "withPeers" : "alone"];
+  const { clusterId, hasPeers } = (await clusterOf(dataDir)) ?? {};
+  const waitMs = startMsMax[hasPeers ? "withPeers" : "alone"];
   const owner = await ownerWithin(waitMs, bucket, clusterId, starting);
   if (owner === "unanswered") return owner;
   if (owner === undefined || clusterId === undefined || owner.clusterId === clusterId) return "passed";
   throw otherOwner(backup, owner, { dataDir, clusterId, jobs: await countJobs(dataDir) });
-}
-
-/** Returns undefined if the directory has no readable identity. Its cluster is then checked after it has been opened. */
-async function readClusterId(dataDir: string): Promise<string | undefined> {
-  const directory = (await shardsOf(dataDir)) === 1 ? dataDir : directoryOfShard(dataDir, 0);
-  const bytes = await readWholeFile(nodeDisk(directory), "identity");
-  const identity = bytes && decodeIdentity(bytes);
-  return typeof identity === "object" ? identity.clusterId : undefined;
 }
 
 async function prepareEmptyDirectory(bucket: Bucket, starting: Starting): Promise<void> {
