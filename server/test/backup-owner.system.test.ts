@@ -60,6 +60,26 @@ test("an empty directory gets the backup or no server at all", async () => {
   expect((await (await bucket.serve(restoring, { dir })).rest.job(id)).state).toBe("pending");
 });
 
+test("a server that was lost before its first base does not block --restore-if-empty", async () => {
+  const bucket = new TestBucket();
+  bucket.full = /parts/;
+  await expect(bucket.serve(restoring)).rejects.toThrow("is full");
+  bucket.full = undefined;
+  await expectRefusal(bucket, temporaryDirectory(), "contains no complete backup");
+  const starting = bucket.serve(restoring);
+  await Promise.race([starting, bucket.clock.whenTimerIsSet(2000)]);
+  bucket.clock.jump(60_000);
+  const server = await starting;
+  await addAndUpload(server);
+  expect(await bucket.restore()).toMatchObject({ timeline: 2, liveJobs: 1 });
+
+  // A backup that has lost its base is not a new one.
+  bucket.full = /parts/;
+  for (const path of bucket.paths("/bases/")) bucket.objects.delete(path);
+  await server.advance(15_000);
+  await expectRefusal(bucket.copy(), temporaryDirectory(), "contains no complete backup", restoring);
+});
+
 test("a first start keeps a shard's folder that links to another disk", async () => {
   const [dir, disk] = [temporaryDirectory(), temporaryDirectory()];
   symlinkSync(disk, join(dir, "shard-01"));

@@ -27,8 +27,8 @@ const pollMs = 2000;
  */
 export const startMsMax = { alone: 60_000, withPeers: 1000 };
 
-/** `new` means that the directory was empty, and `unanswered` that the bucket could not be read in time. */
-export type StartCheck = "new" | "passed" | "unanswered";
+/** `unanswered` means that the bucket could not be read in time. An empty directory gets the number of its timeline. */
+export type StartCheck = "passed" | "unanswered" | number;
 
 export interface Starting {
   options: ServerOptions;
@@ -42,8 +42,7 @@ export function checkBucketAtStart(starting: Starting): Promise<StartCheck> {
   return withBucket(starting, async (bucket) => {
     if (hasData(starting.options.dataDir)) return await checkOwner(bucket, starting);
     await forgetShards(starting.options);
-    await prepareEmptyDirectory(bucket, starting);
-    return "new";
+    return await prepareEmptyDirectory(bucket, starting);
   });
 }
 
@@ -96,12 +95,15 @@ async function checkOwner(bucket: Bucket, starting: Starting): Promise<StartChec
   throw otherOwner(backup, owner, { dataDir, clusterId, jobs: await countJobs(dataDir) });
 }
 
-async function prepareEmptyDirectory(bucket: Bucket, starting: Starting): Promise<void> {
+async function prepareEmptyDirectory(bucket: Bucket, starting: Starting): Promise<number> {
   const { options, backup } = starting;
-  const timelines = await readTimelines(bucket);
+  let timelines = await readTimelines(bucket);
   const owner = timelines.at(-1)?.claim;
   const restorable = (await newestRestorable(timelines))?.claim;
-  if (owner !== undefined && restorable === undefined) throw noBackup(bucket);
+  // `--restore-if-empty` replaces an owner that never uploaded a base, but not one whose base has been lost.
+  const hasLostBase = timelines.some(({ statuses }) => statuses.some((one) => one?.index && !one.base));
+  if (owner !== undefined && restorable === undefined && (hasLostBase || !backup.restoresIfEmpty))
+    throw noBackup(bucket);
   if (owner !== undefined && !backup.restoresIfEmpty)
     throw new Conflict(
       `the data directory is empty, but ${bucket.url} contains a backup of cluster ${owner.clusterId}`,
@@ -118,7 +120,9 @@ async function prepareEmptyDirectory(bucket: Bucket, starting: Starting): Promis
       `${bucket.url} ignores conditional writes, so --restore-if-empty could start two servers from one backup`,
       "leave out --restore-if-empty, and use corvo restore --take-over when you need the backup",
     );
-  if (owner !== undefined) await restoreLatest(bucket, await whenAbandoned(bucket, starting), starting);
+  if (owner !== undefined) timelines = await whenAbandoned(bucket, starting);
+  if (await newestRestorable(timelines)) await restoreLatest(bucket, timelines, starting);
+  return (timelines.at(-1)?.claim.number ?? 0) + 1;
 }
 
 const activityOf = (timelines: readonly Timeline[]): string =>

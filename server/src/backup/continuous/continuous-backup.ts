@@ -37,6 +37,8 @@ export class ContinuousBackup implements BackgroundWork {
   private readonly comparing: Task;
   private readonly upkeep: Task;
   private claim: Claim | undefined;
+  /** The timeline that this cluster claims unless the bucket has it or a later one. */
+  private firstTimeline = 1;
   /** The shards whose log has been compared with the bucket's since this node started. */
   private readonly compared = new Set<Shard>();
   /** Why this node has stopped serving. Once set, this field is never cleared. */
@@ -70,9 +72,10 @@ export class ContinuousBackup implements BackgroundWork {
     signal.throwIfAborted();
     signal.addEventListener("abort", abort);
     this.stopTimer = repeat(this.node.clock, this.options.intervalMs, () => this.poll());
+    if (typeof check === "number") this.firstTimeline = check;
     try {
       if (check === "unanswered") this.poll();
-      else await this.compareAtStart(check === "new");
+      else await this.compareAtStart(check !== "passed");
       if (this.conflict !== undefined) throw this.conflict;
       signal.throwIfAborted();
     } catch (cause) {
@@ -199,11 +202,12 @@ export class ContinuousBackup implements BackgroundWork {
   }
 
   private async checkClaim(): Promise<void> {
-    const { bucket, retentionMs } = this;
+    const { bucket, retentionMs, firstTimeline: number } = this;
     const { shards, clock, log, reports } = this.node;
     const { clusterId } = this.directory;
-    const own = this.claim ?? { number: 1, clusterId, shards: shards.length, createdMs: clock.nowMs(), retentionMs };
-    const owner = (await readOwner(bucket, clusterId)) ?? (await tryClaim(bucket, own));
+    const own = this.claim ?? { number, clusterId, shards: shards.length, createdMs: clock.nowMs(), retentionMs };
+    let owner = await readOwner(bucket, clusterId);
+    if (owner === undefined || owner.number < number) owner = await tryClaim(bucket, own);
     if (owner.clusterId !== clusterId) return this.stop(otherOwner(this.options, owner, this.directory));
     const claim = owner.claim ?? { ...own, number: owner.number };
     if (owner.claim === undefined) await bucket.putJson(claimPath(claim.number), claim);
