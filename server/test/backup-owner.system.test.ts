@@ -178,6 +178,18 @@ test("of two copies of the owner's directory that both run, the one that has fal
   expect((await enqueue(original)).error).toContain("rolled back or copied");
 });
 
+test("a copy of the owner's directory does not spoil the backup of the server that keeps running", async () => {
+  const bucket = new TestBucket();
+  const original = await bucket.serve();
+  const dir = temporaryDirectory();
+  cpSync(original.dir, dir, { recursive: true });
+  const copy = await bucket.serve({}, { dir, clock: new ManualClock() });
+  await addAndUpload(original, 2, "only in the original");
+  await addAndUpload(copy, 32);
+  expect((await backupStatus(copy)).problem).toBeUndefined();
+  expect((await bucket.restore()).liveJobs).toBe(32);
+});
+
 test.each(["1", "2"])("a takeover says so if its data is behind the bucket: %s shards", async (shards) => {
   const [bucket, flags] = [new TestBucket(), { "raft-shards": shards }];
   const first = await bucket.serve(flags);

@@ -196,6 +196,12 @@ export class ShardHistory {
     return objects.sort((a, b) => a.first - b.first);
   }
 
+  /** Resolves to undefined if the object is missing or damaged. */
+  async readLog(object: LogObject): Promise<LogContent | undefined> {
+    const bytes = await this.bucket.get(object.path).catch(ignoreDamage);
+    return bytes && decodeLog(object, bytes);
+  }
+
   async putLog({ entries, ...header }: LogContent, timeMs: number): Promise<void> {
     const line = `${JSON.stringify({ writtenBy: corvoVersion, ...header })}\n`;
     const bytes = Buffer.allocUnsafeSlow(

@@ -12,7 +12,7 @@ import { newClusterId, type RestoredShards } from "../restore-parts.js";
 import type { RestoreWarnings } from "../restore-warnings.js";
 import type { Bucket } from "./bucket.js";
 import { BackupError, ignoreDamage, ObjectDamaged, UploadLost } from "./errors.js";
-import { decodeLog, type ShardHistory } from "./history.js";
+import type { ShardHistory } from "./history.js";
 import { type Claim, claimPath, listTimelines, newestRestorable, readTimelines, type Timeline } from "./timelines.js";
 
 export interface Owner {
@@ -120,8 +120,7 @@ export async function newestSpan(history: ShardHistory, readsLog: boolean): Prom
   const status = await history.status().catch(ignoreDamage);
   const later = readsLog ? await history.log((status?.span?.lastIndex ?? 0) + 1) : [];
   const last = later.sort((a, b) => a.index - b.index).at(-1);
-  const bytes = last && (await history.bucket.get(last.path).catch(ignoreDamage));
-  return (bytes && decodeLog(last, bytes).span) ?? status?.span;
+  return (last && (await history.readLog(last))?.span) ?? status?.span;
 }
 
 /** A data directory that conflicts with a bucket. */

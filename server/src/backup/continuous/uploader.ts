@@ -17,7 +17,6 @@ import { durationText } from "../../util/times.js";
 import { BackupError, HistoryDiffers, ignoreDamage, UploadLost } from "./errors.js";
 import {
   type Base,
-  decodeLog,
   digestOf,
   endOfLog,
   entryHeadBytes,
@@ -278,8 +277,7 @@ export class Uploader {
     const mayBeBehind = membership?.hasPeers && !this.leads;
     if (!mayBeBehind && highest > replica.engine.appliedIndex) throw new HistoryDiffers(highest);
     const last = log.find(({ index }) => index === end.index);
-    const bytes = last && (await history.bucket.get(last.path).catch(ignoreDamage));
-    const content = bytes && decodeLog(last, bytes);
+    const content = last && (await history.readLog(last));
     const digest = content && digestOf(content.entries.at(-1)!);
     const ownDigest = digest && (await this.ownDigest(end.index));
     if (ownDigest !== undefined && ownDigest !== digest) throw new HistoryDiffers(end.index);
@@ -412,14 +410,27 @@ export class Uploader {
    */
   private async readBack(position: Position): Promise<void> {
     const { history, confirmed, sent, base } = position;
+    const { replica, membership, stores } = this.deps.shard;
     if (base === undefined) return;
     const [hasBase, log] = await Promise.all([history.holds(base), history.log(confirmed.index)]);
     // A base that has arrived meanwhile makes these listings obsolete.
     if (base !== position.base) return this.readBack(position);
     if (!hasBase || (confirmed.index > base.index && !log.some(({ first }) => first <= confirmed.index)))
       return this.requireBase(position, "objects have disappeared from the bucket");
+    for (const one of log) {
+      if (one.index > replica.engine.appliedIndex && !membership?.hasPeers) throw new HistoryDiffers(one.index);
+      // Objects overlap after a repeated upload, or if a copy of this server has run too. A restore cannot pass those.
+      if (
+        one.index <= base.index ||
+        !log.some((other) => other !== one && other.first <= one.index && one.first <= other.index)
+      )
+        continue;
+      const [own, content] = [await this.ownDigest(one.index), await history.readLog(one)];
+      if (own && content && own !== digestOf(content.entries.at(-1)!))
+        return this.requireBase(position, "a copy of this server has uploaded other changes");
+    }
     const canResendAfter = ({ index }: Moment): boolean =>
-      index >= Math.max(position.skippedIndex, this.deps.shard.stores.log.firstIndex - 1);
+      index >= Math.max(position.skippedIndex, stores.log.firstIndex - 1);
     let end = endOfLog(confirmed, log);
     if (end.index < base.index && !canResendAfter(end)) end = endOfLog(base, log);
     if (end.index >= sent.index) position.confirmed = { index: sent.index, timeMs: sent.timeMs };
