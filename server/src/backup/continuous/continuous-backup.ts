@@ -232,7 +232,7 @@ export class ContinuousBackup implements BackgroundWork {
     // A cluster that was rolled back may have no leader yet. The node that wins must compare before it hands out a job.
     if (!this.compared.has(shard) && raft.role !== "leader")
       void replica.whenServing().then(() => compareAt(replica.engine.appliedIndex));
-    const index = await raft.readIndex();
+    const index = raft.leaderId === 0 ? undefined : await raft.readIndex();
     if (index === undefined) throw new Error("the cluster has no leader");
     compareAt(index);
   }
