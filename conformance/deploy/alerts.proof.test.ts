@@ -42,8 +42,7 @@ const patienceMs = 90_000;
 function shortened(rules: string): string {
   const seconds = (minutes: number): number => Math.min(Math.max(minutes, 5), windowSecondsMax);
   return rules
-    .replace("[5m])) > 0.1", "[10m])) > 0.5") // The real disks of a busy machine can be slow for a few seconds.
-    .replace('full_in_seconds{job=~"corvo.*"}', 'full_in_seconds{job="corvo-filling"}') // The load would fill any of the small disks.
+    .replace('corvo.*", kind="disk_full_soon"', 'corvo-filling", kind="disk_full_soon"') // The load would fill any of the small disks.
     .replace(/(?<=for: |\[)(\d+)([mh])/g, (_, n, unit) => `${unit === "h" ? 45 * n : seconds(Number(n))}s`)
     .replace(/(\d+) \* (60|3600)\b/g, (_, n, unit) => `${seconds((n * unit) / 60)}`);
 }
@@ -69,8 +68,8 @@ class Prometheus {
 
   /** Describes each alert by its name and its subject, such as "CorvoNodeDown node-2". */
   private async alerts(expr = 'ALERTS{alertstate="firing"}'): Promise<string[]> {
-    const subjectOf = ({ queue, node, instance, job }: Record<string, string>) =>
-      queue ?? node ?? this.names.get(instance) ?? job ?? "without targets";
+    const subjectOf = ({ queue, node, subject, instance, job }: Record<string, string>) =>
+      queue ?? node ?? subject ?? this.names.get(instance) ?? job ?? "without targets";
     return (await this.query(expr)).map(({ metric }) => `${metric.alertname} ${subjectOf(metric)}`).sort();
   }
 
@@ -311,7 +310,7 @@ test.runIf(await canMakeDisks())(
     await first.start({ CORVO_RETENTION: "3d" });
     await prometheus.expectFiring(`CorvoNodeRepaired ${nameOf(first)}`);
     await voting(nodes);
-    await prometheus.expectFiring("CorvoSettingsDiffer corvo");
+    await prometheus.expectFiring("CorvoSettingsDiffer retention");
     await first.kill();
     await first.start();
     await voting(nodes);
@@ -332,7 +331,7 @@ test.runIf(await canMakeDisks())(
     await Promise.all([third.start(), starting]);
     await voting(nodes);
     await prometheus.expectQuiet(
-      /^Corvo(NoLeader|NodeDown|ScrapeFailing|NodeDamaged|NodeRepaired|SettingsDiffer|BackupOld) (corvo|node-.)$/,
+      /^Corvo(NoLeader|NodeDown|ScrapeFailing|NodeDamaged|NodeRepaired|SettingsDiffer|BackupOld) (corvo|node-.|retention)$/,
       /NodeRepaired/,
     );
 

@@ -1,6 +1,7 @@
 // Checks the alerting rules and the dashboard without a running Prometheus. alerts.proof.test.ts uses a real one.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { ConditionKind } from "@corvo/gen/corvo/v1/condition_pb.js";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { serveInRealTime, temporaryDirectory } from "../../server/test/harness.js";
@@ -49,6 +50,8 @@ test("a cluster has every metric that is named, counts a job once, and has a qui
   const named = [...texts, ...dashboardQueries("corvo", "1m")].join().match(/\b(corvo|process)_[a-z_]+/g)!;
   const missing = named.filter((name) => !ofLeader.includes(`# TYPE ${name.replace(/_bucket$/, "")} `));
   expect(missing).toEqual([]);
+  const kinds = [...readText(rulesPath).matchAll(/kind=~?"(.*?)"/g)].flatMap(([, names]) => names.split("|"));
+  expect(kinds.filter((kind) => !(kind.toUpperCase() in ConditionKind))).toEqual([]);
   expect(ofLeader).toContain('corvo_queue_completed_total{queue="mail"} 1\n');
 
   const ofFollower = await until(async () => {
@@ -60,7 +63,6 @@ test("a cluster has every metric that is named, counts a job once, and has a qui
       'corvo_queue_completed_total{queue="mail"} 0',
       "corvo_accepting_jobs 1",
       "corvo_cluster_has_leader 1",
-      "corvo_cluster_damaged 0",
       "corvo_scheduler_lag_seconds 0",
     ]),
   );

@@ -28,7 +28,7 @@ export const liveRows: readonly Row[] = [
             leader_id: text,
             queues: listWith({ name: "{queue}", pending: 1 }),
             totals: { pending: int },
-            attention: {},
+            conditions: {},
           },
           log_index: int,
         },

@@ -1,76 +1,61 @@
-// Incidents in queues, as an operator sees them in the server's log and in `corvo doctor`.
+// A condition as an operator sees it in the log, `/healthz`, the dashboard, `corvo doctor` and the metrics.
 import { expect, test } from "vitest";
 import { runCli, wellMachine } from "../../packages/cli/test/support/run-cli.js";
 import { serve, type TestServer } from "../../server/test/harness.js";
+import { inMemory } from "../../server/test/in-memory.js";
 
 const doctor = ({ url, clock }: TestServer) =>
   runCli(["doctor", "--server", url], { ...wellMachine, nowMs: () => clock.nowMs() });
-const about = ({ lines }: TestServer, queue: string) =>
-  lines.filter((line) => !line.startsWith("debug") && new RegExp(` queue=\\S*${queue} `).test(line));
+const metrics = async ({ rest }: TestServer) => (await rest.get("metrics")).text;
 
-test("a queue without workers is found in any shard, and is over when a worker arrives", async () => {
-  const server = await serve({ "read-view": "false", "raft-shards": "2" });
-  await server.rest.post("namespaces", { name: "acme" });
-  const acme = server.rest.with({ "x-corvo-namespace": "acme" });
-  await acme.add("mail");
-  await server.advance(30_000);
-  expect((await doctor(server)).code).toBe(0);
-
-  for (const ms of [40_000, 20_000, 20_000]) await server.advance(ms);
-  expect(about(server, "mail")).toEqual([
-    expect.stringMatching(/^warn a queue has ready jobs but no worker .*pending=1/),
-  ]);
-  expect(await doctor(server)).toMatchObject({
-    code: 1,
-    out: expect.stringMatching(
-      /fail +queues +namespace acme: 1 job is ready to run\. No worker .* mail\.\n +start a worker/,
-    ),
-  });
-
-  await acme.take("mail");
+test("a condition has the same sentence everywhere, and ends everywhere", async () => {
+  const server = await serve({ "read-view": "false", "max-memory": "64MiB" });
+  const { rest, lines } = server;
+  while ((await rest.post("enqueue", { queue: "big", ...inMemory(250_000) })).status === 201);
   await server.advance(1000);
-  expect(about(server, "mail").slice(1)).toEqual([
-    expect.stringMatching(/^info a queue is no longer .* duration=1m51s/),
-  ]);
+  const ofDashboard = async () => (await rest.post("live", { topics: ["overview"] })).json.server_conditions;
+  const [full, noBackup, open] = await ofDashboard();
+  expect([full.kind, noBackup.kind, open.kind]).toEqual(["memory_full", "no_backup", "authentication_off"]);
+  const { message, remedy, runbook, since } = full;
+  const { code, out } = await doctor(server);
+  expect([code, out]).toEqual([1, expect.stringMatching(/^warn +backup +this server has never been backed up$/m)]);
+  for (const text of [message, remedy, runbook, open.message]) {
+    expect(out).toContain(text);
+    expect(lines.join("\n")).toContain(text);
+  }
+  expect((await rest.get("/healthz")).json).toMatchObject({ status: "read_only", reason: message, remedy });
+  expect(await metrics(server)).toContain('\ncorvo_condition{kind="memory_full"} 1\n');
+  await server.advance(5000);
+  expect((await ofDashboard())[0].since).toBe(since);
+
+  await rest.post("queues/big/clear");
+  await server.advance(5000);
+  expect(lines).toContain("info a condition is no longer reported condition=memory_full subject=node-1 duration=10s");
+  expect([(await doctor(server)).code, (await rest.get("/healthz")).json.status]).toEqual([0, "ok"]);
+  expect(await metrics(server)).not.toContain("memory_full");
   await server.stop();
 });
 
-test("a job that crashes its workers is named, and many such jobs do not flood the log", async () => {
-  const server = await serve({ "read-view": "false" });
-  const id = await server.rest.add("video", { max_attempts: 3, retry_backoff: "none" });
-  const crash = async () => {
-    await server.rest.take("video");
-    for (const ms of [61_000, 10_000]) await server.advance(ms);
-    return await doctor(server);
-  };
-  expect(await crash()).toMatchObject({
-    code: 0,
-    out: expect.stringMatching(/warn +workers +a worker of queue video/),
-  });
-  expect(await crash()).toMatchObject({
-    code: 1,
-    out: expect.stringContaining(`job ${id} in queue video may be crash`),
-  });
-  expect(await crash()).toMatchObject({
-    code: 1,
-    out: expect.stringContaining("3 of its attempts, and the job is dead"),
-  });
-  for (const ms of [1000, 300_000]) await server.advance(ms);
-  expect(about(server, "video")).toEqual([
-    expect.stringMatching(new RegExp(`^warn a worker stopped responding.* job=${id} worker=\\w`)),
-    expect.stringMatching(new RegExp(`^warn a job died because its worker stopped responding .*job=${id} `)),
-    expect.stringMatching(/^info leases have stopped expiring in a queue queue=video duration=/),
+test("the conditions of queues are found in any shard, and only their namespace sees them", async () => {
+  const server = await serve({ "read-view": "false", "raft-shards": "2" });
+  await server.rest.post("namespaces", { name: "acme" });
+  const acme = server.rest.with({ "x-corvo-namespace": "acme" });
+  for (const queue of ["mail", "celery-temp.results.1"]) await acme.add(queue);
+  const id = await acme.add("video", { max_attempts: 1 });
+  await acme.take("video");
+  for (const ms of [70_000, 20_000, 20_000]) await server.advance(ms);
+  const { code, out } = await doctor(server);
+  expect([code, ...out.match(/^fail.*/gm)!]).toEqual([
+    1,
+    expect.stringMatching(/queues +namespace acme: queue mail has 1 pending job, but no worker/),
+    expect.stringMatching(`workers +namespace acme: jobs died in queue video.* ${id}`),
   ]);
-  await server.rest.call("DELETE", `jobs/${id}`);
-  await server.advance(2000);
-  expect((await doctor(server)).code).toBe(0);
+  expect(server.lines).toContainEqual(expect.stringMatching(/^warn queue acme::mail has 1 pending job/));
+  expect(await metrics(server)).toContain('\ncorvo_condition{kind="no_worker",queue="acme::mail"} 1\n');
+  expect((await server.rest.post("live", { topics: ["overview"] })).json.conditions).toBeUndefined();
 
-  for (let i = 0; i < 15; i++) {
-    await server.rest.add("many", { max_attempts: 1 });
-    await server.rest.take("many");
-  }
-  await server.advance(61_000);
-  expect(about(server, "many").filter((line) => line.includes("a job died"))).toHaveLength(10);
-  expect(server.lines.filter((line) => line.includes("more jobs died"))).toHaveLength(1);
+  await acme.take("mail");
+  await acme.call("DELETE", `jobs/${id}`);
+  expect((await doctor(server)).code).toBe(0);
   await server.stop();
 });

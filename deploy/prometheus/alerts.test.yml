@@ -11,8 +11,7 @@ tests:
       - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1 1 stale 1x30 }
       - { series: 'corvo_cluster_has_leader{job="corvo", instance="b"}', values: 1 1 0 1x30 }
       - { series: 'corvo_peer_reachable{job="corvo", instance="b", node="a"}', values: 1 1 0 1x30 }
-      - { series: 'corvo_accepting_jobs{job="corvo", instance="a"}', values: 1 1 stale 1x30 }
-      - { series: 'corvo_scheduler_lag_seconds{job="corvo", instance="b"}', values: 0 0 0 40 0x29 }
+      - { series: 'corvo_condition{job="corvo", instance="b", kind="scheduler_stalled"}', values: _x3 1 stale }
       - { series: 'corvo_cluster_repairs_total{job="corvo", instance="a"}', values: 1 1 stale 1x30 }
       - { series: 'corvo_queue_dead_total{job="corvo", instance="a", queue="mail"}', values: 50 50 stale 0x30 }
       - { series: 'corvo_queue_dead_total{job="corvo", instance="b", queue="mail"}', values: 0x33 }
@@ -37,7 +36,7 @@ tests:
     input_series:
       - { series: 'up{job="corvo", instance="a"}', values: 1x90 }
       - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x90 }
-      - { series: 'corvo_cluster_setting_differs{job="corvo", instance="a", flag="retention"}', values: 1x10 stale 1x30 }
+      - { series: 'corvo_condition{job="corvo", instance="a", kind="settings_differ", subject="retention"}', values: 1x10 stale 1x30 }
     promql_expr_test:
       - eval_time: 20m
         expr: *firing
@@ -45,15 +44,15 @@ tests:
       - eval_time: 30m
         expr: *firing
         exp_samples:
-          - { labels: '{alertname="CorvoSettingsDiffer", flag="retention"}', value: 1 }
+          - { labels: '{alertname="CorvoSettingsDiffer", subject="retention"}', value: 1 }
 
-  - name: a certificate is not renewed, and a node without TLS stays quiet
+  - name: a certificate is not renewed, and expires
     interval: 1m
     input_series:
       - { series: 'up{job="corvo", instance="a"}', values: 1x90 }
       - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x90 }
-      - { series: 'corvo_tls_certificate_expiry_seconds{job="corvo", instance="a"}', values: 1210200-60x30 }
-      - { series: 'corvo_tls_certificate_expiry_seconds{job="corvo", instance="b"}', values: +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf +Inf }
+      - { series: 'corvo_condition{job="corvo", instance="a", kind="certificate_expiring"}', values: _x11 1x6 stale }
+      - { series: 'corvo_condition{job="corvo", instance="a", kind="certificate_expired"}', values: _x18 1x9 }
     promql_expr_test:
       - eval_time: 10m
         expr: *firing
@@ -68,25 +67,21 @@ tests:
     input_series:
       - { series: 'up{job="corvo", instance="a"}', values: 1x90 }
       - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x90 }
-      - { series: 'corvo_disk_full_in_seconds{job="corvo", instance="a"}', values: 86400-60x30 }
-      - { series: 'corvo_disk_full_in_seconds{job="corvo", instance="b"}', values: 900000x12 86400x10 }
+      - { series: 'corvo_condition{job="corvo", instance="a", kind="disk_full_soon"}', values: 1x30 }
+      - { series: 'corvo_condition{job="corvo", instance="b", kind="disk_full_soon"}', values: _x13 1x10 }
     promql_expr_test:
       - eval_time: 20m
         expr: *firing
         exp_samples:
           - { labels: '{alertname="CorvoDiskFullSoon", instance="a"}', value: 1 }
 
-  - name: one disk becomes slow, and another has a single slow sync
+  - name: one disk becomes slow, and another is slow for a minute
     interval: 1m
     input_series:
       - { series: 'up{job="corvo", instance="a"}', values: 1x90 }
       - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x90 }
-      - { series: 'corvo_log_sync_seconds_bucket{job="corvo", instance="a", le="0.1"}', values: 0+60x10 600x30 }
-      - { series: 'corvo_log_sync_seconds_bucket{job="corvo", instance="a", le="1"}', values: 0+60x40 }
-      - { series: 'corvo_log_sync_seconds_bucket{job="corvo", instance="a", le="+Inf"}', values: 0+60x40 }
-      - { series: 'corvo_log_sync_seconds_bucket{job="corvo", instance="b", le="0.1"}', values: 0x40 }
-      - { series: 'corvo_log_sync_seconds_bucket{job="corvo", instance="b", le="1"}', values: 0x9 1x30 }
-      - { series: 'corvo_log_sync_seconds_bucket{job="corvo", instance="b", le="+Inf"}', values: 0x9 1x30 }
+      - { series: 'corvo_condition{job="corvo", instance="a", kind="disk_slow"}', values: _x11 1x30 }
+      - { series: 'corvo_condition{job="corvo", instance="b", kind="disk_slow"}', values: _x10 1 stale }
     promql_expr_test:
       - eval_time: 14m
         expr: *firing
@@ -162,13 +157,13 @@ tests:
     input_series:
       - { series: 'up{job="corvo", instance="a"}', values: 1x90 }
       - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x90 }
-      - { series: 'corvo_cluster_damaged{job="corvo", instance="b"}', values: 0 1 1 1 0x80 }
+      - { series: 'corvo_condition{job="corvo", instance="b", kind="node_damaged", subject="b"}', values: _ 1 1 1 stale }
       - { series: 'corvo_cluster_repairs_total{job="corvo", instance="b"}', values: 0 stale _ _ 1x80 }
     promql_expr_test:
       - eval_time: 3m
         expr: *firing
         exp_samples:
-          - { labels: '{alertname="CorvoNodeDamaged", instance="b"}', value: 1 }
+          - { labels: '{alertname="CorvoNodeDamaged", subject="b"}', value: 1 }
       - eval_time: 5m
         expr: *firing
         exp_samples:
@@ -182,10 +177,8 @@ tests:
     input_series:
       - { series: 'up{job="corvo", instance="a"}', values: 1x20 }
       - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x20 }
-      - { series: 'corvo_archive_damaged_records{job="corvo", instance="a"}', values: 0x20 }
-      - { series: 'corvo_archive_lost_records{job="corvo", instance="a"}', values: 1x9 0x10 }
-      - { series: 'corvo_archive_damaged_records{job="corvo", instance="b"}', values: 2x9 0x10 }
-      - { series: 'corvo_archive_lost_records{job="corvo", instance="b"}', values: 0x20 }
+      - { series: 'corvo_condition{job="corvo", instance="a", kind="records_lost"}', values: 1x9 stale }
+      - { series: 'corvo_condition{job="corvo", instance="b", kind="records_damaged"}', values: 1x9 stale }
       - { series: 'corvo_archive_repaired_records_total{job="corvo", instance="b"}', values: 0x9 2x10 }
     promql_expr_test:
       - eval_time: 3m
@@ -201,28 +194,40 @@ tests:
         exp_samples:
           - { labels: '{alertname="CorvoNodeRepaired", instance="b"}', value: 1 }
 
+  - name: a node has found another cluster
+    interval: 1m
+    input_series:
+      - { series: 'up{job="corvo", instance="a"}', values: 1x9 }
+      - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x9 }
+      - { series: 'corvo_condition{job="corvo", instance="a", kind="other_cluster"}', values: 1x9 }
+    promql_expr_test:
+      - eval_time: 3m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="CorvoTwoClusters"}', value: 1 }
+
   - name: a node has diverged
     interval: 1m
     input_series:
       - { series: 'up{job="corvo", instance="a"}', values: 1x90 }
       - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x90 }
-      - { series: 'corvo_cluster_diverged{job="corvo", instance="a"}', values: 0x5 }
-      - { series: 'corvo_cluster_diverged{job="corvo", instance="b"}', values: 0 1x4 }
+      - { series: 'corvo_condition{job="corvo", instance="b", kind="node_diverged", subject="b"}', values: _ 1x4 }
     promql_expr_test:
       - eval_time: 1m
         expr: *firing
         exp_samples:
           - { labels: '{alertname="CorvoNodeDiverged", instance="b"}', value: 1 }
 
-  - name: the disk fills up
+  - name: the leader's disk fills up, long after that of a follower
     interval: 1m
     input_series:
       - { series: 'up{job="corvo", instance="a"}', values: 1x90 }
       - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x90 }
-      - { series: 'corvo_disk_size_bytes{job="corvo", instance="a"}', values: 100x20 }
-      - { series: 'corvo_disk_free_bytes{job="corvo", instance="a"}', values: 20-2x10 0x9 }
-      - { series: 'corvo_accepting_jobs{job="corvo", instance="a"}', values: 1x9 0x10 }
-      - { series: 'corvo_accepting_jobs{job="corvo", instance="b"}', values: 1x20 }
+      - { series: 'corvo_condition{job="corvo", instance="a", kind="disk_low"}', values: _x3 1x17 }
+      - { series: 'corvo_condition{job="corvo", instance="a", kind="disk_full"}', values: _x10 1x10 }
+      - { series: 'corvo_cluster_is_leader{job="corvo", instance="a"}', values: 1x20 }
+      - { series: 'corvo_condition{job="corvo", instance="b", kind="disk_full"}', values: 1x20 }
+      - { series: 'corvo_cluster_is_leader{job="corvo", instance="b"}', values: 0x20 }
     promql_expr_test:
       - eval_time: 3m
         expr: *firing
@@ -242,8 +247,7 @@ tests:
     input_series:
       - { series: 'up{job="corvo", instance="a"}', values: 1x90 }
       - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x90 }
-      - { series: 'corvo_scheduler_lag_seconds{job="corvo", instance="a"}', values: 0+60x5 }
-      - { series: 'corvo_scheduler_lag_seconds{job="corvo", instance="b"}', values: 0x5 }
+      - { series: 'corvo_condition{job="corvo", instance="a", kind="scheduler_stalled"}', values: _ 1x4 }
     promql_expr_test:
       - eval_time: 2m
         expr: *firing
@@ -255,7 +259,7 @@ tests:
     input_series:
       - { series: 'up{job="corvo", instance="a"}', values: 1x60 }
       - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x60 }
-      - { series: 'corvo_backup_failing{job="corvo", instance="a"}', values: 0x3 1 0x14 1x4 0x30 }
+      - { series: 'corvo_condition{job="corvo", instance="a", kind="backup_failing"}', values: _x4 1 stale _x14 1x4 stale }
     promql_expr_test:
       - eval_time: 1m
         expr: *firing
@@ -284,26 +288,21 @@ tests:
         exp_samples:
           - { labels: '{alertname="CorvoBackupOld"}', value: 1 }
 
-  - name: jobs wait in a queue without workers, in a slow queue and in paused queues
+  - name: jobs wait in a queue without workers, in a slow queue and in a paused queue
     interval: 1m
     input_series:
       - { series: 'up{job="corvo", instance="a"}', values: 1x90 }
       - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x90 }
+      - { series: 'corvo_condition{job="corvo", instance="a", kind="no_worker", queue="forgotten"}', values: _ 1x20 }
       - { series: 'corvo_queue_latency_seconds{job="corvo", instance="a", queue="forgotten"}', values: 0+60x20 }
       - { series: 'corvo_queue_workers{job="corvo", instance="a", queue="forgotten"}', values: 0x20 }
       - { series: 'corvo_queue_paused{job="corvo", instance="a", queue="forgotten"}', values: 0x20 }
       - { series: 'corvo_queue_latency_seconds{job="corvo", instance="a", queue="slow"}', values: 0+60x20 }
       - { series: 'corvo_queue_workers{job="corvo", instance="a", queue="slow"}', values: 2x20 }
       - { series: 'corvo_queue_paused{job="corvo", instance="a", queue="slow"}', values: 0x20 }
-      - { series: 'corvo_queue_latency_seconds{job="corvo", instance="a", queue="empty"}', values: 0x20 }
-      - { series: 'corvo_queue_workers{job="corvo", instance="a", queue="empty"}', values: 0x20 }
-      - { series: 'corvo_queue_paused{job="corvo", instance="a", queue="empty"}', values: 0x20 }
       - { series: 'corvo_queue_latency_seconds{job="corvo", instance="a", queue="paused"}', values: 0+60x20 }
       - { series: 'corvo_queue_workers{job="corvo", instance="a", queue="paused"}', values: 2x20 }
       - { series: 'corvo_queue_paused{job="corvo", instance="a", queue="paused"}', values: 1x20 }
-      - { series: 'corvo_queue_latency_seconds{job="corvo", instance="a", queue="drained"}', values: 0+60x20 }
-      - { series: 'corvo_queue_workers{job="corvo", instance="a", queue="drained"}', values: 0x20 }
-      - { series: 'corvo_queue_paused{job="corvo", instance="a", queue="drained"}', values: 1x20 }
     promql_expr_test:
       - eval_time: 5m
         expr: *firing
@@ -315,14 +314,12 @@ tests:
           - { labels: '{alertname="CorvoQueueWithoutWorkers", queue="forgotten"}', value: 1 }
           - { labels: '{alertname="CorvoJobsWaitingTooLong", queue="slow"}', value: 1 }
 
-  - name: workflows are parked until someone retries them, while others only wait
+  - name: workflows are parked until someone retries them
     interval: 1m
     input_series:
       - { series: 'up{job="corvo", instance="a"}', values: 1x20 }
       - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x20 }
-      - { series: 'corvo_queue_jobs{job="corvo", instance="a", queue="orders", state="parked"}', values: 0 3x9 0x10 }
-      - { series: 'corvo_queue_jobs{job="corvo", instance="b", queue="orders", state="parked"}', values: 0 3x9 0x10 }
-      - { series: 'corvo_queue_jobs{job="corvo", instance="a", queue="trials", state="waiting"}', values: 50x20 }
+      - { series: 'corvo_condition{job="corvo", instance="a", kind="parked", queue="orders"}', values: _ 1x9 stale }
     promql_expr_test:
       - eval_time: 5m
         expr: *firing

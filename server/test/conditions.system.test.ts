@@ -1,7 +1,6 @@
 import { expect, it } from "vitest";
 import { freePort } from "../../packages/bench/src/free-port.js";
 import { serve, serveInRealTime, temporaryDirectory } from "./harness.js";
-import { inMemory } from "./in-memory.js";
 
 it("a full apply queue is logged in the words of Corvo 0.3", async () => {
   const server = await serve({ "read-view": "false", "raft-max-pending": "16" });
@@ -35,15 +34,4 @@ it("a first start and a restart log no warning, and no line once for each shard"
     expect(messages).toContain(`info ${expected}`);
     expect(messages).toEqual([...new Set(messages)]);
   }
-});
-
-it("logs when the memory is full, and when there is room again", async () => {
-  const server = await serve({ "read-view": "false", "max-memory": "64MiB" });
-  while ((await server.rest.post("enqueue", { queue: "big", ...inMemory(250_000) })).status === 201);
-  await server.advance(1000);
-  expect(problems(server.lines)).toEqual([expect.stringMatching(/^warn memory full.* limit_mib=64 .*--max-memory/)]);
-  await server.rest.post("queues/big/clear");
-  await server.advance(5000);
-  expect(server.lines).toContain("info memory is available again; accepting new jobs duration=5s");
-  await server.stop();
 });

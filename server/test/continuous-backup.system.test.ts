@@ -25,7 +25,7 @@ test("the log is kept during an outage, which operators see, and the history has
   expect(isInLog(server.dir, "the first job")).toBe(true);
   expect(await backupStatus(server)).toMatchObject({ lag_ms: 45_000, problem: expect.stringContaining("is down") });
   const metrics = await (await fetch(`${server.url}/metrics`)).text();
-  expect(metrics).toMatch(/^corvo_backup_lag_seconds 45$.*^corvo_backup_failing 1$/ms);
+  expect(metrics).toMatch(/^corvo_backup_lag_seconds 45$.*^corvo_condition{kind="backup_failing"} 1$/ms);
   expect(server.lines.join("\n")).toContain("error the continuous backup is failing or behind");
 
   bucket.failing = undefined;

@@ -27,7 +27,7 @@ test("the forecast survives a restart, and a shorter retention ends it", async (
   await corvo(server, "retention", "set", "videos", "--cancelled", "12h", "--namespace", "shop", "--yes");
   await server.advance(10_000);
   expect(await secondsLeft(server)).toBe("+Inf");
-  expect(await corvo(server, "doctor")).toContain("is not expected to fill");
+  expect(await corvo(server, "doctor")).not.toContain("will be full");
   await server.stop();
 
   writeFileSync(join(dir, "disk-growth"), '{"measurements":99,"totals":{},"arrivals":{}}');

@@ -69,7 +69,7 @@ it.skipIf(!possible)(
     for (let i = 0; i < 20; i++) await ackOne();
     expect((await rest.job(acked[0])).result).toBe("r".repeat(50_000));
     rmSync(filler);
-    await server.line(/disk space is available again/);
+    await server.line(/no longer reported" condition=disk_full /);
     ids.push(await rest.add("q"));
     await ackOne();
     expect(await server.signal("SIGKILL")).toBe("SIGKILL");

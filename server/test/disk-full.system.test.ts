@@ -113,10 +113,10 @@ it.skipIf(!possible)(
     expect((await rest.post("queues/full/resume")).status).toBe(200);
 
     // With free space again, new jobs are accepted without a restart.
-    await server?.line(/level=WARN msg="disk full/); // also when it is so from the start
+    await server?.line(/level=ERROR msg="disk full/); // also when it is so from the start
     rmSync(filler);
 
-    await server?.line(/level=INFO msg="disk space is available again/);
+    await server?.line(/no longer reported" condition=disk_full /);
     expect(await status()).toBe("healthy");
     expect(await health()).toEqual([200, "ok"]);
     expect(await rest.add("full")).toMatch(/^job_/);

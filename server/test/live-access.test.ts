@@ -23,8 +23,8 @@ async function makeTrouble(): Promise<void> {
 
 async function overviewOf(key: string): Promise<[kinds: string[], pending: number, spentUsd: number]> {
   const { json } = await call("POST", "/live", { topics: ["overview"], allow_cached: true }, as(key));
-  const { attention, totals } = json;
-  const kinds = (attention ?? []).map(({ kind }: { kind: string }) => kind);
+  const { conditions, totals } = json;
+  const kinds = (conditions ?? []).map(({ kind }: { kind: string }) => kind);
   return [kinds, totals.pending ?? 0, totals.spent_usd ?? 0];
 }
 
@@ -37,7 +37,7 @@ async function keyThatReads(...resources: string[]): Promise<string> {
 
 test("the overview has only what its reader may list, also after a key with more rights has read it", async () => {
   await makeTrouble();
-  const everything = [["dying", "budget", "webhook"], 1, 5];
+  const everything = [["dying", "budget_exceeded", "webhook_failing"], 1, 5];
   const reader = await newKey({ name: "reader" });
   expect(await overviewOf(reader)).toEqual(everything);
   expect(await overviewOf(await newKey({ name: "scoped", queue_scope: "mail" }))).toEqual([["dying"], 1, 0]);
@@ -48,8 +48,8 @@ test("the overview has only what its reader may list, also after a key with more
       ["queues", "errors"],
       [["dying"], 1, 0],
     ],
-    [["budgets"], [["budget"], 0, 0]],
-    [["webhooks"], [["webhook"], 0, 0]],
+    [["budgets"], [["budget_exceeded"], 0, 0]],
+    [["webhooks"], [["webhook_failing"], 0, 0]],
     [["usage"], [[], 0, 5]],
   ] as const)
     expect(await overviewOf(await keyThatReads(...resources)), resources.join()).toEqual(shown);

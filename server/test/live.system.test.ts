@@ -71,8 +71,8 @@ describe("Poll", () => {
     expect(state.errors.some(({ queue }) => queue === "sick")).toBe(true);
     expect(state.cluster?.state).toBe("Leader");
     expect(state.totals?.pending).toBeGreaterThan(0n);
-    const dying = state.attention.find(({ kind, name }) => kind === "dying" && name === "sick");
-    expect(dying?.message).toBe('1 job died in queue sick in the last hour. Example error: Step "send" failed');
+    const dying = state.conditions.find(({ subject }) => subject === "sick");
+    expect(dying?.example).toBe('Step "send" failed');
   });
 
   it("needs nobody for jobs that are no longer dead, or whose cause is resolved or muted", async () => {
@@ -87,13 +87,13 @@ describe("Poll", () => {
     for (const queue of [...queues, "half"]) ids.push(await kill(queue));
     const dying = async () => {
       const state = await clientOf(server.url).poll({ topics: [LiveTopic.OVERVIEW] });
-      return state.attention.filter(({ kind, name }) => kind === "dying" && queues.includes(name));
+      return state.conditions.filter(({ subject }) => queues.includes(subject));
     };
     expect(await dying()).toHaveLength(queues.length);
-    for (const { name, errorGroup } of await dying())
+    for (const { subject: name, errorGroup } of await dying())
       if (name === "muted" || name === "resolved") await server.rest.post(`errors/${errorGroup}`, { state: name });
     for (const id of ids.slice(0, 2)) await server.rest.post(`jobs/${id}/retry`);
-    const message = "2 jobs died in queue half in the last hour (1 still dead). Example error: no route";
+    const message = "2 jobs died in queue half in the last hour (1 still dead)";
     expect(await dying()).toMatchObject([{ message, jobs: 1n }]);
   });
 });

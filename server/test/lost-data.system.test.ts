@@ -110,7 +110,7 @@ test("a node with jobs that its cluster has lost stops, raises an alert, and the
     const { nodes: all = [] } = (await nodes[intact].rest.get("cluster/status")).json;
     return all.filter(({ voter }: { voter: boolean }) => voter).length === 3;
   });
-  expect((await nodes[intact].rest.get("metrics")).text).toContain("\ncorvo_cluster_diverged 0\n");
+  expect((await nodes[intact].rest.get("metrics")).text).not.toContain("node_diverged");
 
   await nodes[lagging].stop();
   await nodes[rolledBack].stop();
@@ -133,11 +133,11 @@ test("a node with jobs that its cluster has lost stops, raises an alert, and the
     cleanUps.push(() => stop.abort());
     const starting = startServer({ ...resolveServerOptions(flags[intact], {}), clock }, log, undefined, stop.signal);
     await Promise.race([until(() => errors.length > 0), starting.then(() => expect.unreachable("the node serves"))]);
-    const reason = "this node has stopped, because it holds committed entries that the leader lacks";
+    const reason = `node ${flags[intact]["node-id"]} has stopped, because it holds committed entries that the leader lacks`;
     expect(errors).toEqual([reason]);
     const rest = new Rest(nodes[intact].port);
     for (const path of ["/metrics", "metrics"])
-      expect((await rest.get(path)).text).toContain("\ncorvo_cluster_diverged 1\n");
+      expect((await rest.get(path)).text).toContain('\ncorvo_condition{kind="node_diverged",');
     expect(await rest.get("/readyz")).toMatchObject({ status: 503, json: { error: reason } });
     expect((await rest.get("/livez")).status).toBe(200);
     expect(await rest.post("enqueue", { queue: "mail" })).toMatchObject({

@@ -178,7 +178,7 @@ describe("a server without a credential", () => {
       expect([await from(server), (await server.rest.get("queues")).status]).toEqual([403, 200]);
       const open = await serve({ ...withoutSearch, bind: ":0", "insecure-open": "true" });
       expect(await from(open)).toBe(200);
-      expect(open.lines.some((line) => line.includes("THE SERVER IS OPEN"))).toBe(true);
+      expect(open.lines.some((line) => line.includes("every client that can reach this server"))).toBe(true);
       expect((await open.rest.post("enqueue", { queue: "q" }, { host: "evil.example", ...page })).status).toBe(201);
       const closed = await serve({ ...withoutSearch, bind: ":0", "admin-password": "a long password" });
       expect(await from(closed)).toBe(401);

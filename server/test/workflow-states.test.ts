@@ -61,8 +61,8 @@ it("counts the three states everywhere, and lists say how far each workflow has 
     expect(metrics).toContain(`corvo_queue_jobs{queue="orders",state="${state}"} 1\n`);
     expect(metrics).toContain(`corvo_queue_oldest_seconds{queue="orders",state="${state}"} 0\n`);
   }
-  const { attention } = (await rest.post("live", { topics: ["overview"] })).json;
-  expect(attention).toMatchObject([{ kind: "parked", name: queue, jobs: 1 }]);
+  const { conditions } = (await rest.post("live", { topics: ["overview"] })).json;
+  expect(conditions).toMatchObject([{ kind: "parked", subject: queue, jobs: 1 }]);
   expect((await rest.get(`cluster/events?job_ids=${stuck}`)).text).toContain('"parked"');
   expect((await rest.get(`cluster/events?job_ids=${refused.job_id}`)).text).toContain('"rolling_back"');
 

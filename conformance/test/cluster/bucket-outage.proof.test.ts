@@ -67,7 +67,9 @@ async function watchAlert(context: TestContext, { port }: Rest): Promise<() => P
   const api = await runPrometheus(context, folder);
   const holds = async (query: string) =>
     (await api.get(`query?query=${encodeURIComponent(query)}`)).json.data.result.length > 0;
-  await expect.poll(() => holds("corvo_backup_failing == 0"), patiently).toBe(true);
+  await expect
+    .poll(() => holds('up == 1 unless on (instance) corvo_condition{kind="backup_failing"}'), patiently)
+    .toBe(true);
   return () => holds('ALERTS{alertname="CorvoBackupFailing",alertstate="firing"}');
 }
 

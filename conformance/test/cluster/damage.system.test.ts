@@ -203,7 +203,7 @@ test("without a leader, a member keeps its damaged data; the third damage within
   const waiting = third.process.line(/waiting for the leader to let this node rejoin.*no other node is responding/);
   await Promise.race([waiting, starting.then(() => expect.unreachable("it serves with damaged data"))]);
   expect(existsSync(join(dir, "log"))).toBe(true);
-  expect((await third.rest.get("cluster/status")).text).toContain("this node's data is damaged");
+  expect((await third.rest.get("cluster/status")).text).toContain("has damaged or lost data");
   await Promise.all([first.start(), second.start(), starting]);
   await healed(nodes);
   for (const damage of [2, 3]) {

@@ -127,8 +127,8 @@ test("nodes with the same list bootstrap one cluster, which neither an empty nor
   await restart(2);
   await until(async () => (await readiness(restored)) === 503);
   await until(async () => (await readiness(second)) === 200);
-  expect(await (await fetch(`${second.url}/metrics`)).text()).toContain("corvo_cluster_foreign_nodes 1");
-  expect(await (await fetch(`${second.url}/healthz`)).json()).toMatchObject({ other_cluster_id: await idOf(restored) });
+  expect(await (await fetch(`${second.url}/metrics`)).text()).toContain('corvo_condition{kind="other_cluster"} 1');
+  expect((await second.rest.get("cluster/status")).text).toContain(`(cluster ${await idOf(restored)})`);
 });
 
 test("nodes find each other through DNS", async () => {

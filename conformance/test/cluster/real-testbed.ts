@@ -241,11 +241,12 @@ export class RealTestbed implements Testbed {
     return await Promise.all(
       this.nodes.map(async ({ url }) => {
         const readiness = await call(url, "GET", "/readyz");
-        if (readiness?.text.includes("this node's data is damaged")) return "damaged";
         if (readiness?.status !== 503) return "other";
-        return (await call(url, "GET", "/api/v1/metrics"))?.text.includes("\ncorvo_cluster_diverged 1")
-          ? "diverged"
-          : "other";
+        const metrics = (await call(url, "GET", "/api/v1/metrics"))?.text ?? "";
+        // A node that has opened its data can also report the damage of another node.
+        const isStarting = !metrics.includes("corvo_live_jobs");
+        if (isStarting && metrics.includes('{kind="node_damaged"')) return "damaged";
+        return metrics.includes('{kind="node_diverged"') ? "diverged" : "other";
       }),
     );
   }

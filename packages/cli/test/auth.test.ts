@@ -66,7 +66,7 @@ test("whoami, auth status, audit", async () => {
   ]);
   server.on("GET /api/v1/auth/status", 200, { admin_password_set: false, open: true });
   expect((await corvo("auth status")).out).toBe(
-    "Authentication is off: every client that can connect has admin access\n",
+    "Authentication is off: corvo doctor says which clients have admin access\n",
   );
   server.on("GET /api/v1/auth/status", 401, { error: "missing API key", code: "UNAUTHORIZED" });
   expect(await corvo("auth status")).toMatchObject({

@@ -41,16 +41,15 @@ test("queues, workers and status as tables: plain in a pipe, ages and colours on
   const both = JSON.parse((await corvo("status -o json")).out) as { cluster: { mode: string }; queues: unknown[] };
   expect([both.cluster.mode, both.queues.length]).toEqual(["cluster", 2]);
   const items = [{ kind: "node", message: "node b does not answer" }];
-  server.on("POST /api/v1/live", 200, { attention: items });
+  server.on("POST /api/v1/live", 200, { conditions: items });
   expect((await corvo("status")).out.split("\n")[2]).toBe("Needs attention: node b does not answer");
   expect((JSON.parse((await corvo("status -o json")).out) as { attention: unknown }).attention).toEqual(items);
   server.on("POST /api/v1/live", 200, {});
   server.on("GET /api/v1/queues", 200, []).on("GET /api/v1/workers", 200, []);
-  server.on("GET /api/v1/cluster/status", 200, { mode: "single", raft_nosync: true });
+  server.on("GET /api/v1/cluster/status", 200, { mode: "single" });
   expect((await corvo("workers")).out).toBe("No workers connected\n");
   expect(await corvo("status")).toMatchObject({
     out: "Mode: single  Status: unknown\n\nNo queues\n",
-    err: "note: this server acknowledges writes before they reach the disk (--durable=false)\n",
   });
   expect((await corvo("queues")).err).toContain("there are no queues yet");
 });

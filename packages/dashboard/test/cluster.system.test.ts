@@ -10,7 +10,7 @@ beforeAll(async () => {
 it("shows the flags that differ between nodes", async () => {
   const { page } = await open(`${nodes[1].url}/ui/cluster`);
   await page
-    .getByText("--retention is 30d on node-1, not set on node-2, not set on node-3. The cluster uses 30d.")
+    .getByText("--retention is 30d on node-1, not set on node-2, not set on node-3; the cluster uses 30d.")
     .waitFor();
 });
 
@@ -101,7 +101,7 @@ it("the live tail misses no event when the leader is killed, and the pages tell 
   await expect.poll(async () => named.getByText((await status()).leader_id || "?", { exact: true }).count()).toBe(1);
   const isReached = (node: { round_trip_us?: number }) => (node.round_trip_us ?? 0) > 0;
   await expect.poll(async () => (await status()).nodes.some(isReached)).toBe(true);
-  await expect.poll(() => page.getByText("No leader for").count()).toBe(0);
+  await expect.poll(() => page.getByText("cannot reach a leader").count()).toBe(0);
   await others[1].kill();
-  await page.getByRole("alert").getByText("No leader for").waitFor();
+  await page.getByRole("alert").getByText("cannot reach a leader").waitFor();
 });

@@ -56,12 +56,11 @@ it("leads from the overview to a disk that will be full tomorrow, a lost job and
 
   const { page, faults } = await open(`${url}/ui/`);
   const problems = page.getByRole("list", { name: "Problems that need attention" });
-  await problems.getByRole("link", { name: "View damage" }).waitFor();
-  await problems.getByText("continuous backup: cannot access").waitFor();
-  await problems.getByRole("link", { name: "View forecast" }).click();
-  const health = page.getByRole("region", { name: "Forecast and archive check" });
-  await health.getByText("will be full in about").waitFor();
-  await health.getByText(lost).waitFor();
+  await problems.getByText("without any intact copy").waitFor();
+  await problems.getByText("cannot access").waitFor();
+  await problems.getByRole("link", { name: "View cluster" }).first().click();
+  await problems.getByText("enlarge the disk, or").waitFor();
+  await problems.getByText(lost).waitFor();
   await page.getByText("failing", { exact: true }).waitFor();
   await expectAccessible(page);
 

@@ -1,6 +1,7 @@
 // This package defines what the server, the engine and the transport agree on: valid requests, errors, limits, IDs and
 // the format of the log. Its README says where to find what.
 
+export * from "./amounts.js";
 export { asciiWord, lowerAscii, trimAscii } from "./ascii.js";
 export * from "./bulk.js";
 export * from "./clock.js";

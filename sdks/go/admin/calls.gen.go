@@ -2335,6 +2335,10 @@ type ClusterStatus struct {
 	// SettingDifferences lists the flags that should be equal on all nodes, but are not. They are returned only if
 	// you have access to all queues in the `default` namespace.
 	SettingDifferences []SettingDifference
+
+	// Conditions lists what is wrong with the cluster and with each node that responds, most serious first. Only
+	// admins of the whole server see the conditions of archives, backups, forecasts and flags.
+	Conditions []Condition
 }
 
 // SnapshotInfo holds details of the snapshots on a node's disk.
@@ -2629,6 +2633,46 @@ type SettingDifference struct {
 
 	// Effective is the value that the whole cluster uses. It is empty if each node uses its own value.
 	Effective string
+}
+
+// Condition is a problem that lasts for a while, such as a full disk or a queue without workers. The log,
+// `/healthz`, the dashboard, `corvo doctor` and the metric `corvo_condition` all show these.
+type Condition struct {
+	// Kind is the kind of problem.
+	Kind ConditionKind
+
+	// Severity is how serious the problem is.
+	Severity ConditionSeverity
+
+	// Area is the part of Corvo that the problem belongs to. `cluster`, `node`, `disk`, `archive`, `backup`,
+	// `settings` and `access` concern the server, and `queues`, `workers`, `holds`, `budgets`, `webhooks` and
+	// `namespace` its jobs.
+	Area string
+
+	// Subject is the name of the affected node, flag, queue, budget, webhook or namespace. It is empty if there is
+	// no such name.
+	Subject string
+
+	// Since is when the problem started, or when the server noticed it. It is not set if the server cannot tell.
+	Since time.Time
+
+	// Message is what is wrong, for people. Programs should use `Kind`.
+	Message string
+
+	// Remedy is what to do about it.
+	Remedy string
+
+	// Runbook is the page of the documentation that has the details.
+	Runbook string
+
+	// Jobs is the number of affected jobs, or 0 if the number is unknown.
+	Jobs int64
+
+	// ErrorGroup is the ID of the error group that the affected jobs belong to.
+	ErrorGroup string
+
+	// Example is an example of the error that a handler or a webhook has reported. The server's log leaves it out.
+	Example string
 }
 
 // WorkerInfo is a worker process that is known to the server.
@@ -4542,6 +4586,7 @@ func decodeClusterStatus(message *corvov1.GetClusterStatusResponse) (value Clust
 	value.DiskUsage = convert.DecodeIfSet(message.GetDiskUsage(), decodeDiskUsage)
 	value.DefaultRetention = convert.DecodeIfSet(message.GetDefaultRetention(), decodeRetention)
 	value.SettingDifferences = convert.MapList(message.GetSettingDifferences(), func(item *corvov1.SettingDifference) SettingDifference { return decodeSettingDifference(item) })
+	value.Conditions = convert.MapList(message.GetConditions(), func(item *corvov1.Condition) Condition { return decodeCondition(item) })
 	return value
 }
 
@@ -4688,6 +4733,24 @@ func decodeSettingDifference(message *corvov1.SettingDifference) (value SettingD
 	value.Flag = message.GetFlag()
 	value.Values = message.GetValues()
 	value.Effective = message.GetEffective()
+	return value
+}
+
+func decodeCondition(message *corvov1.Condition) (value Condition) {
+	if message == nil {
+		return value
+	}
+	value.Kind = ConditionKind(convert.EnumWord("CONDITION_KIND_", message.GetKind()))
+	value.Severity = ConditionSeverity(convert.EnumWord("CONDITION_SEVERITY_", message.GetSeverity()))
+	value.Area = message.GetArea()
+	value.Subject = message.GetSubject()
+	value.Since = convert.TimeOf(message.GetSince())
+	value.Message = message.GetMessage()
+	value.Remedy = message.GetRemedy()
+	value.Runbook = message.GetRunbook()
+	value.Jobs = message.GetJobs()
+	value.ErrorGroup = message.GetErrorGroup()
+	value.Example = message.GetExample()
 	return value
 }
 
@@ -5833,6 +5896,183 @@ const (
 
 	// Set the rate of the limit in `name` for `key` to `value`.
 	RemedyActionSetLimitRate RemedyAction = "set_limit_rate"
+)
+
+// ConditionKind is the kinds of conditions.
+type ConditionKind string
+
+// The values of [ConditionKind].
+const (
+	// The node is starting or stopping.
+	ConditionKindStarting ConditionKind = "starting"
+
+	// The node is copying the leader's data.
+	ConditionKindCopying ConditionKind = "copying"
+
+	// The node lacks the disk space for a copy of the leader's data.
+	ConditionKindNoRoomForCopy ConditionKind = "no_room_for_copy"
+
+	// The server is read-only, because it was started with `--inspect`.
+	ConditionKindInspecting ConditionKind = "inspecting"
+
+	// The node has stopped serving, because another server or cluster has taken its place.
+	ConditionKindStoppedServing ConditionKind = "stopped_serving"
+
+	// The node cannot reach a leader.
+	ConditionKindNoLeader ConditionKind = "no_leader"
+
+	// A shard other than shard 0 has no leader.
+	ConditionKindShardWithoutLeader ConditionKind = "shard_without_leader"
+
+	// The cluster is waiting for the number of nodes set by `--expect`.
+	ConditionKindForming ConditionKind = "forming"
+
+	// Another node does not respond.
+	ConditionKindNodeUnreachable ConditionKind = "node_unreachable"
+
+	// The node is more than five seconds behind the leader.
+	ConditionKindNodeLagging ConditionKind = "node_lagging"
+
+	// A node has damaged or lost data, and needs a copy of the leader's.
+	ConditionKindNodeDamaged ConditionKind = "node_damaged"
+
+	// The node has stopped, because it holds committed entries that the leader lacks.
+	ConditionKindNodeDiverged ConditionKind = "node_diverged"
+
+	// An operator has drained a node.
+	ConditionKindNodeDrained ConditionKind = "node_drained"
+
+	// A node in `--join` or `--discover` belongs to another cluster.
+	ConditionKindOtherCluster ConditionKind = "other_cluster"
+
+	// The node's clock differs from the other nodes' clocks by more than a second.
+	ConditionKindWrongClock ConditionKind = "wrong_clock"
+
+	// New jobs are rejected, because the disk is full.
+	ConditionKindDiskFull ConditionKind = "disk_full"
+
+	// New jobs are rejected, because the memory limit is reached.
+	ConditionKindMemoryFull ConditionKind = "memory_full"
+
+	// The node cannot read its data directory.
+	ConditionKindDiskFailed ConditionKind = "disk_failed"
+
+	// The disk has no room for another log segment.
+	ConditionKindDiskAlmostFull ConditionKind = "disk_almost_full"
+
+	// Less than 15% and less than 10 GiB of the disk are free.
+	ConditionKindDiskLow ConditionKind = "disk_low"
+
+	// The disk is expected to be full within three days.
+	ConditionKindDiskFullSoon ConditionKind = "disk_full_soon"
+
+	// The disk is expected to be full in three days to two weeks.
+	ConditionKindDiskFilling ConditionKind = "disk_filling"
+
+	// A sync to the disk has taken more than three seconds.
+	ConditionKindDiskHanging ConditionKind = "disk_hanging"
+
+	// Half of the recent syncs to the disk have taken more than 100 ms.
+	ConditionKindDiskSlow ConditionKind = "disk_slow"
+
+	// Records in the archive are damaged, and no node has an intact copy.
+	ConditionKindRecordsLost ConditionKind = "records_lost"
+
+	// Records in the archive are damaged, and the node cannot repair them yet.
+	ConditionKindRecordsDamaged ConditionKind = "records_damaged"
+
+	// The node cannot check or rewrite its archive.
+	ConditionKindArchiveUnchecked ConditionKind = "archive_unchecked"
+
+	// The node has repaired damaged records since it started.
+	ConditionKindRecordsRepaired ConditionKind = "records_repaired"
+
+	// Requests are rejected, because too many are waiting to be written to the log.
+	ConditionKindOverloaded ConditionKind = "overloaded"
+
+	// Scheduled jobs or expired leases are more than five seconds overdue.
+	ConditionKindSchedulerStalled ConditionKind = "scheduler_stalled"
+
+	// The search index cannot keep up.
+	ConditionKindSearchBehind ConditionKind = "search_behind"
+
+	// The node's continuous backup is failing or behind.
+	ConditionKindBackupFailing ConditionKind = "backup_failing"
+
+	// A node lacks the continuous backup that other nodes have.
+	ConditionKindBackupMissing ConditionKind = "backup_missing"
+
+	// There is no continuous backup, and no backup from the last 26 hours.
+	ConditionKindNoBackup ConditionKind = "no_backup"
+
+	// A flag differs between the nodes, or a retention flag was removed and its last value still applies.
+	ConditionKindSettingsDiffer ConditionKind = "settings_differ"
+
+	// The node runs with `--durable=false`.
+	ConditionKindNotDurable ConditionKind = "not_durable"
+
+	// The server has several shards, but all namespaces are in one of them.
+	ConditionKindShardsIdle ConditionKind = "shards_idle"
+
+	// Authentication is off, so only local clients are accepted.
+	ConditionKindAuthenticationOff ConditionKind = "authentication_off"
+
+	// Authentication is off, and `--insecure-open` lets in remote clients.
+	ConditionKindOpenToAll ConditionKind = "open_to_all"
+
+	// A TLS certificate expires within 14 days.
+	ConditionKindCertificateExpiring ConditionKind = "certificate_expiring"
+
+	// A TLS certificate has expired.
+	ConditionKindCertificateExpired ConditionKind = "certificate_expired"
+
+	// A namespace has used up its share of the memory or the disk.
+	ConditionKindNamespaceFull ConditionKind = "namespace_full"
+
+	// Jobs have been ready for a minute, and no worker is fetching them.
+	ConditionKindNoWorker ConditionKind = "no_worker"
+
+	// Jobs have died within the last hour, because their workers stopped responding.
+	ConditionKindWorkersCrashing ConditionKind = "workers_crashing"
+
+	// A worker has stopped responding within the last ten minutes.
+	ConditionKindLeasesExpiring ConditionKind = "leases_expiring"
+
+	// Workflows are waiting for a person to retry or cancel them.
+	ConditionKindParked ConditionKind = "parked"
+
+	// Jobs have died within the last hour.
+	ConditionKindDying ConditionKind = "dying"
+
+	// A queue has grown for ten minutes.
+	ConditionKindGrowing ConditionKind = "growing"
+
+	// A job has been ready for ten minutes, although its queue has workers.
+	ConditionKindJobsWaiting ConditionKind = "jobs_waiting"
+
+	// A daily budget is used up.
+	ConditionKindBudgetExceeded ConditionKind = "budget_exceeded"
+
+	// Deliveries to a webhook have failed permanently.
+	ConditionKindWebhookFailing ConditionKind = "webhook_failing"
+
+	// Jobs have been waiting for approval for more than a day.
+	ConditionKindHeldTooLong ConditionKind = "held_too_long"
+)
+
+// ConditionSeverity is how serious a condition is.
+type ConditionSeverity string
+
+// The values of [ConditionSeverity].
+const (
+	// It is worth knowing, and may be intended.
+	ConditionSeverityNotice ConditionSeverity = "notice"
+
+	// It needs attention, although everything still works.
+	ConditionSeverityWarning ConditionSeverity = "warning"
+
+	// Something does not work.
+	ConditionSeverityError ConditionSeverity = "error"
 )
 
 // LimitKeyState is whether a limit currently allows the jobs with a given key, such as a customer ID, to start.

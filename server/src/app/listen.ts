@@ -133,7 +133,7 @@ export async function listen(
     observers,
   );
   let isStopping = false;
-  const readiness = () => (isStopping ? "the server is stopping" : whyNotReady({ ...rpc, ...node }));
+  const readiness = () => (isStopping ? "the server is stopping" : whyNotReady(wiring.conditions));
   const serving: ListenerOptions = {
     ...shared,
     probePaths,
@@ -275,6 +275,7 @@ function otherRequests(
     ...node,
     clusterId: node.shards[0].stores.identity.clusterId,
     codeqMetrics: codeq.codeqMetrics,
+    conditions: wiring.conditions,
     outputStreams: wiring.outputStreams,
     eventSources: ofShards.map(({ services }) => services),
     metrics,

@@ -33,7 +33,6 @@ import { optionsOfShard, shardOfFailure, withShard } from "../config/shard-direc
 import { RewoundClock } from "../features/dev/rewound-clock.js";
 import { watchMissingDependencies } from "../features/retention/missing-dependencies.js";
 import { startReclaiming } from "../features/retention/reclaimer.js";
-import { watchConditions } from "../monitoring/conditions/watch.js";
 import { forecastDisk } from "../monitoring/disk-forecast.js";
 import { findClusters, leaveAll, whenMustReopen, whenReady } from "../shards/memberships.js";
 import { openShards } from "../shards/open.js";
@@ -44,7 +43,7 @@ import { killAtFailpoint } from "../util/failpoints.js";
 import { whenAllIdle } from "../util/idle.js";
 import { type Log, openLog } from "../util/log.js";
 import { onUncaught } from "../util/uncaught.js";
-import { announceReady, announceStart, urlOf, warnIfShardsAreIdle } from "./announce.js";
+import { announceReady, announceStart, urlOf } from "./announce.js";
 import { descriptorsMax, fitConnections } from "./descriptors.js";
 import { openHealthPort } from "./health-port.js";
 import { listen } from "./listen.js";
@@ -98,6 +97,8 @@ export interface RunOptions {
   virtualClock?: boolean;
   /** Makes workers replay a workflow after each of its steps. See `ServerOptions.forceReplay`. */
   forceReplay?: boolean;
+  /** See `ServerOptions.isForDevelopment`. */
+  isForDevelopment?: boolean;
   /**
    * Starts the clock for job timestamps this many milliseconds in the past, so that `corvo dev` can create jobs with a
    * history. The `ready` callback receives that clock, and must call its `catchUp` method to return to the present.
@@ -109,7 +110,7 @@ export interface RunOptions {
 /** Implements `corvo server`, which runs until it receives a signal to stop. Resolves with the process's exit code. */
 export async function runServer(
   given: GivenFlags,
-  { ready, stopping, virtualClock, forceReplay, rewindMs }: RunOptions = {},
+  { ready, stopping, virtualClock, forceReplay, rewindMs, isForDevelopment }: RunOptions = {},
 ): Promise<number> {
   let options: ServerOptions;
   try {
@@ -121,7 +122,7 @@ export async function runServer(
     return 2;
   }
   if (virtualClock) options = withVirtualClock(options);
-  if (forceReplay) options = { ...options, forceReplay };
+  options = { ...options, forceReplay, isForDevelopment };
   const past = rewindMs && !virtualClock && options.shards <= 1 ? new RewoundClock(options.clock, rewindMs) : undefined;
   if (past) options = { ...options, logClock: past };
   const log = openLog(options.logLevel, options.logFormat);
@@ -260,8 +261,7 @@ export async function startServer(
     for (const { replica, cluster } of services) replica.pauses.isReachable = () => !cluster?.hasPeers || cluster.leads;
     for (const membership of memberships) membership.servesClients = true;
     void whenMustReopen(memberships).then(restart.request);
-    warnIfShardsAreIdle(wiring.node);
-    announceReady(listening, wiring.node, services[0].guard);
+    announceReady(listening, wiring.node);
     const { requested } = restart;
     const stop = async (): Promise<void> => {
       await leaveAll(memberships, log);
@@ -367,15 +367,15 @@ class FatalFailure {
 }
 
 /** Starts two periodic tasks: recording when each API key was last used, and warning operators about problems. */
-function startTimers({ node, ofShards }: Wiring): Closable {
+function startTimers({ conditions, ofShards }: Wiring): Closable {
   const services = ofShards.map((shard) => shard.services);
   const [{ options, clock, guard, shard: first }] = services;
-  const conditions = watchConditions(node, services);
+  const watching = conditions.watch(services);
   const stop = repeat(clock, options.keyUseIntervalMs, () => noteUsedKeys(guard.directory, first.relay));
   return {
     close() {
       stop();
-      return conditions.close();
+      return watching.close();
     },
   };
 }

@@ -33,6 +33,7 @@ import { LeaseWatches } from "../features/workers/lease-watches.js";
 import { QueueSets } from "../features/workers/queue-sets.js";
 import { WorkerCommands } from "../features/workers/worker-commands.js";
 import { WorkerRegistry } from "../features/workers/worker-registry.js";
+import { Conditions } from "../monitoring/conditions/conditions.js";
 import type { MetricsDeps } from "../monitoring/metrics/metrics.js";
 import type { RpcDeps } from "../rpc/deps.js";
 import { IndexWaits } from "../rpc/index-waits.js";
@@ -56,6 +57,7 @@ import { RecentTimes } from "../util/recent-times.js";
  */
 export interface Wiring {
   readonly node: NodeDeps;
+  readonly conditions: Conditions;
   readonly backup: BackupDeps;
   readonly metrics: MetricsDeps;
   readonly outputStreams: OutputStreams;
@@ -134,6 +136,7 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
   const diskUsage = new DiskUsageMeter(shards, options);
   await diskUsage.measure();
   const node: NodeDeps = { options, log, clock, shards, namespaces, membership, reports, diskUsage };
+  const conditions = new Conditions(node, guard.directory);
   const codeqParts = {
     codeq: new CodeqAccess(options.codeq, nowMs, guard, codeqMetrics),
     codeqMetrics,
@@ -168,13 +171,13 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
     const bulkRunner = new BulkRunner(replica, replica.archive, clock, shard.log);
     const ofWorkers = { ...rpc, workers, workerCommands, clusterId: first.stores.identity.clusterId };
     const services = { ...ofWorkers, view, clientNames, events, jobWaits, bulkRunner, shard, shards, serverSettings };
-    const clusterServices = { ...ofWorkers, ...node, view, shardLoads, commitTimes };
+    const clusterServices = { ...ofWorkers, ...node, conditions, view, shardLoads, commitTimes };
     return {
       rpc,
       native: { ...ofWorkers, events, streams, leaseWatches, queueSets: new QueueSets(replica) },
       services,
       clusterServices,
-      live: { ...services, membership, clusterStatus: (call) => clusterStatus(clusterServices, call) },
+      live: { ...services, membership, conditions, clusterStatus: (call) => clusterStatus(clusterServices, call) },
       codeq: { ...rpc, ...node, ...codeqParts, events, jobWaits, workerCommands, search: searchService(services) },
       applied() {
         if (shard === first) firstCopy?.applied();
@@ -189,8 +192,9 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
   });
   return {
     node,
+    conditions,
     backup: { ...node, guard, open, readTurns, nowMs, admin: new AdminShared(clientNames), restored },
-    metrics: { ...node, open, streams, shardLoads },
+    metrics: { ...node, conditions, open, streams, shardLoads },
     outputStreams: new OutputStreams(
       ofShards.map(({ rpc }) => rpc),
       namespaces,

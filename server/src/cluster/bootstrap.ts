@@ -11,7 +11,7 @@ import { optionsOfShard } from "../config/shard-directories.js";
 import type { Log } from "../util/log.js";
 import { waitToBeAdded } from "./adopt.js";
 import { type ClusterFile, isKeyReplaced, readClusterFile, writeClusterFile } from "./cluster-file.js";
-import { damagedGauge, damageIn, logDamage, raised } from "./damage.js";
+import { damagedNode, damageIn, logDamage } from "./damage.js";
 import { discover, findFormerCluster } from "./discover.js";
 import { askNeighbors } from "./identity.js";
 import { type CheckTarget, joinCluster } from "./join.js";
@@ -70,8 +70,8 @@ export async function findCluster(
   const { dataDir, cluster } = options;
   const known = await readClusterFile(dataDir);
   if (mustRejoin(known, damaged)) {
-    startup.reason = "this node's data is damaged, and it is waiting to copy the data from the leader";
-    startup.metrics = raised(damagedGauge);
+    startup.fault = damagedNode;
+    startup.reason = damagedNode.message(options.nodeId);
     return await rejoinCluster(
       { ...withCurrentPeerAddress(known, options), rejoin: known.rejoin },
       options,

@@ -1,10 +1,13 @@
 // Decides which errors mean that this node's data is corrupt and can be replaced with the data of the other nodes, and
 // reports such faults to operators.
+
+import { ConditionKind } from "@corvo/gen/corvo/v1/condition_pb.js";
 import { isCommitBeyondLog } from "@corvo/raft";
 import { WrongDirectory } from "@corvo/storage";
 import type { Log } from "../util/log.js";
+import { runbookUrl } from "./condition-names.js";
 
-export const damageRunbook = "docs/operations/troubleshooting.md#a-node-is-damaged";
+export const damageRunbook = runbookUrl("a-node-is-damaged");
 
 /** The names of the error classes that indicate a corrupt file. */
 const ofFiles = new Set(["DataDirectoryError", "LogDamaged", "SnapshotDamaged", "RecoveryError"]);
@@ -27,19 +30,28 @@ export function damageIn(cause: unknown): string | undefined {
   return ofFiles.has(name) && !(cause instanceof WrongDirectory) ? message : undefined;
 }
 
-// Each of the following Prometheus gauges reports a fault that prevents a node from opening its data. While a node has
-// such a fault, its `/metrics` response contains only the gauge for that fault.
+/**
+ * A condition that keeps a node from opening its data. Such a node cannot evaluate the table of conditions, so its
+ * startup reports the condition instead. The table takes its words from here.
+ */
+export interface Fault {
+  kind: ConditionKind;
+  message(node: string): string;
+  remedy: string;
+  runbook: string;
+}
 
-export const divergedGauge = {
-  name: "corvo_cluster_diverged",
-  help: "1 if this node has stopped because it has committed log entries that the leader is missing.",
+export const damagedNode: Fault = {
+  kind: ConditionKind.NODE_DAMAGED,
+  message: (node) => `node ${node} has damaged or lost data, and does not vote until it has copied the leader's data`,
+  remedy: "keep this node and all the others running, so that it can repair itself, and check its disk",
+  runbook: "a-node-is-damaged",
 };
 
-export const damagedGauge = {
-  name: "corvo_cluster_damaged",
-  help: "1 while this node has damaged data and is waiting for a fresh copy from the leader.",
+export const divergedNode: Fault = {
+  kind: ConditionKind.NODE_DIVERGED,
+  message: (node) => `node ${node} has stopped, because it holds committed entries that the leader lacks`,
+  remedy:
+    "another node has lost data, and this node's directory may hold the only copy of acknowledged jobs, so do not delete it",
+  runbook: "a-node-has-diverged",
 };
-
-/** Returns a complete Prometheus response that has only this gauge, with the value 1. */
-export const raised = ({ name, help }: { name: string; help: string }): string =>
-  `# HELP ${name} ${help}\n# TYPE ${name} gauge\n${name} 1\n`;

@@ -7,7 +7,8 @@ import type { ServerOptions } from "../config/options.js";
 import { optionsOfShard } from "../config/shard-directories.js";
 import type { Log } from "../util/log.js";
 import { readClusterFile } from "./cluster-file.js";
-import { divergedGauge, raised } from "./damage.js";
+import { nameOf, runbookUrl } from "./condition-names.js";
+import { divergedNode } from "./damage.js";
 import type { StartState } from "./startup-responses.js";
 
 const reminderMs = 10 * 60_000;
@@ -26,15 +27,16 @@ export async function waitIfDiverged(
   for (let shard = 0; shard < options.shards; shard++) {
     const reason = (await readClusterFile(optionsOfShard(options, shard).dataDir))?.diverged;
     if (reason === undefined) continue;
-    startup.metrics = raised(divergedGauge);
-    startup.reason = "this node has stopped, because it holds committed entries that the leader lacks";
+    startup.fault = divergedNode;
+    startup.reason = divergedNode.message(options.nodeId);
     for (;;) {
       log.error(startup.reason, {
+        condition: nameOf(divergedNode.kind),
         reason,
         ...(options.shards > 1 && { shard }),
         data_dir: options.dataDir,
-        hint: "another node has lost data, and this directory may hold the only copy of acknowledged jobs, so do not delete it",
-        runbook: "docs/operations/troubleshooting.md#a-node-has-diverged",
+        hint: divergedNode.remedy,
+        runbook: runbookUrl(divergedNode.runbook),
       });
       await sleepOrAbort(options.clock, reminderMs, signal);
     }

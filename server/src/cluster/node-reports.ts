@@ -1,5 +1,5 @@
 // Collects the reports that nodes send each other every second: progress, disk space, sync times and clocks. The
-// cluster status, the metrics and the warnings for operators are built from them.
+// cluster status, the metrics and the conditions are built from them.
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { PeerReport, PeerReportSchema } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
 import type {
@@ -8,8 +8,10 @@ import type {
   ContinuousBackupStatus,
   DiskForecast,
 } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import type { Condition } from "@corvo/gen/corvo/v1/condition_pb.js";
 import type { Clock } from "@corvo/protocol";
 import { diskSpace } from "@corvo/storage";
+import { freeBytesOf } from "../util/free-space.js";
 import { timestamp } from "../util/messages.js";
 import { RecentTimes } from "../util/recent-times.js";
 import { detach } from "../util/uncaught.js";
@@ -49,6 +51,7 @@ type OwnReport = Pick<
   | "snapshotAtMs"
   | "backupAtMs"
   | "continuousBackup"
+  | "conditions"
   | "certificateExpiresMs"
   | "syncP50Us"
   | "syncP99Us"
@@ -102,6 +105,10 @@ export class NodeReports {
   archive = (): ArchiveStatus | undefined => undefined;
   /** The state of this node's continuous backup, if it has one. */
   continuousBackup = (): ContinuousBackupStatus | undefined => undefined;
+  /** Returns the conditions that only this node can see. */
+  conditions = (): Condition[] => [];
+  /** How many bytes this process could still write to the data disk when it last looked, or why it could not look. */
+  writable: number | Error = Number.POSITIVE_INFINITY;
   /** The retention period that this node last read from its continuous backup, in milliseconds, or 0 if it has none. */
   backupRetentionMs = 0;
   /** The latest forecast for this node's disk. */
@@ -161,6 +168,7 @@ export class NodeReports {
         heldUs: sentUs - lastSeenUs,
       })),
       archive,
+      conditions: this.conditions(),
       continuousBackup: this.continuousBackup(),
       diskForecast: this.diskForecast,
       snapshotAtMs: BigInt(this.snapshotMs()),
@@ -183,6 +191,11 @@ export class NodeReports {
    */
   isBehind(id: number): boolean {
     return this.nodes.get(id)?.report.behind !== false;
+  }
+
+  /** Returns the conditions that another node has last reported about itself. */
+  conditionsOf(id: number): Condition[] {
+    return this.nodes.get(id)?.report.conditions ?? [];
   }
 
   /** Returns the status fields of another node, or an empty object if it has not reported. */
@@ -254,14 +267,15 @@ export class NodeReports {
     if (nowMs - this.disk.atMs > diskEveryMs) detach("measuring the free disk space", this.readDisk(nowMs));
   }
 
+  async measureWritable(): Promise<void> {
+    this.writable = await freeBytesOf(this.dataDir).catch((cause: Error) => cause);
+  }
+
   /** Measures the data disk now. */
   async readDisk(nowMs: number): Promise<void> {
     this.disk.atMs = nowMs;
-    try {
-      const { freeBytes, totalBytes } = await diskSpace(this.dataDir);
-      this.disk = { freeBytes: BigInt(freeBytes), bytes: BigInt(totalBytes), atMs: nowMs };
-    } catch {
-      // A disk that cannot be measured is reported by the health check, so the error is ignored here.
-    }
+    // If the disk cannot be measured, `writable` has the error.
+    const [space] = await Promise.all([diskSpace(this.dataDir).catch(() => undefined), this.measureWritable()]);
+    if (space) this.disk = { freeBytes: BigInt(space.freeBytes), bytes: BigInt(space.totalBytes), atMs: nowMs };
   }
 }

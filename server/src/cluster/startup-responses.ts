@@ -15,6 +15,8 @@ import type { ServerOptions } from "../config/options.js";
 import type { Closable } from "../util/closers.js";
 import { beginEventStream, isOutputEventSource } from "../util/event-source.js";
 import type { Log } from "../util/log.js";
+import { conditionGauge, nameOf, runbookUrl } from "./condition-names.js";
+import type { Fault } from "./damage.js";
 import { identityPath, identityResponse } from "./identity.js";
 
 const retryAfterMs = 1000;
@@ -32,10 +34,10 @@ export interface StartState {
   /** What the node is doing now, as a clause such as "the node is starting". */
   reason: string;
   /**
-   * The metrics to serve during startup, in the Prometheus text format. They are served without authentication, because
-   * a node cannot check credentials before it has opened its data.
+   * Why the node cannot open its data. It then serves this one condition as its metrics, without authentication,
+   * because it cannot check credentials yet.
    */
-  metrics?: string;
+  fault?: Fault;
   /**
    * Whether the node has no peers. If so, clients have no other node to use, and `/healthz` fails during startup so
    * that they wait until this node is ready.
@@ -58,7 +60,11 @@ export interface StartupResponder extends StartState, Closable {
 export function respondWhileStarting(port: Port, options: ServerOptions, log: Log, isAlone: boolean): StartupResponder {
   const probes: Record<string, (target: string) => [status: number, body: object]> = {
     "/livez": () => [200, { status: "ok" }],
-    "/healthz": () => [startup.isAlone ? 503 : 200, { status: "starting", leader: false, reason: startup.reason }],
+    "/healthz"() {
+      const { isAlone, reason, fault } = startup;
+      const advice = fault && { remedy: fault.remedy, runbook: runbookUrl(fault.runbook) };
+      return [isAlone ? 503 : 200, { status: "starting", leader: false, reason, ...advice }];
+    },
     "/readyz": () => [503, { error: startup.reason, code: "UNHEALTHY" }],
     [identityPath]: (target) =>
       startup.isWaiting
@@ -69,7 +75,9 @@ export function respondWhileStarting(port: Port, options: ServerOptions, log: Lo
     closeAfter(req, res);
     if (metricsPaths.includes(pathOf(req))) {
       res.setHeader("content-type", "text/plain; version=0.0.4; charset=utf-8");
-      res.end(startup.metrics ?? "");
+      const { name, help } = conditionGauge;
+      const series = startup.fault && `${name}{kind="${nameOf(startup.fault.kind)}",subject="${options.nodeId}"} 1\n`;
+      res.end(`# HELP ${name} ${help}\n# TYPE ${name} gauge\n${series ?? ""}`);
       return;
     }
     const [status, body] = probes[pathOf(req)](req.url ?? "");
@@ -92,7 +100,7 @@ export function respondWhileStarting(port: Port, options: ServerOptions, log: Lo
   };
   const placement: Placement = {
     active: true,
-    isHere: ({ path }) => Object.hasOwn(probes, path) || (startup.metrics !== undefined && metricsPaths.includes(path)),
+    isHere: ({ path }) => Object.hasOwn(probes, path) || (startup.fault !== undefined && metricsPaths.includes(path)),
     decide: async () => false,
     forward: refuse,
   };

@@ -126,6 +126,8 @@ export interface ServerOptions {
    * exposes side effects outside of steps. `corvo dev --force-replay` sets it.
    */
   forceReplay?: boolean;
+  /** `corvo dev` sets this. Such a server needs neither backups nor durable writes. */
+  isForDevelopment?: boolean;
   /**
    * Replaces the clock that gives Raft log entries their timestamps. `corvo dev --seed` uses it to run sample jobs in
    * the past.

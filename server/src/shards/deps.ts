@@ -1,5 +1,5 @@
-// Declares the objects that describe a node as a whole, across all its shards. The status, the metrics, the warnings
-// for operators and the backups depend on them.
+// Declares the objects that describe a node as a whole, across all its shards. The status, the metrics, the
+// conditions and the backups depend on them.
 import type { Clock } from "@corvo/protocol";
 import type { Membership } from "../cluster/membership.js";
 import type { NodeReports } from "../cluster/node-reports.js";

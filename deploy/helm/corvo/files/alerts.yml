@@ -3,6 +3,9 @@
 #
 # Scrape every node, and give each cluster its own job, with a name that starts with "corvo". The `namespace` label is
 # the Kubernetes namespace, and is optional. All time thresholds are in seconds.
+#
+# The server decides what is wrong, and exports that as `corvo_condition`. Only the rules that compare several nodes,
+# count events or have a threshold that depends on your application use other metrics.
 groups:
   - name: corvo-cluster
     rules:
@@ -37,16 +40,16 @@ groups:
           runbook_url: docs/operations/troubleshooting.md#prometheus-cannot-scrape-a-node
 
       - alert: CorvoNodeDamaged
-        expr: corvo_cluster_damaged{job=~"corvo.*"} == 1
+        expr: max by (namespace, job, subject) (corvo_condition{job=~"corvo.*", kind="node_damaged"})
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "The data on {{ $labels.instance }} is damaged."
+          summary: "The data on {{ $labels.subject }} is damaged."
           description: "The node needs a copy from the leader. Keep all other nodes running, and do not delete its data."
           runbook_url: docs/operations/troubleshooting.md#a-node-is-damaged
 
       - alert: CorvoTwoClusters
-        expr: max by (namespace, job) (corvo_cluster_foreign_nodes{job=~"corvo.*"}) > 0
+        expr: max by (namespace, job) (corvo_condition{job=~"corvo.*", kind="other_cluster"})
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -55,7 +58,7 @@ groups:
           runbook_url: docs/operations/troubleshooting.md#a-node-belongs-to-another-cluster
 
       - alert: CorvoRecordsDamaged
-        expr: corvo_archive_damaged_records{job=~"corvo.*"} + corvo_archive_lost_records{job=~"corvo.*"} > 0
+        expr: max without (kind) (corvo_condition{job=~"corvo.*", kind=~"records_damaged|records_lost"})
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -74,35 +77,38 @@ groups:
           runbook_url: docs/operations/troubleshooting.md#a-node-has-repaired-itself
 
       - alert: CorvoNodeDiverged
-        expr: corvo_cluster_diverged{job=~"corvo.*"} == 1
+        expr: max without (kind, subject) (corvo_condition{job=~"corvo.*", kind="node_diverged"})
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has stopped, because it has committed log entries that the leader is missing."
           description: "This node may have the only copy of acknowledged jobs. Do not delete its data."
           runbook_url: docs/operations/troubleshooting.md#a-node-has-diverged
 
-      # Three days leave time to act before a weekend.
       - alert: CorvoDiskFullSoon
-        expr: corvo_disk_full_in_seconds{job=~"corvo.*"} < 3 * 86400
+        expr: max without (kind) (corvo_condition{job=~"corvo.*", kind="disk_full_soon"})
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "The data disk of {{ $labels.instance }} will be full in {{ $value | humanizeDuration }} at the current rate."
+          summary: "The data disk of {{ $labels.instance }} will be full within three days at the current rate."
           description: "Run corvo doctor to see what is growing. Then enlarge the disk, shorten the retention, or work off the backlog."
           runbook_url: docs/operations/troubleshooting.md#the-disk-will-be-full-soon
 
       - alert: CorvoDiskFillingUp
-        expr: corvo_disk_free_bytes{job=~"corvo.*"} / corvo_disk_size_bytes{job=~"corvo.*"} < 0.15
+        expr: max without (kind) (corvo_condition{job=~"corvo.*", kind="disk_low"})
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "Only {{ $value | humanizePercentage }} of the data disk of {{ $labels.instance }} is free."
+          summary: "The data disk of {{ $labels.instance }} is nearly full."
           description: "When the disk is full, new jobs are rejected. Run corvo status to see whether a backlog or finished jobs use the space."
           runbook_url: docs/operations/troubleshooting.md#the-disk-is-filling-up
 
-      # At the memory limit, every finished job makes room for another one, so the gauge keeps changing.
+      # At the memory limit, every finished job makes room for another one, so the condition comes and goes.
       - alert: CorvoJobsRejected
-        expr: min by (namespace, job) (min_over_time(corvo_accepting_jobs{job=~"corvo.*"}[1m])) == 0
+        expr: |
+          max by (namespace, job) (
+            max_over_time(corvo_condition{job=~"corvo.*", kind=~"disk_full|memory_full|stopped_serving"}[1m])
+            and on (namespace, job, instance) corvo_cluster_is_leader == 1
+          )
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -111,11 +117,11 @@ groups:
           runbook_url: docs/operations/troubleshooting.md#jobs-are-rejected
 
       - alert: CorvoSchedulerStalled
-        expr: corvo_scheduler_lag_seconds{job=~"corvo.*"} > 10
+        expr: max without (kind) (corvo_condition{job=~"corvo.*", kind="scheduler_stalled"})
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "The scheduler on {{ $labels.instance }} is {{ $value | humanizeDuration }} late."
+          summary: "The scheduler on {{ $labels.instance }} is late."
           description: "Scheduled jobs and retries are not starting on time. Check whether the disk is responding."
           runbook_url: docs/operations/troubleshooting.md#the-scheduler-is-stalled
 
@@ -129,7 +135,7 @@ groups:
           runbook_url: docs/operations/troubleshooting.md#the-last-backup-is-old
 
       - alert: CorvoBackupFailing
-        expr: max by (namespace, job) (corvo_backup_failing{job=~"corvo.*"}) == 1
+        expr: max by (namespace, job) (corvo_condition{job=~"corvo.*", kind="backup_failing"})
         for: 30s
         labels: { severity: warning }
         annotations:
@@ -138,29 +144,29 @@ groups:
           runbook_url: docs/operations/troubleshooting.md#the-continuous-backup-is-failing
 
       - alert: CorvoSettingsDiffer
-        expr: max by (namespace, job, flag) (corvo_cluster_setting_differs{job=~"corvo.*"}) == 1
+        expr: max by (namespace, job, subject) (corvo_condition{job=~"corvo.*", kind="settings_differ"})
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "The nodes of {{ $labels.job }} lack --{{ $labels.flag }} or have different values for it."
+          summary: "The nodes of {{ $labels.job }} lack --{{ $labels.subject }} or have different values for it."
           description: "Run corvo doctor to see each node's value, and give all nodes the same one."
           runbook_url: docs/operations/troubleshooting.md#settings-differ-between-nodes
 
       - alert: CorvoCertificateExpiring
-        expr: corvo_tls_certificate_expiry_seconds{job=~"corvo.*"} < 14 * 86400
+        expr: max without (kind) (corvo_condition{job=~"corvo.*", kind=~"certificate_expiring|certificate_expired"})
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "A TLS certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+          summary: "A TLS certificate of {{ $labels.instance }} expires within 14 days."
           description: "Clients cannot connect after that. Renew the certificate, and the node loads it without a restart."
           runbook_url: docs/operations/troubleshooting.md#a-certificate-is-expiring
 
       - alert: CorvoDiskSlow
-        expr: histogram_quantile(0.5, rate(corvo_log_sync_seconds_bucket{job=~"corvo.*"}[5m])) > 0.1
+        expr: max without (kind) (corvo_condition{job=~"corvo.*", kind="disk_slow"})
         for: 6m
         labels: { severity: warning }
         annotations:
-          summary: "A disk sync on {{ $labels.instance }} takes about {{ $value | humanizeDuration }}."
+          summary: "A disk sync on {{ $labels.instance }} usually takes more than 100 ms."
           description: "Writes wait for these syncs. Check the kernel log, the volume's I/O limits and the node's CPU load."
           runbook_url: docs/operations/troubleshooting.md#a-disk-is-slow
 
@@ -168,17 +174,12 @@ groups:
   - name: corvo-queues
     rules:
       - alert: CorvoQueueWithoutWorkers
-        expr: |
-          max by (namespace, job, queue) (
-            corvo_queue_latency_seconds{job=~"corvo.*"} > 1 * 60
-            and corvo_queue_workers{job=~"corvo.*"} == 0
-            unless corvo_queue_paused{job=~"corvo.*"} == 1
-          )
+        expr: max by (namespace, job, queue) (corvo_condition{job=~"corvo.*", kind="no_worker"})
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "Queue {{ $labels.queue }} has jobs, but no workers."
-          description: "A job has been waiting for {{ $value | humanizeDuration }}. Start a worker for this queue."
+          description: "Start a worker for this queue."
           runbook_url: docs/operations/troubleshooting.md#a-queue-has-no-workers
 
       - alert: CorvoJobsWaitingTooLong
@@ -207,12 +208,12 @@ groups:
           runbook_url: docs/operations/troubleshooting.md#jobs-are-dying
 
       - alert: CorvoJobsParked
-        expr: max by (namespace, job, queue) (corvo_queue_jobs{job=~"corvo.*", state="parked"}) > 0
+        expr: max by (namespace, job, queue) (corvo_condition{job=~"corvo.*", kind="parked"})
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "Queue {{ $labels.queue }} has parked workflows."
-          description: "{{ $value }} of them are waiting for a person to retry or cancel them. Run corvo error list --parked to see why."
+          description: "They are waiting for a person to retry or cancel them. Run corvo error list --parked to see why."
           runbook_url: docs/operations/troubleshooting.md#workflows-are-parked
 
       # A job that crashes its worker does so on each of its three attempts.

@@ -158,6 +158,9 @@ type GetClusterStatusResponse struct {
 	// The flags that should be equal on all nodes, but are not. They are returned only if you have access to all queues
 	// in the `default` namespace.
 	SettingDifferences []*SettingDifference `protobuf:"bytes,43,rep,name=setting_differences,json=settingDifferences,proto3" json:"setting_differences,omitempty"`
+	// What is wrong with the cluster and with each node that responds, most serious first. Only admins of the whole
+	// server see the conditions of archives, backups, forecasts and flags.
+	Conditions []*Condition `protobuf:"bytes,44,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -421,6 +424,13 @@ func (x *GetClusterStatusResponse) GetDefaultRetention() *Retention {
 func (x *GetClusterStatusResponse) GetSettingDifferences() []*SettingDifference {
 	if x != nil {
 		return x.SettingDifferences
+	}
+	return nil
+}
+
+func (x *GetClusterStatusResponse) GetConditions() []*Condition {
+	if x != nil {
+		return x.Conditions
 	}
 	return nil
 }
@@ -2748,9 +2758,9 @@ var File_corvo_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x16corvo/v1/cluster.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x14corvo/v1/queue.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"7\n" +
+	"\x16corvo/v1/cluster.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x18corvo/v1/condition.proto\x1a\x14corvo/v1/queue.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"7\n" +
 	"\x17GetClusterStatusRequest\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xb9\f\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xee\f\n" +
 	"\x18GetClusterStatusResponse\x12\x1a\n" +
 	"\x04mode\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04mode\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x1e\n" +
@@ -2791,7 +2801,10 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"disk_usage\x18\x1f \x01(\v2\x13.corvo.v1.DiskUsageR\tdiskUsage\x12@\n" +
 	"\x11default_retention\x18  \x01(\v2\x13.corvo.v1.RetentionR\x10defaultRetention\x12L\n" +
-	"\x13setting_differences\x18+ \x03(\v2\x1b.corvo.v1.SettingDifferenceR\x12settingDifferences\x12$\n" +
+	"\x13setting_differences\x18+ \x03(\v2\x1b.corvo.v1.SettingDifferenceR\x12settingDifferences\x123\n" +
+	"\n" +
+	"conditions\x18, \x03(\v2\x13.corvo.v1.ConditionR\n" +
+	"conditions\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xd1\x01\n" +
 	"\x11SettingDifference\x12\x1a\n" +
 	"\x04flag\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04flag\x12G\n" +
@@ -3059,6 +3072,7 @@ var file_corvo_v1_cluster_proto_goTypes = []any{
 	nil,                                // 31: corvo.v1.SettingDifference.ValuesEntry
 	(*timestamppb.Timestamp)(nil),      // 32: google.protobuf.Timestamp
 	(*Retention)(nil),                  // 33: corvo.v1.Retention
+	(*Condition)(nil),                  // 34: corvo.v1.Condition
 }
 var file_corvo_v1_cluster_proto_depIdxs = []int32{
 	6,  // 0: corvo.v1.GetClusterStatusResponse.snapshot:type_name -> corvo.v1.SnapshotInfo
@@ -3071,42 +3085,43 @@ var file_corvo_v1_cluster_proto_depIdxs = []int32{
 	5,  // 7: corvo.v1.GetClusterStatusResponse.disk_usage:type_name -> corvo.v1.DiskUsage
 	33, // 8: corvo.v1.GetClusterStatusResponse.default_retention:type_name -> corvo.v1.Retention
 	2,  // 9: corvo.v1.GetClusterStatusResponse.setting_differences:type_name -> corvo.v1.SettingDifference
-	31, // 10: corvo.v1.SettingDifference.values:type_name -> corvo.v1.SettingDifference.ValuesEntry
-	32, // 11: corvo.v1.LeaderChange.at:type_name -> google.protobuf.Timestamp
-	32, // 12: corvo.v1.ClusterNode.snapshot_at:type_name -> google.protobuf.Timestamp
-	32, // 13: corvo.v1.ClusterNode.heard_at:type_name -> google.protobuf.Timestamp
-	32, // 14: corvo.v1.ClusterNode.certificate_expires_at:type_name -> google.protobuf.Timestamp
-	11, // 15: corvo.v1.ClusterNode.archive:type_name -> corvo.v1.ArchiveStatus
-	10, // 16: corvo.v1.ClusterNode.disk_forecast:type_name -> corvo.v1.DiskForecast
-	9,  // 17: corvo.v1.ClusterNode.continuous_backup:type_name -> corvo.v1.ContinuousBackupStatus
-	32, // 18: corvo.v1.DiskForecast.full_at:type_name -> google.protobuf.Timestamp
-	32, // 19: corvo.v1.ArchiveStatus.checked_at:type_name -> google.protobuf.Timestamp
-	24, // 20: corvo.v1.ListWorkersResponse.workers:type_name -> corvo.v1.Worker
-	0,  // 21: corvo.v1.ClusterService.GetClusterStatus:input_type -> corvo.v1.GetClusterStatusRequest
-	12, // 22: corvo.v1.ClusterService.JoinCluster:input_type -> corvo.v1.JoinClusterRequest
-	14, // 23: corvo.v1.ClusterService.RemoveNode:input_type -> corvo.v1.RemoveNodeRequest
-	16, // 24: corvo.v1.ClusterService.TransferLeadership:input_type -> corvo.v1.TransferLeadershipRequest
-	18, // 25: corvo.v1.ClusterService.DrainNode:input_type -> corvo.v1.DrainNodeRequest
-	20, // 26: corvo.v1.ClusterService.UndrainNode:input_type -> corvo.v1.UndrainNodeRequest
-	22, // 27: corvo.v1.ClusterService.ListWorkers:input_type -> corvo.v1.ListWorkersRequest
-	25, // 28: corvo.v1.ClusterService.QuietWorker:input_type -> corvo.v1.QuietWorkerRequest
-	27, // 29: corvo.v1.ClusterService.StopWorker:input_type -> corvo.v1.StopWorkerRequest
-	29, // 30: corvo.v1.ClusterService.ResumeWorker:input_type -> corvo.v1.ResumeWorkerRequest
-	1,  // 31: corvo.v1.ClusterService.GetClusterStatus:output_type -> corvo.v1.GetClusterStatusResponse
-	13, // 32: corvo.v1.ClusterService.JoinCluster:output_type -> corvo.v1.JoinClusterResponse
-	15, // 33: corvo.v1.ClusterService.RemoveNode:output_type -> corvo.v1.RemoveNodeResponse
-	17, // 34: corvo.v1.ClusterService.TransferLeadership:output_type -> corvo.v1.TransferLeadershipResponse
-	19, // 35: corvo.v1.ClusterService.DrainNode:output_type -> corvo.v1.DrainNodeResponse
-	21, // 36: corvo.v1.ClusterService.UndrainNode:output_type -> corvo.v1.UndrainNodeResponse
-	23, // 37: corvo.v1.ClusterService.ListWorkers:output_type -> corvo.v1.ListWorkersResponse
-	26, // 38: corvo.v1.ClusterService.QuietWorker:output_type -> corvo.v1.QuietWorkerResponse
-	28, // 39: corvo.v1.ClusterService.StopWorker:output_type -> corvo.v1.StopWorkerResponse
-	30, // 40: corvo.v1.ClusterService.ResumeWorker:output_type -> corvo.v1.ResumeWorkerResponse
-	31, // [31:41] is the sub-list for method output_type
-	21, // [21:31] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	34, // 10: corvo.v1.GetClusterStatusResponse.conditions:type_name -> corvo.v1.Condition
+	31, // 11: corvo.v1.SettingDifference.values:type_name -> corvo.v1.SettingDifference.ValuesEntry
+	32, // 12: corvo.v1.LeaderChange.at:type_name -> google.protobuf.Timestamp
+	32, // 13: corvo.v1.ClusterNode.snapshot_at:type_name -> google.protobuf.Timestamp
+	32, // 14: corvo.v1.ClusterNode.heard_at:type_name -> google.protobuf.Timestamp
+	32, // 15: corvo.v1.ClusterNode.certificate_expires_at:type_name -> google.protobuf.Timestamp
+	11, // 16: corvo.v1.ClusterNode.archive:type_name -> corvo.v1.ArchiveStatus
+	10, // 17: corvo.v1.ClusterNode.disk_forecast:type_name -> corvo.v1.DiskForecast
+	9,  // 18: corvo.v1.ClusterNode.continuous_backup:type_name -> corvo.v1.ContinuousBackupStatus
+	32, // 19: corvo.v1.DiskForecast.full_at:type_name -> google.protobuf.Timestamp
+	32, // 20: corvo.v1.ArchiveStatus.checked_at:type_name -> google.protobuf.Timestamp
+	24, // 21: corvo.v1.ListWorkersResponse.workers:type_name -> corvo.v1.Worker
+	0,  // 22: corvo.v1.ClusterService.GetClusterStatus:input_type -> corvo.v1.GetClusterStatusRequest
+	12, // 23: corvo.v1.ClusterService.JoinCluster:input_type -> corvo.v1.JoinClusterRequest
+	14, // 24: corvo.v1.ClusterService.RemoveNode:input_type -> corvo.v1.RemoveNodeRequest
+	16, // 25: corvo.v1.ClusterService.TransferLeadership:input_type -> corvo.v1.TransferLeadershipRequest
+	18, // 26: corvo.v1.ClusterService.DrainNode:input_type -> corvo.v1.DrainNodeRequest
+	20, // 27: corvo.v1.ClusterService.UndrainNode:input_type -> corvo.v1.UndrainNodeRequest
+	22, // 28: corvo.v1.ClusterService.ListWorkers:input_type -> corvo.v1.ListWorkersRequest
+	25, // 29: corvo.v1.ClusterService.QuietWorker:input_type -> corvo.v1.QuietWorkerRequest
+	27, // 30: corvo.v1.ClusterService.StopWorker:input_type -> corvo.v1.StopWorkerRequest
+	29, // 31: corvo.v1.ClusterService.ResumeWorker:input_type -> corvo.v1.ResumeWorkerRequest
+	1,  // 32: corvo.v1.ClusterService.GetClusterStatus:output_type -> corvo.v1.GetClusterStatusResponse
+	13, // 33: corvo.v1.ClusterService.JoinCluster:output_type -> corvo.v1.JoinClusterResponse
+	15, // 34: corvo.v1.ClusterService.RemoveNode:output_type -> corvo.v1.RemoveNodeResponse
+	17, // 35: corvo.v1.ClusterService.TransferLeadership:output_type -> corvo.v1.TransferLeadershipResponse
+	19, // 36: corvo.v1.ClusterService.DrainNode:output_type -> corvo.v1.DrainNodeResponse
+	21, // 37: corvo.v1.ClusterService.UndrainNode:output_type -> corvo.v1.UndrainNodeResponse
+	23, // 38: corvo.v1.ClusterService.ListWorkers:output_type -> corvo.v1.ListWorkersResponse
+	26, // 39: corvo.v1.ClusterService.QuietWorker:output_type -> corvo.v1.QuietWorkerResponse
+	28, // 40: corvo.v1.ClusterService.StopWorker:output_type -> corvo.v1.StopWorkerResponse
+	30, // 41: corvo.v1.ClusterService.ResumeWorker:output_type -> corvo.v1.ResumeWorkerResponse
+	32, // [32:42] is the sub-list for method output_type
+	22, // [22:32] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_cluster_proto_init() }
@@ -3114,6 +3129,7 @@ func file_corvo_v1_cluster_proto_init() {
 	if File_corvo_v1_cluster_proto != nil {
 		return
 	}
+	file_corvo_v1_condition_proto_init()
 	file_corvo_v1_queue_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -233,121 +233,6 @@ func (x *LiveTotals) GetOpenErrorGroups() int64 {
 	return 0
 }
 
-// A problem that needs an operator's attention.
-type Attention struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The kind of problem. `node` means that a node is not responding, and `storage` means that new jobs are being
-	// rejected. `no_worker` means that jobs have waited a minute with no worker fetching them, and `growing` means that a
-	// queue has grown for ten minutes. `dying` means that jobs became dead within the last hour. `budget` means that a
-	// budget is used up, and `webhook` means that deliveries failed permanently. `held_too_long` means that jobs have
-	// waited more than a day for approval. `disk` means that a node's disk is expected to fill up, and `archive` means
-	// that a node has damaged records. `backup` means that a node's continuous backup is failing or behind. `parked`
-	// means that a queue has workflows that are waiting for a person to retry or cancel them.
-	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// The name of the affected queue, budget, webhook or node.
-	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// A human-readable description of the problem.
-	Message string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
-	// When the problem started, if known.
-	Since *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=since,proto3" json:"since,omitempty"`
-	// The number of affected jobs, or 0 if there are none or the number is unknown.
-	Jobs int64 `protobuf:"varint,5,opt,name=jobs,proto3" json:"jobs,omitempty"`
-	// For a `growing` problem, the number of jobs by which the queue grows each second.
-	PerSecond float64 `protobuf:"fixed64,6,opt,name=per_second,json=perSecond,proto3" json:"per_second,omitempty"`
-	// Why the queue's jobs are not running, if known.
-	Why *ExplainReason `protobuf:"bytes,7,opt,name=why,proto3" json:"why,omitempty"`
-	// For a `dying` problem, the ID of the error group that the jobs belong to.
-	ErrorGroup    string `protobuf:"bytes,8,opt,name=error_group,json=errorGroup,proto3" json:"error_group,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Attention) Reset() {
-	*x = Attention{}
-	mi := &file_corvo_v1_live_proto_msgTypes[1]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Attention) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Attention) ProtoMessage() {}
-
-func (x *Attention) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_live_proto_msgTypes[1]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Attention.ProtoReflect.Descriptor instead.
-func (*Attention) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_live_proto_rawDescGZIP(), []int{1}
-}
-
-func (x *Attention) GetKind() string {
-	if x != nil {
-		return x.Kind
-	}
-	return ""
-}
-
-func (x *Attention) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *Attention) GetMessage() string {
-	if x != nil {
-		return x.Message
-	}
-	return ""
-}
-
-func (x *Attention) GetSince() *timestamppb.Timestamp {
-	if x != nil {
-		return x.Since
-	}
-	return nil
-}
-
-func (x *Attention) GetJobs() int64 {
-	if x != nil {
-		return x.Jobs
-	}
-	return 0
-}
-
-func (x *Attention) GetPerSecond() float64 {
-	if x != nil {
-		return x.PerSecond
-	}
-	return 0
-}
-
-func (x *Attention) GetWhy() *ExplainReason {
-	if x != nil {
-		return x.Why
-	}
-	return nil
-}
-
-func (x *Attention) GetErrorGroup() string {
-	if x != nil {
-		return x.ErrorGroup
-	}
-	return ""
-}
-
 // The parameters of `Poll`.
 type PollRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -368,7 +253,7 @@ type PollRequest struct {
 
 func (x *PollRequest) Reset() {
 	*x = PollRequest{}
-	mi := &file_corvo_v1_live_proto_msgTypes[2]
+	mi := &file_corvo_v1_live_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -380,7 +265,7 @@ func (x *PollRequest) String() string {
 func (*PollRequest) ProtoMessage() {}
 
 func (x *PollRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_live_proto_msgTypes[2]
+	mi := &file_corvo_v1_live_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -393,7 +278,7 @@ func (x *PollRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PollRequest.ProtoReflect.Descriptor instead.
 func (*PollRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_live_proto_rawDescGZIP(), []int{2}
+	return file_corvo_v1_live_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *PollRequest) GetTopics() []LiveTopic {
@@ -435,8 +320,10 @@ type PollResponse struct {
 	LeaderId string `protobuf:"bytes,3,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
 	// The totals for all queues, for the topic `overview`.
 	Totals *LiveTotals `protobuf:"bytes,4,opt,name=totals,proto3" json:"totals,omitempty"`
-	// Up to 20 problems that need attention, most serious first, for the topic `overview`.
-	Attention []*Attention `protobuf:"bytes,5,rep,name=attention,proto3" json:"attention,omitempty"`
+	// Up to 200 conditions of your queues and jobs, most serious first, for the topic `overview`.
+	Conditions []*Condition `protobuf:"bytes,5,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	// The conditions of the cluster and its nodes, as in the cluster's status, for the topic `overview`.
+	ServerConditions []*Condition `protobuf:"bytes,12,rep,name=server_conditions,json=serverConditions,proto3" json:"server_conditions,omitempty"`
 	// The queues, for the topic `queues`.
 	Queues []*Queue `protobuf:"bytes,6,rep,name=queues,proto3" json:"queues,omitempty"`
 	// The workers, for the topic `workers`.
@@ -457,7 +344,7 @@ type PollResponse struct {
 
 func (x *PollResponse) Reset() {
 	*x = PollResponse{}
-	mi := &file_corvo_v1_live_proto_msgTypes[3]
+	mi := &file_corvo_v1_live_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -469,7 +356,7 @@ func (x *PollResponse) String() string {
 func (*PollResponse) ProtoMessage() {}
 
 func (x *PollResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_live_proto_msgTypes[3]
+	mi := &file_corvo_v1_live_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -482,7 +369,7 @@ func (x *PollResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PollResponse.ProtoReflect.Descriptor instead.
 func (*PollResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_live_proto_rawDescGZIP(), []int{3}
+	return file_corvo_v1_live_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *PollResponse) GetNow() *timestamppb.Timestamp {
@@ -513,9 +400,16 @@ func (x *PollResponse) GetTotals() *LiveTotals {
 	return nil
 }
 
-func (x *PollResponse) GetAttention() []*Attention {
+func (x *PollResponse) GetConditions() []*Condition {
 	if x != nil {
-		return x.Attention
+		return x.Conditions
+	}
+	return nil
+}
+
+func (x *PollResponse) GetServerConditions() []*Condition {
+	if x != nil {
+		return x.ServerConditions
 	}
 	return nil
 }
@@ -573,7 +467,7 @@ var File_corvo_v1_live_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_live_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/live.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/cluster.proto\x1a\x16corvo/v1/explain.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/search.proto\x1a\x14corvo/v1/stats.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb1\x03\n" +
+	"\x13corvo/v1/live.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/cluster.proto\x1a\x18corvo/v1/condition.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/search.proto\x1a\x14corvo/v1/stats.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb1\x03\n" +
 	"\n" +
 	"LiveTotals\x12.\n" +
 	"\x13enqueued_per_second\x18\x01 \x01(\x01R\x11enqueuedPerSecond\x12,\n" +
@@ -587,29 +481,21 @@ const file_corvo_v1_live_proto_rawDesc = "" +
 	"\tspent_usd\x18\t \x01(\x01R\bspentUsd\x12\x12\n" +
 	"\x04held\x18\n" +
 	" \x01(\x03R\x04held\x12*\n" +
-	"\x11open_error_groups\x18\v \x01(\x03R\x0fopenErrorGroups\"\x86\x02\n" +
-	"\tAttention\x12\x12\n" +
-	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1a\n" +
-	"\x04name\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x04name\x12\x18\n" +
-	"\amessage\x18\x03 \x01(\tR\amessage\x120\n" +
-	"\x05since\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x12\n" +
-	"\x04jobs\x18\x05 \x01(\x03R\x04jobs\x12\x1d\n" +
-	"\n" +
-	"per_second\x18\x06 \x01(\x01R\tperSecond\x12)\n" +
-	"\x03why\x18\a \x01(\v2\x17.corvo.v1.ExplainReasonR\x03why\x12\x1f\n" +
-	"\verror_group\x18\b \x01(\tR\n" +
-	"errorGroup\"\xa5\x01\n" +
+	"\x11open_error_groups\x18\v \x01(\x03R\x0fopenErrorGroups\"\xa5\x01\n" +
 	"\vPollRequest\x123\n" +
 	"\x06topics\x18\x01 \x03(\x0e2\x13.corvo.v1.LiveTopicB\x06\x8a\xb5\x18\x02h\x14R\x06topics\x12 \n" +
 	"\ajob_ids\x18\x02 \x03(\tB\a\x8a\xb5\x18\x03h\xc8\x01R\x06jobIds\x12!\n" +
 	"\fallow_cached\x18\x03 \x01(\bR\vallowCached\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x9d\x04\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xe1\x04\n" +
 	"\fPollResponse\x12,\n" +
 	"\x03now\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x03now\x12%\n" +
 	"\x0eserver_version\x18\x02 \x01(\tR\rserverVersion\x12\x1b\n" +
 	"\tleader_id\x18\x03 \x01(\tR\bleaderId\x12,\n" +
-	"\x06totals\x18\x04 \x01(\v2\x14.corvo.v1.LiveTotalsR\x06totals\x121\n" +
-	"\tattention\x18\x05 \x03(\v2\x13.corvo.v1.AttentionR\tattention\x12'\n" +
+	"\x06totals\x18\x04 \x01(\v2\x14.corvo.v1.LiveTotalsR\x06totals\x123\n" +
+	"\n" +
+	"conditions\x18\x05 \x03(\v2\x13.corvo.v1.ConditionR\n" +
+	"conditions\x12@\n" +
+	"\x11server_conditions\x18\f \x03(\v2\x13.corvo.v1.ConditionR\x10serverConditions\x12'\n" +
 	"\x06queues\x18\x06 \x03(\v2\x0f.corvo.v1.QueueR\x06queues\x12*\n" +
 	"\aworkers\x18\a \x03(\v2\x10.corvo.v1.WorkerR\aworkers\x12<\n" +
 	"\acluster\x18\b \x01(\v2\".corvo.v1.GetClusterStatusResponseR\acluster\x121\n" +
@@ -643,41 +529,39 @@ func file_corvo_v1_live_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_live_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_corvo_v1_live_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_corvo_v1_live_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
 var file_corvo_v1_live_proto_goTypes = []any{
 	(LiveTopic)(0),                   // 0: corvo.v1.LiveTopic
 	(*LiveTotals)(nil),               // 1: corvo.v1.LiveTotals
-	(*Attention)(nil),                // 2: corvo.v1.Attention
-	(*PollRequest)(nil),              // 3: corvo.v1.PollRequest
-	(*PollResponse)(nil),             // 4: corvo.v1.PollResponse
-	(*timestamppb.Timestamp)(nil),    // 5: google.protobuf.Timestamp
-	(*ExplainReason)(nil),            // 6: corvo.v1.ExplainReason
-	(*Queue)(nil),                    // 7: corvo.v1.Queue
-	(*Worker)(nil),                   // 8: corvo.v1.Worker
-	(*GetClusterStatusResponse)(nil), // 9: corvo.v1.GetClusterStatusResponse
-	(*JobSummary)(nil),               // 10: corvo.v1.JobSummary
-	(*ErrorGroup)(nil),               // 11: corvo.v1.ErrorGroup
+	(*PollRequest)(nil),              // 2: corvo.v1.PollRequest
+	(*PollResponse)(nil),             // 3: corvo.v1.PollResponse
+	(*timestamppb.Timestamp)(nil),    // 4: google.protobuf.Timestamp
+	(*Condition)(nil),                // 5: corvo.v1.Condition
+	(*Queue)(nil),                    // 6: corvo.v1.Queue
+	(*Worker)(nil),                   // 7: corvo.v1.Worker
+	(*GetClusterStatusResponse)(nil), // 8: corvo.v1.GetClusterStatusResponse
+	(*JobSummary)(nil),               // 9: corvo.v1.JobSummary
+	(*ErrorGroup)(nil),               // 10: corvo.v1.ErrorGroup
 }
 var file_corvo_v1_live_proto_depIdxs = []int32{
-	5,  // 0: corvo.v1.Attention.since:type_name -> google.protobuf.Timestamp
-	6,  // 1: corvo.v1.Attention.why:type_name -> corvo.v1.ExplainReason
-	0,  // 2: corvo.v1.PollRequest.topics:type_name -> corvo.v1.LiveTopic
-	5,  // 3: corvo.v1.PollResponse.now:type_name -> google.protobuf.Timestamp
-	1,  // 4: corvo.v1.PollResponse.totals:type_name -> corvo.v1.LiveTotals
-	2,  // 5: corvo.v1.PollResponse.attention:type_name -> corvo.v1.Attention
-	7,  // 6: corvo.v1.PollResponse.queues:type_name -> corvo.v1.Queue
-	8,  // 7: corvo.v1.PollResponse.workers:type_name -> corvo.v1.Worker
-	9,  // 8: corvo.v1.PollResponse.cluster:type_name -> corvo.v1.GetClusterStatusResponse
-	10, // 9: corvo.v1.PollResponse.held_jobs:type_name -> corvo.v1.JobSummary
-	11, // 10: corvo.v1.PollResponse.errors:type_name -> corvo.v1.ErrorGroup
-	10, // 11: corvo.v1.PollResponse.jobs:type_name -> corvo.v1.JobSummary
-	3,  // 12: corvo.v1.LiveService.Poll:input_type -> corvo.v1.PollRequest
-	4,  // 13: corvo.v1.LiveService.Poll:output_type -> corvo.v1.PollResponse
-	13, // [13:14] is the sub-list for method output_type
-	12, // [12:13] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	0,  // 0: corvo.v1.PollRequest.topics:type_name -> corvo.v1.LiveTopic
+	4,  // 1: corvo.v1.PollResponse.now:type_name -> google.protobuf.Timestamp
+	1,  // 2: corvo.v1.PollResponse.totals:type_name -> corvo.v1.LiveTotals
+	5,  // 3: corvo.v1.PollResponse.conditions:type_name -> corvo.v1.Condition
+	5,  // 4: corvo.v1.PollResponse.server_conditions:type_name -> corvo.v1.Condition
+	6,  // 5: corvo.v1.PollResponse.queues:type_name -> corvo.v1.Queue
+	7,  // 6: corvo.v1.PollResponse.workers:type_name -> corvo.v1.Worker
+	8,  // 7: corvo.v1.PollResponse.cluster:type_name -> corvo.v1.GetClusterStatusResponse
+	9,  // 8: corvo.v1.PollResponse.held_jobs:type_name -> corvo.v1.JobSummary
+	10, // 9: corvo.v1.PollResponse.errors:type_name -> corvo.v1.ErrorGroup
+	9,  // 10: corvo.v1.PollResponse.jobs:type_name -> corvo.v1.JobSummary
+	2,  // 11: corvo.v1.LiveService.Poll:input_type -> corvo.v1.PollRequest
+	3,  // 12: corvo.v1.LiveService.Poll:output_type -> corvo.v1.PollResponse
+	12, // [12:13] is the sub-list for method output_type
+	11, // [11:12] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_live_proto_init() }
@@ -686,7 +570,7 @@ func file_corvo_v1_live_proto_init() {
 		return
 	}
 	file_corvo_v1_cluster_proto_init()
-	file_corvo_v1_explain_proto_init()
+	file_corvo_v1_condition_proto_init()
 	file_corvo_v1_queue_proto_init()
 	file_corvo_v1_search_proto_init()
 	file_corvo_v1_stats_proto_init()
@@ -696,7 +580,7 @@ func file_corvo_v1_live_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_live_proto_rawDesc), len(file_corvo_v1_live_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   4,
+			NumMessages:   3,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

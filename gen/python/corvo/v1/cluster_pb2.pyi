@@ -1,6 +1,7 @@
 import datetime
 
 from corvo.options.v1 import options_pb2 as _options_pb2
+from corvo.v1 import condition_pb2 as _condition_pb2
 from corvo.v1 import queue_pb2 as _queue_pb2
 from google.api import annotations_pb2 as _annotations_pb2
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
@@ -53,6 +54,7 @@ class GetClusterStatusResponse(_message.Message):
     DISK_USAGE_FIELD_NUMBER: _ClassVar[int]
     DEFAULT_RETENTION_FIELD_NUMBER: _ClassVar[int]
     SETTING_DIFFERENCES_FIELD_NUMBER: _ClassVar[int]
+    CONDITIONS_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     mode: str
     state: str
@@ -87,8 +89,9 @@ class GetClusterStatusResponse(_message.Message):
     disk_usage: DiskUsage
     default_retention: _queue_pb2.Retention
     setting_differences: _containers.RepeatedCompositeFieldContainer[SettingDifference]
+    conditions: _containers.RepeatedCompositeFieldContainer[_condition_pb2.Condition]
     log_index: int
-    def __init__(self, mode: _Optional[str] = ..., state: _Optional[str] = ..., status: _Optional[str] = ..., leader_id: _Optional[str] = ..., leader_addr: _Optional[str] = ..., node_id: _Optional[str] = ..., applied_index: _Optional[str] = ..., commit_index: _Optional[str] = ..., term: _Optional[int] = ..., raft_nosync: _Optional[bool] = ..., raft_store: _Optional[str] = ..., lifecycle_events: _Optional[bool] = ..., snapshot_threshold: _Optional[int] = ..., apply_max_pending: _Optional[int] = ..., apply_pending_now: _Optional[int] = ..., applied_total: _Optional[int] = ..., overload_total: _Optional[int] = ..., state_hash: _Optional[str] = ..., snapshot: _Optional[_Union[SnapshotInfo, _Mapping]] = ..., nodes: _Optional[_Iterable[_Union[ClusterNode, _Mapping]]] = ..., live_jobs: _Optional[int] = ..., state_bytes: _Optional[int] = ..., sqlite_mirror: _Optional[_Union[SqliteMirror, _Mapping]] = ..., leader_changes: _Optional[_Iterable[_Union[LeaderChange, _Mapping]]] = ..., shards: _Optional[int] = ..., groups: _Optional[_Iterable[_Union[ShardStatus, _Mapping]]] = ..., leader_since: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., commit_p99_us: _Optional[int] = ..., backup_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., engine_level: _Optional[int] = ..., disk_usage: _Optional[_Union[DiskUsage, _Mapping]] = ..., default_retention: _Optional[_Union[_queue_pb2.Retention, _Mapping]] = ..., setting_differences: _Optional[_Iterable[_Union[SettingDifference, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, mode: _Optional[str] = ..., state: _Optional[str] = ..., status: _Optional[str] = ..., leader_id: _Optional[str] = ..., leader_addr: _Optional[str] = ..., node_id: _Optional[str] = ..., applied_index: _Optional[str] = ..., commit_index: _Optional[str] = ..., term: _Optional[int] = ..., raft_nosync: _Optional[bool] = ..., raft_store: _Optional[str] = ..., lifecycle_events: _Optional[bool] = ..., snapshot_threshold: _Optional[int] = ..., apply_max_pending: _Optional[int] = ..., apply_pending_now: _Optional[int] = ..., applied_total: _Optional[int] = ..., overload_total: _Optional[int] = ..., state_hash: _Optional[str] = ..., snapshot: _Optional[_Union[SnapshotInfo, _Mapping]] = ..., nodes: _Optional[_Iterable[_Union[ClusterNode, _Mapping]]] = ..., live_jobs: _Optional[int] = ..., state_bytes: _Optional[int] = ..., sqlite_mirror: _Optional[_Union[SqliteMirror, _Mapping]] = ..., leader_changes: _Optional[_Iterable[_Union[LeaderChange, _Mapping]]] = ..., shards: _Optional[int] = ..., groups: _Optional[_Iterable[_Union[ShardStatus, _Mapping]]] = ..., leader_since: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., commit_p99_us: _Optional[int] = ..., backup_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., engine_level: _Optional[int] = ..., disk_usage: _Optional[_Union[DiskUsage, _Mapping]] = ..., default_retention: _Optional[_Union[_queue_pb2.Retention, _Mapping]] = ..., setting_differences: _Optional[_Iterable[_Union[SettingDifference, _Mapping]]] = ..., conditions: _Optional[_Iterable[_Union[_condition_pb2.Condition, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class SettingDifference(_message.Message):
     __slots__ = ()

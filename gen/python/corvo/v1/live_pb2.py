@@ -14,7 +14,7 @@ _sym_db = _symbol_database.Default()
 
 from corvo.options.v1 import options_pb2 as corvo_dot_options_dot_v1_dot_options__pb2
 from corvo.v1 import cluster_pb2 as corvo_dot_v1_dot_cluster__pb2
-from corvo.v1 import explain_pb2 as corvo_dot_v1_dot_explain__pb2
+from corvo.v1 import condition_pb2 as corvo_dot_v1_dot_condition__pb2
 from corvo.v1 import queue_pb2 as corvo_dot_v1_dot_queue__pb2
 from corvo.v1 import search_pb2 as corvo_dot_v1_dot_search__pb2
 from corvo.v1 import stats_pb2 as corvo_dot_v1_dot_stats__pb2
@@ -22,7 +22,7 @@ from google.api import annotations_pb2 as google_dot_api_dot_annotations__pb2
 from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x13\x63orvo/v1/live.proto\x12\x08\x63orvo.v1\x1a\x1e\x63orvo/options/v1/options.proto\x1a\x16\x63orvo/v1/cluster.proto\x1a\x16\x63orvo/v1/explain.proto\x1a\x14\x63orvo/v1/queue.proto\x1a\x15\x63orvo/v1/search.proto\x1a\x14\x63orvo/v1/stats.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb1\x03\n\nLiveTotals\x12.\n\x13\x65nqueued_per_second\x18\x01 \x01(\x01R\x11\x65nqueuedPerSecond\x12,\n\x12started_per_second\x18\x02 \x01(\x01R\x10startedPerSecond\x12\x30\n\x14\x63ompleted_per_second\x18\x03 \x01(\x01R\x12\x63ompletedPerSecond\x12*\n\x11\x66\x61iled_per_second\x18\x04 \x01(\x01R\x0f\x66\x61iledPerSecond\x12\x18\n\x07pending\x18\x05 \x01(\x03R\x07pending\x12\x16\n\x06\x61\x63tive\x18\x06 \x01(\x03R\x06\x61\x63tive\x12.\n\x0ewait_median_ms\x18\x07 \x01(\x03\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0cwaitMedianMs\x12(\n\x0bwait_p95_ms\x18\x08 \x01(\x03\x42\x08\x8a\xb5\x18\x04\x32\x02msR\twaitP95Ms\x12\x1b\n\tspent_usd\x18\t \x01(\x01R\x08spentUsd\x12\x12\n\x04held\x18\n \x01(\x03R\x04held\x12*\n\x11open_error_groups\x18\x0b \x01(\x03R\x0fopenErrorGroups\"\x86\x02\n\tAttention\x12\x12\n\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1a\n\x04name\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x04name\x12\x18\n\x07message\x18\x03 \x01(\tR\x07message\x12\x30\n\x05since\x18\x04 \x01(\x0b\x32\x1a.google.protobuf.TimestampR\x05since\x12\x12\n\x04jobs\x18\x05 \x01(\x03R\x04jobs\x12\x1d\n\nper_second\x18\x06 \x01(\x01R\tperSecond\x12)\n\x03why\x18\x07 \x01(\x0b\x32\x17.corvo.v1.ExplainReasonR\x03why\x12\x1f\n\x0b\x65rror_group\x18\x08 \x01(\tR\nerrorGroup\"\xa5\x01\n\x0bPollRequest\x12\x33\n\x06topics\x18\x01 \x03(\x0e\x32\x13.corvo.v1.LiveTopicB\x06\x8a\xb5\x18\x02h\x14R\x06topics\x12 \n\x07job_ids\x18\x02 \x03(\tB\x07\x8a\xb5\x18\x03h\xc8\x01R\x06jobIds\x12!\n\x0c\x61llow_cached\x18\x03 \x01(\x08R\x0b\x61llowCached\x12\x1c\n\tmin_index\x18\xbf\x01 \x01(\x04R\x08minIndex\"\x9d\x04\n\x0cPollResponse\x12,\n\x03now\x18\x01 \x01(\x0b\x32\x1a.google.protobuf.TimestampR\x03now\x12%\n\x0eserver_version\x18\x02 \x01(\tR\rserverVersion\x12\x1b\n\tleader_id\x18\x03 \x01(\tR\x08leaderId\x12,\n\x06totals\x18\x04 \x01(\x0b\x32\x14.corvo.v1.LiveTotalsR\x06totals\x12\x31\n\tattention\x18\x05 \x03(\x0b\x32\x13.corvo.v1.AttentionR\tattention\x12\'\n\x06queues\x18\x06 \x03(\x0b\x32\x0f.corvo.v1.QueueR\x06queues\x12*\n\x07workers\x18\x07 \x03(\x0b\x32\x10.corvo.v1.WorkerR\x07workers\x12<\n\x07\x63luster\x18\x08 \x01(\x0b\x32\".corvo.v1.GetClusterStatusResponseR\x07\x63luster\x12\x31\n\theld_jobs\x18\t \x03(\x0b\x32\x14.corvo.v1.JobSummaryR\x08heldJobs\x12,\n\x06\x65rrors\x18\n \x03(\x0b\x32\x14.corvo.v1.ErrorGroupR\x06\x65rrors\x12(\n\x04jobs\x18\x0b \x03(\x0b\x32\x14.corvo.v1.JobSummaryR\x04jobs\x12\x1c\n\tlog_index\x18\xc0\x01 \x01(\x04R\x08logIndex*\xb4\x01\n\tLiveTopic\x12\x1a\n\x16LIVE_TOPIC_UNSPECIFIED\x10\x00\x12\x17\n\x13LIVE_TOPIC_OVERVIEW\x10\x01\x12\x15\n\x11LIVE_TOPIC_QUEUES\x10\x02\x12\x16\n\x12LIVE_TOPIC_WORKERS\x10\x03\x12\x16\n\x12LIVE_TOPIC_CLUSTER\x10\x04\x12\x14\n\x10LIVE_TOPIC_INBOX\x10\x05\x12\x15\n\x11LIVE_TOPIC_ERRORS\x10\x06\x32\x8c\x01\n\x0bLiveService\x12}\n\x04Poll\x12\x15.corvo.v1.PollRequest\x1a\x16.corvo.v1.PollResponse\"F\x90\x02\x01\x92\xb5\x18\x14\x32\x10VALIDATION_ERROR@\x01\xa2\xb5\x18\x10\n\x04live\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x11\"\x0c/api/v1/live:\x01*B)Z\'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x13\x63orvo/v1/live.proto\x12\x08\x63orvo.v1\x1a\x1e\x63orvo/options/v1/options.proto\x1a\x16\x63orvo/v1/cluster.proto\x1a\x18\x63orvo/v1/condition.proto\x1a\x14\x63orvo/v1/queue.proto\x1a\x15\x63orvo/v1/search.proto\x1a\x14\x63orvo/v1/stats.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb1\x03\n\nLiveTotals\x12.\n\x13\x65nqueued_per_second\x18\x01 \x01(\x01R\x11\x65nqueuedPerSecond\x12,\n\x12started_per_second\x18\x02 \x01(\x01R\x10startedPerSecond\x12\x30\n\x14\x63ompleted_per_second\x18\x03 \x01(\x01R\x12\x63ompletedPerSecond\x12*\n\x11\x66\x61iled_per_second\x18\x04 \x01(\x01R\x0f\x66\x61iledPerSecond\x12\x18\n\x07pending\x18\x05 \x01(\x03R\x07pending\x12\x16\n\x06\x61\x63tive\x18\x06 \x01(\x03R\x06\x61\x63tive\x12.\n\x0ewait_median_ms\x18\x07 \x01(\x03\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0cwaitMedianMs\x12(\n\x0bwait_p95_ms\x18\x08 \x01(\x03\x42\x08\x8a\xb5\x18\x04\x32\x02msR\twaitP95Ms\x12\x1b\n\tspent_usd\x18\t \x01(\x01R\x08spentUsd\x12\x12\n\x04held\x18\n \x01(\x03R\x04held\x12*\n\x11open_error_groups\x18\x0b \x01(\x03R\x0fopenErrorGroups\"\xa5\x01\n\x0bPollRequest\x12\x33\n\x06topics\x18\x01 \x03(\x0e\x32\x13.corvo.v1.LiveTopicB\x06\x8a\xb5\x18\x02h\x14R\x06topics\x12 \n\x07job_ids\x18\x02 \x03(\tB\x07\x8a\xb5\x18\x03h\xc8\x01R\x06jobIds\x12!\n\x0c\x61llow_cached\x18\x03 \x01(\x08R\x0b\x61llowCached\x12\x1c\n\tmin_index\x18\xbf\x01 \x01(\x04R\x08minIndex\"\xe1\x04\n\x0cPollResponse\x12,\n\x03now\x18\x01 \x01(\x0b\x32\x1a.google.protobuf.TimestampR\x03now\x12%\n\x0eserver_version\x18\x02 \x01(\tR\rserverVersion\x12\x1b\n\tleader_id\x18\x03 \x01(\tR\x08leaderId\x12,\n\x06totals\x18\x04 \x01(\x0b\x32\x14.corvo.v1.LiveTotalsR\x06totals\x12\x33\n\nconditions\x18\x05 \x03(\x0b\x32\x13.corvo.v1.ConditionR\nconditions\x12@\n\x11server_conditions\x18\x0c \x03(\x0b\x32\x13.corvo.v1.ConditionR\x10serverConditions\x12\'\n\x06queues\x18\x06 \x03(\x0b\x32\x0f.corvo.v1.QueueR\x06queues\x12*\n\x07workers\x18\x07 \x03(\x0b\x32\x10.corvo.v1.WorkerR\x07workers\x12<\n\x07\x63luster\x18\x08 \x01(\x0b\x32\".corvo.v1.GetClusterStatusResponseR\x07\x63luster\x12\x31\n\theld_jobs\x18\t \x03(\x0b\x32\x14.corvo.v1.JobSummaryR\x08heldJobs\x12,\n\x06\x65rrors\x18\n \x03(\x0b\x32\x14.corvo.v1.ErrorGroupR\x06\x65rrors\x12(\n\x04jobs\x18\x0b \x03(\x0b\x32\x14.corvo.v1.JobSummaryR\x04jobs\x12\x1c\n\tlog_index\x18\xc0\x01 \x01(\x04R\x08logIndex*\xb4\x01\n\tLiveTopic\x12\x1a\n\x16LIVE_TOPIC_UNSPECIFIED\x10\x00\x12\x17\n\x13LIVE_TOPIC_OVERVIEW\x10\x01\x12\x15\n\x11LIVE_TOPIC_QUEUES\x10\x02\x12\x16\n\x12LIVE_TOPIC_WORKERS\x10\x03\x12\x16\n\x12LIVE_TOPIC_CLUSTER\x10\x04\x12\x14\n\x10LIVE_TOPIC_INBOX\x10\x05\x12\x15\n\x11LIVE_TOPIC_ERRORS\x10\x06\x32\x8c\x01\n\x0bLiveService\x12}\n\x04Poll\x12\x15.corvo.v1.PollRequest\x1a\x16.corvo.v1.PollResponse\"F\x90\x02\x01\x92\xb5\x18\x14\x32\x10VALIDATION_ERROR@\x01\xa2\xb5\x18\x10\n\x04live\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x11\"\x0c/api/v1/live:\x01*B)Z\'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -34,24 +34,20 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_LIVETOTALS'].fields_by_name['wait_median_ms']._serialized_options = b'\212\265\030\0042\002ms'
   _globals['_LIVETOTALS'].fields_by_name['wait_p95_ms']._options = None
   _globals['_LIVETOTALS'].fields_by_name['wait_p95_ms']._serialized_options = b'\212\265\030\0042\002ms'
-  _globals['_ATTENTION'].fields_by_name['name']._options = None
-  _globals['_ATTENTION'].fields_by_name['name']._serialized_options = b'\212\265\030\002@\002'
   _globals['_POLLREQUEST'].fields_by_name['topics']._options = None
   _globals['_POLLREQUEST'].fields_by_name['topics']._serialized_options = b'\212\265\030\002h\024'
   _globals['_POLLREQUEST'].fields_by_name['job_ids']._options = None
   _globals['_POLLREQUEST'].fields_by_name['job_ids']._serialized_options = b'\212\265\030\003h\310\001'
   _globals['_LIVESERVICE'].methods_by_name['Poll']._options = None
   _globals['_LIVESERVICE'].methods_by_name['Poll']._serialized_options = b'\220\002\001\222\265\030\0242\020VALIDATION_ERROR@\001\242\265\030\020\n\004live\022\004read\030\003 \004\202\323\344\223\002\021\"\014/api/v1/live:\001*'
-  _globals['_LIVETOPIC']._serialized_start=1657
-  _globals['_LIVETOPIC']._serialized_end=1837
-  _globals['_LIVETOTALS']._serialized_start=244
-  _globals['_LIVETOTALS']._serialized_end=677
-  _globals['_ATTENTION']._serialized_start=680
-  _globals['_ATTENTION']._serialized_end=942
-  _globals['_POLLREQUEST']._serialized_start=945
-  _globals['_POLLREQUEST']._serialized_end=1110
-  _globals['_POLLRESPONSE']._serialized_start=1113
-  _globals['_POLLRESPONSE']._serialized_end=1654
-  _globals['_LIVESERVICE']._serialized_start=1840
-  _globals['_LIVESERVICE']._serialized_end=1980
+  _globals['_LIVETOPIC']._serialized_start=1462
+  _globals['_LIVETOPIC']._serialized_end=1642
+  _globals['_LIVETOTALS']._serialized_start=246
+  _globals['_LIVETOTALS']._serialized_end=679
+  _globals['_POLLREQUEST']._serialized_start=682
+  _globals['_POLLREQUEST']._serialized_end=847
+  _globals['_POLLRESPONSE']._serialized_start=850
+  _globals['_POLLRESPONSE']._serialized_end=1459
+  _globals['_LIVESERVICE']._serialized_start=1645
+  _globals['_LIVESERVICE']._serialized_end=1785
 # @@protoc_insertion_point(module_scope)

@@ -2,7 +2,7 @@ import datetime
 
 from corvo.options.v1 import options_pb2 as _options_pb2
 from corvo.v1 import cluster_pb2 as _cluster_pb2
-from corvo.v1 import explain_pb2 as _explain_pb2
+from corvo.v1 import condition_pb2 as _condition_pb2
 from corvo.v1 import queue_pb2 as _queue_pb2
 from corvo.v1 import search_pb2 as _search_pb2
 from corvo.v1 import stats_pb2 as _stats_pb2
@@ -60,26 +60,6 @@ class LiveTotals(_message.Message):
     open_error_groups: int
     def __init__(self, enqueued_per_second: _Optional[float] = ..., started_per_second: _Optional[float] = ..., completed_per_second: _Optional[float] = ..., failed_per_second: _Optional[float] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., wait_median_ms: _Optional[int] = ..., wait_p95_ms: _Optional[int] = ..., spent_usd: _Optional[float] = ..., held: _Optional[int] = ..., open_error_groups: _Optional[int] = ...) -> None: ...
 
-class Attention(_message.Message):
-    __slots__ = ()
-    KIND_FIELD_NUMBER: _ClassVar[int]
-    NAME_FIELD_NUMBER: _ClassVar[int]
-    MESSAGE_FIELD_NUMBER: _ClassVar[int]
-    SINCE_FIELD_NUMBER: _ClassVar[int]
-    JOBS_FIELD_NUMBER: _ClassVar[int]
-    PER_SECOND_FIELD_NUMBER: _ClassVar[int]
-    WHY_FIELD_NUMBER: _ClassVar[int]
-    ERROR_GROUP_FIELD_NUMBER: _ClassVar[int]
-    kind: str
-    name: str
-    message: str
-    since: _timestamp_pb2.Timestamp
-    jobs: int
-    per_second: float
-    why: _explain_pb2.ExplainReason
-    error_group: str
-    def __init__(self, kind: _Optional[str] = ..., name: _Optional[str] = ..., message: _Optional[str] = ..., since: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., jobs: _Optional[int] = ..., per_second: _Optional[float] = ..., why: _Optional[_Union[_explain_pb2.ExplainReason, _Mapping]] = ..., error_group: _Optional[str] = ...) -> None: ...
-
 class PollRequest(_message.Message):
     __slots__ = ()
     TOPICS_FIELD_NUMBER: _ClassVar[int]
@@ -98,7 +78,8 @@ class PollResponse(_message.Message):
     SERVER_VERSION_FIELD_NUMBER: _ClassVar[int]
     LEADER_ID_FIELD_NUMBER: _ClassVar[int]
     TOTALS_FIELD_NUMBER: _ClassVar[int]
-    ATTENTION_FIELD_NUMBER: _ClassVar[int]
+    CONDITIONS_FIELD_NUMBER: _ClassVar[int]
+    SERVER_CONDITIONS_FIELD_NUMBER: _ClassVar[int]
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     WORKERS_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_FIELD_NUMBER: _ClassVar[int]
@@ -110,7 +91,8 @@ class PollResponse(_message.Message):
     server_version: str
     leader_id: str
     totals: LiveTotals
-    attention: _containers.RepeatedCompositeFieldContainer[Attention]
+    conditions: _containers.RepeatedCompositeFieldContainer[_condition_pb2.Condition]
+    server_conditions: _containers.RepeatedCompositeFieldContainer[_condition_pb2.Condition]
     queues: _containers.RepeatedCompositeFieldContainer[_queue_pb2.Queue]
     workers: _containers.RepeatedCompositeFieldContainer[_cluster_pb2.Worker]
     cluster: _cluster_pb2.GetClusterStatusResponse
@@ -118,4 +100,4 @@ class PollResponse(_message.Message):
     errors: _containers.RepeatedCompositeFieldContainer[_stats_pb2.ErrorGroup]
     jobs: _containers.RepeatedCompositeFieldContainer[_search_pb2.JobSummary]
     log_index: int
-    def __init__(self, now: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., server_version: _Optional[str] = ..., leader_id: _Optional[str] = ..., totals: _Optional[_Union[LiveTotals, _Mapping]] = ..., attention: _Optional[_Iterable[_Union[Attention, _Mapping]]] = ..., queues: _Optional[_Iterable[_Union[_queue_pb2.Queue, _Mapping]]] = ..., workers: _Optional[_Iterable[_Union[_cluster_pb2.Worker, _Mapping]]] = ..., cluster: _Optional[_Union[_cluster_pb2.GetClusterStatusResponse, _Mapping]] = ..., held_jobs: _Optional[_Iterable[_Union[_search_pb2.JobSummary, _Mapping]]] = ..., errors: _Optional[_Iterable[_Union[_stats_pb2.ErrorGroup, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[_search_pb2.JobSummary, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, now: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., server_version: _Optional[str] = ..., leader_id: _Optional[str] = ..., totals: _Optional[_Union[LiveTotals, _Mapping]] = ..., conditions: _Optional[_Iterable[_Union[_condition_pb2.Condition, _Mapping]]] = ..., server_conditions: _Optional[_Iterable[_Union[_condition_pb2.Condition, _Mapping]]] = ..., queues: _Optional[_Iterable[_Union[_queue_pb2.Queue, _Mapping]]] = ..., workers: _Optional[_Iterable[_Union[_cluster_pb2.Worker, _Mapping]]] = ..., cluster: _Optional[_Union[_cluster_pb2.GetClusterStatusResponse, _Mapping]] = ..., held_jobs: _Optional[_Iterable[_Union[_search_pb2.JobSummary, _Mapping]]] = ..., errors: _Optional[_Iterable[_Union[_stats_pb2.ErrorGroup, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[_search_pb2.JobSummary, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...

@@ -624,7 +624,7 @@ export const methods = {
     {"name":"state","kind":"text","words":["open","muted","resolved"],"help":["The group's new state.","If you omit it, the state does not change."]},
     {"name":"note","kind":"text","optional":true,"help":["A note for other operators.","If you omit it, the existing note is kept."]},
   ]},
-  poll: {"routes":[{"verb":"POST","path":"/api/v1/live","hasBody":true}],"isRead":true,"rowsField":"attention","fields":[
+  poll: {"routes":[{"verb":"POST","path":"/api/v1/live","hasBody":true}],"isRead":true,"rowsField":"conditions","fields":[
     {"name":"topics","kind":"text","repeated":true,"words":["overview","queues","workers","cluster","inbox","errors"],"help":["The kinds of data to return."]},
     {"name":"job_ids","kind":"text","repeated":true,"help":["The IDs of up to 200 individual jobs to return."]},
     {"name":"allow_cached","kind":"bool","help":["Accepts topics that were read up to a second ago, and a cost that was added up in the last 10 seconds, even if you set {min_index}.","Set it when you poll regularly, so that all open dashboards share the work."]},

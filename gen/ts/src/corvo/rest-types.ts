@@ -340,6 +340,7 @@ export interface GetClusterStatusResponse {
   disk_usage?: DiskUsage;
   default_retention?: Retention;
   setting_differences?: SettingDifference[];
+  conditions?: Condition[];
 }
 
 export interface JoinClusterResponse {
@@ -1018,7 +1019,8 @@ export interface PollResponse {
   server_version?: string;
   leader_id?: string;
   totals?: LiveTotals;
-  attention?: Attention[];
+  conditions?: Condition[];
+  server_conditions?: Condition[];
   queues?: Queue[];
   workers?: Worker[];
   cluster?: GetClusterStatusResponse;
@@ -1382,6 +1384,20 @@ export interface SettingDifference {
   effective?: string;
 }
 
+export interface Condition {
+  kind: string;
+  severity: string;
+  area: string;
+  subject?: string;
+  since?: string;
+  message: string;
+  remedy?: string;
+  runbook?: string;
+  jobs?: number;
+  error_group?: string;
+  example?: string;
+}
+
 export interface Iteration {
   id: number;
   job_id: string;
@@ -1724,17 +1740,6 @@ export interface LiveTotals {
   spent_usd?: number;
   held?: number;
   open_error_groups?: number;
-}
-
-export interface Attention {
-  kind?: string;
-  name?: string;
-  message?: string;
-  since?: string;
-  jobs?: number;
-  per_second?: number;
-  why?: ExplainReason;
-  error_group?: string;
 }
 
 export interface RateLimit {

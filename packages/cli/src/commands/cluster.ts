@@ -5,7 +5,7 @@ import type { ClusterNode, GetClusterStatusResponse, ShardStatus } from "@corvo/
 import { type CommandGroup, type CommandSpec, durationFlagMs, flagValue } from "../core/command.js";
 import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
-import { backupChecks } from "../doctor/backup-checks.js";
+import { backupLag } from "../doctor/conditions.js";
 import { requireFlag } from "../input/values.js";
 import { printTable } from "../output/table.js";
 import { byteText, plural } from "../text/format.js";
@@ -122,7 +122,8 @@ function printStatus(session: Session, cluster: GetClusterStatusResponse): void 
   for (const { id, reachable, copied_bytes: copied = 0, copy_total_bytes: total } of nodes)
     if (total && reachable)
       session.line(`${id} is copying the leader's data: ${byteText(copied)} of about ${byteText(total)}`);
-  for (const { message } of backupChecks(nodes)) session.line(message);
+  const ofBackup = cluster.conditions?.filter(({ area, severity }) => area === "backup" && severity === "error") ?? [];
+  for (const { message } of [...ofBackup, ...backupLag(nodes)]) session.line(message);
   if (nodes.some(({ voter }) => !voter))
     session.line(
       "A new node becomes a voter once it has caught up. The number of voters is kept odd, so a fourth node waits until a fifth joins.",

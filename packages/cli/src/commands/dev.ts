@@ -74,6 +74,7 @@ export const dev: CommandSpec = {
         stopping: () => over.abort(),
         virtualClock: own.virtualClock,
         forceReplay: own.forceReplay,
+        isForDevelopment: true,
       });
     } finally {
       over.abort();

@@ -45,9 +45,11 @@ function print(session: Session, findings: readonly Finding[]): void {
   if (session.output === "ndjson") return session.lines(findings.map((one) => JSON.stringify(one)));
   if (session.object({ findings })) return;
   if (session.output === "name")
-    return session.lines(findings.filter((one) => one.status !== "ok").map((one) => one.check));
+    return session.lines(
+      findings.filter(({ status }) => status === "warn" || status === "fail").map((one) => one.check),
+    );
   const c = session.colors;
-  const paints = { ok: c.green, warn: c.yellow, fail: c.red };
+  const paints = { ok: c.green, note: c.cyan, warn: c.yellow, fail: c.red };
   const width = Math.max(...findings.map((one) => one.check.length));
   for (const { check, status, message, advice, runbook } of findings) {
     if (session.quiet && status === "ok") continue;

@@ -1,6 +1,6 @@
 // `corvo status` prints a short overview of the server, its queues and anything that needs attention.
 
-import type { Attention, DiskUsage } from "@corvo/gen/corvo/rest-types.js";
+import type { Condition, DiskUsage } from "@corvo/gen/corvo/rest-types.js";
 import type { Client } from "../core/client.js";
 import type { CommandSpec } from "../core/command.js";
 import { noteHiddenNamespaces } from "../output/shards.js";
@@ -9,10 +9,10 @@ import { byteText } from "../text/format.js";
 import { encodeObject, RawJson } from "../text/json.js";
 import { queueColumns } from "./queues.js";
 
-/** Returns the problems that need attention, or none if the server cannot report them. */
-async function attentionOf(client: Client): Promise<Attention[]> {
+/** Returns the conditions of the caller's queues, or none if the server cannot report them. */
+async function queueConditions(client: Client): Promise<Condition[]> {
   const response = await client.call("poll", { topics: ["overview"] }).catch(() => undefined);
-  return response?.body.attention ?? [];
+  return response?.body.conditions ?? [];
 }
 
 /** Lists what uses the disk, largest first. */
@@ -38,12 +38,13 @@ export const status: CommandSpec = {
   examples: ["corvo status"],
   watch: true,
   async run(session) {
-    const [cluster, queues, attention] = await Promise.all([
+    const [cluster, queues, ofQueues] = await Promise.all([
       session.client.call("getClusterStatus"),
       session.client.call("listQueues"),
-      attentionOf(session.client),
+      queueConditions(session.client),
     ]);
     const node = cluster.body;
+    const attention = [...(node.conditions ?? []), ...ofQueues].filter(({ severity }) => severity !== "notice");
     noteHiddenNamespaces(session, node);
     if (
       session.object(
@@ -74,7 +75,5 @@ export const status: CommandSpec = {
     const rows = queues.body;
     if (rows.length === 0) session.line("No queues");
     else printTable(session, queueColumns(session), rows);
-    if (node.raft_nosync)
-      session.note("note: this server acknowledges writes before they reach the disk (--durable=false)");
   },
 };

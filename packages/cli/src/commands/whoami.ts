@@ -18,9 +18,7 @@ export const whoami: CommandSpec = {
         `${who.principal} (${[who.role, ...who.roles].join(", ")}) in namespace ${who.namespace}${who.queue_scope ? `, queues ${who.queue_scope}` : ""}`,
       );
       if (who.open)
-        session.line(
-          "Authentication is off, so every client that can connect has admin access. To turn it on, create an API key: corvo key create admin --role admin",
-        );
+        session.line("Authentication is off. To turn it on, create an API key: corvo key create admin --role admin");
       if (flags.capabilities !== true) return;
       for (const one of who.capabilities)
         session.line(`${one.allowed ? "yes" : "no "}  ${one.permission}  ${one.rest ?? one.method}`);
@@ -42,7 +40,7 @@ export const authStatus: CommandSpec = {
     printOne(session, response, open ? "open" : "closed", () =>
       session.line(
         open
-          ? "Authentication is off: every client that can connect has admin access"
+          ? "Authentication is off: corvo doctor says which clients have admin access"
           : `Authentication is on: every request needs an API key${password ? " or the admin password" : ""}`,
       ),
     );

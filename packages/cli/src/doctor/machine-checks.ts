@@ -1,8 +1,11 @@
 // Checks this machine for `corvo doctor`: the server's configuration, its data directory and the free disk space.
 
 import type { Session } from "../core/session.js";
-import { diverged } from "./cluster-checks.js";
-import { type Finding, fail, freeSpace, ok, warn } from "./finding.js";
+import { byteText } from "../text/format.js";
+import { type Finding, fail, ok, warn } from "./finding.js";
+
+/** With less free space, a server soon uses up its reserve and rejects new jobs. A very small disk has a smaller reserve. */
+const freeBytesMin = 256 * 1024 * 1024;
 
 export interface Wanted {
   /** The data directory to check. It defaults to the one in the server's configuration, or `data`. */
@@ -98,7 +101,17 @@ async function dataDirectory(session: Session, path: string, named: boolean): Pr
         "use a local disk, because file locks and fsync may be unreliable over a network",
       ),
     );
-  findings.push(freeSpace("room", `at ${path}`, room));
+  const space = `${byteText(room.freeBytes)} of ${byteText(room.totalBytes)} are free at ${path}`;
+  findings.push(
+    room.freeBytes < Math.min(freeBytesMin, room.totalBytes / 5)
+      ? fail(
+          "room",
+          space,
+          "free some space, or enlarge the disk",
+          "docs/operations/troubleshooting.md#the-disk-is-filling-up",
+        )
+      : ok("room", space),
+  );
   return findings;
 }
 
@@ -119,7 +132,13 @@ async function serverDirectories({ io }: Session, path: string): Promise<string[
 async function usage(session: Session, path: string): Promise<Finding> {
   const { io } = session;
   try {
-    if (await hasDiverged(session, path)) return diverged(`the node in ${path}`);
+    if (await hasDiverged(session, path))
+      return fail(
+        "data",
+        `the node in ${path} has stopped, because it holds committed entries that the leader lacks`,
+        "do not delete this directory, which may hold the only copy of acknowledged jobs",
+        "docs/operations/troubleshooting.md#a-node-has-diverged",
+      );
     const user = await io.machine.userOf(path);
     if (user !== undefined) return ok("data", `${path} is in use by ${user}`);
     const { problems } = await (await io.load.storage()).verifyDataDirectory(path);

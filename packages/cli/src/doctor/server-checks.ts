@@ -1,19 +1,16 @@
-// Checks the server for `corvo doctor`: reachability, version, clock, authentication and disk latency. It also runs the
-// cluster and queue checks.
+// Checks the connection to the server for `corvo doctor`: reachability, version, clock and credential. It also fetches
+// the server's conditions.
 
 import { exitCodes, Failure, ServerError } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { shortDuration } from "../text/format.js";
-import { clusterChecks, damageOf } from "./cluster-checks.js";
+import { clusterFindings, ownAccount, queueFindings } from "./conditions.js";
 import { type Finding, fail, ok, warn } from "./finding.js";
-import { queueChecks } from "./queue-checks.js";
 
 /** The largest clock difference that is tolerated. A response's `Date` header has a precision of only one second. */
 const clockMsMax = 2_000;
 /** A response that takes longer than this is reported as slow. */
 const slowMs = 500;
-/** A disk with slower syncs delays all writers. */
-const slowSyncMs = 20;
 
 /**
  * Runs all checks that need the server. If the server does not respond, `reached` is false and the other checks are
@@ -25,11 +22,7 @@ export async function serverChecks(
 ): Promise<{ findings: Finding[]; reached: boolean }> {
   const { client } = session;
   // The status comes first, because it is the only response for which a node does not wait for a leader.
-  const response = await orFailure(session, () =>
-    client.call("getClusterStatus").then(({ body, date }) => ({ body, date })),
-  );
-  const { body: status, date = "" } = response instanceof Failure ? { body: response } : response;
-  const serverNowMs = Date.parse(date) || session.io.nowMs();
+  const status = await orFailure(session, async () => (await client.call("getClusterStatus")).body);
   if (status instanceof Failure && (!(status instanceof ServerError) || status.status === 503)) {
     // The client reports only the failure of the last server that it has tried.
     const whyNot = async (server: string): Promise<Failure | undefined> =>
@@ -40,12 +33,14 @@ export async function serverChecks(
             (error: Failure) => error,
           );
     const failures = await Promise.all(client.servers.map(whyNot));
-    const findings = failures.flatMap((failure, i) => (failure ? notServing(client.servers[i], failure) : []));
+    const findings = await Promise.all(
+      failures.flatMap((failure, i) => (failure ? notServing(session, client.servers[i], failure) : [])),
+    );
     return { findings, reached: failures.some((failure) => failure instanceof ServerError) };
   }
   if (!(status instanceof Failure) && status.leader_id === "")
     return {
-      findings: [ok("server", `${client.server} answers`), ...(await clusterChecks(session, status, serverNowMs))],
+      findings: [ok("server", `${client.server} answers`), ...(await clusterFindings(session, status))],
       reached: true,
     };
 
@@ -53,18 +48,15 @@ export async function serverChecks(
   if (!(await reach(session, version, findings))) return { findings, reached: false };
   findings.push(...(await access(session)));
   if (status instanceof Failure) findings.push(warn("cluster", status.message, status.hint ?? "corvo whoami"));
-  else findings.push(...(await clusterChecks(session, status, serverNowMs)));
-  findings.push(
-    ...(await queueChecks(session, status instanceof Failure ? [] : status.groups)),
-    ...(await disk(session)),
-  );
+  else findings.push(...(await clusterFindings(session, status)));
+  findings.push(...(await queueFindings(session, status instanceof Failure ? [] : status.groups)));
   return { findings, reached: true };
 }
 
-function notServing(server: string, failure: Failure): Finding {
+async function notServing(session: Session, server: string, failure: Failure): Promise<Finding> {
   if (!(failure instanceof ServerError)) return unreachable(failure);
   const advice = "if this continues, check the node's log, or try another node with --server";
-  return damageOf(server, failure.message) ?? fail("server", `${server}: ${failure.message}`, advice);
+  return (await ownAccount(session, server)) ?? fail("server", `${server}: ${failure.message}`, advice);
 }
 
 const unreachable = ({ message, hint }: Failure): Finding =>
@@ -128,18 +120,11 @@ function clock(date: string | undefined, hereMs: number): Finding {
   return warn("clock", words, "synchronize both clocks with NTP; jobs are scheduled by the server's clock");
 }
 
-/** Checks who the caller is, and whether the server requires authentication. */
+/** Checks who the caller is. If authentication is off, the server has a condition that says so. */
 async function access(session: Session): Promise<Finding[]> {
   try {
     const who = (await session.client.call("whoAmI")).body;
-    if (who.open)
-      return [
-        warn(
-          "access",
-          "authentication is off, so every client that can connect has admin access",
-          "turn it on by creating an API key: corvo key create admin --role admin",
-        ),
-      ];
+    if (who.open) return [];
     return [ok("access", `signed in as ${who.principal} (${who.role}) in namespace ${who.namespace}`)];
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
@@ -147,23 +132,6 @@ async function access(session: Session): Promise<Finding[]> {
       return [fail("access", error.message, "pass --api-key, set CORVO_API_KEY, or run corvo login")];
     return [warn("access", error.message, error.hint ?? "corvo auth status")];
   }
-}
-
-/** Checks the average time that the server needs to sync its log, because every write waits for that. */
-async function disk(session: Session): Promise<Finding[]> {
-  const metrics = await orFailure(session, async () => (await session.client.get("/api/v1/metrics")).text);
-  if (metrics instanceof Failure) return [];
-  const value = (name: string): number =>
-    Number(new RegExp(`^${name}(?:\\{[^}]*\\})? ([0-9.e+-]+)$`, "m").exec(metrics)?.[1] ?? Number.NaN);
-  const count = value("corvo_log_sync_seconds_count");
-  const meanMs = (value("corvo_log_sync_seconds_sum") * 1000) / count;
-  if (!(count > 0) || Number.isNaN(meanMs)) return [];
-  const words = `syncing the server's log to disk takes ${meanMs < 10 ? meanMs.toFixed(1) : Math.round(meanMs)} ms on average`;
-  return [
-    meanMs > slowSyncMs
-      ? warn("disk", words, "use a faster or dedicated disk, because every write waits for this sync")
-      : ok("disk", words),
-  ];
 }
 
 /** Returns the result of a request, or its failure instead of throwing it. */

@@ -1,60 +1,43 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
+import { ConditionKind, ConditionSchema } from "@corvo/gen/corvo/v1/condition_pb.js";
 import { ExplainReasonCode as Code } from "@corvo/gen/corvo/v1/explain_pb.js";
-import { AttentionSchema } from "@corvo/gen/corvo/v1/live_pb.js";
 import { QueueSchema } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { expect, it } from "vitest";
-import { allAlerts, limitEffect, paceText, queueStatus } from "./queue-texts.js";
+import { limitEffect, paceText, queueStatus } from "./queue-texts.js";
 
 const nowMs = Date.parse("2026-01-02T12:00:00Z");
-const status = (queue: MessageInitShape<typeof QueueSchema>) => {
-  const { text, needsAttention } = queueStatus(create(QueueSchema, queue), nowMs);
-  return [text, needsAttention];
-};
+const status = (queue: MessageInitShape<typeof QueueSchema>) => queueStatus(create(QueueSchema, queue), nowMs).text;
 const since = (seconds: number) => timestampFromMs(nowMs - seconds * 1000);
 
 it("says in words how a queue does", () => {
   const limit = { code: Code.CONCURRENCY_LIMIT, limit: 50n, current: 50n };
-  expect(status({})).toEqual(["idle", false]);
-  expect(status({ waiting: 2n })).toEqual(["workflows in progress", false]);
-  expect(status({ inPerSecond: 2, outPerSecond: 2 })).toEqual(["healthy", false]);
-  expect(status({ active: 3n, pending: 2n, oldestPendingAt: since(1), inPerSecond: 9 })).toEqual(["healthy", false]);
-  expect(status({ pending: 2n, oldestPendingAt: since(90), why: { code: Code.NO_WORKER } })).toEqual([
-    "no workers",
-    true,
-  ]);
-  expect(status({ pending: 900n, oldestPendingAt: since(70), inPerSecond: 121, outPerSecond: 98, why: limit })).toEqual(
-    ["growing by 23/s, at concurrency limit (50)", true],
+  expect(status({})).toBe("idle");
+  expect(status({ waiting: 2n })).toBe("workflows in progress");
+  expect(status({ inPerSecond: 2, outPerSecond: 2 })).toBe("healthy");
+  expect(status({ active: 3n, pending: 2n, oldestPendingAt: since(1), inPerSecond: 9 })).toBe("healthy");
+  expect(status({ pending: 2n, oldestPendingAt: since(90), why: { code: Code.NO_WORKER } })).toBe("no workers");
+  expect(status({ pending: 900n, oldestPendingAt: since(70), inPerSecond: 121, outPerSecond: 98, why: limit })).toBe(
+    "growing by 23/s, at concurrency limit (50)",
   );
-  expect(status({ pending: 9n, oldestPendingAt: since(40), inPerSecond: 2, outPerSecond: 2, why: limit })).toEqual([
+  expect(status({ pending: 9n, oldestPendingAt: since(40), inPerSecond: 2, outPerSecond: 2, why: limit })).toBe(
     "at concurrency limit (50)",
-    false,
-  ]);
-  expect(status({ paused: true, pending: 1n, why: { code: Code.QUEUE_PAUSED, actor: "ada" } })).toEqual([
-    "paused by ada",
-    false,
-  ]);
-  expect(status({ held: 37n })).toEqual(["37 jobs held", false]);
-  expect(status({ pending: 6n, oldestPendingAt: since(40) })).toEqual(["jobs waiting for 40 s", false]);
+  );
+  expect(status({ paused: true, pending: 1n, why: { code: Code.QUEUE_PAUSED, actor: "ada" } })).toBe("paused by ada");
+  expect(status({ held: 37n })).toBe("37 jobs held");
+  expect(status({ pending: 6n, oldestPendingAt: since(40) })).toBe("jobs waiting for 40 s");
 });
 
 it("never calls a queue healthy that has an alert, or whose jobs are blocked or retrying", () => {
   const queue = create(QueueSchema, { name: "mail", dead: 300n, inPerSecond: 2, outPerSecond: 2 });
-  const dying = create(AttentionSchema, { kind: "dying", name: "mail", jobs: 300n });
+  const dying = create(ConditionSchema, { kind: ConditionKind.DYING, area: "queues", subject: "mail", jobs: 300n });
   const found = queueStatus(queue, nowMs, [dying]);
   expect(found).toMatchObject({ text: "300 jobs died recently", needsAttention: true });
   expect(queueStatus({ ...queue, paused: true }, nowMs, [dying]).text).toBe(`paused, ${found.text}`);
   expect(found.rank).toBeGreaterThan(queueStatus({ ...queue, paused: true, pending: 9n }, nowMs).rank);
-  expect(queueStatus(queue, nowMs, [{ ...dying, name: "other" }]).text).toBe("healthy");
-  expect(status({ pending: 1n })).toEqual(["1 job blocked", false]);
-  expect(status({ retrying: 4n })).toEqual(["4 jobs retrying", false]);
-});
-
-it("lists an alert for every queue whose status needs attention", () => {
-  const slow = create(QueueSchema, { name: "slow", pending: 6n, oldestPendingAt: since(90) });
-  const alerts = allAlerts([], [slow], nowMs);
-  expect(alerts).toMatchObject([{ name: "slow", message: "jobs waiting for 1m 30s" }]);
-  expect(allAlerts(alerts, [slow], nowMs)).toEqual(alerts);
+  expect(queueStatus(queue, nowMs, [{ ...dying, subject: "other" }]).text).toBe("healthy");
+  expect(status({ pending: 1n })).toBe("1 job blocked");
+  expect(status({ retrying: 4n })).toBe("4 jobs retrying");
 });
 
 it("tells what another limit on running jobs changes", () => {

@@ -1,8 +1,7 @@
 // Rates and describes the health of queues.
-import { create } from "@bufbuild/protobuf";
 import type { Worker } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import { type Condition, ConditionKind as Kind } from "@corvo/gen/corvo/v1/condition_pb.js";
 import { ExplainReasonCode as Code } from "@corvo/gen/corvo/v1/explain_pb.js";
-import { type Attention, AttentionSchema } from "@corvo/gen/corvo/v1/live_pb.js";
 import type { Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { age, count, duration, rate } from "../words/numbers.js";
 import type { StateName } from "../words/states.js";
@@ -17,7 +16,7 @@ export interface QueueStatus {
   tone?: StateName;
   /** The severity. A healthy queue has 0, and worse queues have higher numbers. */
   rank: number;
-  /** An operator should do something. */
+  /** The server has a condition for the queue. */
   needsAttention: boolean;
 }
 
@@ -28,82 +27,66 @@ const longWaitMs = 60_000;
 /** The reasons for which jobs wait because someone has set a limit. */
 const limitCodes: readonly Code[] = [Code.CONCURRENCY_LIMIT, Code.THROTTLED, Code.LIMIT];
 
-/** Rates a queue's health. A queue that appears in `alerts`, the server's list of problems, is never rated healthy. */
-export function queueStatus(queue: Queue, nowMs: number, alerts: readonly Attention[] = []): QueueStatus {
+type Label = Omit<QueueStatus, "needsAttention">;
+
+/** Describes a queue's state. A queue for which the server has a condition is never called healthy. */
+export function queueStatus(queue: Queue, nowMs: number, conditions: readonly Condition[] = []): QueueStatus {
   const own = statusFromNumbers(queue, nowMs);
-  const alert = alerts.find(({ kind, name }) => name === queue.name && Object.hasOwn(alertStatus, kind));
-  if (alert === undefined) return own;
-  const status = alertStatus[alert.kind](alert);
+  const condition = conditions.find(({ area, subject }) => subject === queue.name && queueAreas.includes(area));
+  if (condition === undefined) return { ...own, needsAttention: false };
+  const status = labels[condition.kind]?.(condition) ?? {
+    text: "needs attention",
+    icon: "warn",
+    tone: "held",
+    rank: 3,
+  };
   if (own.rank >= status.rank) return { ...own, needsAttention: true };
-  // Operators often pause a queue because of an alert, so the alert must not hide the pause.
+  // Operators often pause a queue because of a condition, so the condition must not hide the pause.
   return { ...status, text: queue.paused ? `paused, ${status.text}` : status.text, needsAttention: true };
 }
 
-const alertStatus: Readonly<Record<string, (alert: Attention) => Omit<QueueStatus, "needsAttention">>> = {
-  no_worker: () => ({ text: "no workers", icon: "blocked", tone: "blocked", rank: 6 }),
-  parked: ({ jobs }) => ({ text: `${count(jobs, "workflow")} parked`, icon: "parked", tone: "parked", rank: 5 }),
-  dying: ({ jobs }) => ({ text: `${count(jobs, "job")} died recently`, icon: "dead", tone: "dead", rank: 5 }),
-  growing: () => ({ text: "backlog is growing", icon: "up", tone: "dead", rank: 4 }),
-  budget: () => ({ text: "over budget", icon: "cost", tone: "held", rank: 4 }),
+const queueAreas = ["queues", "workers", "budgets"];
+
+/** Labels that fit into a table's column. */
+const labels: Partial<Record<Kind, (condition: Condition) => Label>> = {
+  [Kind.NO_WORKER]: () => ({ text: "no workers", icon: "blocked", tone: "blocked", rank: 6 }),
+  [Kind.WORKERS_CRASHING]: () => ({ text: "workers are crashing", icon: "dead", tone: "dead", rank: 5 }),
+  [Kind.PARKED]: ({ jobs }) => ({ text: `${count(jobs, "workflow")} parked`, icon: "parked", tone: "parked", rank: 5 }),
+  [Kind.DYING]: ({ jobs }) => ({ text: `${count(jobs, "job")} died recently`, icon: "dead", tone: "dead", rank: 5 }),
+  [Kind.GROWING]: () => ({ text: "backlog is growing", icon: "up", tone: "dead", rank: 4 }),
+  [Kind.BUDGET_EXCEEDED]: () => ({ text: "over budget", icon: "cost", tone: "held", rank: 4 }),
 };
 
-function statusFromNumbers(queue: Queue, nowMs: number): QueueStatus {
+function statusFromNumbers(queue: Queue, nowMs: number): Label {
   const { paused, pending, active, held, retrying, why } = queue;
   const reason = why === undefined ? "" : reasonText(why, nowMs);
   const waitedMs = nowMs - (msOf(queue.oldestPendingAt) ?? nowMs);
   const isLate = waitedMs > longWaitMs;
   if (paused) {
     const text = why?.code === Code.QUEUE_PAUSED ? reason.replace(/^queue /, "") : "paused";
-    return { text, icon: "pause", tone: "pending", rank: pending > 0n ? 3 : 1, needsAttention: false };
+    return { text, icon: "pause", tone: "pending", rank: pending > 0n ? 3 : 1 };
   }
   // Jobs that wait for dependencies count as pending, but are never the oldest pending job.
   if (pending > 0n && queue.oldestPendingAt === undefined)
-    return {
-      text: `${count(pending, "job")} blocked`,
-      icon: "blocked",
-      tone: "blocked",
-      rank: 2,
-      needsAttention: false,
-    };
-  if (pending > 0n && why?.code === Code.NO_WORKER)
-    return { text: reason, icon: "blocked", tone: "blocked", rank: 6, needsAttention: isLate };
+    return { text: `${count(pending, "job")} blocked`, icon: "blocked", tone: "blocked", rank: 2 };
+  if (pending > 0n && why?.code === Code.NO_WORKER) return { text: reason, icon: "blocked", tone: "blocked", rank: 6 };
   const growth = queue.inPerSecond - queue.outPerSecond;
   const grows = growth > Math.max(0.2, queue.inPerSecond / 20);
   const limits = why !== undefined && limitCodes.includes(why.code) ? reason : "";
   if (pending > 0n && waitedMs > shortWaitMs && grows) {
     const text = `growing by ${rate(growth)}/s${limits && `, ${limits}`}`;
-    return { text, icon: "up", tone: "dead", rank: 4, needsAttention: isLate };
+    return { text, icon: "up", tone: "dead", rank: 4 };
   }
-  if (pending > 0n && limits !== "") return { text: limits, icon: "up", tone: "held", rank: 3, needsAttention: false };
+  if (pending > 0n && limits !== "") return { text: limits, icon: "up", tone: "held", rank: 3 };
   const isStuck = waitedMs > shortWaitMs && queue.outPerSecond === 0;
   if (pending > 0n && (isStuck || isLate))
-    return { text: `jobs waiting for ${age(waitedMs)}`, icon: "up", tone: "held", rank: 3, needsAttention: isLate };
-  if (held > 0n)
-    return { text: `${count(held, "job")} held`, icon: "held", tone: "held", rank: 2, needsAttention: false };
+    return { text: `jobs waiting for ${age(waitedMs)}`, icon: "up", tone: "held", rank: 3 };
+  if (held > 0n) return { text: `${count(held, "job")} held`, icon: "held", tone: "held", rank: 2 };
   const isIdle = pending + active === 0n && queue.inPerSecond + queue.outPerSecond === 0;
   if (isIdle && retrying > 0n)
-    return {
-      text: `${count(retrying, "job")} retrying`,
-      icon: "retrying",
-      tone: "retrying",
-      rank: 1,
-      needsAttention: false,
-    };
-  if (isIdle && queue.waiting + queue.rollingBack > 0n)
-    return { text: "workflows in progress", rank: 0, needsAttention: false };
-  return { text: isIdle ? "idle" : "healthy", rank: 0, needsAttention: false };
-}
-
-/** The server's alerts, plus one for each other queue whose status needs attention, so that a page cannot contradict itself. */
-export function allAlerts(alerts: readonly Attention[], queues: readonly Queue[], nowMs: number): Attention[] {
-  const named = new Set(alerts.map(({ name }) => name));
-  const more = queues.flatMap((queue) => {
-    const { text, needsAttention } = statusFromNumbers(queue, nowMs);
-    return needsAttention && !named.has(queue.name)
-      ? create(AttentionSchema, { kind: "backlog", name: queue.name, message: text })
-      : [];
-  });
-  return [...alerts, ...more];
+    return { text: `${count(retrying, "job")} retrying`, icon: "retrying", tone: "retrying", rank: 1 };
+  if (isIdle && queue.waiting + queue.rollingBack > 0n) return { text: "workflows in progress", rank: 0 };
+  return { text: isIdle ? "idle" : "healthy", rank: 0 };
 }
 
 /** A worker names its queues as a JSON array. */

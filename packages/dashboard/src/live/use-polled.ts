@@ -24,7 +24,7 @@ async function poll(request: MessageInitShape<typeof PollRequestSchema>, signal:
   return response;
 }
 
-type Part = "totals" | "attention" | "queues" | "workers" | "cluster" | "heldJobs" | "errors";
+type Part = "totals" | "conditions" | "serverConditions" | "queues" | "workers" | "cluster" | "heldJobs" | "errors";
 type Source = readonly [LiveTopic, DescMethod];
 
 const overview: Source = [LiveTopic.OVERVIEW, StatsService.method.getStats];
@@ -32,7 +32,8 @@ const overview: Source = [LiveTopic.OVERVIEW, StatsService.method.getStats];
 /** For each part of the response, its topic and the method that a user must be allowed to call in order to see it. */
 const sources: Record<Part, Source> = {
   totals: overview,
-  attention: overview,
+  conditions: overview,
+  serverConditions: overview,
   queues: [LiveTopic.QUEUES, QueueService.method.listQueues],
   workers: [LiveTopic.WORKERS, ClusterService.method.listWorkers],
   cluster: [LiveTopic.CLUSTER, ClusterService.method.getClusterStatus],

@@ -1,15 +1,17 @@
 // The banners above the page that warn about problems such as a lost connection.
+
+import { ConditionKind } from "@corvo/gen/corvo/v1/condition_pb.js";
 import { useQueryClient } from "@tanstack/react-query";
-import { type ReactNode, useMemo } from "react";
+import type { ReactNode } from "react";
 import { serverNow } from "../api/server-status.js";
-import { useSession } from "../api/session.js";
 import { Button } from "../components/button.js";
 import { Icon, type IconName } from "../components/icon.js";
-import { useServerFact } from "../live/use-polled.js";
+import { usePolled, useServerFact } from "../live/use-polled.js";
 import { Link } from "../router/link.js";
+import { sentence } from "../words/cluster.js";
 import { age } from "../words/numbers.js";
 import type { StateName } from "../words/states.js";
-import { clock } from "../words/time.js";
+import { clock, msOf } from "../words/time.js";
 import { useDisconnectedMs } from "./live-badge.js";
 
 /** Shorter interruptions show no banner, because it would shift the page. */
@@ -18,10 +20,9 @@ const briefMs = 2000;
 /** Shows the most serious server-wide problem above the page. */
 export function Banners() {
   const silence = useDisconnectedMs();
-  const { who } = useSession();
   const queries = useQueryClient();
   const version = useServerFact("serverVersion");
-  const leaderless = useLeaderlessMs();
+  const conditions = usePolled("serverConditions") ?? [];
   if (silence !== undefined && silence >= briefMs) {
     const again = <Button onClick={() => void queries.refetchQueries({ type: "active" })}>Reconnect now</Button>;
     return (
@@ -30,14 +31,17 @@ export function Banners() {
       </Banner>
     );
   }
-  if (leaderless >= briefMs)
+  const noLeader = conditions.find(({ kind }) => kind === ConditionKind.NO_LEADER);
+  const leaderlessMs = noLeader ? serverNow() - msOf(noLeader.since)! : 0;
+  if (noLeader && leaderlessMs >= briefMs)
     return (
       <Banner key="leader" tone="dead" icon="cluster">
-        <b>No leader for {age(leaderless)}.</b> You can view data, but changes are rejected until a leader is elected.
+        <b>{sentence(noLeader.message)}</b> This began {age(leaderlessMs)} ago. You can still view data.
       </Banner>
     );
   // The banner of an open server stays, so it comes last: it would hide the others for ever.
-  if (!version || version === pageVersion) return who.open && <OpenServer isProtected={who.protectedMode} />;
+  const open = conditions.find(({ area }) => area === "access");
+  if (!version || version === pageVersion) return open && <OpenServer message={open.message} />;
   return (
     <Banner key="version" tone="pending" icon="info" action={<Button onClick={() => location.reload()}>Reload</Button>}>
       <b>The server is now running version {version}.</b> This page is from version {pageVersion}.
@@ -45,17 +49,7 @@ export function Banners() {
   );
 }
 
-/** Returns for how long this page has seen the cluster without a leader, or 0 if it has one. */
-function useLeaderlessMs(): number {
-  const isLeaderless = useServerFact("leaderId") === "";
-  const sinceMs = useMemo(() => (isLeaderless ? performance.now() : undefined), [isLeaderless]);
-  return sinceMs === undefined ? 0 : performance.now() - sinceMs;
-}
-
-function OpenServer({ isProtected }: { isProtected: boolean }) {
-  const [first, more] = isProtected
-    ? ["Authentication is off.", "Local clients have admin access, and remote clients are blocked."]
-    : ["Authentication is off.", "Anyone who can reach this port has admin access."];
+function OpenServer({ message }: { message: string }) {
   const create = (
     <Link className="btn" to="api-keys?new=key">
       Create an API key
@@ -63,7 +57,7 @@ function OpenServer({ isProtected }: { isProtected: boolean }) {
   );
   return (
     <Banner tone="held" icon="access" action={create} stays>
-      <b>{first}</b> <span className="desk">{more}</span>
+      {sentence(message)}
     </Banner>
   );
 }

@@ -64,7 +64,6 @@ export function memoryRefusal(s: State, namespace: number, freeBytes = s.freeByt
   );
 }
 
-/** The server's log and the CLI choose their advice by the words "idempotency keys". */
 const keysAsCause =
   "mostly because of idempotency keys and unique periods, which outlast their jobs. New jobs are rejected until some keys expire or you raise --max-memory.";
 

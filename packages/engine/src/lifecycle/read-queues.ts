@@ -107,6 +107,8 @@ export interface QueueActivity extends QueueRecord {
   startedPerSecond: number;
   completedPerSecond: number;
   failedPerSecond: number;
+  /** When the longest-waiting job became ready to run, or Infinity if no job is ready. */
+  readySinceMs: number;
   /** Why the next job does not start, if something blocks it. */
   why: Reason | undefined;
 }
@@ -136,6 +138,7 @@ export function* queueActivity(
       startedPerSecond: rate("started"),
       completedPerSecond: rate("completed"),
       failedPerSecond: rate("failed"),
+      readySinceMs: readySinceMs(s, queue),
       why: explainQueue(s, tenant, queue, nowMs, fetchWaits(queue.name), slotsOf),
     };
   }
@@ -205,23 +208,34 @@ export interface MeasuredQueue {
   waitingSteps: Iterable<StepGroup>;
 }
 
+const firstRows = ({ head }: Queue, lists: number[]): number[] =>
+  lists.map((list) => head[list]).filter((row) => row !== -1);
+
+/** The due time of a pending job is when it became pending. */
+const readySinceMs = (s: State, queue: Queue): number =>
+  Math.min(...firstRows(queue, listsByState.pending).map((row) => s.jobs.dueMs(row)));
+
 /** Yields the queues of all namespaces, the oldest first. */
 export function* measuredQueues(s: State): Generator<MeasuredQueue> {
   let left = measuredQueuesMax;
   for (const queue of s.queues.bySerial.values()) {
     if (left-- > 0 && queue.name !== otherQueues) queue.totals ??= new QueueTotals();
-    const firstOf = (lists: number[]): number[] => lists.map((list) => queue.head[list]).filter((row) => row !== -1);
     const oldestMs: MeasuredQueue["oldestMs"] = [];
     if (queue.totals !== undefined)
       for (const [state, lists] of Object.entries(listsByState)) {
-        const rows = firstOf(lists);
+        const rows = firstRows(queue, lists);
         if (rows.length > 0) oldestMs.push([state, Math.min(...rows.map((row) => s.jobs.createdMs(row)))]);
       }
-    // The due time of a pending job is when it became pending.
-    const readySinceMs = Math.min(...firstOf(listsByState.pending).map((row) => s.jobs.dueMs(row)));
     const { totals, askedMs } = queue;
     const waitingSteps = s.waitingSteps.groupsOf(queue);
-    yield { record: queueRecord(s, serverTenant, queue), totals, oldestMs, readySinceMs, askedMs, waitingSteps };
+    yield {
+      record: queueRecord(s, serverTenant, queue),
+      totals,
+      oldestMs,
+      readySinceMs: readySinceMs(s, queue),
+      askedMs,
+      waitingSteps,
+    };
   }
 }
 

@@ -24,6 +24,7 @@ from ._gen.types_gen import (
     ClearQueuesResult,
     ClearResult,
     ClusterStatus,
+    Condition,
     ContinuousBackupStatus,
     Demand,
     Dependencies,
@@ -91,6 +92,8 @@ from ._gen.types_gen import (
 )
 from ._gen.words_gen import (
     BulkAction,
+    ConditionKind,
+    ConditionSeverity,
     LimitKeyState,
     OnExceed,
     RemedyAction,
@@ -120,6 +123,9 @@ __all__ = [
     "ClearQueuesResult",
     "ClearResult",
     "ClusterStatus",
+    "Condition",
+    "ConditionKind",
+    "ConditionSeverity",
     "ContinuousBackupStatus",
     "Demand",
     "Dependencies",

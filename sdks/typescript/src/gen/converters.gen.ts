@@ -7,6 +7,7 @@ import * as batchPb from "@corvo/gen/corvo/v1/batch_pb.js";
 import * as budgetPb from "@corvo/gen/corvo/v1/budget_pb.js";
 import * as bulkPb from "@corvo/gen/corvo/v1/bulk_pb.js";
 import * as clusterPb from "@corvo/gen/corvo/v1/cluster_pb.js";
+import * as conditionPb from "@corvo/gen/corvo/v1/condition_pb.js";
 import * as eventPb from "@corvo/gen/corvo/v1/event_pb.js";
 import * as explainPb from "@corvo/gen/corvo/v1/explain_pb.js";
 import * as flowPb from "@corvo/gen/corvo/v1/flow_pb.js";
@@ -27,7 +28,7 @@ import * as convert from "../gen/conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "../core/option-names.js";
-import type { WaitCode, RemedyAction, WaitKind, JobState, FailureKind, SequenceMode, HoldKind, CancelCause, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, Explanation, WaitReason, Remedy, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, JobInfo, JobError, AgentPosition, Dependency, Artifact, Flow, LimitUse, Sequence, AwaitedStep, HoldInfo, JobBatch, BatchCounts, Undoing, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Children, FoundJob, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, FoundJobs, BulkResult } from "../gen/types.gen.js";
+import type { WaitCode, RemedyAction, WaitKind, ConditionKind, ConditionSeverity, JobState, FailureKind, SequenceMode, HoldKind, CancelCause, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, Explanation, WaitReason, Remedy, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, Condition, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, JobInfo, JobError, AgentPosition, Dependency, Artifact, Flow, LimitUse, Sequence, AwaitedStep, HoldInfo, JobBatch, BatchCounts, Undoing, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Children, FoundJob, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, FoundJobs, BulkResult } from "../gen/types.gen.js";
 
 export function decodeExplanation(message: explainPb.ExplainJobResponse): Explanation {
   return {
@@ -223,6 +224,7 @@ export function decodeClusterStatus(message: clusterPb.GetClusterStatusResponse)
     diskUsage: message.diskUsage === undefined ? undefined : decodeDiskUsage(message.diskUsage),
     defaultRetention: message.defaultRetention === undefined ? undefined : decodeRetention(message.defaultRetention),
     settingDifferences: message.settingDifferences.map((item) => decodeSettingDifference(item)),
+    conditions: message.conditions.map((item) => decodeCondition(item)),
   };
 }
 
@@ -349,6 +351,22 @@ export function decodeSettingDifference(message: clusterPb.SettingDifference): S
     flag: message.flag,
     values: message.values,
     effective: message.effective,
+  };
+}
+
+export function decodeCondition(message: conditionPb.Condition): Condition {
+  return {
+    kind: convert.enumWord(conditionPb.ConditionKindSchema, message.kind) as ConditionKind,
+    severity: convert.enumWord(conditionPb.ConditionSeveritySchema, message.severity) as ConditionSeverity,
+    area: message.area,
+    subject: message.subject,
+    since: message.since === undefined ? undefined : timestampDate(message.since),
+    message: message.message,
+    remedy: message.remedy,
+    runbook: message.runbook,
+    jobs: Number(message.jobs),
+    errorGroup: message.errorGroup,
+    example: message.example,
   };
 }
 

@@ -14,6 +14,12 @@ export type RemedyAction = "retry" | "cancel" | "cancel_by_force" | "cancel_and_
 /** What a workflow is waiting for at one step. */
 export type WaitKind = "signal" | "sleep" | "question" | "child" | "race" | "attempt";
 
+/** The kinds of conditions. */
+export type ConditionKind = "starting" | "copying" | "no_room_for_copy" | "inspecting" | "stopped_serving" | "no_leader" | "shard_without_leader" | "forming" | "node_unreachable" | "node_lagging" | "node_damaged" | "node_diverged" | "node_drained" | "other_cluster" | "wrong_clock" | "disk_full" | "memory_full" | "disk_failed" | "disk_almost_full" | "disk_low" | "disk_full_soon" | "disk_filling" | "disk_hanging" | "disk_slow" | "records_lost" | "records_damaged" | "archive_unchecked" | "records_repaired" | "overloaded" | "scheduler_stalled" | "search_behind" | "backup_failing" | "backup_missing" | "no_backup" | "settings_differ" | "not_durable" | "shards_idle" | "authentication_off" | "open_to_all" | "certificate_expiring" | "certificate_expired" | "namespace_full" | "no_worker" | "workers_crashing" | "leases_expiring" | "parked" | "dying" | "growing" | "jobs_waiting" | "budget_exceeded" | "webhook_failing" | "held_too_long";
+
+/** How serious a condition is. */
+export type ConditionSeverity = "notice" | "warning" | "error";
+
 /** The state of a job. */
 export type JobState = "pending" | "active" | "held" | "completed" | "retrying" | "dead" | "cancelled" | "scheduled" | "waiting" | "rolling_back" | "parked";
 
@@ -481,6 +487,11 @@ export interface ClusterStatus {
    * queues in the `default` namespace.
    */
   settingDifferences: SettingDifference[];
+  /**
+   * What is wrong with the cluster and with each node that responds, most serious first. Only admins of the
+   * whole server see the conditions of archives, backups, forecasts and flags.
+   */
+  conditions: Condition[];
 }
 
 /** Details of the snapshots on a node's disk. */
@@ -759,6 +770,42 @@ export interface SettingDifference {
   values: Record<string, string>;
   /** The value that the whole cluster uses. It is empty if each node uses its own value. */
   effective: string;
+}
+
+/**
+ * A problem that lasts for a while, such as a full disk or a queue without workers. The log, `/healthz`, the
+ * dashboard, `corvo doctor` and the metric `corvo_condition` all show these.
+ */
+export interface Condition {
+  /** The kind of problem. */
+  kind: ConditionKind;
+  /** How serious the problem is. */
+  severity: ConditionSeverity;
+  /**
+   * The part of Corvo that the problem belongs to. `cluster`, `node`, `disk`, `archive`, `backup`, `settings`
+   * and `access` concern the server, and `queues`, `workers`, `holds`, `budgets`, `webhooks` and `namespace` its
+   * jobs.
+   */
+  area: string;
+  /**
+   * The name of the affected node, flag, queue, budget, webhook or namespace. It is empty if there is no such
+   * name.
+   */
+  subject: string;
+  /** When the problem started, or when the server noticed it. It is not set if the server cannot tell. */
+  since: Date | undefined;
+  /** What is wrong, for people. Programs should use `kind`. */
+  message: string;
+  /** What to do about it. */
+  remedy: string;
+  /** The page of the documentation that has the details. */
+  runbook: string;
+  /** The number of affected jobs, or 0 if the number is unknown. */
+  jobs: number;
+  /** The ID of the error group that the affected jobs belong to. */
+  errorGroup: string;
+  /** An example of the error that a handler or a webhook has reported. The server's log leaves it out. */
+  example: string;
 }
 
 /** A worker process that is known to the server. */

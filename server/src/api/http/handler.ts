@@ -29,7 +29,7 @@ import type { EventHub } from "../../features/events/event-hub.js";
 import { eventViewOf } from "../../features/events/filter.js";
 import { serveEvents } from "../../features/events/sse.js";
 import type { OutputStreams } from "../../features/output/sse.js";
-import { health } from "../../monitoring/health.js";
+import { type HealthDeps, health } from "../../monitoring/health.js";
 import type { Metrics } from "../../monitoring/metrics/metrics.js";
 import type { OpenLimits } from "../../rpc/open-limits.js";
 import type { ReadTurns } from "../../rpc/read-turns.js";
@@ -39,9 +39,8 @@ import { serverVersion } from "../../util/version.js";
 import { type Dashboard, isPage } from "./dashboard.js";
 
 /** What the HTTP handler needs from the server. */
-export interface HttpContext {
+export interface HttpContext extends HealthDeps {
   clock: Clock;
-  replica: Replica;
   clusterId: string;
   /** Tracks which nodes belong to the cluster, as recorded by shard 0. It is undefined on a standalone server. */
   membership?: Membership;

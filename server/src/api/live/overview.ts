@@ -2,19 +2,21 @@
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type ErrorGroupRecord, histogramBoundsMs } from "@corvo/engine";
+import { type Condition, ConditionKind } from "@corvo/gen/corvo/v1/condition_pb.js";
 import type { LiveTotalsSchema } from "@corvo/gen/corvo/v1/live_pb.js";
 import type { Call } from "@corvo/transport";
 import { knownQueues } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
+import { bySeverity } from "../../monitoring/conditions/row.js";
 import { readsOf } from "../../rpc/context.js";
 import type { LongRead } from "../../rpc/read-turns.js";
 import { type QueueRow, queueRows } from "../services/queue.js";
-import { attention } from "./attention.js";
 import type { LiveDeps } from "./deps.js";
 import { overviewPartsOf } from "./overview-parts.js";
 
 const waitSpanMs = 120_000;
 const errorGroupsMax = 500;
+const conditionsMax = 200;
 
 /** Returns the totals and the problems, as far as the caller may see them. The totals lack today's cost. */
 export async function readOverview(deps: LiveDeps, call: Call, read: LongRead) {
@@ -25,10 +27,20 @@ export async function readOverview(deps: LiveDeps, call: Call, read: LongRead) {
     queues.push(queue);
     await read.end();
   }
+  const who = principalOf(call);
+  const conditions: Condition[] = [];
+  for (const found of deps.conditions.ofJobs(deps.shard, who, queues, ({ needs }) => parts.includes(needs))) {
+    conditions.push(...found.map(({ condition }) => condition));
+    await read.end();
+  }
   const openGroups = parts.includes("errors") ? recentErrorGroups(deps, call).filter(isOpen) : [];
   return {
     totals: { ...totalsOf(queues), ...waits(deps, call, nowMs), openErrorGroups: BigInt(openGroups.length) },
-    attention: attention(deps, call, queues, nowMs),
+    conditions: conditions.sort(bySeverity).slice(0, conditionsMax),
+    // Everybody needs to know that there is no leader, which `/healthz` tells anybody anyway.
+    serverConditions: deps.conditions
+      .ofCluster(who)
+      .filter(({ kind }) => parts.includes("cluster") || kind === ConditionKind.NO_LEADER),
   };
 }
 

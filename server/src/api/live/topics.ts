@@ -40,9 +40,10 @@ export const topics: Partial<Record<LiveTopic, Topic>> = {
   [LiveTopic.OVERVIEW]: {
     method: StatsService.method.getStats,
     async *read({ deps, call, read, spentUsd }) {
-      const { totals, attention } = await readOverview(deps, call, read);
+      const { totals, conditions, serverConditions } = await readOverview(deps, call, read);
       yield [field.totals, { ...totals, spentUsd: await spentUsd() }];
-      for (const problem of attention) yield [field.attention, problem];
+      for (const one of conditions) yield [field.conditions, one];
+      for (const one of serverConditions) yield [field.serverConditions, one];
     },
   },
   [LiveTopic.QUEUES]: {

@@ -104,7 +104,8 @@ export function clusterStatus(
   return {
     mode: shards.length === 1 ? "cluster" : "multi-raft",
     state: role,
-    status: nodeStatus(deps),
+    status: nodeStatus(deps.conditions),
+    conditions: deps.conditions.ofCluster(who),
     leaderId: leader?.name ?? "",
     leaderAddr: leader?.peerAddress ?? "",
     nodeId: options.nodeId,

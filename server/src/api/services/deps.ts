@@ -7,6 +7,7 @@ import type { EventHub } from "../../features/events/event-hub.js";
 import type { SearchDeps } from "../../features/search/queries.js";
 import type { WorkerCommands } from "../../features/workers/worker-commands.js";
 import type { WorkerRegistry } from "../../features/workers/worker-registry.js";
+import type { Conditions } from "../../monitoring/conditions/conditions.js";
 import type { RpcDeps } from "../../rpc/deps.js";
 import type { JobWaits } from "../../rpc/job-waits.js";
 import type { NodeDeps } from "../../shards/deps.js";
@@ -38,6 +39,7 @@ export interface ServiceDeps extends WorkerServiceDeps, SearchDeps {
 
 /** Holds the dependencies of the services that report on or change the cluster and its namespaces. */
 export interface ClusterServiceDeps extends WorkerServiceDeps, NodeDeps {
+  readonly conditions: Conditions;
   readonly view: View | undefined;
   /**
    * Returns each shard's rate of events per second, averaged over about the last 10 seconds. The list is empty if there

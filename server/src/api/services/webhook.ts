@@ -24,6 +24,7 @@ import { commands, validated } from "../../rpc/commands.js";
 import { readsOf } from "../../rpc/context.js";
 import type { Handlers } from "../../rpc/service.js";
 import { type Shard, sumOver } from "../../shards/shard.js";
+import { copiesOf, withCopies } from "../../shards/webhook-copies.js";
 import { callOf } from "../../util/call-context.js";
 import { toRpcError } from "../../util/messages.js";
 import type { ServiceDeps } from "./deps.js";
@@ -34,7 +35,9 @@ export const webhookService = (deps: ServiceDeps): Handlers<typeof WebhookServic
   const setWebhook = inAllShards(deps, changes.setWebhook);
   return {
     listWebhooks: (_request, context) => ({
-      webhooks: webhooksOf(deps, callOf(context)).map(webhookMessage),
+      webhooks: readsOf(deps, callOf(context))
+        .webhooks()
+        .map((hook) => webhookMessage(withCopies(deps.shards, hook))),
     }),
     async setWebhook(request, context) {
       assertMayChange(deps, callOf(context), request.id);
@@ -80,7 +83,7 @@ export const webhookService = (deps: ServiceDeps): Handlers<typeof WebhookServic
       const who = principalOf(callOf(context));
       const dead = state === "" ? undefined : state === "dead";
       const max = pageSize(limit, 100);
-      const copies = copiesOf(deps, hook);
+      const copies = copiesOf(deps.shards, hook);
       const all = [{ shard: deps.shard, hook }, ...copies].flatMap((one) =>
         one.shard.replica.engine.webhookDeliveries(one.hook.serial, dead, max),
       );
@@ -92,40 +95,11 @@ export const webhookService = (deps: ServiceDeps): Handlers<typeof WebhookServic
 };
 
 /**
- * Every shard keeps its own copy of a server-wide webhook, to deliver that shard's events. Returns the copies in all
- * shards except shard 0, or an empty list if the webhook is not server-wide.
- */
-function copiesOf({ shards }: ServiceDeps, { id, namespace }: WebhookRecord): { shard: Shard; hook: WebhookRecord }[] {
-  if (namespace !== "") return [];
-  return shards.slice(1).flatMap((shard) => {
-    const hook = shard.replica.engine.webhooks().find((one) => one.id === id && one.namespace === "");
-    return hook === undefined ? [] : [{ shard, hook }];
-  });
-}
-
-/**
- * Returns the webhooks that the caller may see. For a server-wide webhook, the delivery counters are summed over all
- * shards.
- */
-export function webhooksOf(deps: ServiceDeps, call: Call): WebhookRecord[] {
-  return readsOf(deps, call)
-    .webhooks()
-    .map((hook) => {
-      const all = [hook, ...copiesOf(deps, hook).map((copy) => copy.hook)];
-      const { lastStatus, lastError, lastMs } = all.reduce((a, b) => (b.lastMs > a.lastMs ? b : a));
-      const merged = { ...hook, lastStatus, lastError, lastMs };
-      for (const name of ["delivered", "pending", "dead", "dropped"] as const)
-        merged[name] = sumOver(all, (one) => one[name]);
-      return merged;
-    });
-}
-
-/**
  * Retries a server-wide webhook's permanently failed deliveries in all shards except shard 0. Returns how many
  * deliveries were retried.
  */
 async function redeliverCopies(deps: ServiceDeps, call: Call, request: RedeliverWebhookRequest): Promise<number> {
-  const copies = copiesOf(deps, webhookOf(deps, call, request.id));
+  const copies = copiesOf(deps.shards, webhookOf(deps, call, request.id));
   if (copies.length === 0) return 0;
   const body = toBinary(RedeliverWebhookRequestSchema, request);
   const { command } = validated(deps, call, commandRule(Verb.REDELIVER_WEBHOOK), body);

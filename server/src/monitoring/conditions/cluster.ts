@@ -1,182 +1,229 @@
-// Detects cluster problems, as this node sees them, so that they can be logged. Every shard has its own Raft group, but
-// a fault nearly always affects all shards. Each problem is therefore reported once, instead of once per shard. The log
-// line lists the affected shards only if some shards are unaffected.
+// The conditions of a node's part in its cluster. Every shard has its own Raft group, but a fault nearly always affects
+// all shards, so each problem is reported once.
+import { ConditionKind as Kind } from "@corvo/gen/corvo/v1/condition_pb.js";
+import { damagedNode, divergedNode } from "../../cluster/damage.js";
 import type { GroupFacts, NodeInGroup } from "../../cluster/group-facts.js";
-import type { Neighbor } from "../../cluster/identity.js";
-import type { SettingDifference } from "../../cluster/settings.js";
-import type { Log } from "../../util/log.js";
-import type { Condition } from "./condition-log.js";
+import { error, type Found, type Node, notice, type ServerRow, warning } from "./row.js";
 
-/** Returns the current status of each shard's Raft group, such as its leader and which nodes are reachable. */
-type Groups = () => readonly GroupFacts[];
-
-/** Outages shorter than this are not logged, because an ordinary election or reconnection can take that long. */
-const briefOutageMs = 3000;
-/**
- * When a cluster starts or a node joins, other nodes have this long to start before they are reported as unreachable.
- */
-const startMs = 30_000;
-/** A node that was shut down cleanly has this long to restart before it is reported as unreachable. */
-const restartMs = 60_000;
+/** An ordinary election or reconnection can take this long. */
+const briefMs = 3000;
 const catchUpMs = 15_000;
-/**
- * A warning is logged if this node's clock differs from the other nodes' clocks by more than this. Synchronized clocks
- * differ by much less.
- */
+/** When a cluster starts or a node joins, the other nodes have this long to start. */
+const startMs = 30_000;
+/** A node that was shut down cleanly has this long to restart. */
+const restartMs = 60_000;
+/** Synchronized clocks differ by much less than this. */
 const clockOffsetMsMax = 1000;
 
-const shardsWhere = (groups: readonly GroupFacts[], holds: (group: GroupFacts) => boolean): number[] =>
-  groups.flatMap((group, shard) => (holds(group) ? shard : []));
+const isCopying = ({ groups }: Node): boolean => groups.some(({ receivesCopy }) => receivesCopy);
 
-const unlessAll = (shards: readonly number[], groups: readonly GroupFacts[]) =>
-  shards.length < groups.length && { shards: shards.join(",") };
+const whyNoRoom = ({ membership }: Node): string | undefined =>
+  membership?.inAllShards.map(({ copies }) => copies?.noRoom).find((why) => why !== undefined);
 
-export function* noLeader(read: Groups): Generator<Condition> {
-  const groups = read();
-  const shards = shardsWhere(groups, (one) => one.hasPeers && one.leader === undefined && !one.receivesCopy);
-  if (shards.length === 0) return;
-  const voters = groups[shards[0]].nodes.filter(({ voter }) => voter);
+const lacksLeader = ({ hasPeers, leader, receivesCopy }: GroupFacts): boolean =>
+  hasPeers && leader === undefined && !receivesCopy;
+
+/** Returns the nodes for which something is true in any shard. */
+function nodesWhere({ groups }: Node, holds: (node: NodeInGroup) => boolean): NodeInGroup[] {
+  return [...new Map(groups.flatMap(({ nodes }) => nodes.filter(holds)).map((node) => [node.name, node])).values()];
+}
+
+function withoutLeader(problem: string, { nodes }: GroupFacts): Found {
+  const voters = nodes.filter(({ voter }) => voter);
   const silent = voters.filter(({ isReachable }) => !isReachable);
-  const hasMajority = 2 * silent.length < voters.length;
-  yield {
-    starts: "this node cannot reach a leader, so it is rejecting writes",
-    ends: "this node can reach a leader again",
-    level: "error",
-    facts: {
-      ...unlessAll(shards, groups),
-      reachable_voters: `${voters.length - silent.length}/${voters.length}`,
-      ...(silent.length > 0 && { unreachable: silent.map(({ name }) => name).join(",") }),
-      hint: hasMajority
-        ? "a majority of the nodes is reachable but has not elected a leader; check the logs and disks of the other nodes"
-        : "no majority of the nodes is reachable; start the unreachable nodes, or repair the network between the nodes",
-      runbook: "docs/operations/troubleshooting.md#no-leader",
+  return {
+    message: `${problem}; it reaches ${voters.length - silent.length} of ${voters.length} voters`,
+    remedy:
+      silent.length > 0 && 2 * silent.length >= voters.length
+        ? `there is no majority, so bring back ${silent.map(({ name }) => name).join(" or ")}, or repair the network between the nodes`
+        : "an election takes a few seconds; if no leader appears, check the logs and disks of all nodes",
+    logAfterMs: silent.some(({ wasSeen }) => !wasSeen) ? startMs : briefMs,
+  };
+}
+
+/** The rows that keep a node from serving. If several of them hold, the first one gives the node's status. */
+export const servingRows: readonly ServerRow[] = [
+  {
+    kind: Kind.NO_ROOM_FOR_COPY,
+    severity: error,
+    about: "node",
+    area: "disk",
+    status: "copying",
+    isUnready: true,
+    find(node) {
+      const why = isCopying(node) && whyNoRoom(node);
+      return why ? { message: `on node ${node.name}, ${why}` } : undefined;
     },
-    endFacts: () => ({ leader: read()[shards[0]].leader }),
-    delayMs: silent.some(({ wasSeen }) => !wasSeen) ? startMs : briefOutageMs,
-  };
-}
+    remedy: "free some disk space, or enlarge the disk",
+    runbook: "a-node-is-damaged",
+  },
+  {
+    kind: Kind.COPYING,
+    severity: notice,
+    about: "node",
+    area: "node",
+    status: "copying",
+    isUnready: true,
+    find: (node) =>
+      isCopying(node) && !whyNoRoom(node) && { message: `node ${node.name} is copying the leader's data` },
+    logAfterMs: catchUpMs,
+  },
+  {
+    kind: Kind.INSPECTING,
+    severity: notice,
+    about: "node",
+    area: "cluster",
+    status: "frozen",
+    find: ({ options }) =>
+      options.inspect && { message: "this server is read-only, because it was started with --inspect" },
+    remedy: "send writes to the live server",
+  },
+  {
+    kind: Kind.STOPPED_SERVING,
+    severity: error,
+    about: "node",
+    area: "cluster",
+    status: "frozen",
+    isUnready: true,
+    find: ({ name, options, shards: [{ replica }] }) =>
+      !options.inspect && replica.frozen && { message: `node ${name} rejects all writes: ${replica.frozen.message}` },
+    remedy: "send writes to the live server, and run the command in this node's log",
+  },
+  {
+    kind: Kind.STARTING,
+    severity: notice,
+    about: "node",
+    area: "node",
+    status: "starting",
+    isUnready: true,
+    find({ options, membership, shards: [{ replica }] }) {
+      if (options.logClock?.isInPast) return { message: "the server is adding sample data" };
+      const isStarting = !replica.serving && !replica.frozen && !membership?.hasPeers;
+      return isStarting && { message: "the server is starting or stopping" };
+    },
+    logAfterMs: startMs,
+  },
+  {
+    kind: Kind.NO_LEADER,
+    severity: error,
+    about: "cluster",
+    area: "cluster",
+    status: "no_leader",
+    isUnready: true,
+    find: ({ name, groups: [first], shards: [{ replica }] }) =>
+      first &&
+      lacksLeader(first) &&
+      !replica.serving &&
+      withoutLeader(`node ${name} cannot reach a leader, so it is rejecting writes`, first),
+    runbook: "no-leader",
+  },
+  {
+    kind: Kind.FORMING,
+    severity: warning,
+    about: "cluster",
+    area: "cluster",
+    isUnready: true,
+    find: ({ membership }) =>
+      membership?.isForming && { message: "the cluster is waiting for the number of nodes set by --expect" },
+    remedy: "start the other nodes with --join",
+    logAfterMs: startMs,
+  },
+  {
+    kind: Kind.NODE_LAGGING,
+    severity: warning,
+    about: "node",
+    area: "node",
+    isUnready: true,
+    find: (node) =>
+      node.membership?.leader !== undefined &&
+      node.membership.inAllShards.some(({ isBehind }) => isBehind) &&
+      !isCopying(node) && { message: `node ${node.name} is lagging behind the leader` },
+    remedy: "check its disk, CPU and network; corvo cluster status shows its lag",
+    logAfterMs: catchUpMs,
+  },
+];
 
-/** Finds the nodes that are unreachable, lag, or are being repaired. `self` is the name of this node. */
-export function* nodes(read: Groups, self: string): Generator<Condition> {
-  const groups = read();
-  for (const node of new Set(groups.flatMap(({ nodes }) => nodes.map(({ name }) => name)))) {
-    const inGroup = ({ nodes }: GroupFacts) => nodes.filter(({ name }) => name === node);
-    const where = (holds: (node: NodeInGroup, group: GroupFacts) => boolean) =>
-      shardsWhere(groups, (group) => inGroup(group).some((node) => holds(node, group)));
-    const whyResolved = () =>
-      read().flatMap(inGroup).length > 0 ? undefined : "the node was removed from the cluster";
-    const subject = { node };
-
-    const unreachable = where(({ isReachable }) => !isReachable);
-    if (unreachable.length > 0) {
-      const [{ hasStopped, wasSeen, voter }] = inGroup(groups[unreachable[0]]);
-      yield {
-        starts: "a node is unreachable",
-        ends: "a node is reachable again",
-        ...{ level: "warn", subject, whyUnknown: whyResolved },
-        facts: {
-          ...unlessAll(unreachable, groups),
-          hint: `start ${node}, or check its log and the network between the nodes`,
-          runbook: "docs/operations/troubleshooting.md#a-node-is-down",
-        },
-        delayMs: hasStopped ? restartMs : wasSeen && voter ? briefOutageMs : startMs,
-      };
-    }
-
-    const behind = where((one, { leader }) => one.voter && one.isReachable && one.isBehind && leader !== undefined);
-    if (behind.length > 0)
-      yield {
-        starts: "a node is lagging behind the leader",
-        ends: "a node has caught up with the leader",
-        ...{ level: "warn", subject, delayMs: catchUpMs },
-        facts: {
-          ...unlessAll(behind, groups),
-          hint: `check the disk, CPU and network of ${node}; corvo cluster status shows its lag`,
-        },
-        whyUnknown() {
-          const now = read();
-          if (now.flatMap(inGroup).some(({ isReachable }) => !isReachable)) return "the node is unreachable";
-          return now.some(({ leader }) => leader === undefined) ? "there is no leader" : whyResolved();
-        },
-      };
-
-    // Only other nodes are reported as being repaired. If this node is damaged, it restarts during its repair and logs
-    // that repair elsewhere.
-    const rejoining = node === self ? [] : where(({ rejoining }) => rejoining);
-    if (rejoining.length > 0)
-      yield {
-        starts: "a node has damaged or lost data, and will not vote until it has copied the leader's data",
-        ends: "a node has been repaired and is voting again",
-        ...{ level: "warn", subject, whyUnknown: whyResolved },
-        facts: { ...unlessAll(rejoining, groups), runbook: "docs/operations/troubleshooting.md#a-node-is-damaged" },
-      };
-  }
-}
-
-export function* otherClusters(nodes: readonly Neighbor[]): Generator<Condition> {
-  for (const { url, clusterId } of nodes)
-    yield {
-      starts: "a node in --join or --discover belongs to another cluster",
-      ends: "a node of another cluster no longer responds",
-      level: "error",
-      subject: { url },
-      facts: { cluster_id: clusterId, runbook: "docs/operations/troubleshooting.md#a-node-belongs-to-another-cluster" },
-    };
-}
-
-export function* differentSettings(differences: readonly SettingDifference[]): Generator<Condition> {
-  for (const { flag, values, effective } of differences)
-    yield {
-      starts:
-        new Set(Object.values(values)).size > 1
-          ? "a flag differs between the nodes"
-          : "a retention flag is missing, so its last value still applies",
-      ends: "a flag is no longer missing or different on any node",
-      level: "warn",
-      subject: { flag },
-      facts: {
-        values: Object.entries(values)
-          .map(([node, value]) => `${node}: ${value}`)
-          .join(", "),
-        ...(effective !== "" && { effective }),
-        runbook: "docs/operations/troubleshooting.md#settings-differ-between-nodes",
-      },
-      delayMs: briefOutageMs,
-    };
-}
-
-/**
- * Reports a problem if this node's clock differs from the other nodes' clocks. Raft log entries take their timestamps
- * from the majority's clocks, so one wrong clock affects only local times, such as those in this node's log messages.
- */
-export function* wrongClock(offsetMs: number): Generator<Condition> {
-  if (Math.abs(offsetMs) > clockOffsetMsMax)
-    yield {
-      starts: "this node's clock differs from the clocks of the other nodes",
-      ends: "this node's clock agrees with the other nodes again",
-      level: "warn",
-      facts: { seconds: offsetMs / 1000, hint: "synchronize the clock with a time service such as chrony" },
-      delayMs: briefOutageMs,
-    };
-}
-
-/**
- * Returns a function that logs any leader changes since its previous call. Shards that have the same old and new leader
- * are reported in one line.
- */
-export function watchLeaders(read: Groups, log: Log): () => void {
-  const known = read().map(({ leader }) => leader);
-  return () => {
-    const groups = read();
-    const moves = new Map<string, { leader: string; previous?: string; shards: number[] }>();
-    for (const [shard, { leader }] of groups.entries()) {
-      const previous = known[shard];
-      if (leader === undefined || leader === previous) continue;
-      const key = `${previous} ${leader}`;
-      moves.set(key, { leader, ...(previous && { previous }), shards: [...(moves.get(key)?.shards ?? []), shard] });
-      known[shard] = leader;
-    }
-    for (const { shards, ...names } of moves.values())
-      log.info("a new leader was elected", { ...names, ...unlessAll(shards, groups) });
-  };
-}
+export const clusterRows: readonly ServerRow[] = [
+  {
+    kind: Kind.SHARD_WITHOUT_LEADER,
+    severity: error,
+    about: "cluster",
+    area: "cluster",
+    status: "degraded",
+    find({ name, groups }) {
+      const shards = groups.flatMap((group, shard) => (lacksLeader(group) ? shard : []));
+      if (shards.length === 0 || shards[0] === 0) return undefined;
+      const problem = `node ${name} cannot reach a leader for shard ${shards.join(", ")}, so it is rejecting writes to the namespaces there`;
+      return withoutLeader(problem, groups[shards[0]]);
+    },
+    runbook: "no-leader",
+  },
+  {
+    kind: Kind.NODE_UNREACHABLE,
+    severity: error,
+    about: "cluster",
+    area: "node",
+    status: "degraded",
+    find: (node) =>
+      nodesWhere(node, ({ isReachable }) => !isReachable).map(({ name, hasStopped, wasSeen, voter }) => ({
+        subject: name,
+        message: `node ${name} is unreachable`,
+        remedy: `start ${name}, or check its log and the network between the nodes`,
+        logAfterMs: hasStopped ? restartMs : wasSeen && voter ? briefMs : startMs,
+      })),
+    runbook: "a-node-is-down",
+  },
+  {
+    ...damagedNode,
+    severity: error,
+    about: "cluster",
+    area: "node",
+    find: (node) =>
+      nodesWhere(node, ({ rejoining }) => rejoining).map(({ name }) => ({
+        subject: name,
+        message: damagedNode.message(name),
+      })),
+  },
+  // A diverged node never opens its data, so only its startup reports this condition.
+  { ...divergedNode, severity: error, about: "node", area: "node", find: () => undefined },
+  {
+    kind: Kind.NODE_DRAINED,
+    severity: warning,
+    about: "cluster",
+    area: "node",
+    find: (node) =>
+      nodesWhere(node, ({ name }) => node.membership!.isDrained(name)).map(({ name }) => ({
+        subject: name,
+        message: `node ${name} is drained, so it leaves the leadership to others`,
+        remedy: `when its maintenance is over, run corvo cluster undrain ${name}`,
+      })),
+  },
+  {
+    kind: Kind.OTHER_CLUSTER,
+    severity: error,
+    about: "node",
+    area: "cluster",
+    isPrivate: true,
+    find({ name, membership }) {
+      const others = membership?.otherClusters.map(({ url, clusterId }) => `${url} (cluster ${clusterId})`) ?? [];
+      const message = `a node that ${name} has in --join or --discover belongs to another cluster: ${others.join(", ")}`;
+      return others.length > 0 && { message };
+    },
+    remedy: "stop the nodes of the wrong cluster, and move their data directories aside",
+    runbook: "a-node-belongs-to-another-cluster",
+  },
+  {
+    // Log entries take their timestamps from the majority's clocks, so one wrong clock affects only local times.
+    kind: Kind.WRONG_CLOCK,
+    severity: warning,
+    about: "node",
+    area: "node",
+    find({ name, membership }) {
+      const offsetMs = Math.abs(membership?.clock.offsetMs ?? 0);
+      const message = `the clock of node ${name} differs from the other nodes' clocks by ${(offsetMs / 1000).toFixed(1)} seconds`;
+      return offsetMs > clockOffsetMsMax && { message };
+    },
+    remedy: "synchronize the clock with a time service such as chrony",
+    logAfterMs: briefMs,
+  },
+];

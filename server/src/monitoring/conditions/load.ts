@@ -1,75 +1,93 @@
-// Detects when a node cannot keep up with its work. The log message about overload starts with the same words as in
-// Corvo 0.3, so that existing log alerts keep working.
-import type { Replica } from "@corvo/replica";
-import type { View } from "@corvo/view";
-import { sumOver } from "../../shards/shard.js";
-import type { Condition } from "./condition-log.js";
+// The conditions of a node that cannot keep up with its work. The message about overload starts with the same words as
+// in Corvo 0.3, so that existing log alerts keep working.
+import { ConditionKind as Kind } from "@corvo/gen/corvo/v1/condition_pb.js";
+import { shortDuration } from "@corvo/protocol";
+import { type Shard, sumOver } from "../../shards/shard.js";
+import { error, type ServerRow, warning } from "./row.js";
 
-interface Observed {
-  replica: Pick<Replica, "overdueMs" | "pending"> & { counters: Pick<Replica["counters"], "overloaded"> };
-  view: Pick<View, "overflows" | "lag"> | undefined;
-}
-
-/** A problem is logged if the server is more than this late in handling an expired lease or a scheduled job. */
 const lateMs = 5000;
+/** Overload shows up as repeated events, and is over when there has been none for this long. */
 const quietMs = 10_000;
 
-/**
- * Returns a function that reports overload and overdue work. Each call checks for requests that were rejected, and
- * search index updates that were dropped, since the previous call.
- */
-export function watchLoad(shards: readonly Observed[]): () => Generator<Condition> {
-  const totals = () => ({
-    rejected: sumOver(shards, ({ replica }) => replica.counters.overloaded),
-    overflows: sumOver(shards, ({ view }) => view?.overflows ?? 0),
-  });
-  let now = totals();
-  return function* () {
-    const before = now;
-    now = totals();
-    if (now.rejected > before.rejected)
-      yield {
-        starts: "raft apply overloaded; rejecting requests because too many are waiting to be written to the log",
-        ends: "requests are no longer rejected because of overload",
-        level: "warn",
-        facts: {
-          refused: now.rejected - before.rejected,
-          pending: sumOver(shards, ({ replica }) => replica.pending),
-          runbook: "docs/operations/troubleshooting.md#jobs-are-rejected",
-        },
-        quietMs,
-      };
-    if (now.overflows > before.overflows)
-      yield {
-        starts: "the search index is falling behind; search results may be out of date",
-        ends: "the search index is keeping up again",
-        level: "warn",
-        facts: {
-          lag_entries: sumOver(shards, ({ view }) => view?.lag ?? 0),
-          hint: "no data is lost, and the index catches up by itself; if this continues, check the CPU and disk load",
-        },
-        quietMs,
-      };
-    const overdueMs = (work: "leases" | "scheduled") =>
-      Math.max(...shards.map(({ replica }) => replica.overdueMs[work]));
-    yield* stalled(
-      overdueMs("leases"),
-      "expired leases are not being reclaimed on time",
-      "expired leases are no longer overdue",
-    );
-    yield* stalled(
-      overdueMs("scheduled"),
-      "scheduled jobs are not starting on time",
-      "scheduled jobs are no longer overdue",
-    );
-  };
+/** Derives a node's current load from its counters, by comparing them once a second. */
+export class Load {
+  isOverloaded = false;
+  isSearchBehind = false;
+  /** How long the current sync has been running, or how long the syncs since the previous sample took, if longer. */
+  syncingMs = 0;
+  private readonly lastMs = { rejected: Number.NEGATIVE_INFINITY, overflows: Number.NEGATIVE_INFINITY };
+  private totals;
+
+  constructor(private readonly shards: readonly Shard[]) {
+    this.totals = this.read();
+  }
+
+  /** `nowMs` is monotonic time. */
+  sample(nowMs: number): void {
+    const [before, now] = [this.totals, this.read()];
+    this.totals = now;
+    for (const name of ["rejected", "overflows"] as const) if (now[name] > before[name]) this.lastMs[name] = nowMs;
+    this.isOverloaded = nowMs - this.lastMs.rejected < quietMs;
+    this.isSearchBehind = nowMs - this.lastMs.overflows < quietMs;
+    // A sync on the main thread blocks the whole process, so it can be seen only after it has finished.
+    const finishedMs = now.syncsMs.map((sumMs, shard) => sumMs - before.syncsMs[shard]);
+    const runningMs = this.shards.map(({ stores }) => nowMs - (stores.log.counters.syncingSinceMs ?? nowMs));
+    this.syncingMs = Math.max(...finishedMs, ...runningMs);
+  }
+
+  private read() {
+    return {
+      rejected: sumOver(this.shards, ({ replica }) => replica.counters.overloaded),
+      overflows: sumOver(this.shards, ({ view }) => view?.overflows ?? 0),
+      syncsMs: this.shards.map(({ stores }) => stores.log.counters.syncMsSum),
+    };
+  }
 }
 
-function* stalled(overdueMs: number, starts: string, ends: string): Generator<Condition> {
-  if (overdueMs <= lateMs) return;
-  const error = `overdue for ${Math.round(overdueMs / 1000)} s because nothing can be written to the log; check the disk`;
-  const facts = { error, runbook: "docs/operations/troubleshooting.md#the-scheduler-is-stalled" };
-  // With `delayMs: 1`, the problem is logged only if two checks in a row find it. This avoids a false alarm after the
-  // process was suspended, when all work looks overdue at the first check but is done before the second.
-  yield { starts, ends, level: "error", facts, ageMs: overdueMs, delayMs: 1 };
-}
+export const loadRows: readonly ServerRow[] = [
+  {
+    kind: Kind.OVERLOADED,
+    severity: warning,
+    about: "node",
+    area: "node",
+    find: ({ name, load }) =>
+      load.isOverloaded && {
+        message: `raft apply overloaded; node ${name} is rejecting requests, because too many are waiting to be written to the log`,
+      },
+    remedy: "check its disk and its CPU load, and send jobs in batches",
+    runbook: "requests-are-slow-or-get-429",
+  },
+  {
+    kind: Kind.SCHEDULER_STALLED,
+    severity: error,
+    about: "node",
+    area: "node",
+    find({ name, shards, clock }) {
+      const overdueMs = (work: "leases" | "scheduled") =>
+        Math.max(...shards.map(({ replica }) => replica.overdueMs[work]));
+      const [leasesMs, scheduledMs] = [overdueMs("leases"), overdueMs("scheduled")];
+      const problems = [
+        ...(scheduledMs > lateMs ? ["scheduled jobs are not starting on time"] : []),
+        ...(leasesMs > lateMs ? ["expired leases are not being reclaimed on time"] : []),
+      ];
+      const worstMs = Math.max(leasesMs, scheduledMs);
+      const message = `${problems.join(", and ")}; node ${name} is ${shortDuration(worstMs)} late`;
+      return problems.length > 0 && { message, sinceMs: clock.nowMs() - worstMs };
+    },
+    remedy: "check its disk, because nothing can be written to the log",
+    runbook: "the-scheduler-is-stalled",
+    // After the process was suspended, all work looks overdue at the first check, but is done before the second.
+    logAfterMs: 1,
+  },
+  {
+    kind: Kind.SEARCH_BEHIND,
+    severity: warning,
+    about: "node",
+    area: "node",
+    find: ({ name, load }) =>
+      load.isSearchBehind && {
+        message: `the search index is falling behind on node ${name}; search results may be out of date`,
+      },
+    remedy: "no data is lost, and the index catches up by itself; if this continues, check the CPU and disk load",
+  },
+];

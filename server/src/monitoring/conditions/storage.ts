@@ -1,140 +1,206 @@
-// Detects problems with this node's disk and memory. All shards share the disk and the memory, so each problem is
+// The conditions of a node's disk, memory and archive. All shards share the disk and the memory, so each problem is
 // reported once per node.
-import type { NodeDeps } from "../../shards/deps.js";
-import { sumOver } from "../../shards/shard.js";
-import type { Condition } from "./condition-log.js";
+import { timestampMs } from "@bufbuild/protobuf/wkt";
+import { ConditionKind as Kind } from "@corvo/gen/corvo/v1/condition_pb.js";
+import { byteText, plural, shortDuration } from "@corvo/protocol";
+import { error, type Found, type Node, notice, type ServerRow, warning } from "./row.js";
 
-type Observed = Pick<NodeDeps, "shards" | "options" | "reports" | "diskUsage" | "clock" | "namespaces">;
-
-const mebibyte = 1024 * 1024;
-/**
- * Disk space counts as low if the free space is below this many bytes and also below the fraction `lowShare` of the
- * disk's size.
- */
-const lowBytes = 2048 * mebibyte;
-const lowShare = 0.2;
+/** Disk space is low if less than this share of the disk is free, and less than `lowBytes`. */
+const lowShare = 0.15;
+const lowBytes = 10 * 1024 ** 3;
+/** Three days leave time to act before a weekend. */
+const soonMs = 3 * 86_400_000;
 const hangingMs = 3000;
 const slowSyncMs = 100;
 
-export function* diskSpace({ shards, options, reports, diskUsage }: Observed): Generator<Condition> {
-  const { freeBytes, totalBytes } = reports.diskSpace();
-  const runbook = "docs/operations/troubleshooting.md#the-disk-is-filling-up";
-  const isLow = freeBytes < Math.min(lowBytes, lowShare * totalBytes);
-  const isFull = shards.some(({ isDiskFull }) => isDiskFull);
-  if (!isLow && !isFull) return;
-  const { unfinished, finished } = diskUsage.read();
-  const hint =
-    unfinished > finished
-      ? "free up space, enlarge the disk, start more workers, or delete a backlog that you do not need with corvo queue clear"
-      : "free up space, enlarge the disk, or delete finished jobs, including dead ones, with corvo job purge";
-  if (isLow)
-    yield {
-      starts: "disk space is low",
-      ends: "disk space is no longer low",
-      level: "warn",
-      facts: { data_dir: options.dataDir, free_mib: Math.floor(freeBytes / mebibyte), hint, runbook },
-    };
-  if (isFull)
-    yield {
-      starts: "disk full; rejecting new jobs, but serving other requests while the reserved space lasts",
-      ends: "disk space is available again; accepting new jobs",
-      level: "warn",
-      facts: { data_dir: options.dataDir, hint, runbook },
-    };
-}
+const freeSpace =
+  "enlarge the disk, or free some space: corvo status shows what uses it, and corvo job purge deletes finished jobs, including dead ones";
 
-/**
- * Returns a function that detects an unresponsive disk. It reports a problem if a sync of the Raft log has been running
- * for `hangingMs`, or if the syncs since the previous call took that long in total.
- */
-export function watchSyncs({ shards, options, clock }: Observed): () => Generator<Condition> {
-  const counters = shards.map(({ stores }) => stores.log.counters);
-  let sumsMs = counters.map(({ syncMsSum }) => syncMsSum);
-  return function* () {
-    const nowMs = clock.monotonicMs();
-    const runningMs = counters.map(({ syncingSinceMs = nowMs }) => nowMs - syncingSinceMs);
-    const finishedMs = counters.map(({ syncMsSum }, shard) => syncMsSum - sumsMs[shard]);
-    sumsMs = counters.map(({ syncMsSum }) => syncMsSum);
-    const ageMs = Math.max(...runningMs, ...finishedMs);
-    if (ageMs >= hangingMs)
-      yield {
-        starts: "the disk is not responding, so this node cannot confirm writes",
-        ends: "the disk is responding again",
-        level: "error",
-        facts: {
-          data_dir: options.dataDir,
-          sync_ms: Math.round(ageMs),
-          hint: "check the system log for disk errors, and whether another process saturates the disk",
-        },
-        ageMs,
-      };
+const growthCauses: Readonly<Record<string, [what: string, remedy: string]>> = {
+  finished: [
+    "finished jobs",
+    "find the largest queues with corvo queue list and keep fewer of their jobs with corvo retention set",
+  ],
+  unfinished: ["a growing backlog", "find the backlog with corvo queue list and start more workers"],
+  other: ["the files of other programs", "find those files with du and move them"],
+};
+
+const isDiskFull = ({ shards }: Node): boolean => shards.some((shard) => shard.isDiskFull);
+
+function forecast({ name, reports: { diskForecast }, clock }: Node, isSoon: boolean): Found | undefined {
+  if (diskForecast?.fullAt === undefined) return undefined;
+  const leftMs = Math.max(60_000, timestampMs(diskForecast.fullAt) - clock.nowMs());
+  if (leftMs < soonMs !== isSoon) return undefined;
+  const [what, remedy] = growthCauses[diskForecast.cause];
+  const growth = byteText(Number(diskForecast.growthBytesPerDay));
+  return {
+    message: `the disk of node ${name} will be full in about ${shortDuration(leftMs)}: it gains ${growth} a day, mostly from ${what}`,
+    remedy: `enlarge the disk, or ${remedy}`,
   };
 }
 
-export function* slowDisk({ options, reports, clock }: Observed): Generator<Condition> {
-  const medianMs = reports.syncTimes.median(clock.monotonicMs());
-  if (medianMs > slowSyncMs)
-    yield {
-      starts: "syncs to the disk are slow, which can delay every write",
-      ends: "syncs to the disk are fast again",
-      level: "warn",
-      facts: {
-        data_dir: options.dataDir,
-        median_sync_ms: Math.round(medianMs),
-        runbook: "docs/operations/troubleshooting.md#a-disk-is-slow",
+const ofDisk = { about: "node", area: "disk" } as const;
+const ofArchive = {
+  about: "node",
+  area: "archive",
+  isPrivate: true,
+  runbook: "records-in-the-archive-are-damaged",
+} as const;
+
+export const storageRows: readonly ServerRow[] = [
+  {
+    kind: Kind.DISK_FULL,
+    severity: error,
+    ...ofDisk,
+    status: "read_only",
+    find: (node) =>
+      isDiskFull(node) && { message: `disk full on node ${node.name}; it rejects new jobs, but workers can go on` },
+    remedy: freeSpace,
+    runbook: "the-disk-is-filling-up",
+  },
+  {
+    kind: Kind.MEMORY_FULL,
+    severity: error,
+    about: "node",
+    area: "node",
+    status: "read_only",
+    find({ name, shards }) {
+      const refusal = shards
+        .map(({ replica }) => replica.rejectsNewWork())
+        .find((one) => one?.reason === "MEMORY_FULL");
+      return refusal && { message: `memory full on node ${name}: ${refusal.message}` };
+    },
+    remedy: "raise --max-memory; if unfinished jobs use the memory, you can also start more workers or delete jobs",
+    runbook: "jobs-are-rejected",
+  },
+  {
+    kind: Kind.DISK_FAILED,
+    severity: error,
+    ...ofDisk,
+    status: "disk_failed",
+    find: ({ name, reports: { writable } }) =>
+      writable instanceof Error && { message: `node ${name} cannot read its data directory: ${writable.message}` },
+    remedy: "check its disk and its system log",
+  },
+  {
+    kind: Kind.DISK_ALMOST_FULL,
+    severity: error,
+    ...ofDisk,
+    status: "disk_full",
+    find(node) {
+      const { writable } = node.reports;
+      if (writable instanceof Error || writable >= node.options.logSegmentBytes || isDiskFull(node)) return undefined;
+      return {
+        message: `only ${byteText(writable)} are free on node ${node.name}, which is less than one log segment`,
+      };
+    },
+    remedy: freeSpace,
+    runbook: "the-disk-is-filling-up",
+  },
+  {
+    kind: Kind.DISK_LOW,
+    severity: warning,
+    ...ofDisk,
+    find({ name, reports }) {
+      const { freeBytes, totalBytes } = reports.diskSpace();
+      const message = `disk space is low on node ${name}: ${byteText(freeBytes)} of ${byteText(totalBytes)} are free`;
+      return freeBytes < Math.min(lowBytes, lowShare * totalBytes) && { message };
+    },
+    remedy: freeSpace,
+    runbook: "the-disk-is-filling-up",
+  },
+  {
+    kind: Kind.DISK_FULL_SOON,
+    severity: warning,
+    ...ofDisk,
+    isPrivate: true,
+    find: (node) => forecast(node, true),
+    runbook: "the-disk-will-be-full-soon",
+  },
+  {
+    kind: Kind.DISK_FILLING,
+    severity: notice,
+    ...ofDisk,
+    isPrivate: true,
+    find: (node) => forecast(node, false),
+    runbook: "the-disk-will-be-full-soon",
+  },
+  {
+    kind: Kind.DISK_HANGING,
+    severity: error,
+    ...ofDisk,
+    find: ({ name, load: { syncingMs }, clock }) =>
+      syncingMs >= hangingMs && {
+        message: `the disk is not responding on node ${name}, so it cannot confirm writes`,
+        sinceMs: clock.nowMs() - syncingMs,
       },
-      whyUnknown: () => (reports.syncTimes.median(clock.monotonicMs()) === 0 ? "there are too few writes" : undefined),
-      delayMs: 10_000,
-    };
-}
-
-export function* memory({ shards, options, namespaces }: Observed): Generator<Condition> {
-  const usedBytes = sumOver(shards, ({ replica }) => replica.memoryBytes);
-  const facts = (cause: string) => ({
-    used_mib: Math.round(usedBytes / mebibyte),
-    limit_mib: Math.round(options.memoryBytesMax / mebibyte),
-    hint: cause.includes("idempotency keys")
-      ? "raise --max-memory, or wait until some idempotency keys and unique periods expire"
-      : "start more workers, delete jobs that you do not need, or raise --max-memory",
-    runbook: "docs/operations/troubleshooting.md#jobs-are-rejected",
-  });
-  const whyFull = (shard: number, namespace?: string): string => {
-    const refusal = shards[shard].replica.rejectsNewWork(namespace);
-    return refusal?.reason === "MEMORY_FULL" ? refusal.message : "";
-  };
-  // While the disk is full, we cannot tell whether memory is still full too. This check looks at why new jobs are
-  // rejected, and a full disk is always reported first.
-  const whyUnknown = () => (shards.some(({ isDiskFull }) => isDiskFull) ? "the disk is full" : undefined);
-  const causes = shards.map(({ number }) => whyFull(number)).join("");
-  if (causes !== "")
-    yield {
-      starts: "memory full; rejecting new jobs",
-      ends: "memory is available again; accepting new jobs",
-      ...{ level: "warn", facts: facts(causes), whyUnknown },
-    };
-  // A namespace is full once it uses more memory than the server has left. That cannot happen while at least half of
-  // the memory is free, so we skip the check.
-  if (2 * usedBytes <= options.memoryBytesMax) return;
-  const names = namespaces.byShard();
-  if (names.flat().length < 2) return;
-  for (const [shard, own] of names.entries())
-    for (const namespace of own.filter((name) => whyFull(shard, name) !== ""))
-      yield {
-        starts: "a namespace has used up its share of memory; rejecting its new jobs",
-        ends: "a namespace has free memory again; accepting its new jobs",
-        ...{ level: "warn", subject: { namespace }, facts: facts(whyFull(shard, namespace)), whyUnknown },
+    remedy: "check the system log for disk errors, and whether another process saturates the disk",
+    runbook: "a-disk-is-slow",
+  },
+  {
+    kind: Kind.DISK_SLOW,
+    severity: warning,
+    ...ofDisk,
+    find({ name, reports, clock }) {
+      const medianMs = Math.round(reports.syncTimes.median(clock.monotonicMs()));
+      const message = `syncs to the disk are slow on node ${name}: they take about ${medianMs} ms, which can delay every write`;
+      return medianMs > slowSyncMs && { message };
+    },
+    remedy: "check its system log, its volume's I/O limits and its CPU load",
+    runbook: "a-disk-is-slow",
+    logAfterMs: 10_000,
+  },
+  {
+    kind: Kind.RECORDS_LOST,
+    severity: error,
+    ...ofArchive,
+    find({ name, reports }) {
+      const { lostRecords = 0, lostJobIds = [], formerDataDirs = [] } = reports.archive() ?? {};
+      if (lostRecords === 0) return undefined;
+      const jobs = lostJobIds.length > 0 ? `affected jobs: ${lostJobIds.join(", ")}` : "the affected jobs are unknown";
+      const former =
+        formerDataDirs.length > 0 ? `; its old files in ${formerDataDirs.join(", ")} may still have a copy` : "";
+      return {
+        message: `node ${name} has ${plural(lostRecords, "damaged record")} without any intact copy; ${jobs}${former}`,
       };
-}
-
-export function* continuousBackup({ reports }: Observed): Generator<Condition> {
-  const problem = reports.continuousBackup()?.problem;
-  if (!problem) return;
-  yield {
-    starts: "the continuous backup is failing or behind",
-    ends: "the continuous backup is working again",
-    level: "error",
-    // Every start has a problem for a moment, until the backup has been read back.
-    delayMs: 10_000,
-    facts: { problem, runbook: "docs/operations/troubleshooting.md#the-continuous-backup-is-failing" },
-  };
-}
+    },
+    remedy:
+      "all other jobs are safe. Check the disk, get the affected jobs from an earlier backup if you need them, and then delete them. Until then, deleted jobs in the same file are not erased",
+  },
+  {
+    kind: Kind.RECORDS_DAMAGED,
+    severity: error,
+    ...ofArchive,
+    find({ name, reports }) {
+      const { damagedRecords = 0, problem } = reports.archive() ?? {};
+      const message = `node ${name} cannot repair ${plural(damagedRecords, "damaged record")} yet${problem && `: ${problem}`}`;
+      return damagedRecords > 0 && { message };
+    },
+    remedy: "make sure that all nodes are running and that this one has free disk space; it then repairs itself",
+    logAfterMs: 10_000,
+  },
+  {
+    kind: Kind.ARCHIVE_UNCHECKED,
+    severity: warning,
+    ...ofArchive,
+    find({ name, reports }) {
+      const { damagedRecords, problem = "" } = reports.archive() ?? {};
+      return (
+        problem !== "" && !damagedRecords && { message: `node ${name} cannot check or rewrite its archive: ${problem}` }
+      );
+    },
+    remedy: "read the node's log",
+  },
+  {
+    kind: Kind.RECORDS_REPAIRED,
+    severity: warning,
+    ...ofArchive,
+    find({ name, reports }) {
+      const repaired = reports.archive()?.repairedRecords ?? 0;
+      return (
+        repaired > 0 && { message: `node ${name} has repaired ${plural(repaired, "damaged record")} since it started` }
+      );
+    },
+    remedy: "check its disk, and replace it if the number grows",
+  },
+];

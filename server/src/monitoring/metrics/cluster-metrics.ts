@@ -1,10 +1,8 @@
 // Registers the metrics of the cluster, its nodes and its shards.
 
 import { Counter, Gauge, type Registry } from "prom-client";
-import { damagedGauge, divergedGauge } from "../../cluster/damage.js";
 import { isReachable } from "../../cluster/group-facts.js";
 import type { Membership } from "../../cluster/membership.js";
-import { settingDifferences } from "../../cluster/settings.js";
 import { nodeRows } from "../../shards/node-status.js";
 import { sumOver } from "../../shards/shard.js";
 import type { MetricsDeps } from "./metrics.js";
@@ -39,17 +37,6 @@ export function clusterMetrics(registry: Registry, membership: Membership, deps:
     "Number of nodes that this node has heard from in the last 2 seconds, including itself.",
     () => rows().filter(({ reachable }) => reachable).length,
   );
-  // A running node always reports 0 for this gauge. The value 1 means that the node's data conflicts with the leader's.
-  // Such a node does not run this code, and serves a separate metrics page with only this gauge.
-  gauge(divergedGauge.name, divergedGauge.help, () => 0);
-  gauge(damagedGauge.name, damagedGauge.help, () =>
-    Number(rows().some(({ self, role }) => self && role === "Rejoining")),
-  );
-  gauge(
-    "corvo_cluster_foreign_nodes",
-    "Number of nodes in --join or --discover that belong to another cluster.",
-    () => membership.otherClusters.length,
-  );
   counter("corvo_cluster_elections_total", "Leader changes that this node has seen.", () => elections.count);
   gauge(
     "corvo_cluster_failover_seconds",
@@ -80,16 +67,6 @@ export function clusterMetrics(registry: Registry, membership: Membership, deps:
     "Connections to other nodes that were closed because of an invalid message.",
     () => peers.counters.badFrames,
   );
-  void new Gauge({
-    name: "corvo_cluster_setting_differs",
-    help: "1 for each flag that should be equal on all nodes, but is not. Other flags are not reported.",
-    labelNames: ["flag"],
-    registers: [registry],
-    collect() {
-      this.reset();
-      for (const { flag } of settingDifferences(deps)) this.set({ flag }, 1);
-    },
-  });
   void new Gauge({
     name: "corvo_peer_reachable",
     help: "1 if this node has heard from the other node in the last 2 seconds in every shard, otherwise 0.",

@@ -9,12 +9,15 @@ import type { OpenLimits } from "../../rpc/open-limits.js";
 import { archiveStatus } from "../../shards/archive-health.js";
 import type { NodeDeps } from "../../shards/deps.js";
 import { type ShardFacts, sumOver } from "../../shards/shard.js";
+import type { Conditions } from "../conditions/conditions.js";
 import { archiveMetrics } from "./archive-metrics.js";
+import { conditionMetrics } from "./condition-metrics.js";
 import { Distribution, register } from "./distribution.js";
 import { NodeMetrics } from "./node-metrics.js";
 import { type MeasuredShard, queueMetrics } from "./queue-metrics.js";
 
 export interface MetricsDeps extends NodeDeps {
+  readonly conditions: Conditions;
   readonly open: OpenLimits;
   readonly streams: StreamCounters;
   /** Returns the events per second of each shard. */
@@ -110,11 +113,6 @@ export class Metrics {
       () => Number(source.reports.continuousBackup()?.lagMs ?? 0) / 1000,
     );
     gauge(
-      "corvo_backup_failing",
-      "1 if this node's continuous backup is failing, needs a new base, or is more than 45 times --backup-interval behind, and otherwise 0.",
-      () => (source.reports.continuousBackup()?.problem ? 1 : 0),
-    );
-    gauge(
       "corvo_tls_certificate_expiry_seconds",
       "Seconds until this node's TLS certificate, a certificate in its chain, or the last authority in --tls-client-ca expires. It is negative afterwards, and +Inf without TLS.",
       () => ((source.reports.certificateExpiresMs() || Number.POSITIVE_INFINITY) - clock.nowMs()) / 1000,
@@ -124,6 +122,7 @@ export class Metrics {
       "Memory used by unfinished jobs, in bytes, without the large payloads that stay on disk. This counts against --max-memory.",
       totalOf(source, ({ engine }) => engine.stateBytes),
     );
+    conditionMetrics(this.registry, source.conditions);
     this.namespaceGauge(source);
     this.diskUsageGauge(source);
     gauge(

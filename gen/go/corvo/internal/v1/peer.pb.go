@@ -586,8 +586,10 @@ type PeerReport struct {
 	DiskForecast *v1.DiskForecast `protobuf:"bytes,34,opt,name=disk_forecast,json=diskForecast,proto3" json:"disk_forecast,omitempty"`
 	// See ClusterNode.continuous_backup.
 	ContinuousBackup *v1.ContinuousBackupStatus `protobuf:"bytes,35,opt,name=continuous_backup,json=continuousBackup,proto3" json:"continuous_backup,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The conditions that only this node can see. Only the reports of shard 0 have them.
+	Conditions    []*v1.Condition `protobuf:"bytes,36,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PeerReport) Reset() {
@@ -795,6 +797,13 @@ func (x *PeerReport) GetContinuousBackup() *v1.ContinuousBackupStatus {
 	return nil
 }
 
+func (x *PeerReport) GetConditions() []*v1.Condition {
+	if x != nil {
+		return x.Conditions
+	}
+	return nil
+}
+
 // A report that has arrived.
 type PeerEcho struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -918,7 +927,7 @@ var File_corvo_internal_v1_peer_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1ccorvo/internal/v1/peer.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/cluster.proto\"\xe2\x05\n" +
+	"\x1ccorvo/internal/v1/peer.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/cluster.proto\x1a\x18corvo/v1/condition.proto\"\xe2\x05\n" +
 	"\tPeerHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12/\n" +
 	"\x04lane\x18\x02 \x01(\x0e2\x1b.corvo.internal.v1.PeerLaneR\x04lane\x12\x1d\n" +
@@ -961,7 +970,7 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\x0eREASON_REMOVED\x10\x04\x12\x14\n" +
 	"\x10REASON_DUPLICATE\x10\x05\x12\x12\n" +
 	"\x0eREASON_TOO_OLD\x10\x06\x12\x13\n" +
-	"\x0fREASON_STOPPING\x10\a\"\x88\t\n" +
+	"\x0fREASON_STOPPING\x10\a\"\xbd\t\n" +
 	"\n" +
 	"PeerReport\x12*\n" +
 	"\fwall_time_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\n" +
@@ -992,7 +1001,10 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\x10copy_total_bytes\x18! \x01(\x04R\x0ecopyTotalBytes\x121\n" +
 	"\aarchive\x18\x13 \x01(\v2\x17.corvo.v1.ArchiveStatusR\aarchive\x12;\n" +
 	"\rdisk_forecast\x18\" \x01(\v2\x16.corvo.v1.DiskForecastR\fdiskForecast\x12M\n" +
-	"\x11continuous_backup\x18# \x01(\v2 .corvo.v1.ContinuousBackupStatusR\x10continuousBackup\"h\n" +
+	"\x11continuous_backup\x18# \x01(\v2 .corvo.v1.ContinuousBackupStatusR\x10continuousBackup\x123\n" +
+	"\n" +
+	"conditions\x18$ \x03(\v2\x13.corvo.v1.ConditionR\n" +
+	"conditions\"h\n" +
 	"\bPeerEcho\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\x04R\x06member\x12!\n" +
 	"\asent_us\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02usR\x06sentUs\x12!\n" +
@@ -1039,6 +1051,7 @@ var file_corvo_internal_v1_peer_proto_goTypes = []any{
 	(*v1.ArchiveStatus)(nil),          // 10: corvo.v1.ArchiveStatus
 	(*v1.DiskForecast)(nil),           // 11: corvo.v1.DiskForecast
 	(*v1.ContinuousBackupStatus)(nil), // 12: corvo.v1.ContinuousBackupStatus
+	(*v1.Condition)(nil),              // 13: corvo.v1.Condition
 }
 var file_corvo_internal_v1_peer_proto_depIdxs = []int32{
 	1,  // 0: corvo.internal.v1.PeerHello.lane:type_name -> corvo.internal.v1.PeerLane
@@ -1051,11 +1064,12 @@ var file_corvo_internal_v1_peer_proto_depIdxs = []int32{
 	10, // 7: corvo.internal.v1.PeerReport.archive:type_name -> corvo.v1.ArchiveStatus
 	11, // 8: corvo.internal.v1.PeerReport.disk_forecast:type_name -> corvo.v1.DiskForecast
 	12, // 9: corvo.internal.v1.PeerReport.continuous_backup:type_name -> corvo.v1.ContinuousBackupStatus
-	10, // [10:10] is the sub-list for method output_type
-	10, // [10:10] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	13, // 10: corvo.internal.v1.PeerReport.conditions:type_name -> corvo.v1.Condition
+	11, // [11:11] is the sub-list for method output_type
+	11, // [11:11] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_peer_proto_init() }

@@ -1,5 +1,6 @@
 from corvo.options.v1 import options_pb2 as _options_pb2
 from corvo.v1 import cluster_pb2 as _cluster_pb2
+from corvo.v1 import condition_pb2 as _condition_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
 from google.protobuf import descriptor as _descriptor
@@ -141,6 +142,7 @@ class PeerReport(_message.Message):
     ARCHIVE_FIELD_NUMBER: _ClassVar[int]
     DISK_FORECAST_FIELD_NUMBER: _ClassVar[int]
     CONTINUOUS_BACKUP_FIELD_NUMBER: _ClassVar[int]
+    CONDITIONS_FIELD_NUMBER: _ClassVar[int]
     wall_time_ms: int
     applied_index: int
     state_hashes: _containers.RepeatedCompositeFieldContainer[PeerStateHash]
@@ -166,7 +168,8 @@ class PeerReport(_message.Message):
     archive: _cluster_pb2.ArchiveStatus
     disk_forecast: _cluster_pb2.DiskForecast
     continuous_backup: _cluster_pb2.ContinuousBackupStatus
-    def __init__(self, wall_time_ms: _Optional[int] = ..., applied_index: _Optional[int] = ..., state_hashes: _Optional[_Iterable[_Union[PeerStateHash, _Mapping]]] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., disk_full: _Optional[bool] = ..., slowest_sync_us: _Optional[int] = ..., acknowledged: _Optional[_Iterable[_Union[PeerAcknowledged, _Mapping]]] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., sent_us: _Optional[int] = ..., echoes: _Optional[_Iterable[_Union[PeerEcho, _Mapping]]] = ..., snapshot_at_ms: _Optional[int] = ..., backup_at_ms: _Optional[int] = ..., sync_p99_us: _Optional[int] = ..., resigned: _Optional[bool] = ..., behind: _Optional[bool] = ..., certificate_expires_ms: _Optional[int] = ..., typical_sync_us: _Optional[int] = ..., sync_p50_us: _Optional[int] = ..., copied_bytes: _Optional[int] = ..., copy_total_bytes: _Optional[int] = ..., archive: _Optional[_Union[_cluster_pb2.ArchiveStatus, _Mapping]] = ..., disk_forecast: _Optional[_Union[_cluster_pb2.DiskForecast, _Mapping]] = ..., continuous_backup: _Optional[_Union[_cluster_pb2.ContinuousBackupStatus, _Mapping]] = ...) -> None: ...
+    conditions: _containers.RepeatedCompositeFieldContainer[_condition_pb2.Condition]
+    def __init__(self, wall_time_ms: _Optional[int] = ..., applied_index: _Optional[int] = ..., state_hashes: _Optional[_Iterable[_Union[PeerStateHash, _Mapping]]] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., disk_full: _Optional[bool] = ..., slowest_sync_us: _Optional[int] = ..., acknowledged: _Optional[_Iterable[_Union[PeerAcknowledged, _Mapping]]] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., sent_us: _Optional[int] = ..., echoes: _Optional[_Iterable[_Union[PeerEcho, _Mapping]]] = ..., snapshot_at_ms: _Optional[int] = ..., backup_at_ms: _Optional[int] = ..., sync_p99_us: _Optional[int] = ..., resigned: _Optional[bool] = ..., behind: _Optional[bool] = ..., certificate_expires_ms: _Optional[int] = ..., typical_sync_us: _Optional[int] = ..., sync_p50_us: _Optional[int] = ..., copied_bytes: _Optional[int] = ..., copy_total_bytes: _Optional[int] = ..., archive: _Optional[_Union[_cluster_pb2.ArchiveStatus, _Mapping]] = ..., disk_forecast: _Optional[_Union[_cluster_pb2.DiskForecast, _Mapping]] = ..., continuous_backup: _Optional[_Union[_cluster_pb2.ContinuousBackupStatus, _Mapping]] = ..., conditions: _Optional[_Iterable[_Union[_condition_pb2.Condition, _Mapping]]] = ...) -> None: ...
 
 class PeerEcho(_message.Message):
     __slots__ = ()

@@ -9,8 +9,8 @@ import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf
 import { file_corvo_options_v1_options } from "../options/v1/options_pb.js";
 import type { GetClusterStatusResponse, Worker } from "./cluster_pb.js";
 import { file_corvo_v1_cluster } from "./cluster_pb.js";
-import type { ExplainReason } from "./explain_pb.js";
-import { file_corvo_v1_explain } from "./explain_pb.js";
+import type { Condition } from "./condition_pb.js";
+import { file_corvo_v1_condition } from "./condition_pb.js";
 import type { Queue } from "./queue_pb.js";
 import { file_corvo_v1_queue } from "./queue_pb.js";
 import type { JobSummary } from "./search_pb.js";
@@ -26,7 +26,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/live.proto.
  */
 export const file_corvo_v1_live: GenFile = /*@__PURE__*/
-  fileDesc("ChNjb3J2by92MS9saXZlLnByb3RvEghjb3J2by52MSKcAgoKTGl2ZVRvdGFscxIbChNlbnF1ZXVlZF9wZXJfc2Vjb25kGAEgASgBEhoKEnN0YXJ0ZWRfcGVyX3NlY29uZBgCIAEoARIcChRjb21wbGV0ZWRfcGVyX3NlY29uZBgDIAEoARIZChFmYWlsZWRfcGVyX3NlY29uZBgEIAEoARIPCgdwZW5kaW5nGAUgASgDEg4KBmFjdGl2ZRgGIAEoAxIgCg53YWl0X21lZGlhbl9tcxgHIAEoA0IIirUYBDICbXMSHQoLd2FpdF9wOTVfbXMYCCABKANCCIq1GAQyAm1zEhEKCXNwZW50X3VzZBgJIAEoARIMCgRoZWxkGAogASgDEhkKEW9wZW5fZXJyb3JfZ3JvdXBzGAsgASgDIsgBCglBdHRlbnRpb24SDAoEa2luZBgBIAEoCRIUCgRuYW1lGAIgASgJQgaKtRgCQAISDwoHbWVzc2FnZRgDIAEoCRIpCgVzaW5jZRgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEam9icxgFIAEoAxISCgpwZXJfc2Vjb25kGAYgASgBEiQKA3doeRgHIAEoCzIXLmNvcnZvLnYxLkV4cGxhaW5SZWFzb24SEwoLZXJyb3JfZ3JvdXAYCCABKAkifgoLUG9sbFJlcXVlc3QSKwoGdG9waWNzGAEgAygOMhMuY29ydm8udjEuTGl2ZVRvcGljQgaKtRgCaBQSGAoHam9iX2lkcxgCIAMoCUIHirUYA2jIARIUCgxhbGxvd19jYWNoZWQYAyABKAgSEgoJbWluX2luZGV4GL8BIAEoBCKwAwoMUG9sbFJlc3BvbnNlEicKA25vdxgBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFgoOc2VydmVyX3ZlcnNpb24YAiABKAkSEQoJbGVhZGVyX2lkGAMgASgJEiQKBnRvdGFscxgEIAEoCzIULmNvcnZvLnYxLkxpdmVUb3RhbHMSJgoJYXR0ZW50aW9uGAUgAygLMhMuY29ydm8udjEuQXR0ZW50aW9uEh8KBnF1ZXVlcxgGIAMoCzIPLmNvcnZvLnYxLlF1ZXVlEiEKB3dvcmtlcnMYByADKAsyEC5jb3J2by52MS5Xb3JrZXISMwoHY2x1c3RlchgIIAEoCzIiLmNvcnZvLnYxLkdldENsdXN0ZXJTdGF0dXNSZXNwb25zZRInCgloZWxkX2pvYnMYCSADKAsyFC5jb3J2by52MS5Kb2JTdW1tYXJ5EiQKBmVycm9ycxgKIAMoCzIULmNvcnZvLnYxLkVycm9yR3JvdXASIgoEam9icxgLIAMoCzIULmNvcnZvLnYxLkpvYlN1bW1hcnkSEgoJbG9nX2luZGV4GMABIAEoBCq0AQoJTGl2ZVRvcGljEhoKFkxJVkVfVE9QSUNfVU5TUEVDSUZJRUQQABIXChNMSVZFX1RPUElDX09WRVJWSUVXEAESFQoRTElWRV9UT1BJQ19RVUVVRVMQAhIWChJMSVZFX1RPUElDX1dPUktFUlMQAxIWChJMSVZFX1RPUElDX0NMVVNURVIQBBIUChBMSVZFX1RPUElDX0lOQk9YEAUSFQoRTElWRV9UT1BJQ19FUlJPUlMQBjKMAQoLTGl2ZVNlcnZpY2USfQoEUG9sbBIVLmNvcnZvLnYxLlBvbGxSZXF1ZXN0GhYuY29ydm8udjEuUG9sbFJlc3BvbnNlIkaQAgGStRgUMhBWQUxJREFUSU9OX0VSUk9SQAGitRgQCgRsaXZlEgRyZWFkGAMgBILT5JMCEToBKiIML2FwaS92MS9saXZlQilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_cluster, file_corvo_v1_explain, file_corvo_v1_queue, file_corvo_v1_search, file_corvo_v1_stats, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChNjb3J2by92MS9saXZlLnByb3RvEghjb3J2by52MSKcAgoKTGl2ZVRvdGFscxIbChNlbnF1ZXVlZF9wZXJfc2Vjb25kGAEgASgBEhoKEnN0YXJ0ZWRfcGVyX3NlY29uZBgCIAEoARIcChRjb21wbGV0ZWRfcGVyX3NlY29uZBgDIAEoARIZChFmYWlsZWRfcGVyX3NlY29uZBgEIAEoARIPCgdwZW5kaW5nGAUgASgDEg4KBmFjdGl2ZRgGIAEoAxIgCg53YWl0X21lZGlhbl9tcxgHIAEoA0IIirUYBDICbXMSHQoLd2FpdF9wOTVfbXMYCCABKANCCIq1GAQyAm1zEhEKCXNwZW50X3VzZBgJIAEoARIMCgRoZWxkGAogASgDEhkKEW9wZW5fZXJyb3JfZ3JvdXBzGAsgASgDIn4KC1BvbGxSZXF1ZXN0EisKBnRvcGljcxgBIAMoDjITLmNvcnZvLnYxLkxpdmVUb3BpY0IGirUYAmgUEhgKB2pvYl9pZHMYAiADKAlCB4q1GANoyAESFAoMYWxsb3dfY2FjaGVkGAMgASgIEhIKCW1pbl9pbmRleBi/ASABKAQi4QMKDFBvbGxSZXNwb25zZRInCgNub3cYASABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhYKDnNlcnZlcl92ZXJzaW9uGAIgASgJEhEKCWxlYWRlcl9pZBgDIAEoCRIkCgZ0b3RhbHMYBCABKAsyFC5jb3J2by52MS5MaXZlVG90YWxzEicKCmNvbmRpdGlvbnMYBSADKAsyEy5jb3J2by52MS5Db25kaXRpb24SLgoRc2VydmVyX2NvbmRpdGlvbnMYDCADKAsyEy5jb3J2by52MS5Db25kaXRpb24SHwoGcXVldWVzGAYgAygLMg8uY29ydm8udjEuUXVldWUSIQoHd29ya2VycxgHIAMoCzIQLmNvcnZvLnYxLldvcmtlchIzCgdjbHVzdGVyGAggASgLMiIuY29ydm8udjEuR2V0Q2x1c3RlclN0YXR1c1Jlc3BvbnNlEicKCWhlbGRfam9icxgJIAMoCzIULmNvcnZvLnYxLkpvYlN1bW1hcnkSJAoGZXJyb3JzGAogAygLMhQuY29ydm8udjEuRXJyb3JHcm91cBIiCgRqb2JzGAsgAygLMhQuY29ydm8udjEuSm9iU3VtbWFyeRISCglsb2dfaW5kZXgYwAEgASgEKrQBCglMaXZlVG9waWMSGgoWTElWRV9UT1BJQ19VTlNQRUNJRklFRBAAEhcKE0xJVkVfVE9QSUNfT1ZFUlZJRVcQARIVChFMSVZFX1RPUElDX1FVRVVFUxACEhYKEkxJVkVfVE9QSUNfV09SS0VSUxADEhYKEkxJVkVfVE9QSUNfQ0xVU1RFUhAEEhQKEExJVkVfVE9QSUNfSU5CT1gQBRIVChFMSVZFX1RPUElDX0VSUk9SUxAGMowBCgtMaXZlU2VydmljZRJ9CgRQb2xsEhUuY29ydm8udjEuUG9sbFJlcXVlc3QaFi5jb3J2by52MS5Qb2xsUmVzcG9uc2UiRpACAZK1GBQyEFZBTElEQVRJT05fRVJST1JAAaK1GBAKBGxpdmUSBHJlYWQYAyAEgtPkkwIROgEqIgwvYXBpL3YxL2xpdmVCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_cluster, file_corvo_v1_condition, file_corvo_v1_queue, file_corvo_v1_search, file_corvo_v1_stats, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * Totals for all the queues that you can see.
@@ -122,82 +122,6 @@ export const LiveTotalsSchema: GenMessage<LiveTotals> = /*@__PURE__*/
   messageDesc(file_corvo_v1_live, 0);
 
 /**
- * A problem that needs an operator's attention.
- *
- * @generated from message corvo.v1.Attention
- */
-export type Attention = Message<"corvo.v1.Attention"> & {
-  /**
-   * The kind of problem. `node` means that a node is not responding, and `storage` means that new jobs are being
-   * rejected. `no_worker` means that jobs have waited a minute with no worker fetching them, and `growing` means that a
-   * queue has grown for ten minutes. `dying` means that jobs became dead within the last hour. `budget` means that a
-   * budget is used up, and `webhook` means that deliveries failed permanently. `held_too_long` means that jobs have
-   * waited more than a day for approval. `disk` means that a node's disk is expected to fill up, and `archive` means
-   * that a node has damaged records. `backup` means that a node's continuous backup is failing or behind. `parked`
-   * means that a queue has workflows that are waiting for a person to retry or cancel them.
-   *
-   * @generated from field: string kind = 1;
-   */
-  kind: string;
-
-  /**
-   * The name of the affected queue, budget, webhook or node.
-   *
-   * @generated from field: string name = 2;
-   */
-  name: string;
-
-  /**
-   * A human-readable description of the problem.
-   *
-   * @generated from field: string message = 3;
-   */
-  message: string;
-
-  /**
-   * When the problem started, if known.
-   *
-   * @generated from field: google.protobuf.Timestamp since = 4;
-   */
-  since?: Timestamp | undefined;
-
-  /**
-   * The number of affected jobs, or 0 if there are none or the number is unknown.
-   *
-   * @generated from field: int64 jobs = 5;
-   */
-  jobs: bigint;
-
-  /**
-   * For a `growing` problem, the number of jobs by which the queue grows each second.
-   *
-   * @generated from field: double per_second = 6;
-   */
-  perSecond: number;
-
-  /**
-   * Why the queue's jobs are not running, if known.
-   *
-   * @generated from field: corvo.v1.ExplainReason why = 7;
-   */
-  why?: ExplainReason | undefined;
-
-  /**
-   * For a `dying` problem, the ID of the error group that the jobs belong to.
-   *
-   * @generated from field: string error_group = 8;
-   */
-  errorGroup: string;
-};
-
-/**
- * Describes the message corvo.v1.Attention.
- * Use `create(AttentionSchema)` to create a new message.
- */
-export const AttentionSchema: GenMessage<Attention> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_live, 1);
-
-/**
  * The parameters of `Poll`.
  *
  * @generated from message corvo.v1.PollRequest
@@ -240,7 +164,7 @@ export type PollRequest = Message<"corvo.v1.PollRequest"> & {
  * Use `create(PollRequestSchema)` to create a new message.
  */
 export const PollRequestSchema: GenMessage<PollRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_live, 2);
+  messageDesc(file_corvo_v1_live, 1);
 
 /**
  * The result of `Poll`.
@@ -277,11 +201,18 @@ export type PollResponse = Message<"corvo.v1.PollResponse"> & {
   totals?: LiveTotals | undefined;
 
   /**
-   * Up to 20 problems that need attention, most serious first, for the topic `overview`.
+   * Up to 200 conditions of your queues and jobs, most serious first, for the topic `overview`.
    *
-   * @generated from field: repeated corvo.v1.Attention attention = 5;
+   * @generated from field: repeated corvo.v1.Condition conditions = 5;
    */
-  attention: Attention[];
+  conditions: Condition[];
+
+  /**
+   * The conditions of the cluster and its nodes, as in the cluster's status, for the topic `overview`.
+   *
+   * @generated from field: repeated corvo.v1.Condition server_conditions = 12;
+   */
+  serverConditions: Condition[];
 
   /**
    * The queues, for the topic `queues`.
@@ -338,7 +269,7 @@ export type PollResponse = Message<"corvo.v1.PollResponse"> & {
  * Use `create(PollResponseSchema)` to create a new message.
  */
 export const PollResponseSchema: GenMessage<PollResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_live, 3);
+  messageDesc(file_corvo_v1_live, 2);
 
 /**
  * A kind of data that you can poll.

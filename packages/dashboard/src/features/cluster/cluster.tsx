@@ -12,6 +12,7 @@ import { corvo } from "../../api/shell.js";
 import { useAct } from "../../components/act.js";
 import { ActionButton } from "../../components/button.js";
 import { Chart } from "../../components/chart.js";
+import { ConditionList } from "../../components/condition-list.js";
 import { copyText } from "../../components/copy.js";
 import { Age, Bar, StateMark } from "../../components/data.js";
 import { Dialog } from "../../components/dialog.js";
@@ -20,12 +21,11 @@ import { LoadingLive } from "../../components/panel-state.js";
 import { Stat } from "../../components/stat.js";
 import { type Column, DataTable } from "../../components/table.js";
 import { usePolled, useServerFact } from "../../live/use-polled.js";
-import { clusterSummary, namespaceList } from "../../words/cluster.js";
+import { namespaceList, needsAttention, problemsText, toleranceText } from "../../words/cluster.js";
 import { age, amount, bytes, duration, exact, rate } from "../../words/numbers.js";
 import { clock, msOf } from "../../words/time.js";
 import { BackupButton } from "./backup.js";
 import { DiskUsage } from "./disk-usage.js";
-import { StorageHealth } from "./storage-health.js";
 
 const { getClusterStatus, transferLeadership, drainNode, undrainNode } = ClusterService.method;
 const backup = corvo("backup", "create", "corvo.backup");
@@ -34,7 +34,6 @@ export default function ClusterPage() {
   const cluster = usePolled("cluster");
   const [asks, setAsks] = useState(false);
   const [asksToDrain, setAsksToDrain] = useState(false);
-  const response = cluster && clusterSummary(cluster);
   return (
     <>
       <PageHead
@@ -42,9 +41,9 @@ export default function ClusterPage() {
         call={call(getClusterStatus, {}, corvo("cluster", "status"))}
         menu={[{ label: "Copy backup command", icon: "terminal", act: () => void copyText(backup) }]}
         summary={
-          response && (
+          cluster && (
             <>
-              <b>{response.first}</b> {response.more}
+              <b>{problemsText(cluster.conditions.filter(needsAttention).length)}</b> {toleranceText(cluster)}
             </>
           )
         }
@@ -65,8 +64,8 @@ export default function ClusterPage() {
         <LoadingLive needs={[]} />
       ) : (
         <>
+          <ConditionList conditions={cluster.conditions} isDetailed />
           <Numbers cluster={cluster} />
-          <SettingDifferences cluster={cluster} />
           <Lanes cluster={cluster} />
           <DataTable label="Nodes" layout="t-nodes" columns={columns} rows={cluster.nodes} idOf={({ id }) => id} />
           {cluster.groups.length > 0 && (
@@ -78,7 +77,6 @@ export default function ClusterPage() {
               idOf={({ shard }) => String(shard)}
             />
           )}
-          <StorageHealth nodes={cluster.nodes} />
           <Facts cluster={cluster} />
           {cluster.diskUsage && <DiskUsage nodeId={cluster.nodeId} usage={cluster.diskUsage} />}
         </>
@@ -140,28 +138,6 @@ function BackupStat({ cluster }: { cluster: GetClusterStatusResponse }) {
       value={backup === undefined ? "none" : clock(backup, now, { seconds: false })}
       note={backup === undefined ? "no backup recorded" : `${age(Math.max(1000, now - backup))} ago`}
     />
-  );
-}
-
-function SettingDifferences({ cluster }: { cluster: GetClusterStatusResponse }) {
-  if (cluster.settingDifferences.length === 0) return null;
-  return (
-    <section className="band" aria-labelledby="differences">
-      <div className="w6">
-        <div className="cap">
-          <h2 id="differences">Settings that are missing or differ between nodes</h2>
-        </div>
-        {cluster.settingDifferences.map(({ flag, values, effective }) => (
-          <p key={flag}>
-            <code>--{flag}</code> is{" "}
-            {Object.entries(values)
-              .map(([node, value]) => `${value} on ${node}`)
-              .join(", ")}
-            . {effective ? `The cluster uses ${effective}.` : "Each node uses its own value."}
-          </p>
-        ))}
-      </div>
-    </section>
   );
 }
 

@@ -26,7 +26,7 @@ interface Row {
 /** The queues that need an operator first. */
 export function WorstQueues({ queues }: { queues: readonly Queue[] }) {
   const now = useNow();
-  const alerts = usePolled("attention");
+  const alerts = usePolled("conditions");
   const worst = queues.map((queue): Row => ({ queue, status: queueStatus(queue, now, alerts) })).sort(worseFirst);
   // Under the pointer, the order stays as it was.
   const [pointed, setPointed] = useState<string>();

@@ -8,24 +8,26 @@ import { useNow } from "../../api/server-status.js";
 import { useSession } from "../../api/session.js";
 import { corvo } from "../../api/shell.js";
 import { Chart } from "../../components/chart.js";
+import { ConditionList } from "../../components/condition-list.js";
 import { PageHead } from "../../components/page-head.js";
 import { Failed, Loading, LoadingLive } from "../../components/panel-state.js";
-import { allAlerts, paceText, queueStatus } from "../../components/queue-texts.js";
+import { paceText, queueStatus } from "../../components/queue-texts.js";
 import { RangeMenu, useRange } from "../../components/range.js";
 import { Stat } from "../../components/stat.js";
 import { usePolled } from "../../live/use-polled.js";
 import { useStats } from "../../live/use-stats.js";
 import { Link } from "../../router/link.js";
 import { jobsWhere } from "../../words/addresses.js";
+import { needsAttention, problemsText } from "../../words/cluster.js";
 import { amount, count, duration, exact, money, rate } from "../../words/numbers.js";
 import { addUp, eachStep, lastStepMs, perMinute, quantile, sumOf } from "../../words/series.js";
-import { AttentionRows } from "./attention.js";
 import { RecentErrors, RunningLongest, WorstQueues } from "./lists.js";
 
 export default function OverviewPage() {
   const queues = usePolled("queues");
   const totals = usePolled("totals");
-  const attention = usePolled("attention");
+  const attention = usePolled("conditions");
+  const ofServer = usePolled("serverConditions") ?? [];
   const held = Number(totals?.held ?? 0);
   const now = useNow();
   // The numbers are painted first.
@@ -37,7 +39,7 @@ export default function OverviewPage() {
         <LoadingLive needs={[StatsService.method.getStats, QueueService.method.listQueues]} />
       </>
     );
-  const alerts = allAlerts(attention, queues, now);
+  const alerts = [...ofServer, ...attention].filter(needsAttention).sort((a, b) => b.severity - a.severity);
   const healthy = queues.filter((queue) => queueStatus(queue, now, attention).rank === 0).length;
   return (
     <>
@@ -46,11 +48,7 @@ export default function OverviewPage() {
         call={call(StatsService.method.getStats, {}, corvo("status"))}
         summary={
           <>
-            <b>
-              {alerts.length === 0
-                ? "Nothing needs attention."
-                : `${count(alerts.length, "problem needs", "problems need")} attention.`}
-            </b>{" "}
+            <b>{problemsText(alerts.length)}</b>{" "}
             {queues.length > 0 &&
               `${healthy} of ${count(queues.length, "queue")} ${healthy === 1 ? "is" : "are"} healthy. `}
             {held > 0 && `${count(held, "job is", "jobs are")} waiting for approval.`}
@@ -59,7 +57,7 @@ export default function OverviewPage() {
       >
         <RangeMenu />
       </PageHead>
-      <AttentionRows items={alerts} />
+      <ConditionList conditions={alerts} />
       {totals && <Numbers totals={totals} queues={queues} />}
       {showsLowerPanels ? <LowerPanels queues={queues} /> : <Loading />}
     </>

@@ -110,7 +110,7 @@ export default function QueuePage({ params: { name } }: PageProps) {
 }
 
 function Summary({ queue, now }: { queue: Queue; now: number }) {
-  const { text } = queueStatus(queue, now, usePolled("attention"));
+  const { text } = queueStatus(queue, now, usePolled("conditions"));
   const first = text.charAt(0).toUpperCase() + text.slice(1);
   return (
     <>

@@ -32,7 +32,7 @@ export default function QueuesPage() {
   const [group, setGroup] = useQueryParameter("group");
   const isLong = (queues?.length ?? 0) > ungroupedMax;
   const grouped = group === "prefix" || (group === "" && filter === "" && isLong);
-  const alerts = usePolled("attention");
+  const alerts = usePolled("conditions");
   const rows = queues?.map((queue): Row => ({ queue, status: queueStatus(queue, now, alerts) }));
   return (
     <>

@@ -13,7 +13,7 @@ from typing import Any, Generic, Literal
 
 from typing_extensions import TypeVar
 
-from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, hold_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, undelete_pb2, webhook_pb2, worker_pb2
+from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, condition_pb2, dev_pb2, event_pb2, explain_pb2, hold_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, undelete_pb2, webhook_pb2, worker_pb2
 
 from .._core import conversions as convert
 from .._core.conversions import Duration
@@ -22,6 +22,8 @@ from .words_gen import (
     WaitCode,
     RemedyAction,
     WaitKind,
+    ConditionKind,
+    ConditionSeverity,
     JobState,
     FailureKind,
     SequenceMode,
@@ -65,6 +67,7 @@ from .types_gen import (
     ShardStatus,
     DiskUsage,
     SettingDifference,
+    Condition,
     WorkerInfo,
     IterationInfo,
     PolicyInfo,
@@ -164,6 +167,7 @@ from .types_gen import (
     decode_shard_status,
     decode_disk_usage,
     decode_setting_difference,
+    decode_condition,
     decode_worker_info,
     decode_iteration_info,
     decode_policy_info,

@@ -13,7 +13,7 @@ from typing import Any, Generic, Literal
 
 from typing_extensions import TypeVar
 
-from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, hold_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, undelete_pb2, webhook_pb2, worker_pb2
+from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, condition_pb2, dev_pb2, event_pb2, explain_pb2, hold_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, undelete_pb2, webhook_pb2, worker_pb2
 
 from .._core import conversions as convert
 from .._core.conversions import Duration
@@ -22,6 +22,8 @@ from .words_gen import (
     WaitCode,
     RemedyAction,
     WaitKind,
+    ConditionKind,
+    ConditionSeverity,
     JobState,
     FailureKind,
     SequenceMode,
@@ -614,6 +616,8 @@ class ClusterStatus:
             jobs of all queues together.
         setting_differences: The flags that should be equal on all nodes, but are not. They are returned only
             if you have access to all queues in the `default` namespace.
+        conditions: What is wrong with the cluster and with each node that responds, most serious first. Only
+            admins of the whole server see the conditions of archives, backups, forecasts and flags.
     """
 
     mode: str
@@ -649,6 +653,7 @@ class ClusterStatus:
     disk_usage: DiskUsage | None
     default_retention: Retention | None
     setting_differences: list[SettingDifference]
+    conditions: list[Condition]
 
 
 def decode_cluster_status(message: cluster_pb2.GetClusterStatusResponse) -> ClusterStatus:
@@ -686,6 +691,7 @@ def decode_cluster_status(message: cluster_pb2.GetClusterStatusResponse) -> Clus
         disk_usage=decode_disk_usage(message.disk_usage) if message.HasField("disk_usage") else None,
         default_retention=decode_retention(message.default_retention) if message.HasField("default_retention") else None,
         setting_differences=[decode_setting_difference(item) for item in message.setting_differences],
+        conditions=[decode_condition(item) for item in message.conditions],
     )
 
 
@@ -1095,6 +1101,59 @@ def decode_setting_difference(message: cluster_pb2.SettingDifference) -> Setting
         flag=message.flag,
         values={key: item for key, item in message.values.items()},
         effective=message.effective or None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class Condition:
+    """A problem that lasts for a while, such as a full disk or a queue without workers. The log, `/healthz`, the
+    dashboard, `corvo doctor` and the metric `corvo_condition` all show these.
+
+    Attributes:
+        kind: The kind of problem.
+        severity: How serious the problem is.
+        area: The part of Corvo that the problem belongs to. `cluster`, `node`, `disk`, `archive`, `backup`,
+            `settings` and `access` concern the server, and `queues`, `workers`, `holds`, `budgets`, `webhooks`
+            and `namespace` its jobs.
+        subject: The name of the affected node, flag, queue, budget, webhook or namespace. It is empty if
+            there is no such name.
+        since: When the problem started, or when the server noticed it. It is not set if the server cannot
+            tell.
+        message: What is wrong, for people. Programs should use `kind`.
+        remedy: What to do about it.
+        runbook: The page of the documentation that has the details.
+        jobs: The number of affected jobs, or 0 if the number is unknown.
+        error_group: The ID of the error group that the affected jobs belong to.
+        example: An example of the error that a handler or a webhook has reported. The server's log leaves it
+            out.
+    """
+
+    kind: ConditionKind
+    severity: ConditionSeverity
+    area: str
+    subject: str | None
+    since: datetime | None
+    message: str
+    remedy: str | None
+    runbook: str | None
+    jobs: int
+    error_group: str | None
+    example: str | None
+
+
+def decode_condition(message: condition_pb2.Condition) -> Condition:
+    return Condition(
+        kind=convert.enum_word(condition_pb2.ConditionKind, "CONDITION_KIND_", message.kind),
+        severity=convert.enum_word(condition_pb2.ConditionSeverity, "CONDITION_SEVERITY_", message.severity),
+        area=message.area,
+        subject=message.subject or None,
+        since=message.since.ToDatetime(UTC) if message.HasField("since") else None,
+        message=message.message,
+        remedy=message.remedy or None,
+        runbook=message.runbook or None,
+        jobs=message.jobs,
+        error_group=message.error_group or None,
+        example=message.example or None,
     )
 
 

@@ -30,6 +30,10 @@ RemedyAction = Literal["retry", "cancel", "cancel_by_force", "cancel_and_undo", 
 """What a remedy asks you to do. "The job" is the one in the remedy's `job_id`."""
 WaitKind = Literal["signal", "sleep", "question", "child", "race", "attempt"]
 """What a workflow is waiting for at one step."""
+ConditionKind = Literal["starting", "copying", "no_room_for_copy", "inspecting", "stopped_serving", "no_leader", "shard_without_leader", "forming", "node_unreachable", "node_lagging", "node_damaged", "node_diverged", "node_drained", "other_cluster", "wrong_clock", "disk_full", "memory_full", "disk_failed", "disk_almost_full", "disk_low", "disk_full_soon", "disk_filling", "disk_hanging", "disk_slow", "records_lost", "records_damaged", "archive_unchecked", "records_repaired", "overloaded", "scheduler_stalled", "search_behind", "backup_failing", "backup_missing", "no_backup", "settings_differ", "not_durable", "shards_idle", "authentication_off", "open_to_all", "certificate_expiring", "certificate_expired", "namespace_full", "no_worker", "workers_crashing", "leases_expiring", "parked", "dying", "growing", "jobs_waiting", "budget_exceeded", "webhook_failing", "held_too_long"]
+"""The kinds of conditions."""
+ConditionSeverity = Literal["notice", "warning", "error"]
+"""How serious a condition is."""
 JobState = Literal["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]
 """The state of a job."""
 FailureKind = Literal["handler", "lease_expired", "time_limit", "expired", "damaged", "dependency_missing", "rejected", "step_mistake", "rollback_blocked"]
