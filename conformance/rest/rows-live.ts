@@ -19,17 +19,14 @@ export const liveRows: readonly Row[] = [
       {
         what: "the current state",
         given: aJob,
-        body: { watch: { topics: ["queues", "overview"] } },
+        body: { topics: ["queues", "overview"] },
         status: 200,
         answers: {
-          state: {
-            whole: true,
-            now: time,
-            leader_id: text,
-            queues: listWith({ name: "{queue}", pending: 1 }),
-            totals: { pending: int },
-            conditions: {},
-          },
+          now: time,
+          leader_id: text,
+          queues: listWith({ name: "{queue}", pending: 1 }),
+          totals: { pending: int },
+          server_conditions: listWith({ kind: text, severity: text, message: text }),
           log_index: int,
         },
       },

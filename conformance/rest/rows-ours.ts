@@ -63,7 +63,7 @@ export const oursRows: readonly Row[] = [
     method: "POST",
     path: "/admin/undelete",
     cases: [
-      { what: "no copies", body: {}, status: 200, answers: { handled: 0, jobs: [], known_index: 0 } },
+      { what: "no copies", body: {}, status: 200, answers: { handled: 0, jobs: [] } },
       { what: "a damaged copy", body: { copies: ["AAAAAQAAAAAKAA=="] }, status: 400, error: /is damaged/ },
     ],
   },
