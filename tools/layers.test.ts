@@ -4,7 +4,7 @@ import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 
-/** The packages below layer 4 of ARCHITECTURE.md, without the transport, whose task is to use the network. */
+/** The packages below the server in ARCHITECTURE.md, without the transport, whose task is to use the network. */
 const simulatedPackages = ["protocol", "storage", "identity", "engine", "raft", "replica", "view"];
 
 /** Banned below layer 4, except in the implementations of the platform interfaces. */

@@ -1,4 +1,4 @@
-// Records what later versions must stay compatible with. "Compatibility" in CONTRIBUTING.md says when to do that.
+// Records what later versions must stay compatible with. conformance/releases/README.md says when to do that.
 //
 //   npm run record:golden    the golden logs of the current engine level
 //   npm run record:release   those logs, the API for `buf breaking`, and conformance/releases/VERSION

@@ -10,7 +10,7 @@ import { runAll, stepsOf } from "./release-steps.mjs";
 
 const help = `Prepares the release of the version in package.json. It writes the packages for every platform, the Helm chart, the
 files for operators, the documentation site, the SBOMs, the release notes and SHA256SUMS to a folder. It sends nothing
-and changes no file that Git tracks. "Publish a version" in CONTRIBUTING.md has the steps that come before it.
+and changes no file that Git tracks. conformance/releases/README.md has the steps that come before it.
 
 With --publish, it tests the folder that you have prepared, uploads its packages to npm and PyPI, pushes the tags,
 and creates the GitHub release. Every suite of \`npm run prove\` must have passed since this version's data was recorded.

@@ -7,7 +7,7 @@ import { listTestFiles, runTestFiles, tierOf } from "./testing/tiers.mjs";
 const names = suiteNames.filter((name) => suites[name].stage !== undefined);
 
 const help = `Runs the tests that need a browser, a proxy, a database, packaging, many processes or much CPU time.
-It installs and starts what they need. CONTRIBUTING.md lists those tools, some of which need Debian or root.
+It installs and starts what they need. conformance/README.md lists those tools, some of which need Debian or root.
 
 Usage: npm run test:system -- [suites or paths] [flags]
 

@@ -1,5 +1,5 @@
-// Reads the pages of the documentation, and finds the code blocks that the tests run. The section "Write documentation"
-// of CONTRIBUTING.md explains the words that can follow a block's language.
+// Reads the pages of the documentation, and finds the code blocks that the tests run. README.md in this folder
+// explains the words that can follow a block's language.
 import { globSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 

@@ -1,4 +1,4 @@
-// Fails if a stored format changes without a new version. "Compatibility" in CONTRIBUTING.md says what to do then.
+// Fails if a stored format changes without a new version. "Compatibility" in README.md says what to do then.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { corvoVersion } from "@corvo/protocol/formats";
@@ -14,7 +14,7 @@ test("formats change only with their version, and grow only with the engine leve
   const listings = releases().map((release) => readFileSync(join(folderOf(release), "formats.txt"), "utf8"));
   listings.push(await listFormats());
   const changes = listings.slice(1).flatMap((newer, i) => unversionedChanges(listings[i], newer));
-  expect(changes, 'see "Compatibility" in CONTRIBUTING.md').toEqual([]);
+  expect(changes, 'see "Compatibility" in conformance/releases/README.md').toEqual([]);
 });
 
 test("each kind of change needs its own version", () => {

@@ -16,7 +16,7 @@ export interface Levels {
   readonly waitMs: number;
 }
 
-/** This version's levels. Tests pass others to act as a later version. See "Add an engine level" in CONTRIBUTING.md. */
+/** This version's levels. Tests pass others to act as a later version. See conformance/releases/README.md. */
 export const buildLevels: Levels = { max: engineLevel, neededBy: () => 1, waitMs: 10 * 60_000 };
 
 /** Returns the IDs of all other nodes that are in the Raft configuration or the replicated state, possibly repeated. */

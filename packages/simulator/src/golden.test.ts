@@ -14,7 +14,7 @@ import { logVerbOf } from "./wire/commands.js";
 /**
  * One file of logs per engine level, from random programs with all verbs. Replaying them must result in the recorded
  * state and bytes. If this test fails, your change needs a new engine level, for which `npm run record:golden` adds a
- * file. See "Compatibility" in CONTRIBUTING.md.
+ * file. See "Compatibility" in conformance/releases/README.md.
  */
 const folder = new URL("../testdata/", import.meta.url);
 const current = `level-${engineLevel}.json`;

@@ -1,6 +1,7 @@
 // Keeps short-lived buffers from causing full garbage collections. Node allocates a buffer for every read from a socket.
 // V8 starts a full collection whenever buffers have grown by 64 MiB, but by default it starts a minor collection, which
 // would free them far more cheaply, only at 128 MiB. Large payloads therefore caused several full collections a second.
+// A pool of buffers would avoid that too, but a mistake in it would show one tenant's data to another.
 
 import { setFlagsFromString } from "node:v8";
 

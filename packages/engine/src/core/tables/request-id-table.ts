@@ -55,7 +55,7 @@ interface Share {
 
 /**
  * Each entry's text consists of its key, the hash of the request and the response. An entry expires after
- * `limits.requestIdKeepMs` of log time. When the table is full, it evicts the oldest entry of the largest share, so a
+ * `limits.requestIdKeepMs` of serving time. When the table is full, it evicts the oldest entry of the largest share, so a
  * busy namespace cannot evict the IDs of other namespaces. A row whose `text` is 0 is free.
  */
 export class RequestIdTable extends Pages {

@@ -1,6 +1,6 @@
 // Undoes the deletion of jobs. `corvo undelete` replays a backup into an engine of its own, which makes a copy of each job
 // just before it is deleted (`copies.ts`). The live engine then adds those copies under their old IDs (`restore.ts`).
-// The reasons for the rules are in ARCHITECTURE.md, under "Undoing a delete".
+// The reasons for the rules are in server/src/backup/README.md, under "Undoing a delete".
 
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { UndeleteJobsRequestSchema, UndeleteService } from "@corvo/gen/corvo/v1/undelete_pb.js";
