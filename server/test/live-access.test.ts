@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
-import { AuthServer, admin, as } from "./auth-server.js";
+import { AuthServer, admin, as, password } from "./auth-server.js";
+import { withoutSearch } from "./small-files.js";
+import { apart } from "./tenant-layouts.js";
 
 const auth = new AuthServer({ "webhook-allow-private": "true" });
 const { call, newKey } = auth;
@@ -54,4 +56,19 @@ test("the overview has only what its reader may list, also after a key with more
   ] as const)
     expect(await overviewOf(await keyThatReads(...resources)), resources.join()).toEqual(shown);
   expect(await overviewOf(reader)).toEqual(everything);
+});
+
+test("the cluster's status names the namespaces only to a key that may list them, whoever has read it before", async () => {
+  const server = await apart.serve({ ...withoutSearch, "admin-password": password });
+  const root = server.rest.with({ "x-api-key": password });
+  const pollerThatReads = async (name: string) => {
+    const permissions = ["live", "cluster", name].map((resource) => ({ resource, actions: ["read"] }));
+    await root.post("auth/roles", { name, permissions });
+    const key = (await root.post("auth/keys", { name, role: name })).json.api_key;
+    return () => server.rest.with({ "x-api-key": key }).post("live", { topics: ["cluster"], allow_cached: true });
+  };
+  const [withNames, withoutNames] = [await pollerThatReads("namespaces"), await pollerThatReads("stats")];
+  expect((await withNames()).text).toContain("umbrella");
+  const { status, text } = await withoutNames();
+  expect([status, text.includes("umbrella")]).toEqual([200, false]);
 });

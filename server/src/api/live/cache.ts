@@ -3,7 +3,6 @@
 import type { Clock } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { principalOf } from "../../auth/principal.js";
-import { overviewPartsOf } from "./overview-parts.js";
 
 /** Keeps one value for each group of callers who may see exactly the same data. */
 export class AccessCache<Value> {
@@ -27,8 +26,10 @@ export class AccessCache<Value> {
   }
 }
 
+/** Contains everything from which a caller's access follows, so it need not know which permissions a topic checks. */
 function accessKey(call: Call): string {
   const who = principalOf(call);
   if (who === undefined) return "";
-  return JSON.stringify([who.namespace, who.identity.queueScope, who.overAll, overviewPartsOf(call)]);
+  const { namespace, queueScope, role, roles, grants } = who.identity;
+  return JSON.stringify([who.namespace, namespace, queueScope, role, roles, grants.map(({ text }) => text)]);
 }

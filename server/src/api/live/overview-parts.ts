@@ -31,10 +31,7 @@ export type OverviewPart = keyof typeof needs;
 
 const parts = Object.keys(needs) as OverviewPart[];
 
-/**
- * Returns the sections of the dashboard's overview page that the caller has permission to see. Two callers can share a
- * cached overview only if they may see the same sections.
- */
+/** Returns the sections of the dashboard's overview page that the caller has permission to see. */
 export function overviewPartsOf(call: Call): OverviewPart[] {
   const who = principalOf(call);
   return parts.filter((part) => who === undefined || denied(who, needs[part]) === undefined);
