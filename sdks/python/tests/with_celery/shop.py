@@ -85,6 +85,8 @@ def create_app(broker: str, queue: str, folder: str, **settings: Any) -> Celery:
             raise Ignore
         if how == "retry" and not self.request.retries:
             raise self.retry(exc=ConnectionError("no route"), countdown=0)
+        if how == "poll" and not self.request.retries:
+            raise self.retry(countdown=0)
         if how == "reject" or (how == "requeue" and not self.request.delivery_info["redelivered"]):
             raise Reject("not now", requeue=how == "requeue")
         if how == "crash":

@@ -146,7 +146,7 @@ async def test_each_pool_runs_chains_and_chords_and_reports_failures(open_shop: 
 async def test_each_end_of_a_task_gives_its_job_the_right_state(open_shop: Any) -> None:
     shop = open_shop()
     async with shop.worker("--without-mingle") as worker:
-        ends = {how: shop.end_with.delay(how) for how in ("ignore", "retry", "requeue", "reject", "crash")}
+        ends = {how: shop.end_with.delay(how) for how in ("ignore", "retry", "poll", "requeue", "reject", "crash")}
         too_slow = shop.hold_briefly.delay("never")
         expired = shop.add.apply_async((1, 1), expires=datetime.now(UTC) - timedelta(seconds=1))
         await printed(worker, "ended retry", "ended requeue")
@@ -155,6 +155,8 @@ async def test_each_end_of_a_task_gives_its_job_the_right_state(open_shop: Any) 
         assert (retried.state, [one.error for one in retried.errors]) == ("cancelled", ["ConnectionError: no route"])
         assert "ConnectionError: no route" in [group.sample for group in shop.client.search.errors()]
         assert len(shop.jobs(ends["retry"])) == 2
+        polled = shop.ended(ends["poll"])
+        assert (polled.state, polled.errors) == ("cancelled", [])
         assert shop.ended(ends["requeue"]).state == "completed"
         assert error_of(shop.ended(ends["reject"])).startswith("Reject: ")
         assert error_of(shop.ended(ends["crash"])).startswith("WorkerLostError: ")

@@ -168,6 +168,9 @@ class Request(CeleryRequest):
         """Celery calls this for each of its decisions, even if events are off."""
         if type == "task-succeeded":
             self.delivery.complete()
+        elif type == "task-retried" and isinstance(self.exception, Retry) and not self.exception.exc:
+            # A retry without an exception is no failure. A chord, for example, waits for its tasks like this.
+            self.delivery.release(cancel=True, reason="The task has been retried as a new job.")
         elif type == "task-retried":  # The retry is a new job, so a dead job would invite an operator to run it twice.
             self.delivery.fail(*self.failure, final=False, cancel=True)
         elif type == "task-revoked" and fields["terminated"]:
