@@ -16,12 +16,11 @@ Examples:
                                                          take a quick look at one sustained row (about 90 seconds)
   npm run bench -- --only "Go" --against ../main         check that a change has made no Go row slower
   npm run bench -- --publish report.json                 update the performance page, its charts and packages/bench/RESULTS.md
-  npm run bench -- --corvo-only --only "flow control"    measure fairness between tenants, and the cost of groups and limits
   npm run bench -- --corvo-only --only "three shards"    measure the gain from sharding on three nodes (about 3 minutes, Linux only)
   npm run bench -- --corvo-only --only backup            measure the cost of continuous backup, and a restore (12 GB of disk, Linux only)
   npm run bench -- --corvo-only --only history           measure a server with a week of finished jobs (20 GB of disk, Linux only)
 
-  --corvo-only      measure failover, memory, a million jobs and the costs of features instead; all of these rows take two hours
+  --corvo-only      measure failover, memory, restarts and the costs of features instead; all of these rows take up to two hours
   --only "A|B"      run the rows whose names contain A or B, ignoring case; an exact name selects only that row (default: all)
   --peers A,B       run only these of bullmq, everysec, nats, graphile, asynq, dramatiq, celery and dbos (default: all; with --against: none)
   --runs N          number of rounds; the median is reported (default: 3 or 5, depending on the row)

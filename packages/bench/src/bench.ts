@@ -168,7 +168,6 @@ async function once(
     enqueue: options.enqueueBatchSize,
     fetch: 0,
     leaseSeconds: 30,
-    framesPerSecond: 0,
     count: "enqueue",
     workDurationMs: 0,
   };

@@ -65,7 +65,7 @@ export async function completeCluster(
 }
 
 /** Starts a node that joins the cluster at `url`. */
-export async function joined(corvo: string, url: string, flags: readonly string[], home: string): Promise<Node> {
+async function joined(corvo: string, url: string, flags: readonly string[], home: string): Promise<Node> {
   const all = [...flags, "--bootstrap=false", "--join", url];
   return { home, flags, process: await ServerProcess.start(corvo, home, all) };
 }

@@ -105,8 +105,6 @@ export interface StreamLoad extends Bounds {
   /** Number of jobs to fetch per frame. The next frame acknowledges them. */
   fetch: number;
   leaseSeconds: number;
-  /** The number of frames per second across all streams, or 0 to send as fast as possible. */
-  framesPerSecond: number;
   /** When a job counts: after it was added ("enqueue") or after its ack was confirmed ("ack"). */
   count: "enqueue" | "ack";
   workDurationMs: number;
@@ -121,8 +119,6 @@ export interface JobItem {
   payload: string;
   /** A JSON object. */
   tags?: string;
-  /** An encoded `Flow` message. */
-  flow?: Uint8Array;
 }
 
 /**
@@ -133,10 +129,7 @@ export async function streamLoad(target: Target, load: StreamLoad): Promise<Meas
   const pool = new StreamPool(target.url, load.streamsPerConnection, target.headers);
   const run = new Run(load);
   const streams = Array.from({ length: load.streams }, () => pool.open());
-  const pace = load.framesPerSecond > 0 ? (load.streams * 1000) / load.framesPerSecond : 0;
-  await Promise.all(
-    streams.map((stream, i) => new StreamWorker(stream, run, load, i).work((pace * i) / load.streams, pace)),
-  );
+  await Promise.all(streams.map((stream, i) => new StreamWorker(stream, run, load, i).work()));
   const result = run.end();
   for (const stream of streams) stream.end();
   pool.close();
@@ -155,13 +148,8 @@ class StreamWorker {
     private readonly number: number,
   ) {}
 
-  async work(delayMs: number, paceMs: number): Promise<void> {
-    let dueMs = performance.now() + delayMs;
+  async work(): Promise<void> {
     for (;;) {
-      if (paceMs > 0) {
-        const waitMs = dueMs - performance.now();
-        if (waitMs > 0.5) await new Promise((resolve) => setTimeout(resolve, waitMs));
-      }
       const enqueue = this.load.enqueue > 0 ? this.run.take(this.load.enqueue) : 0;
       const wantsMore =
         this.load.enqueue > 0 ? enqueue > 0 : !this.run.over && this.run.result.completed < this.run.bounds.jobs;
@@ -172,8 +160,7 @@ class StreamWorker {
       const fetch = wantsMore ? this.load.fetch : 0;
       if (this.load.workDurationMs > 0 && this.held.length > 0)
         await new Promise((resolve) => setTimeout(resolve, this.load.workDurationMs * this.held.length));
-      const startMs = paceMs > 0 ? dueMs : performance.now();
-      dueMs = Math.max(dueMs + paceMs, performance.now() - paceMs * 4);
+      const startMs = performance.now();
       let response: Uint8Array;
       try {
         response = await this.stream.exchange(this.frame(enqueue, fetch));
@@ -228,7 +215,6 @@ class StreamWorker {
       putText(w, LifecycleEnqueueItemTag.queue, item.queue);
       putText(w, LifecycleEnqueueItemTag.payloadJson, item.payload);
       if (item.tags) putText(w, LifecycleEnqueueItemTag.tagsJson, item.tags);
-      if (item.flow) putBytes(w, LifecycleEnqueueItemTag.flow, item.flow);
       endMessage(w, at);
     }
     return envelope(w.buf.slice(0, w.pos));

@@ -51,7 +51,7 @@ export const labels: Record<string, string> = {
 
   "leader killed with -9, next acknowledged write, p99 of 30": "Longest pause in 30 crashes of the leader",
   "TypeScript, leader paused, next acknowledged write, median of 20": "Median pause when the leader freezes",
-  "three nodes, the same with read views": "Throughput of three nodes that share a machine, compared with one node",
+  "three nodes, full cycle, against one node": "Throughput of three nodes that share a machine, compared with one node",
   "three shards against one, CPU time of the busiest node, one job a request, c=100 in each namespace":
     "CPU time of the busiest node with three shards, compared with one shard",
 };

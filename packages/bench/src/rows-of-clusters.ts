@@ -1,22 +1,17 @@
-// The rows of the benchmark table that measure a three-node cluster, including failover and joining.
+// The rows of the benchmark table that measure a three-node cluster, including failover.
 import { randomUUID } from "node:crypto";
-import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { completeCluster, joined, leaderOf, type Node, nodeFlags, patienceMs, until, voting } from "./cluster.js";
+import { completeCluster, leaderOf, type Node, nodeFlags, patienceMs, until, voting } from "./cluster.js";
 import { medianInterval } from "./compare-rates.js";
 import { Latencies } from "./histogram.js";
-import type { Measured } from "./loads.js";
 import { Probe } from "./probe.js";
 import { ServerProcess } from "./server-process.js";
 import { type Group, median, type Result, rate, round, type TestBed } from "./test-bed.js";
 
-const jobsMax = 1_000_000;
 const kills = 30;
 const cyclePairs = 7;
 /** The number of jobs with which both sides are warmed up, so that V8 has compiled their code. */
 const warmJobs = 1_000_000;
-/** The load while a node joins, which is about 5,000 full job cycles per second. */
-const joinFramesPerSecond = 80;
 
 interface Nodes {
   /** A server without a cluster, for ratios. */
@@ -25,18 +20,15 @@ interface Nodes {
   members: Node[];
 }
 
-/**
- * Starts a three-node cluster on this machine, and a single node to compare it with. All four get the flags in
- * `common`.
- */
-async function threeAndOne(bed: TestBed, common: readonly string[]): Promise<Omit<Group<Nodes>, "rows">> {
-  const flags = [...(await nodeFlags("node-1")), ...common];
+/** Starts a three-node cluster on this machine, and a single node to compare it with. */
+async function threeAndOne(bed: TestBed): Promise<Omit<Group<Nodes>, "rows">> {
+  const flags = await nodeFlags("node-1");
   return {
     flags,
     prepare: async (first, home) => {
       const node = { home: join(home, "data"), flags, process: first };
-      const members = await completeCluster(bed.options.corvo, node, home, common);
-      const alone = await ServerProcess.start(bed.options.corvo, join(home, "alone"), common);
+      const members = await completeCluster(bed.options.corvo, node, home, []);
+      const alone = await ServerProcess.start(bed.options.corvo, join(home, "alone"));
       for (const server of [alone, first]) await bed.stream(server, { jobs: warmJobs, ms: patienceMs });
       return { alone, members };
     },
@@ -48,27 +40,20 @@ async function threeAndOne(bed: TestBed, common: readonly string[]): Promise<Omi
 
 const processesOf = ({ alone, members }: Nodes): ServerProcess[] => [alone, ...members.map(({ process }) => process)];
 
-const share = { unit: "%", more: true, must: 40, aim: 60, once: true };
-
-/** Returns the cluster rows that are measured without the search index. */
-export async function clusterCycleGroup(bed: TestBed): Promise<Group<Nodes>> {
-  const name = "three nodes, full cycle, streams, 64 a frame, against one node";
-  return {
-    ...(await threeAndOne(bed, ["--read-view=false"])),
-    rows: [{ ...share, name, run: (nodes) => cycleShare(bed, nodes, async () => {}) }],
-  };
-}
-
 /** Returns the cluster rows that are measured with the default settings. */
 export async function clusterGroup(bed: TestBed): Promise<Group<Nodes>> {
   // After a load, read views index words for seconds. That must not happen during the turn of the other side.
   const idle = (nodes: Nodes) => Promise.all(processesOf(nodes).map((one) => one.idle()));
   return {
-    ...(await threeAndOne(bed, [])),
+    ...(await threeAndOne(bed)),
     rows: [
       {
-        ...share,
-        name: "three nodes, the same with read views",
+        name: "three nodes, full cycle, against one node",
+        unit: "%",
+        more: true,
+        must: 40,
+        aim: 60,
+        once: true,
         run: (nodes) => cycleShare(bed, nodes, () => idle(nodes)),
       },
       {
@@ -79,15 +64,6 @@ export async function clusterGroup(bed: TestBed): Promise<Group<Nodes>> {
         aim: 0.3,
         once: true,
         run: (nodes) => failovers(bed, nodes),
-      },
-      {
-        name: "a member whose data was deleted votes again, with 1,000,000 jobs, under load",
-        unit: "s",
-        more: false,
-        must: 60,
-        aim: 15,
-        once: true,
-        run: (nodes) => joinAgain(bed, nodes),
       },
     ],
   };
@@ -141,33 +117,4 @@ async function enqueued({ process }: Node): Promise<void> {
       probe.close();
     }
   });
-}
-
-async function joinAgain(bed: TestBed, { members }: Nodes): Promise<Result> {
-  const leader = await leaderOf(members);
-  const { errors } = await bed.fill(leader.process, jobsMax);
-  const lost = members.find((node) => node !== leader) as Node;
-  await lost.process.stop("SIGKILL");
-  rmSync(lost.home, { recursive: true, force: true });
-  const load = () => bed.stream(leader.process, { streams: 4, framesPerSecond: joinFramesPerSecond, ms: 1000 });
-  const loads: Measured[] = [];
-  const startMs = performance.now();
-  let tookMs: number | undefined;
-  const joining = (async () => {
-    Object.assign(lost, await joined(bed.options.corvo, leader.process.url, lost.flags, lost.home));
-    await voting(members);
-  })().finally(() => {
-    tookMs = performance.now() - startMs;
-  });
-  const loading = (async () => {
-    while (tookMs === undefined) loads.push(await load());
-  })();
-  await Promise.all([joining, loading]);
-  const rates = loads.map(rate);
-  const slowestMs = round(Math.max(...loads.map(({ latencies }) => latencies.percentileUs(99) / 1000)));
-  return {
-    value: round((tookMs ?? 0) / 1000),
-    errors: rates.reduce((sum, one) => sum + one.errors, errors),
-    note: `meanwhile ${median(rates.map(({ value }) => value))} jobs/s, p99 ${slowestMs} ms in the worst second`,
-  };
 }

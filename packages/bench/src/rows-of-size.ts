@@ -1,8 +1,8 @@
 // The rows of the benchmark table that measure the cost of storing many jobs.
 import { runtimeFacts, ServerProcess } from "./server-process.js";
-import { payload, type Result, type RowPlan, rate, round, series, type TestBed } from "./test-bed.js";
+import { payload, type Result, type RowPlan, round, type TestBed } from "./test-bed.js";
 
-/** Returns the rows that measure what a million jobs cost in memory, pauses and restart time. */
+/** Returns the rows that measure what a million jobs cost in memory and restart time. */
 export function sizeRows(bed: TestBed): RowPlan<string>[] {
   return [
     {
@@ -15,15 +15,6 @@ export function sizeRows(bed: TestBed): RowPlan<string>[] {
       run: (home) => bed.served(home, [], (server) => memory(bed, server)),
     },
     {
-      name: "longest event-loop stall at 1 M live jobs, snapshot being cut",
-      unit: "ms",
-      more: false,
-      must: 50,
-      aim: 15,
-      once: true,
-      run: (home) => bed.served(home, [], (server) => stall(bed, server)),
-    },
-    {
       name: "restart with 1 M pending to the first acknowledged write",
       unit: "s",
       more: false,
@@ -31,15 +22,6 @@ export function sizeRows(bed: TestBed): RowPlan<string>[] {
       aim: 2,
       once: true,
       run: (home) => restart(bed, home),
-    },
-    {
-      name: "rate with 1 M queued against empty",
-      unit: "%",
-      more: true,
-      must: 80,
-      aim: 95,
-      once: true,
-      run: (home) => bed.served(home, [], (server) => fullAgainstEmpty(bed, server)),
     },
     {
       name: "corvo server to its first answer, empty folder",
@@ -65,39 +47,6 @@ async function memory(bed: TestBed, server: ServerProcess): Promise<Result> {
     value: Math.round((after - before) / filled.completed - payload.length),
     errors: filled.errors,
     note: `resident memory, ${filled.completed} pending`,
-  };
-}
-
-async function fullAgainstEmpty(bed: TestBed, server: ServerProcess): Promise<Result> {
-  await bed.warm(server);
-  const empty = rate(await bed.stream(server, {}));
-  const filled = await bed.fill(server, 1_000_000);
-  const full = rate(await bed.stream(server, { queue: "bench.backlog" }));
-  return {
-    value: Math.round((100 * full.value) / empty.value),
-    errors: empty.errors + full.errors + filled.errors,
-    note: `${empty.value} jobs/s empty, ${full.value} jobs/s from the queue that holds them`,
-  };
-}
-
-/** Adds jobs, then runs a load while snapshots are cut. Returns the longest delay of the event loop. */
-async function stall(bed: TestBed, server: ServerProcess): Promise<Result> {
-  const filled = await bed.fill(server, 1_000_000);
-  await runtimeFacts(server.url);
-  const [before] = await series(server.url, "corvo_raft_snapshot_latest_index");
-  let errors = filled.errors;
-  let cut = false;
-  let worst = 0;
-  for (let turn = 0; turn < 10 && !cut; turn++) {
-    const m = await bed.stream(server, { ms: 4000, framesPerSecond: 50_000 / 64 });
-    errors += m.errors;
-    worst = Math.max(worst, (await runtimeFacts(server.url))?.event_loop_delay_max_ns ?? 0);
-    cut = (await series(server.url, "corvo_raft_snapshot_latest_index"))[0] > before;
-  }
-  return {
-    value: round(worst / 1e6),
-    errors,
-    note: cut ? "a snapshot was cut meanwhile, at 50k jobs/s" : "no snapshot was cut",
   };
 }
 

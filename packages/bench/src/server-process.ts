@@ -109,7 +109,6 @@ export interface RuntimeFacts {
   cpu_sys_ns: number;
   gomaxprocs: number;
   stack_inuse_bytes: number;
-  event_loop_delay_max_ns?: number;
 }
 
 /** Returns the response of `GET /api/v1/debug/runtime`, or undefined if the server does not support it. */

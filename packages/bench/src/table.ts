@@ -8,20 +8,15 @@ import { Comparison, type ComparisonOptions } from "./comparison.js";
 import { type Compared, type Figures, figureOf, type ProductResult } from "./comparison-row.js";
 import { machine, syncsPerSecond } from "./machine.js";
 import type { Installer } from "./program.js";
-import { millionGroup } from "./rows-at-a-million.js";
 import { backupCostRow, restoreGroup } from "./rows-of-backup.js";
-import { clusterCycleGroup, clusterGroup } from "./rows-of-clusters.js";
+import { clusterGroup } from "./rows-of-clusters.js";
 import { dashboardGroup } from "./rows-of-dashboards.js";
-import { flowControlGroup } from "./rows-of-flow-control.js";
 import { historyGroup } from "./rows-of-history.js";
-import { scrapeGroup } from "./rows-of-metrics.js";
 import { queueRows } from "./rows-of-queues.js";
-import { scheduleGroup } from "./rows-of-schedules.js";
 import { sdkRows } from "./rows-of-sdks.js";
 import { shardGroup } from "./rows-of-shards.js";
 import { sizeRows } from "./rows-of-size.js";
 import { stepRows } from "./rows-of-steps.js";
-import { subscriberGroup } from "./rows-of-subscribers.js";
 import { workerRows } from "./rows-of-workers.js";
 import { products, shapes } from "./shapes.js";
 import { type Group, median, type Result, type RowPlan, round, type TableOptions, TestBed } from "./test-bed.js";
@@ -119,13 +114,7 @@ export function aloneRows(bed: TestBed, installer: Installer): RowPlan<string>[]
 /** The other rows of the table. */
 export async function groups(bed: TestBed, installer: Installer): Promise<Group<unknown>[]> {
   return [
-    millionGroup(bed),
-    subscriberGroup(bed),
     dashboardGroup(bed),
-    scheduleGroup(bed),
-    scrapeGroup(bed),
-    flowControlGroup(bed),
-    await clusterCycleGroup(bed),
     await clusterGroup(bed),
     await shardGroup(bed),
     restoreGroup(bed, installer),

@@ -92,7 +92,6 @@ export class TestBed {
         enqueue: 64,
         fetch: 64,
         leaseSeconds: 60,
-        framesPerSecond: 0,
         count: "ack",
         workDurationMs: 0,
         ...load,
