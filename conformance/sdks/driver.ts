@@ -198,8 +198,7 @@ export class ProcessDriver implements Driver {
   private happened(event: DriverEvent): void {
     if (this.heard && event.event !== "ready") return this.heard(event);
     const at = this.waiting.findIndex((one) => one.fits(event));
-    // Workers tell of every job, which is too much to keep for the rare case that waits for it.
-    if (at < 0 && (event.event !== "told" || event.type === "flow_missing")) this.events.push(event);
-    else if (at >= 0) this.waiting.splice(at, 1)[0].take(event);
+    if (at < 0) this.events.push(event);
+    else this.waiting.splice(at, 1)[0].take(event);
   }
 }

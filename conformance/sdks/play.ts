@@ -148,10 +148,10 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   },
   /** Returns an `address` of this machine whose port is free. */
   freeAddress: async () => ({ address: `127.0.0.1:${await freePort()}` }),
-  /** Returns the `status` with which a URL answers, or 0 if it does not. */
+  /** Returns the `status` and `text` with which a URL answers, or the status 0 if it does not. */
   get: (_, { value }) =>
     fetch(String(value)).then(
-      (response) => response.arrayBuffer().then(() => ({ status: response.status })),
+      async (response) => ({ status: response.status, text: await response.text() }),
       () => ({ status: 0 }),
     ),
   /** Starts a real proxy with the options of `real-proxies.ts`. Returns its `url` and, with TLS, its `certificate`. */

@@ -42,6 +42,9 @@
     - { verb: approve, is: cancelled }
     - { verb: reject, is: pending }
     - { verb: reject, is: active }
+    - { verb: reject, is: scheduled }
+    - { verb: reject, is: retrying }
+    - { verb: reject, is: cancelled }
     - { verb: reject, is: completed }
     - { verb: reject, is: dead }
     - { verb: revise, is: pending }

@@ -14,8 +14,9 @@
     - do: { verb: $verb, id: $got.jobs.1.id, fence: $got.jobs.1.fence, error: no }
     - fetch: { queues: [=after], count: 9, waitMs: 0 }
       gives: { jobs: [{ payload: { album: 7 } }] }
+      as: after
     - batches.get: { batchId: $batch.batchId }
-      gives: { state: completed, total: 2, pending: 0, succeeded: $succeeded, failed: $failed }
+      gives: { state: completed, total: 2, pending: 0, succeeded: $succeeded, failed: $failed, callbackJobId: $after.jobs.0.id }
 
 - name: "a job that was {what} counts for its batch"
   each: [{ what: cancelled, verb: cancel }, { what: deleted, verb: delete }]
@@ -73,8 +74,10 @@
       as: b
       gives: { jobs: [{ payload: { previous_job_id: $a.jobs.0.id, previous_result: { rows: 5 } } }] }
     - job: { id: $b.jobs.0.id }
+      as: step
       gives: { chainStep: 1, chainId: $any }
     - ack: { id: $b.jobs.0.id, fence: $b.jobs.0.fence, exitChain: true }
+    - { batches.chain: { id: $step.chainId }, gives: { state: exited, steps: { 1: { jobId: $step.id } } } }
     - fetch: { queues: [=c], waitMs: 0 }
       gives: { jobs: [] }
     - fetch: { queues: [=exit], waitMs: 0 }

@@ -140,6 +140,8 @@
     - validate: { queue: =q, payload: 1 }
     - validate: { queue: =q, payload: 1, options: { uniqueKey: $long:256 } }
       fails: TOO_LARGE|INVALID_ARGUMENT
+    - validate: { queue: =q, payload: 1, options: { batchId: batch_00000000000000000000000001 } }
+      fails: NOT_FOUND
     - fetch: { queues: [=q], waitMs: 0 }
       gives: { jobs: [] }
 

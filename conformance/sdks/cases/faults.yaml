@@ -188,3 +188,14 @@
     - job: { id: $job.id }
       gives: { state: completed, result: 7 }
       eventually: true
+- name: a worker learns that its acknowledgement has counted, although the answer was lost
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - { enqueue: { queue: =q, payload: 1 }, as: job }
+    - { event: { event: started, worker: =w }, as: run }
+    - net: { halfOpen: true }
+    - finish: { run: $run.run, outcome: { return: 1 } }
+    - { rest: { path: "jobs/${job.id}" }, gives: { json: { state: completed } }, eventually: true }
+    - net: {}
+    - event: { event: told, type: acked }
+    - { taken: { event: told, type: ack_refused }, gives: { count: 0 } }

@@ -112,9 +112,10 @@
       gives: { state: cancelled }
 
 # The next heartbeat is 20 minutes away.
-- name: a handler hears of its cancellation without waiting for a heartbeat
+- name: "a handler hears of its cancellation without waiting for a heartbeat, with concurrency {slots}"
+  each: [{ slots: 1 }, { slots: 2 }]
   steps:
-    - work: { worker: =w, options: { leaseSeconds: 3600 }, handlers: [{ queue: =q }] }
+    - work: { worker: =w, options: { leaseSeconds: 3600, concurrency: $slots }, handlers: [{ queue: =q }] }
     - enqueue: { queue: =q, payload: 0, options: *cancel }
     - event: { event: started, worker: =w }
       as: old

@@ -141,14 +141,14 @@
 
 - name: a released job is next, and the attempt does not count
   steps:
-    - make: { queue: =q, is: active }
+    - make: { queue: =q, is: active, options: { tags: { to: ada } } }
       as: job
     - enqueue: { queue: =q, payload: 2 }
     - release: { id: $job.id, fence: $job.fence, checkpoint: { page: 3 } }
     - job: { id: $job.id }
       gives: { state: pending, attempt: 0 }
     - fetch: { queues: [=q], waitMs: 0 }
-      gives: { jobs: [{ id: $job.id, attempt: 1, checkpoint: { page: 3 }, releases: 1 }] }
+      gives: { jobs: [{ id: $job.id, attempt: 1, checkpoint: { page: 3 }, releases: 1, tags: { to: ada } }] }
 
 - name: "a job can be put off by {ms} ms without counting the attempt"
   each: [{ ms: 1 }, { ms: 30000 }, { ms: 86400000 }]

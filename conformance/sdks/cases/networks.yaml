@@ -147,3 +147,12 @@
     - connect: { client: lost, url: "${scheme}://${host}:${server.port}${path}", tries: 1 }
     - enqueueEach: { client: lost, jobs: [{ queue: =q, payload: 1 }] }
       gives: { outcomes: [{ error: { reason: UNAVAILABLE, message: $says } }] }
+# A proxy answers with 404 while its routes change.
+- name: "a producer and a worker go to the next URL if the first {does}"
+  each: [{ does: refuses connections, host: 127.0.0.3 }, { does: answers with 404, host: 127.0.0.2 }]
+  steps:
+    - { serveAt: 127.0.0.2, as: server }
+    - connect: { client: producer, url: &urls "http://${host}:${server.port}/nowhere,http://127.0.0.2:${server.port}" }
+    - connect: { client: worker, url: *urls }
+    - work: { worker: =w, client: worker, handlers: [{ queue: =q, echo: true }] }
+    - { call: { client: producer, queue: =q, payload: { n: 1 } }, gives: { value: { n: 1 } } }

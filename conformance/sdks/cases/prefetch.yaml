@@ -75,19 +75,20 @@
 
 - name: a worker that stops gives back the jobs that it has not started, at once
   steps:
-    - enqueueMany: { jobs: [{ $times: 6, queue: =q, payload: $i }] }
+    - enqueueMany: { jobs: [{ $times: 8, queue: =q, payload: $i }] }
     - work: { worker: =w, options: { concurrency: 1, prefetch: 5, shutdownTimeoutMs: 600000 }, handlers: [{ queue: =q }] }
     - *started
+    - { queue: { queue: =q }, gives: { active: 6, pending: 2 }, eventually: true }
     - stop: { worker: =w }
     - queue: { queue: =q }
-      gives: { active: 1, pending: 5 }
+      gives: { active: 1, pending: 7 }
       eventually: true
     - *finish
     - event: { event: stopped, worker: =w }
     - taken: { event: started }
       gives: { count: 0 }
     - fetch: { queues: [=q], count: 9 }
-      gives: { jobs: [{ $times: 5, attempt: 1 }] }
+      gives: { jobs: [{ $times: 7, attempt: 1, releases: 0 }] }
 
 # The first job takes 5 s of the server's time, during which the throttle would let the nine others be fetched. The clock
 # then stands still, so all starts that follow are in the same second.

@@ -68,6 +68,8 @@
     - { is: held, what: keeps, gives: [$any] }
     - { is: retrying, what: keeps, gives: [$any] }
     - { is: completed, what: keeps, gives: [$any] }
+    - { is: dead, what: keeps, gives: [$any] }
+    - { is: cancelled, what: keeps, gives: [$any] }
   steps:
     - make: { queue: =q, is: $is }
       as: job

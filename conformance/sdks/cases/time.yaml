@@ -44,13 +44,14 @@
     - job: { id: $job.id }
       gives: { state: dead, errors: [{ error: job expired }] }
 
-- name: a job that was fetched does not expire
+- name: "a job that was fetched does not expire while it is {is}"
+  each: [{ is: active }, { is: retrying }]
   steps:
-    - make: { queue: =q, is: retrying, options: { expireAfterMs: 5000, backoff: fixed, backoffBaseMs: 60000 } }
+    - make: { queue: =q, is: $is, options: { expireAfterMs: 5000, backoff: fixed, backoffBaseMs: 60000 } }
       as: job
     - advance: 59000
     - job: { id: $job.id }
-      gives: { state: retrying }
+      gives: { state: $is }
 
 - name: the expiry of a scheduled job counts from its time
   steps:

@@ -157,13 +157,16 @@
       as: job
     - event: { event: started, worker: =w }
       as: run
+    - commit: { run: $run.run, keep: true, checkpoint: { page: 1 }, jobs: [{ queue: =more, payload: 1 }] }
+      gives: { state: active }
     - commit: { run: $run.run, result: 7, jobs: [{ queue: =more, payload: 2 }] }
       gives: { state: completed }
     - finish: { run: $run.run, outcome: { return: ignored } }
+    - event: { event: told, type: acked }
     - job: { id: $job.id }
-      gives: { state: completed, result: 7 }
+      gives: { state: completed, result: 7, checkpoint: { page: 1 } }
     - fetch: { queues: [=more], count: 9, waitMs: 0 }
-      gives: { jobs: [{ payload: 2 }] }
+      gives: { jobs: [{ payload: 1 }, { payload: 2 }] }
 
 - name: "a worker runs {concurrency} handlers at a time"
   each: [{ concurrency: 1, first: 1, next: 2 }, { concurrency: 2, first: 2, next: 3 }]
@@ -186,6 +189,7 @@
       as: run
     - cancel: { id: $job.id }
     - event: { event: cancelled, run: $run.run, reason: LEASE_LOST }
+    - event: { event: told, type: asked_to_stop }
     - finish: { run: $run.run, outcome: { return: too late } }
     - job: { id: $job.id }
       gives: { state: cancelled, result: null }
@@ -236,8 +240,10 @@
       as: run
     - stop: { worker: =w }
     - event: { event: cancelled, run: $run.run, reason: SHUTDOWN }
+    - event: { event: told, type: given_up }
+    - event: { event: told, type: released }
     - job: { id: $job.id }
-      gives: { state: pending, attempt: 0 }
+      gives: { state: pending, attempt: 0, releases: 1, errors: [] }
       eventually: true
     - finish: { run: $run.run, outcome: { return: too late } }
 
@@ -340,12 +346,13 @@
     - job: { id: $job.id }
       gives: { state: held, holdReason: sure? }
       eventually: true
+    - { subscribe: { jobIds: [$job.id], types: [held], count: 1 }, gives: { events: [{ reason: sure? }] } }
     - approve: { id: $job.id }
     - event: { event: started, worker: =w }
       as: three
     - finish: { run: $three.run, outcome: { done: { result: 9 } } }
     - job: { id: $job.id }
-      gives: { state: completed, result: 9 }
+      gives: { state: completed, result: 9, costUsd: 0.5 }
       eventually: true
 
 - name: "call gives back what the handler returned: {value}"
@@ -472,6 +479,8 @@
     - get: http://${health.address}/livez
       gives: { status: 500..599 }
       eventually: true
+    - event: { event: told, type: stuck }
+    - { get: "http://${health.address}/metrics", gives: { text: /corvo_worker_stuck 2\n/ } }
     - enqueue: { queue: =q, payload: { n: 1 } }
     - event: { event: started, worker: =w, job: { queue: =q } }
     - finish: { run: $one.run, outcome: { return: late } }
@@ -596,3 +605,45 @@
       as: plain
     - event: { event: told, worker: =w, type: flow_missing }
       gives: { jobId: $plain.id }
+- name: a handler that is told to stop can still save a checkpoint
+  steps:
+    - work: { worker: =w, options: { shutdownTimeoutMs: 1 }, handlers: [{ queue: =q }] }
+    - { enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1 } }, as: job }
+    - { event: { event: started, worker: =w }, as: run }
+    - stop: { worker: =w }
+    - event: { event: cancelled, run: $run.run, reason: SHUTDOWN }
+    - checkpoint: { run: $run.run, value: { page: 9 } }
+    - finish: { run: $run.run, outcome: { throw: aborted } }
+    - event: { event: stopped, worker: =w }
+    - { job: { id: $job.id }, gives: { state: pending, attempt: 0, errors: [], checkpoint: { page: 9 } } }
+- name: "a worker takes jobs from its queues in {order} order"
+  each: [{ order: fair, second: =a, third: =z }, { order: strict, second: =z, third: =a }]
+  steps:
+    - enqueueMany: { jobs: [{ $times: 2, queue: =a, payload: {} }, { $times: 2, queue: =z, payload: {} }] }
+    - work: { worker: =w, options: { concurrency: 1, prefetch: 0, order: $order }, handlers: [{ queue: =z, echo: true }, { queue: =a, echo: true }] }
+    - { event: { event: started }, gives: { job: { queue: =z } } }
+    - { event: { event: started }, gives: { job: { queue: $second } } }
+    - { event: { event: started }, gives: { job: { queue: $third } } }
+- name: a worker serves probes and metrics while it runs
+  steps:
+    - { freeAddress: {}, as: it }
+    - enqueueMany: { jobs: [{ queue: =q, payload: {} }, { $times: 2, queue: =q, payload: { wait: true } }] }
+    - work: { worker: =w, options: { concurrency: 2, health: $it.address }, handlers: [{ queue: =q, echo: true }] }
+    - event: { event: told, type: acked }
+    - starts: 3
+    - { get: "http://${it.address}/livez", gives: { status: 200 }, eventually: true }
+    - { get: "http://${it.address}/readyz", gives: { status: 200 } }
+    - { get: "http://${it.address}/", gives: { status: 404 } }
+    - get: http://${it.address}/metrics
+      gives: { text: '/(?=[^]*_running 2\n)(?=[^]*_slots 2\n)[^]*corvo_worker_events_total\{event="acked"\} 1\n/' }
+    - stop: { worker: =w }
+    - event: { event: stopped, worker: =w }
+    - { get: "http://${it.address}/livez", gives: { status: 0 } }
+- name: a worker without a server is alive, but not ready
+  steps:
+    - { freeAddress: {}, as: it }
+    - connect: { client: away, url: "http://127.0.0.1:1" }
+    - work: { worker: =w, client: away, options: { health: $it.address }, handlers: [{ queue: =q }] }
+    - event: { event: told, type: connection_lost }
+    - { get: "http://${it.address}/livez", gives: { status: 200 }, eventually: true }
+    - { get: "http://${it.address}/readyz", gives: { status: 503 } }

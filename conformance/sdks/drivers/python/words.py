@@ -13,6 +13,7 @@ import corvo
 from corvo.admin import JobFilter
 
 EDGE_VALUES = {"nan": math.nan, "infinity": math.inf, "opaque": {1}, "odd keys": {1: 1}, "function": print}
+DURATIONS = ("backoff_base", "backoff_max", "time_limit", "max_delay", "period", "ageing", "rate_window")
 
 
 def snake(name: str) -> str:
@@ -170,7 +171,7 @@ def view(info: Any) -> dict[str, Any]:
         if field.name.endswith("_json"):
             name = field.name.removesuffix("_json")
             found[name] = getattr(info, name, None)
-        elif field.name in ("backoff_base", "backoff_max", "time_limit", "max_delay", "period", "ageing"):
+        elif field.name in DURATIONS:
             found[f"{camel(field.name)}Ms"] = value and round(value * 1000)
         elif isinstance(info, corvo.admin.Retention) and field.name != "max_bytes":
             found[f"{field.name}Ms"] = value and round(value * 1000)
