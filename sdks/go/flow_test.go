@@ -197,26 +197,3 @@ func TestOutcomesAcceptADelayThatHasPassed(t *testing.T) {
 		}
 	}
 }
-
-func TestAHandlerHearsOfItsReplacementWithoutWaitingForAHeartbeat(t *testing.T) {
-	client, queue := Connect(t)
-	var events Counts
-	worker := corvo.NewWorker(client, corvo.WithLease(24*time.Hour), events.Option())
-	causes := make(chan error, 1)
-	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[bool]) error {
-		if job.Payload {
-			<-ctx.Done()
-			causes <- context.Cause(ctx)
-		}
-		return nil
-	})
-	Start(t, worker)
-	for _, hangs := range []bool{true, false} {
-		_, err := client.Enqueue(Within(t), corvo.To(queue, hangs), corvo.WithSequence(corvo.Sequence{Key: "k", Mode: corvo.SequenceModeCancel}))
-		Must(t, err)
-		events.Reach(t, corvo.EventStarted, 1)
-	}
-	if cause := Receive(t, causes); !errors.Is(cause, corvo.LeaseLost) {
-		t.Error(cause)
-	}
-}

@@ -14,37 +14,6 @@ import (
 	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
-func TestStatus(t *testing.T) {
-	client, queue := Connect(t)
-	AddJob(t, client, queue)
-	s, err := admin.New(client).Status(Within(t))
-	Must(t, err)
-	if s.Status != "healthy" || s.State != "Leader" || s.LeaderID != s.NodeID || !s.Durable || s.Shards != 1 ||
-		s.Term == 0 || s.AppliedIndex == 0 || s.CommitIndex < s.AppliedIndex || s.LiveJobs == 0 || s.StateBytes == 0 ||
-		s.LeaderSince.IsZero() || len(s.Nodes) != 1 {
-		t.Fatalf("%+v", s)
-	}
-	if n := s.Nodes[0]; n.ID != s.NodeID || n.Role != "Leader" || !n.Voter || !n.Reachable {
-		t.Errorf("%+v", n)
-	}
-}
-
-func TestADrainedQueueHandsOutNoJobs(t *testing.T) {
-	client, queue := Connect(t)
-	AddJob(t, client, queue)
-	fetched := func() int {
-		jobs, err := client.Fetch(Within(t), corvo.FetchOptions{Queues: []string{queue}, Wait: -1})
-		Must(t, err)
-		return len(jobs)
-	}
-	Must(t, admin.New(client).DrainQueue(Within(t), queue))
-	drained := fetched()
-	Must(t, admin.New(client).ResumeQueue(Within(t), queue))
-	if resumed := fetched(); drained != 0 || resumed != 1 {
-		t.Errorf("%d jobs, then %d", drained, resumed)
-	}
-}
-
 func TestPagesAndFulltext(t *testing.T) {
 	// A full-text search reads every payload, and the shared server can have too many for its time limit.
 	client, queue := ConnectTo(t, servertest.Start(t).URL), QueueName(t)

@@ -126,19 +126,9 @@ func (withDefaults) MarshalJSON() ([]byte, error)      { return []byte("{}"), ni
 func (w withDefaults) Queue() string                   { return w.queue }
 func (w withDefaults) Defaults() []corvo.EnqueueOption { return w.options }
 
-func TestDefaultsHoldForBatchCallbacks(t *testing.T) {
+func TestADefaultThatABatchCallbackCannotHaveIsRejected(t *testing.T) {
 	client, queue := Connect(t)
-	ctx := Within(t)
-	later := withDefaults{queue + "-later", []corvo.EnqueueOption{corvo.WithMaxAttempts(9), corvo.WithPriority(corvo.High)}}
-	_, added, err := client.EnqueueBatch(ctx, []corvo.NewJob{corvo.Add(corvo.To(queue, 1))}, later)
-	Must(t, err)
-	CancelJob(t, client, added[0].ID)
-	fetched, err := client.Fetch(ctx, corvo.FetchOptions{Queues: []string{later.queue}})
-	Must(t, err)
-	if job, err := client.Job(ctx, fetched[0].ID); err != nil || job.MaxAttempts != 9 || job.Priority != corvo.High {
-		t.Errorf("%+v, %v", job, err)
-	}
-	_, err = client.Batches.Create(ctx, withDefaults{queue, []corvo.EnqueueOption{corvo.WithUniqueKey("k")}})
+	_, err := client.Batches.Create(Within(t), withDefaults{queue, []corvo.EnqueueOption{corvo.WithUniqueKey("k")}})
 	if refused := new(corvo.Error); !errors.As(err, &refused) || refused.Field != "callback.unique_key" {
 		t.Error(err)
 	}

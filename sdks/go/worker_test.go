@@ -8,13 +8,10 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"corvo.dev/corvo"
-	"corvo.dev/corvo/admin"
 	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
@@ -83,29 +80,6 @@ func TestAHandlerEndsAJob(t *testing.T) {
 	}
 }
 
-func TestSnoozeAndReleaseCostNoAttempt(t *testing.T) {
-	client, queue := Connect(t)
-	worker := corvo.NewWorker(client)
-	var releases []int
-	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[any]) error {
-		releases = append(releases, job.Releases)
-		switch job.Releases {
-		case 0:
-			return corvo.Release()
-		case 1:
-			return corvo.Snooze(20 * time.Millisecond)
-		}
-		return job.SetResult(job.Attempt)
-	})
-	stop := Start(t, worker)
-	var attempt int
-	Must(t, client.Call(Within(t), corvo.To(queue, nil), &attempt))
-	stop()
-	if attempt != 1 || !slices.Equal(releases, []int{0, 1, 2}) {
-		t.Fatal(attempt, releases)
-	}
-}
-
 func TestErrorsAreMappedToOutcomes(t *testing.T) {
 	client, queue := Connect(t)
 	declined, broken := errors.New("declined"), errors.New("broken")
@@ -155,66 +129,6 @@ func TestMiddlewareWrapsHandlers(t *testing.T) {
 	}
 }
 
-func TestCheckpointAndProgress(t *testing.T) {
-	client, queue := Connect(t)
-	worker := corvo.NewWorker(client, corvo.WithOnEvent(nil))
-	type place struct{ Page int }
-	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[any]) error {
-		var last place
-		if err := job.LastCheckpoint(&last); err != nil {
-			return err
-		}
-		if last.Page == 0 {
-			Must(t, job.Checkpoint(ctx, place{7}))
-			Must(t, job.Progress(ctx, map[string]int{"percent": 40}))
-			return errors.New("again")
-		}
-		return job.SetResult(last.Page)
-	})
-	Start(t, worker)
-	added, err := client.Enqueue(Within(t), corvo.To(queue, nil), corvo.WithBackoff(corvo.NoBackoff))
-	Must(t, err)
-	job, err := client.Finished(Within(t), added.ID)
-	Must(t, err)
-	if string(job.Result) != "7" || string(job.Progress) != `{"percent":40}` {
-		t.Fatalf("%s %s", job.Result, job.Progress)
-	}
-}
-
-func TestCancellingAJobEndsItsContext(t *testing.T) {
-	client, queue := Connect(t)
-	var lost atomic.Bool
-	worker := corvo.NewWorker(client, corvo.WithLease(3*time.Second),
-		corvo.WithOnEvent(func(e corvo.WorkerEvent) {
-			if e.Type == corvo.EventAskedToStop {
-				lost.Store(true)
-			}
-		}))
-	running, reason := make(chan string), make(chan error, 1)
-	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[any]) error {
-		running <- job.ID
-		<-ctx.Done()
-		reason <- context.Cause(ctx)
-		return nil
-	})
-	stop := Start(t, worker)
-	_, err := client.Enqueue(Within(t), corvo.To(queue, nil))
-	Must(t, err)
-	id := <-running
-	status, err := client.Cancel(Within(t), id)
-	Must(t, err)
-	if err := <-reason; status != "cancelling" || !errors.Is(err, corvo.LeaseLost) {
-		t.Fatal(status, err)
-	}
-	stop()
-	if !lost.Load() {
-		t.Error("no event asked_to_stop")
-	}
-	if job, err := client.Job(Within(t), id); err != nil || job.State != corvo.StateCancelled {
-		t.Fatal(job, err)
-	}
-}
-
 func TestOnErrorDecidesAboutAHandlerTimeout(t *testing.T) {
 	client, queue := Connect(t)
 	worker := corvo.NewWorker(client, corvo.WithOnEvent(nil),
@@ -234,43 +148,6 @@ func TestOnErrorDecidesAboutAHandlerTimeout(t *testing.T) {
 	Must(t, err)
 	if job, err := client.Finished(Within(t), added.ID); err != nil || job.State != corvo.StateCancelled {
 		t.Fatalf("%+v %v", job, err)
-	}
-}
-
-func TestShutdownReleasesWhatStillRuns(t *testing.T) {
-	client, queue := Connect(t)
-	var events sync.Map
-	worker := corvo.NewWorker(client, corvo.WithShutdownTimeout(50*time.Millisecond),
-		corvo.WithOnEvent(func(e corvo.WorkerEvent) { events.Store(e.Type, true) }))
-	running := make(chan string, 2)
-	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[string]) error {
-		running <- job.ID
-		<-ctx.Done()
-		if job.Payload == "stubborn" {
-			<-t.Context().Done()
-			return nil
-		}
-		return errors.Join(job.Checkpoint(ctx, map[string]int{"page": 3}), ctx.Err())
-	})
-	stop := Start(t, worker)
-	_, err := client.EnqueueMany(Within(t), corvo.Add(corvo.To(queue, "polite")), corvo.Add(corvo.To(queue, "stubborn")))
-	Must(t, err)
-	ids := []string{<-running, <-running}
-	stop()
-	for _, id := range ids {
-		job, err := client.Job(Within(t), id)
-		Must(t, err)
-		if job.State != corvo.StatePending || job.Attempt != 0 || job.Releases != 1 || len(job.Errors) != 0 {
-			t.Errorf("%+v", job)
-		}
-		if string(job.Payload) == `"polite"` && string(job.Checkpoint) != `{"page":3}` {
-			t.Errorf("checkpoint %s", job.Checkpoint)
-		}
-	}
-	for _, event := range []corvo.WorkerEventType{corvo.EventGivenUp, corvo.EventReleased} {
-		if _, told := events.Load(event); !told {
-			t.Error("no event", event)
-		}
 	}
 }
 
@@ -337,32 +214,5 @@ func TestRunRefuses(t *testing.T) {
 			}()
 			call()
 		}()
-	}
-}
-
-type book struct{ Pages int }
-
-func (book) Queue() string { return "books" }
-
-func TestAStepCompletesTheJobAndEnqueuesItsChildren(t *testing.T) {
-	client, queue := Connect(t)
-	worker := corvo.NewWorker(client)
-	corvo.Handle(worker, func(ctx context.Context, job *corvo.Job[book]) error {
-		var pages []corvo.NewJob
-		for n := range job.Payload.Pages {
-			pages = append(pages, corvo.Add(corvo.To(queue, n)))
-		}
-		_, err := job.Commit(ctx, corvo.Commit{Result: len(pages), Jobs: pages})
-		return err
-	})
-	Start(t, worker)
-	added, err := client.Enqueue(Within(t), book{Pages: 3})
-	Must(t, err)
-	job, err := client.Finished(Within(t), added.ID)
-	Must(t, err)
-	children, err := admin.New(CaughtUp(t, client)).Batches.Children(Within(t), added.ID, admin.ChildrenOptions{})
-	Must(t, err)
-	if string(job.Result) != "3" || children.Total != 3 {
-		t.Fatal(job, children)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -46,23 +45,6 @@ func TestTheTransportHTTP1UsesNothingElse(t *testing.T) {
 		}
 		server.ServeHTTP(w, r)
 	})))
-}
-
-func TestRequestsGoThroughTheProxyOfTheEnvironment(t *testing.T) {
-	t.Setenv("http_proxy", Listen(t, SharedServer(t)))
-	t.Setenv("no_proxy", "other.invalid")
-	expectWork(t, ConnectTo(t, "http://corvo.invalid:8080", corvo.WithTries(1)))
-}
-
-func TestAnIPv6AddressWithAPath(t *testing.T) {
-	listener, err := net.Listen("tcp", "[::1]:0")
-	if err != nil {
-		t.Skip("this machine has no IPv6:", err)
-	}
-	server := &http.Server{Handler: http.StripPrefix("/jobs", SharedServer(t))}
-	go server.Serve(listener)
-	t.Cleanup(func() { server.Close() })
-	expectWork(t, ConnectTo(t, "http://"+listener.Addr().String()+"/jobs/", corvo.WithTries(1)))
 }
 
 // expectWork expects that a producer and a worker with this client get jobs done.

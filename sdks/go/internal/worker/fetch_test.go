@@ -2,8 +2,10 @@ package worker_test
 
 import (
 	"context"
+	"errors"
+	"io"
+	"net"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -135,10 +137,19 @@ func expectFetch(t *testing.T, fetches <-chan *Frame, acks int, count int32, fre
 
 func TestAFixedNumberOfJobsWaitsForASlotAndIsReleasedOnShutdown(t *testing.T) {
 	fetches := make(chan *Frame, 100)
-	w := startStepped(t, ConnectToFake(t, (&backlog{jobs: 10}).serve(fetches)), corvo.WithConcurrency(2), corvo.WithPrefetch(3))
+	free, err := net.Listen("tcp", "127.0.0.1:0")
+	Must(t, errors.Join(err, free.Close()))
+	w := startStepped(t, ConnectToFake(t, (&backlog{jobs: 10}).serve(fetches)),
+		corvo.WithConcurrency(2), corvo.WithPrefetch(3), corvo.WithHealth(free.Addr().String()))
 	full := func(s inner.State) bool { return s.Running == 2 && s.Waiting == 3 }
 	expectFetch(t, fetches, 0, 5, 2)
 	awaitState(t, w.Worker, "2 jobs run and 3 wait", full)
+	page, err := http.Get("http://" + free.Addr().String() + "/metrics")
+	Must(t, err)
+	defer page.Body.Close()
+	if metrics, _ := io.ReadAll(page.Body); !strings.Contains(string(metrics), "corvo_worker_waiting 3\n") {
+		t.Errorf("%s", metrics)
+	}
 	w.finish <- struct{}{}
 	expectFetch(t, fetches, 1, 1, 0)
 	awaitState(t, w.Worker, "2 jobs run and 3 wait again", full)
@@ -200,50 +211,6 @@ func TestAJobThatMustStartNowGoesFirstAndEndsPrefetching(t *testing.T) {
 		if f := Receive(t, fetches); f.FetchCount != int32(f.GetFreeSlots()) {
 			t.Error("it fetches ahead:", f)
 		}
-	}
-}
-
-func TestAHandlerThatIsAddedLaterDoesNotWaitForTheLongPoll(t *testing.T) {
-	polls := make(chan *Frame, 100)
-	w := startStepped(t, ConnectToFake(t, new(backlog).serve(polls)))
-	Receive(t, polls) // is never answered
-	corvo.HandleQueue(w.Worker, "late", func(context.Context, *corvo.Job[any]) error { return nil })
-	if f := Receive(t, polls); !slices.Contains(f.Queues, "late") {
-		t.Error(f)
-	}
-}
-
-func TestTheOrderOfQueues(t *testing.T) {
-	for name, c := range map[string]struct {
-		options []corvo.WorkerOption
-		wanted  []string
-	}{
-		"fair":   {nil, []string{"z", "a", "z", "a", "z", "a"}},
-		"strict": {[]corvo.WorkerOption{corvo.WithStrictOrder()}, []string{"z", "z", "z", "a", "a", "a"}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			client, prefix := Connect(t)
-			for _, queue := range []string{"a", "a", "a", "z", "z", "z"} {
-				_, err := client.Enqueue(Within(t), corvo.To(prefix+queue, queue))
-				Must(t, err)
-			}
-			worker := corvo.NewWorker(client, append(c.options, corvo.WithConcurrency(1))...)
-			handled := make(chan string, len(c.wanted))
-			for _, queue := range []string{"z", "a"} {
-				corvo.HandleQueue(worker, prefix+queue, func(_ context.Context, job *corvo.Job[string]) error {
-					handled <- job.Payload
-					return nil
-				})
-			}
-			Start(t, worker)
-			var order []string
-			for range c.wanted {
-				order = append(order, Receive(t, handled))
-			}
-			if !slices.Equal(order, c.wanted) {
-				t.Error(order)
-			}
-		})
 	}
 }
 

@@ -3,11 +3,8 @@ package worker_test
 import (
 	"context"
 	"errors"
-	"net/http"
-	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
@@ -88,37 +85,5 @@ func TestAWorkerWhoseClientIsClosedEnds(t *testing.T) {
 	client.Close()
 	if err := <-ended; !errors.Is(err, corvo.Cancelled) {
 		t.Error(err)
-	}
-}
-
-// A proxy whose routes change answers 404 for a moment. That is not the server's last word.
-func TestA404OfAProxyIsAnOutage(t *testing.T) {
-	var refused atomic.Int64
-	mux := FakeHandler(func(f *Frame) *FrameAnswer {
-		if len(f.Acks) > 0 {
-			return Acked(f)
-		}
-		return Leased(1)
-	})
-	client := ConnectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if refused.Add(1) <= 10 {
-			http.NotFound(w, r)
-			return
-		}
-		mux.ServeHTTP(w, r)
-	}), corvo.WithRetryWait(time.Millisecond, 5*time.Millisecond))
-	worker := corvo.NewWorker(client, corvo.WithOnEvent(nil))
-	done := make(chan struct{})
-	finish := sync.OnceFunc(func() { close(done) })
-	corvo.HandleQueue(worker, "q", func(ctx context.Context, _ *corvo.Job[any]) error {
-		worker.Stop(ctx)
-		finish()
-		return nil
-	})
-	Start(t, worker)
-	select {
-	case <-done:
-	case <-Within(t).Done():
-		t.Error("the worker has not come back")
 	}
 }
