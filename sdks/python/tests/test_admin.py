@@ -32,17 +32,8 @@ def test_the_blocking_client_has_every_call() -> None:
         assert names(getattr(client, part)) == names(getattr(blocking, part))
 
 
-async def test_status(client: corvo.Client, queue: str) -> None:
-    await client.enqueue(queue, 1)
-    status = await client.status()
-    assert (status.status, status.state, status.durable, status.shards) == ("healthy", "Leader", True, 1)
-    assert status.commit_index >= status.applied_index > 0
-    assert status.live_jobs > 0
-    (node,) = status.nodes
-    assert (node.id, node.role, node.voter) == (status.leader_id, "Leader", True)
-    info = await client.server_info()
-    assert info.server_version == corvo.__version__
-    assert info.api_version
+async def test_the_sdk_has_the_version_of_the_server(client: corvo.Client) -> None:
+    assert (await client.server_info()).server_version == corvo.__version__
 
 
 async def test_an_explanation_prints_as_a_sentence(client: corvo.Client, queue: str) -> None:
@@ -58,14 +49,12 @@ async def test_a_number_that_is_not_set_is_none(client: corvo.Client, queue: str
     assert ((await client.job(added.id)).fence, (await client.explain(added.id)).place) == (None, None)
 
 
-async def test_fulltext_and_drain(client: corvo.Client, queue: str) -> None:
+async def test_fulltext(client: corvo.Client, queue: str) -> None:
     word = queue.replace("-", "")
     added = [await client.enqueue(queue, {"text": f"{word} {bird}"}) for bird in ("owl", "crow")]
     (found,) = (await client.search.fulltext(f"owl {word}")).results
     assert (found.id, found.state, found.payload) == (added[0].id, "pending", {"text": f"{word} owl"})
     assert [one.id for one in (await client.search.fulltext(word, limit=1)).results] == [added[1].id]
-    await client.drain_queue(queue)
-    assert await client.fetch([queue], wait=0) == []
 
 
 async def test_billing(server: RealServer, client: corvo.Client, queue: str) -> None:

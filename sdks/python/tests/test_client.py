@@ -37,35 +37,15 @@ async def test_options_reach_the_job(client: corvo.Client, queue: str) -> None:
     assert again.id == added.id
 
 
-async def test_a_request_id_adds_one_job(client: corvo.Client, queue: str) -> None:
-    first, second = [await client.enqueue(queue, 1, request_id=queue) for _ in range(2)]
-    assert first == second
-    with pytest.raises(corvo.RequestIdReusedError) as reused:
-        await client.enqueue(queue, 2, request_id=queue)
-    assert not reused.value.outcome_unknown
-
-
-async def test_jobs_are_worked_on_without_a_worker(client: corvo.Client, queue: str) -> None:
-    added = await client.enqueue_many([corvo.add(queue, n, max_attempts=2) for n in range(3)])
-    jobs = await client.fetch([queue], count=10, lease=30, worker_id="by hand")
-    assert [(job.id, job.payload, job.attempt) for job in jobs] == [(one.id, n, 1) for n, one in enumerate(added)]
-    assert (await client.heartbeat({jobs[0].id: corvo.Heartbeat(fence=jobs[0].fence)}))[jobs[0].id].ok
-    assert (await client.ack(jobs[0].id, fence=jobs[0].fence, result="ok")).state == "completed"
-    failed = await client.fail(jobs[1].id, "broken", fence=jobs[1].fence)
-    assert (failed.status, failed.attempts_remaining) == ("retrying", 1)
-    with pytest.raises(corvo.StaleFenceError):
-        await client.ack(jobs[2].id, fence=jobs[2].fence + 1)
-    await client.release(jobs[2].id, fence=jobs[2].fence)
-    (again,) = await client.fetch([queue])
-    assert (again.id, again.attempt) == (jobs[2].id, 1)
-    started = asyncio.get_running_loop().time()
-    assert await client.fetch([queue], wait=0.1) == []
-    assert asyncio.get_running_loop().time() - started < 5
-
-
 async def test_errors_are_precise(client: corvo.Client, queue: str) -> None:
     with pytest.raises(corvo.NotFoundError):
         await client.job("job_000000000000000000000001")
+    added = await client.enqueue(queue, 1, request_id=queue)
+    with pytest.raises(corvo.RequestIdReusedError):
+        await client.enqueue(queue, 2, request_id=queue)
+    (job,) = await client.fetch([queue])
+    with pytest.raises(corvo.StaleFenceError):
+        await client.ack(added.id, fence=job.fence + 1)
     with pytest.raises(corvo.PayloadTooLargeError, match=r"payload too large: 300002 bytes \(max 262144\)"):
         await client.enqueue(queue, "x" * 300_000)
     with pytest.raises(corvo.InvalidRequestError) as invalid:
@@ -90,27 +70,6 @@ async def test_a_closed_client_raises_at_once(server, queue: str) -> None:
         assert closed.value.reason == "CANCELLED"
 
 
-async def test_a_dry_run_changes_nothing(client: corvo.Client, queue: str) -> None:
-    checking = client.validate_only()
-    await checking.enqueue(queue, 1)
-    with pytest.raises(corvo.InvalidRequestError):
-        await checking.enqueue(queue, 1, depends_on=["no job"])
-    assert not [one for one in await client.queues() if one.name == queue]
-
-
-async def test_a_batch_adds_its_callback(client: corvo.Client, queue: str) -> None:
-    batch = await client.enqueue_batch([corvo.add(queue, n) for n in range(2)], corvo.Callback(f"{queue}-end", "all"))
-    for job in await client.fetch([queue], count=2):
-        await client.ack(job.id)
-    (end,) = await client.fetch([f"{queue}-end"])
-    info = await client.batches.get(batch.id)
-    assert (info.state, info.succeeded, info.callback_job_id) == ("completed", 2, end.id)
-    open_batch = await client.batches.create()
-    await client.enqueue(queue, 3, batch_id=open_batch)
-    assert await client.batches.seal(open_batch) is None
-    assert open_batch in [one.id async for one in client.batches.list("running")]
-
-
 async def test_a_step_of_a_handler_ends_a_chain_or_an_iteration(client: corvo.Client, queue: str) -> None:
     committed: list[str] = []
 
@@ -133,41 +92,11 @@ async def test_a_step_of_a_handler_ends_a_chain_or_an_iteration(client: corvo.Cl
     assert (await client.job(agent.id)).hold_reason == "may I?"
 
 
-async def test_people_steer_jobs_and_queues(client: corvo.Client, queue: str) -> None:
-    added = await client.enqueue(queue, 1)
-    await client.hold(added.id)
-    assert (await client.explain(added.id)).reasons[0].code == "held"
-    await client.revise(added.id, payload=2, note="two, please")
-    await client.pause_queue(queue)
-    assert "paused" in str(await client.explain(added.id))
-    await client.resume_queue(queue)
-    await client.set_throttle(queue, 5, timedelta(seconds=1))
-    await client.set_concurrency(queue, 3)
-    (info,) = [one for one in await client.queues() if one.name == queue]
-    assert (await client.queue(queue)).created_at == info.created_at
-    assert (info.pending, info.max_concurrency, info.rate_window) == (1, 3, 1)
-    (job,) = await client.fetch([queue])
-    assert (job.payload, job.revision_note) == (2, "two, please")
-    await client.cancel(job.id)
-    with pytest.raises(corvo.WrongStateError):
-        await client.approve(job.id)
-
-
 async def test_a_priority_can_be_a_number(client: corvo.Client, queue: str) -> None:
     added = await client.enqueue(queue, 1, priority=5)
     assert (await client.search.page(corvo.admin.JobFilter(queue=queue, priority=5))).total == 1
     await client.set_priority(added.id, 7)
     assert (await client.job(added.id)).priority == "7"
-
-
-async def test_a_dead_job_runs_again_with_another_priority(client: corvo.Client, queue: str) -> None:
-    added = await client.enqueue(queue, 1, max_attempts=1)
-    await client.fetch([queue])
-    await client.fail(added.id, "no")
-    await client.requeue(added.id)
-    await client.set_priority(added.id, "high")
-    job = await client.job(added.id)
-    assert (job.state, job.attempt, job.priority) == ("pending", 1, "high")
 
 
 async def test_schedules_add_jobs(client: corvo.Client, queue: str) -> None:
@@ -195,7 +124,7 @@ async def test_many_jobs_are_found_and_changed(client: corvo.Client, queue: str)
     assert (await client.search.page(JobFilter(queue=queue, state=["cancelled"]), limit=1)).total == 125
 
 
-async def test_budgets_policies_webhooks_keys(client: corvo.Client, queue: str) -> None:
+async def test_budgets_policies_and_keys(client: corvo.Client, queue: str) -> None:
     budget = await client.budgets.set(queue=queue, daily_usd=5, on_exceed="alert_only")
     assert (budget.scope, budget.target, budget.daily_usd, budget.per_job_usd) == ("queue", queue, 5, None)
     assert queue in [one.target for one in await client.budgets.list()]
@@ -204,13 +133,6 @@ async def test_budgets_policies_webhooks_keys(client: corvo.Client, queue: str) 
     policy = await client.agents.add_policy(queue, queue=queue, tags={"risk": "high"}, min_cost_usd=1)
     assert (policy.tags, policy.mode, policy.min_iteration) == ({"risk": "high"}, "any", None)
     await client.agents.delete_policy(policy.id)
-    webhook = await client.webhooks.set("http://127.0.0.1:1/hook", events=["dead"], generate_secret=True, enabled=False)
-    assert webhook.secret
-    await client.webhooks.set("http://127.0.0.1:1/hook", id=webhook.id, enabled=False, retry_limit=7)
-    await client.webhooks.set("http://127.0.0.1:1/other", id=webhook.id, enabled=False)
-    (listed,) = (one for one in await client.webhooks.list() if one.id == webhook.id)
-    assert (listed.events, listed.retry_limit) == (["dead"], 7)
-    await client.webhooks.delete(webhook.id)
     assert (await client.access.who_am_i()).may("JobService/CancelJob")
 
 

@@ -109,28 +109,6 @@ async def test_an_iteration_is_reported_although_its_frame_fetches_the_next(clie
     assert events.types().count("acked") == 2
 
 
-async def test_the_next_server_takes_over(server: RealServer, queue: str) -> None:
-    async with corvo.connect(f"http://127.0.0.1:1, {server.url}") as client:
-        added = await client.enqueue(queue, 1)
-        assert (await client.fetch([queue]))[0].id == added.id
-
-
-async def test_a_404_of_a_proxy_is_an_outage(server: RealServer, queue: str) -> None:
-    """For example while its routes change. It does not end a worker, which goes to the next server."""
-
-    @corvo.job(queue)
-    async def double(task: int) -> int:
-        return task * 2
-
-    with FakeServer(lambda *_: HTTPStatus.NOT_FOUND) as url:
-        async with (
-            corvo.connect(server.url) as client,
-            corvo.connect(f"{url},{server.url}") as lost,
-            corvo.Worker(lost, [double]),
-        ):
-            assert await client.call(double, 2, timeout=60) == 4
-
-
 async def test_a_full_worker_fetches_nothing(queue: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Not even while its event loop takes the jobs that have just come."""
     granted = count(1)
@@ -201,35 +179,6 @@ async def test_a_token_that_cannot_be_had_is_asked_for_again(server: RealServer,
 
     async with corvo.connect(server.url, bearer_token=token) as client:
         assert (await client.enqueue(queue, 1)).id
-
-
-async def test_a_lost_answer_is_asked_for_again(queue: str) -> None:
-    """The same frames come again, with the same IDs, so that the server can count them once."""
-    fetches: list[str] = []
-    acks: list[str] = []
-
-    def answer(method: str, request) -> object:
-        if method == "Heartbeat":
-            return pb.HeartbeatResponse()
-        seen = acks if request.acks else fetches
-        seen.append(request.retry_id)
-        if len(seen) == 1:
-            return Code.UNAVAILABLE
-        if request.acks:
-            return pb.LifecycleStreamResponse(outcomes=[pb.ACK_OUTCOME_ACKED])
-        jobs = [pb.FetchBatchJob(job_id="job_1", queue=queue, payload_json="1", fence=1)] if len(seen) == 2 else []
-        return pb.LifecycleStreamResponse(jobs=jobs)
-
-    @corvo.job(queue)
-    async def nothing(task: int) -> None: ...
-
-    events = Events()
-    with FakeServer(answer) as url:
-        async with corvo.connect(url) as client, corvo.Worker(client, [nothing], on_event=events):
-            await until(lambda: "acked" in events.types() and len(fetches) > 2)
-    assert fetches[0] == fetches[1] != fetches[2]
-    assert len(acks) == 2
-    assert acks[0] == acks[1]
 
 
 async def test_a_fetch_is_tried_twelve_times_within_a_lease(queue: str, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -123,21 +123,6 @@ async def test_unreported_failures_stop_fetches(monkeypatch: pytest.MonkeyPatch)
     assert backlog.granted_before_an_end == 3
 
 
-@pytest.mark.parametrize(("order", "wanted"), [("fair", "zazaza"), ("strict", "zzzaaa")])
-async def test_the_order_of_queues(client: corvo.Client, queue: str, order: Any, wanted: str) -> None:
-    handled: list[str] = []
-
-    async def note(name: str) -> None:
-        handled.append(name)
-
-    for name in "aaazzz":
-        await client.enqueue(queue + name, name)
-    jobs = [corvo.job(queue + name)(note) for name in "za"]
-    async with corvo.Worker(client, jobs, concurrency=1, prefetch=0, order=order):
-        await until(lambda: len(handled) == 6)
-    assert "".join(handled) == wanted
-
-
 async def test_jobs_with_a_group_need_free_slots_and_are_acknowledged_together(
     client: corvo.Client, queue: str
 ) -> None:

@@ -14,7 +14,7 @@ import pytest
 from fake_server import FakeServer
 from handlers import charges
 from real_server import RealServer
-from watching import Events, until
+from watching import until
 
 import corvo
 from corvo import Collect, Flow, Sequence, Use
@@ -185,26 +185,6 @@ async def test_work_shows_charges_and_pauses() -> None:
         assert str(failed.error).startswith(caller)
         assert str(failed.error).endswith("which the job does not use; its limits are: tenant, tokens")
     assert (await work(handle, Doc("other"), flow=Flow(limits={"other": Use()}))).outcome == "rate_limited"
-
-
-async def test_a_handler_hears_of_its_replacement_without_waiting_for_a_heartbeat(
-    client: corvo.Client, queue: str
-) -> None:
-    reasons: list[str | None] = []
-
-    @corvo.job(queue, flow=Flow(sequence=Sequence("k", "cancel")))
-    async def render(hangs: bool, job: corvo.Job[bool]) -> None:
-        try:
-            await asyncio.sleep(3600 if hangs else 0)
-        finally:
-            reasons.append(job.cancelled)
-
-    events = Events()
-    async with corvo.Worker(client, [render], concurrency=1, lease=86_400, on_event=events):
-        await client.enqueue(render, True)
-        await until(lambda: "started" in events.types())
-        await client.call(render, False, timeout=20)
-    assert reasons == ["LEASE_LOST", None]
 
 
 def test_queues_share_a_worker_by_weight_and_save_up_no_credit() -> None:

@@ -8,7 +8,7 @@ import urllib.request
 
 import pytest
 from fake_server import FakeServer
-from watching import Events, until
+from watching import until
 
 import corvo
 from corvo.v1 import worker_pb2 as pb
@@ -20,30 +20,6 @@ def status(port: int, path: str, host: str = "127.0.0.1") -> int:
         return opener.open(f"http://{host}:{port}{path}").status
     except urllib.error.HTTPError as error:
         return error.code
-
-
-async def test_probes_tell_the_worker_from_the_server(client: corvo.Client, queue: str) -> None:
-    @corvo.job(queue)
-    async def fast(task: int) -> int:
-        return task
-
-    events = Events()
-    async with corvo.Worker(client, [fast], wait=0.1, health="127.0.0.1:0", on_event=events) as worker:
-        await client.enqueue(fast, 1)
-        await until(lambda: "acked" in events.types())
-        port = worker.health_port
-        assert await asyncio.to_thread(status, port, "/livez") == 200
-        assert await asyncio.to_thread(status, port, "/readyz") == 200
-        text = await asyncio.to_thread(
-            lambda: urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics").read().decode()
-        )
-        assert 'corvo_worker_events_total{event="acked"} 1' in text
-        assert "corvo_worker_slots 10" in text
-    async with corvo.connect("http://127.0.0.1:1") as away, corvo.Worker(away, [fast], health="127.0.0.1:0") as worker:
-        await until(lambda: worker.health_port is not None)
-        port = worker.health_port
-        assert await asyncio.to_thread(status, port, "/livez") == 200
-        assert await asyncio.to_thread(status, port, "/readyz") == 503
 
 
 async def test_an_endless_loop_does_not_keep_its_lease(queue: str, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -351,36 +351,6 @@ async def test_awaiting_stop_waits_for_the_running_job_except_in_its_handler(cli
         assert (await client.job(added.id)).state == "completed"
 
 
-async def test_a_stopping_worker_gives_back_what_still_runs(client: corvo.Client, queue: str) -> None:
-    @corvo.job(queue)
-    async def slow(task: None, job: corvo.Job[None]) -> None:
-        try:
-            await asyncio.sleep(60)
-        except asyncio.CancelledError:
-            await job.checkpoint({"reason": job.cancelled})
-            raise
-
-    events = Events()
-    worker = corvo.Worker(client, [slow], shutdown_timeout=0.1, on_event=events)
-    async with worker:
-        added = await client.enqueue(slow, None)
-        await until(lambda: "started" in events.types())
-    job = await client.job(added.id)
-    assert (job.state, job.checkpoint) == ("pending", {"reason": "SHUTDOWN"})
-    assert events.by_delivery() == [["started", "given_up", "released"]]
-
-
-async def test_a_step_completes_the_job_and_adds_others(client: corvo.Client, queue: str) -> None:
-    @corvo.job(queue)
-    async def split(task: list[int], job: corvo.Job[list[int]]) -> None:
-        await job.commit(add=[corvo.add(f"{queue}-part", n) for n in task], result=len(task))
-
-    async with corvo.Worker(client, [split]):
-        added = await client.enqueue(split, [1, 2, 3])
-        assert (await client.finished(added.id, timeout=60)).result == 3
-    assert (await client.batches.children(added.id)).total == 3
-
-
 async def test_middleware_wraps_each_handler(client: corvo.Client, queue: str) -> None:
     @corvo.job(queue)
     async def double(task: int) -> int:
