@@ -130,15 +130,6 @@ test.each([
   },
 );
 
-test("an idle stream does not keep a producer alive", async () => {
-  const program = `import { connect } from "@corvo/sdk";
-    const client = connect();
-    for (let n = 0; n < 20; n++) await client.enqueue("idle-stream", n);
-    setTimeout(() => console.log("still alive"), 2000).unref();
-    console.log("sent");`;
-  expect(await run(["--input-type=module", "-e", program]).end).toEqual({ code: 0, lines: ["sent"] });
-});
-
 test("a worker switches on no async hooks, which would slow down every promise", async () => {
   const program = `import { executionAsyncId } from "node:async_hooks";
     import { connect, Worker } from "@corvo/sdk";

@@ -13,6 +13,7 @@ it("an empty namespace or scope is rejected instead of being dropped", async () 
   onTestFinished(() => corvo.close());
   await expect(corvo.access.createKey("k", { queueScope: "" })).rejects.toThrow("Invalid queueScope");
   await expect(corvo.access.createKey("k", { namespace: "" })).rejects.toThrow("Invalid namespace");
+  await expect(corvo.webhooks.set("https://hooks.example", { id: "" })).rejects.toThrow(/empty/);
   await expect(corvo.search.preview("delete", { queue: "q", hasErrors: false })).rejects.toThrow("Invalid hasErrors");
 });
 

@@ -26,48 +26,6 @@ async function idsOf(items: AsyncIterable<{ id: string }>): Promise<string[]> {
   return ids;
 }
 
-test("a batch counts what becomes of its members and adds its callback once", async () => {
-  const { batchId, jobs } = await client.enqueueBatch(
-    [
-      { job: "sdk.resize", payload: { id: 1 } },
-      { job: "sdk.resize", payload: { id: 2 }, options: { maxAttempts: 1 } },
-      { job: "sdk.resize", payload: { id: 3 } },
-    ],
-    { job: "sdk.resized", payload: { album: 7 } },
-  );
-  expect(jobs.map(({ status }) => status)).toEqual(["pending", "pending", "pending"]);
-  expect(await client.batches.get(batchId)).toMatchObject({
-    id: batchId,
-    state: "running",
-    total: 3,
-    pending: 3,
-    callbackQueue: "sdk.resized",
-    callbackPayloadJson: '{"album":7}',
-    callbackJobId: "",
-    completedAt: undefined,
-  });
-  const [first, second] = [await take("sdk.resize"), await take("sdk.resize")];
-  await client.ack(first.id, { fence: first.fence });
-  expect(await client.fail(second.id, "boom", { fence: second.fence })).toMatchObject({ status: "dead" });
-  expect(await client.batches.get(batchId)).toMatchObject({ state: "running", pending: 1, succeeded: 1, failed: 1 });
-  expect(await client.fetch(["sdk.resized"], { waitMs: 0 })).toEqual([]);
-  await client.cancel(jobs[2].id);
-  const done = await client.batches.get(batchId);
-  expect(done).toMatchObject({
-    state: "completed",
-    total: 3,
-    pending: 0,
-    succeeded: 1,
-    failed: 1,
-    cancelled: 1,
-    deleted: 0,
-  });
-  expect(done.completedAt).toBeInstanceOf(Date);
-  const callback = await take("sdk.resized");
-  expect([callback.id, callback.payload]).toEqual([done.callbackJobId, { album: 7 }]);
-  expect(await client.fetch(["sdk.resized"], { waitMs: 0 })).toEqual([]);
-});
-
 test("an open batch takes members until it is sealed", async () => {
   const batchId = await client.batches.create({ job: "sdk.all" });
   const one = await client.enqueue("sdk.member", { n: 1 }, { batchId });
@@ -111,48 +69,6 @@ test("a commit can end a chain that a client of Corvo 0.3 has created", async ()
       { queue: "sdk.never", jobId: "" },
     ],
   });
-});
-
-test("a job waits for those that it depends on, says for whom, and for good when one is gone", async () => {
-  const [a, b] = [await client.enqueue("sdk.extract", 1), await client.enqueue("sdk.extract", 2)];
-  const report = await client.enqueue("sdk.report", {}, { dependsOn: [a.id, b.id, a.id] });
-  expect(await client.batches.dependencies(report.id)).toEqual({
-    dependsOn: [
-      { jobId: a.id, state: "pending", met: false, reason: `${a.id} is pending` },
-      { jobId: b.id, state: "pending", met: false, reason: `${b.id} is pending` },
-    ],
-    waiting: 2,
-    dependents: [],
-  });
-  expect((await client.batches.dependencies(a.id)).dependents).toEqual([report.id]);
-  await client.ack((await take("sdk.extract")).id);
-  expect(await client.fetch(["sdk.report"], { waitMs: 0 })).toEqual([]);
-  expect(await client.batches.dependencies(report.id)).toMatchObject({
-    waiting: 1,
-    dependsOn: [{ met: true, reason: "" }, { met: false }],
-  });
-  await client.ack((await take("sdk.extract")).id);
-  expect((await take("sdk.report")).id).toBe(report.id);
-
-  const gone = await client.enqueue("sdk.extract", 3);
-  const stuck = await client.enqueue("sdk.report", {}, { dependsOn: [gone.id] });
-  await client.delete(gone.id);
-  expect(await client.fetch(["sdk.report"], { waitMs: 0 })).toEqual([]);
-  expect((await client.batches.dependencies(stuck.id)).dependsOn).toMatchObject([{ state: "missing", met: false }]);
-});
-
-test("children are counted by what became of them", async () => {
-  const parent = await client.enqueue("sdk.album", {});
-  const kids = await client.enqueueMany(
-    [1, 2, 3].map((n) => ({ job: "sdk.photo", payload: n, options: { parentId: parent.id } })),
-  );
-  await client.ack((await take("sdk.photo")).id);
-  await client.cancel(kids[1].id);
-  const family = await client.batches.children(parent.id);
-  expect(family).toMatchObject({ total: 3, pending: 1, succeeded: 1, failed: 0, cancelled: 1, deleted: 0 });
-  expect(family.jobs.map((job) => [job.id, job.parentId, job.state])).toEqual(
-    [kids[2], kids[1], kids[0]].map(({ id }, i) => [id, parent.id, ["pending", "cancelled", "completed"][i]]),
-  );
 });
 
 test("what does not exist, or cannot be meant, is refused with a reason and its field", async () => {

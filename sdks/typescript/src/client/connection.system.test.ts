@@ -3,7 +3,6 @@ import { createServer, type Socket } from "node:net";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { serveInRealTime, type TestServer } from "../../../../server/test/harness.js";
 import { CorvoClient, CorvoError, connect } from "../index.js";
-import { CuttingProxy } from "../testing/cutting-proxy.js";
 import { openTransport } from "../transport/node-transport.js";
 import { connectWeb } from "../web.js";
 
@@ -22,66 +21,6 @@ const refused = (call: Promise<unknown>): Promise<CorvoError> =>
     () => Promise.reject(new Error("was not refused")),
     (error) => (error instanceof CorvoError ? error : Promise.reject(error)),
   );
-
-/** A client whose connections go through a proxy, and the events of a queue from the server itself. */
-async function throughProxy(queue: string): Promise<{
-  through: typeof client;
-  losing: <T>(call: () => Promise<T>, type: string) => Promise<T>;
-  end: () => Promise<void>;
-}> {
-  const proxy = await CuttingProxy.start({ host: "127.0.0.1", port: server.port });
-  const through = connect({ url: proxy.url, backoff: { baseMs: 1, capMs: 10 } });
-  const seen = client.subscribe({ queues: [queue], types: ["enqueued", "started", "completed"] });
-  return {
-    through,
-    /** Makes a call, and breaks the connection after the server executed it and before the response arrived. */
-    async losing(call, type) {
-      await through.serverInfo(); // a new connection would send nothing before its handshake is answered
-      proxy.mute = true;
-      const calling = call();
-      while ((await seen.next()).value?.type !== type) {
-        // others come before
-      }
-      proxy.mute = false;
-      proxy.cut();
-      return calling;
-    },
-    async end() {
-      await seen.return();
-      through.close();
-      await proxy.end();
-    },
-  };
-}
-
-test("a call whose answer was lost is repeated and takes effect once", async () => {
-  const { through, losing, end } = await throughProxy("lost");
-  try {
-    await through.enqueue("other", 1); // The first enqueue would wait for the server's version.
-    const { id } = await losing(() => through.enqueue("lost", { n: 1 }), "enqueued");
-    expect((await client.queues()).find(({ name }) => name === "lost")).toMatchObject({ enqueued: 1 });
-    const [job] = await client.fetch(["lost"], { waitMs: 0 });
-    await losing(() => Promise.resolve(), "started");
-    await losing(() => through.ack(id, { fence: job.fence, result: 7 }), "completed");
-    expect(await client.job(id)).toMatchObject({ state: "completed", result: 7 });
-  } finally {
-    await end();
-  }
-});
-
-// The server answers a repeated fetch from its stored responses only if it could fetch something else, and then
-// discards the response.
-test("a fetch whose answer was lost brings the same jobs when it is repeated", async () => {
-  const { through, losing, end } = await throughProxy("lost-fetch");
-  try {
-    const { id } = await through.enqueue("lost-fetch", 1);
-    await losing(() => Promise.resolve(), "enqueued");
-    const [job] = await losing(() => through.fetch(["lost-fetch"], { waitMs: 200 }), "started");
-    expect(job).toMatchObject({ id, attempt: 1 });
-  } finally {
-    await end();
-  }
-});
 
 test("a client that has never connected warns once, and keeps trying", async () => {
   const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});

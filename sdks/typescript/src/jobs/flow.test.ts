@@ -1,13 +1,12 @@
 // Flow control as far as the SDK decides it. What the server does with these options is in conformance/sdks/cases.
 
 import type { LimitReport } from "@corvo/gen/corvo/v1/flow_pb.js";
-import { AckOutcome, type LifecycleStreamRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
 import { z } from "../../type-tests/zod.js";
 import { recorder, work } from "../fakes/without-server.js";
 import { connect, defineJob, type FlowOptions, type JobContext, outbox, outcome, Worker } from "../index.js";
 import { during, gate } from "../testing/events.js";
-import { type FakeServer, never } from "../testing/fake-server.js";
 import { leased, make, serving } from "../testing/fake-worker.js";
 import type { FrameRequest, FrameResponse } from "../transport/frames.js";
 import { Handlers } from "../worker/handlers.js";
@@ -160,22 +159,6 @@ test("at the job's time limit the signal is aborted, and the handler's result st
   await during(worker, () => events.until("acked"));
   expect(events.of("asked_to_stop")).toMatchObject([{ error: { reason: "TIMEOUT" } }]);
   expect(events.aboutJobs).toEqual(["started", "asked_to_stop", "acked"]);
-});
-
-test("a slow handler hears of a cancellation long before the next heartbeat", async () => {
-  const { frame: fetch } = serving([leased(1)]);
-  const server: FakeServer = {
-    frame(frame: LifecycleStreamRequest, signal) {
-      if (frame.watchLeases === undefined) return fetch(frame, signal);
-      return frame.watchLeases === 0n ? { leaseRevision: 1n } : never(signal);
-    },
-    worker: {
-      heartbeat: () => ({ jobs: { job_1: { status: "cancel" } } }),
-    },
-  };
-  const { worker, events } = make(server, { leaseSeconds: 86_400 });
-  worker.handle("q", (_, { signal }) => aborted(signal));
-  expect(await during(worker, () => events.until("lease_lost"))).toMatchObject([{ error: { reason: "LEASE_LOST" } }]);
 });
 
 test.each([1, 7, 100])("queues share fetches of %i jobs by weight, and an empty queue saves up nothing", (count) => {

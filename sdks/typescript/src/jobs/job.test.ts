@@ -112,27 +112,3 @@ test("a job of a list with its own request id is added once, whatever list it is
   expect(again[0].id).toBe(first[1].id);
   expect((await client.queues()).find(({ name }) => name === "job.outbox")?.pending).toBe(3);
 });
-
-test("delays: of a new job, of a retry, of a release; final failures and cancelled jobs", async () => {
-  const queue = "job.delays";
-  const added = await client.enqueue(queue, 1, { delayMs: 86_400_000 });
-  expect(added.status).toBe("scheduled");
-  await client.retry(added.id);
-  const take = async () => (await client.fetch([queue]))[0];
-  const { id, fence } = await take();
-  await client.release(id, { fence, delayMs: 86_400_000, reason: "not yet" });
-  expect(await client.job(id)).toMatchObject({ state: "scheduled", attempt: 0, releases: 1, releaseReason: "not yet" });
-  await client.retry(id);
-  expect((await take()).releases).toBe(1);
-  expect(await client.fail(id, "busy", { retryAfterMs: 0 })).toEqual({ status: "retrying", attemptsRemaining: 2 });
-  await take();
-  expect(await client.fail(id, "declined", { final: true })).toEqual({ status: "dead", attemptsRemaining: 0 });
-  const other = await client.enqueue(queue, 2);
-  await take();
-  await client.release(other.id, { cancel: true, reason: "withdrawn" });
-  expect(await client.job(other.id)).toMatchObject({ state: "cancelled", releaseReason: "withdrawn" });
-  await expect(client.enqueue(queue, 3, { delayMs: 1, scheduledAt: new Date() })).rejects.toThrow(/cannot have both/);
-  await expect(client.enqueue(queue, 3, { delayMs: Number.NaN })).rejects.toThrow(
-    /Invalid delayMs NaN: use 0 to 31622400000 ms/,
-  );
-});

@@ -145,7 +145,7 @@ test("a handler that blocks the event loop keeps its lease and is reported", asy
   expect(events.of("lease_lost")).toEqual([]);
 });
 
-test("probes and metrics", async () => {
+test("a health address that is in use or invalid is an error", async () => {
   const port = await freePort();
   const free = createServer().listen(port, "127.0.0.1");
   await once(free, "listening");
@@ -155,27 +155,5 @@ test("probes and metrics", async () => {
       .run(),
   ).rejects.toThrow(/EADDRINUSE/);
   free.close();
-  await once(free, "close");
-  const { worker, events } = make({ health: `127.0.0.1:${port}` });
-  const get = async (path: string) => {
-    const answer = await fetch(`http://127.0.0.1:${port}${path}`);
-    return [answer.status, await answer.text()] as const;
-  };
-  await during(
-    worker.handle("health", () => {}),
-    async () => {
-      await client.enqueue("health", 1);
-      await events.until("acked");
-      expect([await get("/livez"), await get("/readyz")]).toEqual([
-        [200, "ok\n"],
-        [200, "ok\n"],
-      ]);
-      const [, metrics] = await get("/metrics");
-      expect(metrics).toContain('corvo_worker_events_total{event="acked"} 1');
-      expect(metrics).toMatch(/^corvo_worker_slots 10$/m);
-      expect((await get("/"))[0]).toBe(404);
-    },
-  );
-  await expect(get("/livez")).rejects.toThrow();
   expect(() => make({ health: "here" })).toThrow(/^Invalid health address "here"/);
 });

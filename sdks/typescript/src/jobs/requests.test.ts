@@ -48,6 +48,8 @@ test("what no server could take is refused here, by name", () => {
     expect(() => connect({ url })).toThrow(`Invalid server URL "${url}"`);
   for (const url of ["ftp://ada:hunter2@corvo", "ftp://ada:hunter2/x@corvo", "ada:hunter2@x@corvo"])
     expect(() => connect({ url })).toThrow('Invalid server URL "corvo"');
+  expect(() => enqueueRequest("q", 1, { delayMs: 1, scheduledAt: new Date() })).toThrow("cannot have both");
+  expect(() => enqueueRequest("q", 1, { delayMs: Number.NaN })).toThrow("Invalid delayMs NaN: use 0 to 31622400000 ms");
   expect(() => enqueueRequest("q", 1, { expireAfterMs: -1 })).toThrow("Invalid expireAfterMs -1");
   expect(() => enqueueRequest("q", 1, { scheduledAt: new Date("x") })).toThrow("Invalid scheduledAt");
   expect(() => enqueueRequest("", 1, {})).toThrow("it has 0 bytes, and must have 1 to 255");

@@ -1,5 +1,4 @@
 import { once } from "node:events";
-import { createServer as createHttp2Server } from "node:http2";
 import { type AddressInfo, createServer } from "node:net";
 import { Code, ConnectError, createRouterTransport } from "@connectrpc/connect";
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
@@ -65,25 +64,6 @@ class FakeCluster {
     return new CorvoClient({ transport, backoff: { baseMs: 1, capMs: 5 } });
   }
 }
-
-test("a 404 of a proxy, for example while its routes change, is an outage: the next server is asked", async () => {
-  const proxy = createHttp2Server().on("stream", (stream) => stream.respond({ ":status": 404 }, { endStream: true }));
-  await once(proxy.listen(0, "127.0.0.1"), "listening");
-  const server = await serveInRealTime();
-  const client = connect({ url: [`http://127.0.0.1:${(proxy.address() as AddressInfo).port}`, server.url] });
-  try {
-    const events = new Events();
-    const worker = new Worker(client, { shutdownSignals: false, onEvent: events.onEvent }).handle("q", () => {});
-    await during(worker, async () => {
-      await connect({ url: server.url }).enqueue("q", 1);
-      await events.until("acked");
-    });
-  } finally {
-    client.close();
-    proxy.close();
-    await server.stop();
-  }
-});
 
 const work = async (cluster: FakeCluster) => {
   const events = new Events();

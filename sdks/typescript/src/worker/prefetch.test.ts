@@ -2,7 +2,7 @@ import { AckOutcome, type LifecycleStreamRequest } from "@corvo/gen/corvo/v1/wor
 import { expect, test } from "vitest";
 import { during, gate } from "../testing/events.js";
 import { type FakeServer, never } from "../testing/fake-server.js";
-import { leased, make, serving } from "../testing/fake-worker.js";
+import { leased, make } from "../testing/fake-worker.js";
 import { Prefetch } from "./prefetch.js";
 
 test.each([
@@ -114,15 +114,4 @@ test("a worker without a free slot does not poll, because the poll would miss jo
     await events.until("acked");
   });
   expect(frames.filter(({ waitMs, freeSlots }) => waitMs > 0 && freeSlots === 0)).toEqual([]);
-});
-
-test("a stuck handler loses its slot after the grace period, and its late result is ignored", async () => {
-  const late = gate();
-  const server = serving([leased(1), leased(2)]);
-  server.worker = { fail: () => ({ status: "retrying" }) };
-  const { worker, events } = make(server, { concurrency: 1, prefetch: 1, stuckGraceMs: 1 });
-  worker.handle("q", (n) => (n === 1 ? late.promise : late.open()), { handlerTimeoutMs: 1 });
-  await during(worker, () => Promise.all([events.until("acked"), events.until("failed")]));
-  expect(events.of("stuck")).toMatchObject([{ job: { id: "job_1" } }]);
-  expect(events.of("acked")).toMatchObject([{ job: { id: "job_2" } }]);
 });

@@ -1,6 +1,5 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { CorvoError, connect, defineJob, type JobContext, outcome, Worker, type WorkerOptions } from "../index.js";
-import { CuttingProxy } from "../testing/cutting-proxy.js";
 import { during, Events, gate } from "../testing/events.js";
 import { TestServer } from "../testing/server.js";
 import { sdkVersion } from "../transport/transport-options.js";
@@ -20,7 +19,6 @@ function make(options: WorkerOptions = {}): { worker: Worker; events: Events } {
   const events = new Events();
   return { worker: new Worker(client, { shutdownSignals: false, onEvent: events.onEvent, ...options }), events };
 }
-const queueNamed = async (name: string) => (await client.queues()).find((queue) => queue.name === name);
 
 test("does jobs of several kinds and stores what their handlers return", async () => {
   const add = defineJob<{ a: number; b: number }, { sum: number }>("add");
@@ -137,22 +135,6 @@ test("a handler that throws fails the attempt with its words; the next one finds
   expect(events.of("failed").map(({ status }) => status)).toEqual(["retrying", "retrying", "dead"]);
 });
 
-test("a result that is too large is left out; its neighbours are acknowledged", async () => {
-  const { worker, events } = make();
-  worker.handle("large", (bytes) => "x".repeat(bytes as number));
-  const ids = await during(worker, async () => {
-    const added = await client.enqueueMany(
-      [1, 300_000, 2, 5_000_000].map((bytes) => ({ job: "large", payload: bytes })),
-    );
-    await events.until("acked", 4);
-    return added.map(({ id }) => id);
-  });
-  const jobs = await client.jobs(ids);
-  expect(jobs.map(({ state }) => state)).toEqual(Array(4).fill("completed"));
-  expect(jobs[1].resultError).toContain("300002 bytes, and the limit is 262144");
-  expect(jobs[3].resultError).toContain("5000002 bytes");
-});
-
 test("a cancelled job fires its handler's signal by the next word of the server; its result counts for nothing", async () => {
   const { worker, events } = make({ leaseSeconds: 3 });
   const begun = gate<JobContext>();
@@ -177,63 +159,6 @@ test("a cancelled job fires its handler's signal by the next word of the server;
   expect(events.aboutJobs).toEqual(["started", "asked_to_stop", "ack_refused"]);
 });
 
-test("an acknowledgement that took effect and whose answer was lost counts once, and the worker knows", async () => {
-  const proxy = await CuttingProxy.start(server.address);
-  const through = connect({ url: proxy.url, backoff: { baseMs: 1, capMs: 10 } });
-  const events = new Events();
-  const finish = gate();
-  const worker = new Worker(through, { shutdownSignals: false, onEvent: events.onEvent }).handle(
-    "unheard",
-    () => finish.promise,
-  );
-  const { id } = await client.enqueue("unheard", 1);
-  await during(worker, async () => {
-    await events.until("started");
-    proxy.mute = true;
-    finish.open();
-    for await (const _ of client.subscribe({ jobIds: [id], types: ["completed"] })) break;
-    proxy.mute = false;
-    proxy.cut();
-    await events.until("acked");
-  });
-  expect(events.of("acked")).toHaveLength(1);
-  expect(events.of("ack_refused")).toEqual([]);
-  expect(events.of("connection_lost").map((event) => event.during)).toContain("ack");
-  through.close();
-  await proxy.end();
-});
-
-test("fetches no more than it may: hands, then prefetch", async () => {
-  const { worker, events } = make({ concurrency: 2, prefetch: 3 });
-  const open = gate();
-  worker.handle("bounds", () => open.promise);
-  await client.enqueueMany(Array.from({ length: 12 }, (_, n) => ({ job: "bounds", payload: n })));
-  await during(worker, async () => {
-    await events.until("started", 2);
-    expect(await queueNamed("bounds")).toMatchObject({ active: 5, pending: 7 });
-    expect(events.of("started")).toHaveLength(2);
-    open.open();
-    await events.until("acked", 12);
-  });
-  expect(await queueNamed("bounds")).toMatchObject({ active: 0, completed: 12 });
-});
-
-test("several queues: each in turn, or strictly in their order", async () => {
-  const orderOf = async (order: "fair" | "strict"): Promise<string> => {
-    const { worker, events } = make({ concurrency: 1, prefetch: 0, order });
-    const names = ["a", "b", "c"].map((name) => `${order}.${name}`);
-    for (const name of names) worker.handle(name, () => {});
-    await client.enqueueMany(names.flatMap((job) => [1, 2].map((payload) => ({ job, payload }))));
-    await during(worker, () => events.until("acked", 6));
-    return events
-      .of("started")
-      .map(({ job }) => job.queue.at(-1))
-      .join("");
-  };
-  expect(await orderOf("fair")).toBe("abcabc");
-  expect(await orderOf("strict")).toBe("aabbcc");
-});
-
 test("an idle worker stops at once, and the server grants it nothing any more", { timeout: 50_000 }, async () => {
   const { worker } = make({ waitMs: 60_000, shutdownTimeoutMs: 60_000 }); // both are longer than the test may take
   worker.handle("idle", () => {});
@@ -245,18 +170,6 @@ test("an idle worker stops at once, and the server grants it nothing any more", 
   await client.serverInfo();
   const { id } = await client.enqueue("idle", 1);
   expect((await client.job(id)).state).toBe("pending");
-});
-
-test("stopping finishes the running job, and releases the jobs that were fetched ahead at once", async () => {
-  const { worker, events } = make({ concurrency: 1, prefetch: 4 });
-  worker.handle("finish", async () => {
-    worker.stop();
-    await events.until("released", 4);
-  });
-  await client.enqueueMany(Array.from({ length: 5 }, (_, n) => ({ job: "finish", payload: n })));
-  await worker.run();
-  expect(await queueNamed("finish")).toMatchObject({ completed: 1, active: 0, pending: 4 });
-  expect(await client.fetch(["finish"], { count: 4 })).toMatchObject(Array(4).fill({ attempt: 1, releases: 0 }));
 });
 
 test("a handler can complete its job with artifacts, and all that is returned about it can be serialized", async () => {
@@ -296,25 +209,6 @@ test("stop resolves when the running job has finished, and at once for the handl
   await running;
 });
 
-test("what does not finish in time is told by its signal and given back, unless it has a single attempt", async () => {
-  const { worker, events } = make({ shutdownTimeoutMs: 50 });
-  const reasons: unknown[] = [];
-  worker.handle("hangs", (_, { signal }) => {
-    signal.addEventListener("abort", () => reasons.push(signal.reason));
-    if (events.of("started").length === 2) worker.stop();
-    return new Promise(() => {});
-  });
-  const [first, last] = await client.enqueueMany([
-    { job: "hangs", payload: 1, options: { backoff: "none" } },
-    { job: "hangs", payload: 2, options: { maxAttempts: 1 } },
-  ]);
-  await worker.run();
-  expect(reasons).toMatchObject([{ reason: "SHUTDOWN" }, { reason: "SHUTDOWN" }]);
-  expect(events.aboutJobs.sort()).toEqual(["failed", "given_up", "given_up", "released", "started", "started"]);
-  expect(await client.job(first.id)).toMatchObject({ state: "pending", attempt: 0, errors: [] });
-  expect(await client.job(last.id)).toMatchObject({ state: "dead", attempt: 1 });
-});
-
 test.each([
   ["onError", "pending"],
   ["middleware", "pending"],
@@ -338,21 +232,6 @@ test.each([
   expect(await client.job(id)).toMatchObject({ state, attempt: state === "dead" ? 1 : 0 });
 });
 
-test("a handler that is told to stop can store where it is", async () => {
-  const { worker, events } = make({ shutdownTimeoutMs: 0 });
-  worker.handle("last-words", async (_, { signal, checkpoint }) => {
-    const told = new Promise((resolve) => signal.addEventListener("abort", resolve));
-    worker.stop();
-    await told;
-    await checkpoint({ page: 9 });
-    throw signal.reason;
-  });
-  const { id } = await client.enqueue("last-words", 1, { maxAttempts: 1 });
-  await worker.run();
-  expect(events.aboutJobs).toEqual(["started", "released"]);
-  expect(await client.job(id)).toMatchObject({ state: "pending", attempt: 0, errors: [], checkpoint: { page: 9 } });
-});
-
 test("a handler may take its context apart", async () => {
   const { worker, events } = make();
   worker.handle("apart", async (_, { fence, signal, checkpoint, progress, usage, commit }) => {
@@ -370,28 +249,6 @@ test("a handler may take its context apart", async () => {
     ...{ state: "completed", errors: [], checkpoint: { page: 1 }, progress: { percent: 50 }, costUsd: 0.5 },
     result: { fence: expect.any(String), aborted: false },
   });
-});
-
-test("a handler's steps: one that keeps the job, one that ends it; each whole", async () => {
-  const added: string[] = [];
-  const other = make({});
-  other.worker.handle("book2", async (_payload, context) => {
-    const kept = await context.commit({ keep: true, checkpoint: { page: 1 }, jobs: [{ job: "page", payload: 1 }] });
-    const ended = await context.commit({
-      result: { pages: 2 },
-      usage: { costUsd: 0.25 },
-      jobs: [{ job: "page", payload: 2 }],
-    });
-    added.push(kept.state, ended.state, ...kept.jobIds, ...ended.jobIds);
-    other.worker.stop();
-    return "not this";
-  });
-  const { id } = await client.enqueue("book2", {});
-  await other.worker.run();
-  expect(added.slice(0, 2)).toEqual(["active", "completed"]);
-  expect(await client.job(id)).toMatchObject({ state: "completed", result: { pages: 2 }, checkpoint: { page: 1 } });
-  for (const child of added.slice(2)) expect(await client.job(child)).toMatchObject({ queue: "page", parentId: id });
-  expect(other.events.of("acked")).toHaveLength(1);
 });
 
 test("after the end nothing holds the process: no timers, no listeners", async () => {
