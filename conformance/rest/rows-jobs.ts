@@ -57,14 +57,31 @@ const verb = (
   status: string,
   refusal: string,
   code: string,
+  ...more: Case[]
 ): Row => ({
   method: "POST",
   path: `/jobs/{id}/${name}`,
   cases: [
     { what: "done", given: from, status: 200, answers: { status } },
     { what: "unknown job", at: `/jobs/${ghost}/${name}`, status: 400, code, error: refusal.replaceAll("{id}", ghost) },
+    ...more,
   ],
 });
+
+const wrongState = (given: Case["given"], code: string, error: string): Case => ({
+  what: "wrong state",
+  given,
+  status: 400,
+  code,
+  error,
+  answers: { reason: "WRONG_STATE", field: "job_id" },
+});
+
+/** These verbs have one error message for an unknown job and for a wrong state. */
+const review = (name: string, from: typeof aJob, status: string, done: string): Row => {
+  const [error, code] = [`job "{id}" not found or cannot be ${done} from current state`, `${name.toUpperCase()}_ERROR`];
+  return verb(name, from, status, error, code, wrongState(aDeadJob, code, error));
+};
 
 /** The routes that read, search and manage jobs. */
 export const jobRows: readonly Row[] = [
@@ -271,42 +288,26 @@ export const jobRows: readonly Row[] = [
       { what: "none", given: aJob, status: 200, answers: { iterations: [] } },
     ],
   },
-  {
-    ...verb("retry", aDeadJob, "retried", 'job "{id}" not found', "RETRY_ERROR"),
-    cases: [
-      ...verb("retry", aDeadJob, "retried", 'job "{id}" not found', "RETRY_ERROR").cases,
-      {
-        what: "wrong state",
-        given: aJob,
-        status: 400,
-        code: "RETRY_ERROR",
-        error: 'job "{id}" cannot be retried from state "pending"',
-      },
-    ],
-  },
-  {
-    ...verb("cancel", aJob, "cancelled", 'job "{id}" not found', "CANCEL_ERROR"),
-    cases: [
-      ...verb("cancel", aJob, "cancelled", 'job "{id}" not found', "CANCEL_ERROR").cases,
-      { what: "active", given: aFetchedJob, status: 200, answers: { status: "cancelling" } },
-      {
-        what: "wrong state",
-        given: aDeadJob,
-        status: 400,
-        code: "CANCEL_ERROR",
-        error: 'job "{id}" cannot be cancelled from state "dead"',
-      },
-    ],
-  },
-  verb("hold", aJob, "held", 'job "{id}" not found or cannot be held from current state', "HOLD_ERROR"),
   verb(
-    "approve",
-    aHeldJob,
-    "pending",
-    'job "{id}" not found or cannot be approved from current state',
-    "APPROVE_ERROR",
+    "retry",
+    aDeadJob,
+    "retried",
+    'job "{id}" not found',
+    "RETRY_ERROR",
+    wrongState(aJob, "RETRY_ERROR", 'job "{id}" cannot be retried from state "pending"'),
   ),
-  verb("reject", aHeldJob, "dead", 'job "{id}" not found or cannot be rejected from current state', "REJECT_ERROR"),
+  verb(
+    "cancel",
+    aJob,
+    "cancelled",
+    'job "{id}" not found',
+    "CANCEL_ERROR",
+    { what: "active", given: aFetchedJob, status: 200, answers: { status: "cancelling" } },
+    wrongState(aDeadJob, "CANCEL_ERROR", 'job "{id}" cannot be cancelled from state "dead"'),
+  ),
+  review("hold", aJob, "held", "held"),
+  review("approve", aHeldJob, "pending", "approved"),
+  review("reject", aHeldJob, "dead", "rejected"),
   {
     method: "POST",
     path: "/jobs/{id}/replay",

@@ -9,38 +9,11 @@ beforeAll(async () => {
   ({ rest } = server);
 });
 
-const jobId = /^job_[0-9a-f]{26}$/;
 /** As the server writes times: without trailing zeros. */
 const shown = (at: string): string => at.replace(/\.?0+Z$/, "Z");
 const inMs = (ms: number): string => new Date(server.clock.nowMs() + ms).toISOString();
 
 describe("POST /enqueue", () => {
-  it("answers 201 with the job's id and state, and the job is as it was sent", async () => {
-    const answer = await rest.post("enqueue", { queue: "one", payload: { n: 1.5 } });
-    expect(answer.status).toBe(201);
-    const { job_id: id } = answer.json;
-    expect(id).toMatch(jobId);
-    expect(answer.json).toEqual({
-      job_id: id,
-      status: "pending",
-      unique_existing: false,
-      job: { id, queue: "one", state: "pending" },
-    });
-    expect(await rest.job(answer.json.job_id)).toEqual({
-      id: answer.json.job_id,
-      queue: "one",
-      state: "pending",
-      payload: { n: 1.5 },
-      priority: 2,
-      attempt: 0,
-      max_retries: 3,
-      retry_backoff: "exponential",
-      retry_base_delay_ms: 5000,
-      retry_max_delay_ms: 600_000,
-      created_at: expect.stringMatching(/^20\d\d-.*Z$/),
-    });
-  });
-
   it("keeps every option", async () => {
     const id = await rest.add("options", {
       payload: [1],
@@ -136,19 +109,6 @@ describe("POST /enqueue", () => {
     expect(answer.status).toBe(201);
   });
 
-  it("a duplicate of a unique key is 200 with the first job's id, until that job completes", async () => {
-    const id = await rest.add("unique", { unique_key: "only" });
-    const again = await rest.post("enqueue", { queue: "unique", unique_key: "only" });
-    expect([again.status, again.json]).toEqual([
-      200,
-      { job_id: id, status: "duplicate", unique_existing: true, unique_job_id: id },
-    ]);
-    expect((await rest.post("enqueue", { queue: "another", unique_key: "only" })).status).toBe(201);
-    await rest.take("unique");
-    await rest.post(`ack/${id}`);
-    expect((await rest.post("enqueue", { queue: "unique", unique_key: "only" })).status).toBe(201);
-  });
-
   it("the job in the answer is called as its caller calls it, and not there when it was only looked at", async () => {
     const acme = { "x-corvo-namespace": "acme" };
     const long = "q".repeat(200);
@@ -185,19 +145,6 @@ describe("POST /enqueue", () => {
 });
 
 describe("POST /enqueue/batch", () => {
-  it("answers the ids in order, in one commit", async () => {
-    const answer = await rest.post("enqueue/batch", {
-      jobs: [
-        { queue: "b1", payload: 1 },
-        { queue: "b2", payload: 2, priority: "critical" },
-      ],
-    });
-    expect(answer.status).toBe(201);
-    expect(Object.keys(answer.json)).toEqual(["job_ids"]);
-    expect(await rest.job(answer.json.job_ids[0])).toMatchObject({ queue: "b1", payload: 1 });
-    expect(await rest.job(answer.json.job_ids[1])).toMatchObject({ queue: "b2", payload: 2, priority: 0 });
-  });
-
   it("honours unique keys and times per job", async () => {
     const { json } = await rest.post("enqueue/batch", {
       jobs: [

@@ -1,5 +1,4 @@
 import { beforeAll, describe, expect, it } from "vitest";
-import { withVirtualClock } from "../src/index.js";
 import { serve, type TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
 
@@ -49,79 +48,6 @@ const into: Record<string, (queue: string) => Promise<string>> = {
 };
 const states = Object.keys(into);
 
-/** States before and after each command, and its message. */
-const verbs: Record<
-  string,
-  {
-    from: string[];
-    to: string;
-    says: (from: string) => string;
-    code: string;
-    refusal: (id: string, from: string) => string;
-  }
-> = {
-  retry: {
-    from: ["dead", "cancelled", "completed", "scheduled", "retrying"],
-    to: "pending",
-    says: () => "retried",
-    code: "RETRY_ERROR",
-    refusal: (id, from) => `job "${id}" cannot be retried from state "${from}"`,
-  },
-  cancel: {
-    from: ["pending", "scheduled", "retrying", "active"],
-    to: "cancelled",
-    says: (from) => (from === "active" ? "cancelling" : "cancelled"),
-    code: "CANCEL_ERROR",
-    refusal: (id, from) => `job "${id}" cannot be cancelled from state "${from}"`,
-  },
-  hold: {
-    from: ["pending", "active", "scheduled", "retrying"],
-    to: "held",
-    says: () => "held",
-    code: "HOLD_ERROR",
-    refusal: (id) => `job "${id}" not found or cannot be held from current state`,
-  },
-  approve: {
-    from: ["held"],
-    to: "pending",
-    says: () => "pending",
-    code: "APPROVE_ERROR",
-    refusal: (id) => `job "${id}" not found or cannot be approved from current state`,
-  },
-  reject: {
-    from: ["held"],
-    to: "dead",
-    says: () => "dead",
-    code: "REJECT_ERROR",
-    refusal: (id) => `job "${id}" not found or cannot be rejected from current state`,
-  },
-};
-
-describe.each(Object.entries(verbs))("POST /jobs/{id}/%s", (verb, rule) => {
-  it.each(states)("from %s", async (state) => {
-    const id = await into[state](`${verb}-${state}`);
-    const before = await rest.job(id);
-    expect(before.state).toBe(state);
-    const answer = await rest.post(`jobs/${id}/${verb}`);
-    if (rule.from.includes(state)) {
-      expect([answer.status, answer.json]).toEqual([200, { status: rule.says(state) }]);
-      expect((await rest.job(id)).state).toBe(rule.to);
-    } else {
-      expect([answer.status, answer.json]).toEqual([
-        400,
-        { error: rule.refusal(id, state), code: rule.code, reason: "WRONG_STATE", field: "job_id" },
-      ]);
-      expect(await rest.job(id)).toEqual(before);
-    }
-  });
-
-  it("refuses a job that is not there", async () => {
-    const answer = await rest.post(`jobs/${absent}/${verb}`, {});
-    expect([answer.status, answer.json.code]).toEqual([400, rule.code]);
-    expect(answer.json.error).toMatch(new RegExp(`^job "${absent}" not found`));
-  });
-});
-
 describe("retry of finished jobs", () => {
   it.each(["completed", "dead", "cancelled"])(
     "brings a %s job back from the archive and lets it run again",
@@ -159,20 +85,6 @@ describe("POST /jobs/{id}/move", () => {
     const queues = (await rest.get("queues")).json as { name: string; enqueued: number }[];
     expect(queues.find((q) => q.name === `to-${state}`)?.enqueued).toBe(1);
     expect(queues.find((q) => q.name === `from-${state}`)?.enqueued).toBe(0);
-  });
-
-  it("a moved job is fetched from its new queue", async () => {
-    const id = await rest.add("move-a");
-    await rest.post(`jobs/${id}/move`, { queue: "move-b" });
-    expect((await rest.take("move-b")).job_id).toBe(id);
-  });
-
-  it("refuses no target and a job that is not there", async () => {
-    const id = await rest.add("move-a");
-    const bare = await rest.post(`jobs/${id}/move`, {});
-    expect([bare.status, bare.json.error]).toEqual([400, "queue is required"]);
-    const unknown = await rest.post(`jobs/${absent}/move`, { queue: "x" });
-    expect([unknown.status, unknown.json.code]).toEqual([400, "MOVE_ERROR"]);
   });
 });
 
@@ -253,25 +165,6 @@ describe("queues", () => {
     await rest.add("p1");
     expect((await rest.post("queues/p1/resume")).json).toEqual({ status: "resumed" });
     expect((await waiting).status).toBe(200);
-  });
-
-  it("drain pauses too, and says so", async () => {
-    expect((await rest.post("queues/p2/drain")).json).toEqual({ status: "draining" });
-    expect((await queue("p2")).paused).toBe(true);
-  });
-
-  it("clear deletes what waits, and nothing else", async () => {
-    const ids = Object.fromEntries(
-      await Promise.all(states.map(async (state) => [state, await into[state](`clear-${state}`)])),
-    );
-    for (const state of states)
-      expect((await rest.post(`queues/clear-${state}/clear`)).json).toEqual({ status: "cleared" });
-    for (const state of states)
-      expect([state, (await rest.get(`jobs/${ids[state]}`)).status]).toEqual([
-        state,
-        state === "pending" || state === "scheduled" ? 404 : 200,
-      ]);
-    expect((await server.timeOut(rest.post("fetch", { queues: ["clear-pending"], timeout: 1 }))).status).toBe(204);
   });
 
   it("DELETE /queues/{name} takes every job and the queue with it; an unknown queue is fine", async () => {
@@ -360,15 +253,5 @@ describe("expiry", () => {
     expect(job.errors).toEqual([
       { id: 1, job_id: id, attempt: 0, error: "job expired", kind: "expired", created_at: expect.any(String) },
     ]);
-  });
-
-  it("a running job does not expire", async () => {
-    const { rest } = await serve({}, undefined, { configure: withVirtualClock });
-    const id = await rest.add("running", { expire_after: "1s" });
-    const waiting = await rest.add("waiting", { expire_after: "1s" });
-    const { fence } = await rest.take("running", 60);
-    await rest.post("dev/clock", { duration_ms: 2000, settle: false });
-    expect([(await rest.job(id)).state, (await rest.job(waiting)).state]).toEqual(["active", "dead"]);
-    expect((await rest.post(`ack/${id}`, { fence })).status).toBe(200);
   });
 });

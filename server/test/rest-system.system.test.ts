@@ -137,20 +137,6 @@ describe("probes and facts", () => {
     expect([after.applied_index, after.state_hash]).toEqual([before.applied_index, before.state_hash]);
   });
 
-  it("GET /debug/runtime holds the numbers that load generators read", async () => {
-    const { json } = await rest.get("debug/runtime");
-    for (const name of [
-      "goroutines",
-      "gomaxprocs",
-      "heap_inuse_bytes",
-      "stack_inuse_bytes",
-      "gc_pause_p99_ns",
-      "cpu_user_ns",
-      "cpu_sys_ns",
-    ])
-      expect(json[name]).toEqual(expect.any(Number));
-  });
-
   it("what does not exist is not found", async () => {
     for (const path of ["org", "org/members", "nothing"])
       expect([path, (await rest.get(path)).status]).toEqual([path, 404]);

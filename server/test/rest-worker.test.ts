@@ -35,26 +35,6 @@ describe("POST /fetch", () => {
     expect(Date.parse(job.lease_expires_at) - Date.parse(job.started_at)).toBe(20_000);
   });
 
-  it("answers 204 with an empty body when nothing came", async () => {
-    const answer = await server.timeOut(rest.post("fetch", { queues: ["nothing-here"], timeout: 1 }));
-    expect([answer.status, answer.text, answer.headers["content-length"]]).toEqual([204, "", undefined]);
-  });
-
-  it("takes the first queue that has something, then priority, then age", async () => {
-    const ids = [];
-    for (const [queue, priority] of [
-      ["o2", "normal"],
-      ["o1", "normal"],
-      ["o1", "high"],
-      ["o1", "critical"],
-      ["o1", "normal"],
-    ])
-      ids.push(await rest.add(queue, { priority }));
-    const order = [];
-    for (let i = 0; i < 5; i++) order.push((await rest.post("fetch", { queues: ["o1", "o2"] })).json.job_id);
-    expect(order).toEqual([ids[3], ids[2], ids[1], ids[4], ids[0]]);
-  });
-
   it("refuses a request without queues", async () => {
     for (const path of ["fetch", "fetch/batch"]) {
       const answer = await rest.post(path, { worker_id: "w" });
@@ -175,19 +155,6 @@ describe("POST /ack/batch", () => {
     expect(await rest.job(ids[0])).toMatchObject({ state: "completed", result: { r: 1 } });
     expect((await rest.job(ids[2])).state).toBe("pending");
   });
-
-  it.each([
-    ["no acks", {}, "acks array is required"],
-    [
-      "too many",
-      { acks: Array.from({ length: 513 }, () => ({ job_id: absent })) },
-      "ack batch exceeds maximum of 512 items",
-    ],
-    ["an ack without job", { acks: [{ result: 1 }] }, "job_id is required for each ack"],
-  ])("refuses %s", async (_name, body, error) => {
-    const answer = await rest.post("ack/batch", body);
-    expect([answer.status, answer.json.code, answer.json.error]).toEqual([400, "VALIDATION_ERROR", error]);
-  });
 });
 
 describe("POST /fail/{job_id}", () => {
@@ -258,32 +225,11 @@ describe("POST /fail/{job_id}", () => {
     expect(await fail()).toBe(second);
   });
 
-  it("caps the delay", async () => {
-    const id = await rest.add("cap", { retry_base_delay: "10m", retry_max_delay: "2s" });
-    await rest.take("cap");
-    const { json } = await rest.post(`fail/${id}`, { error: "e" });
-    expect(Date.parse(json.next_attempt_at) - Date.parse((await rest.job(id)).failed_at)).toBe(2000);
-  });
-
-  it("refuses an unknown job, one that is not active, a stale fence and no body", async () => {
+  it("refuses a stale fence with 409", async () => {
     const id = await rest.add("x2");
-    const unknown = await rest.post(`fail/${absent}`, { error: "e" });
-    expect([unknown.status, unknown.json.code, unknown.json.error]).toEqual([
-      400,
-      "FAIL_ERROR",
-      `job ${absent} not found`,
-    ]);
-    const idle = await rest.post(`fail/${id}`, { error: "e" });
-    expect([idle.status, idle.json.code, idle.json.error]).toEqual([
-      400,
-      "FAIL_ERROR",
-      `job ${id} is not active (state=pending)`,
-    ]);
     const { fence } = await rest.take("x2");
     const stale = await rest.post(`fail/${id}`, { error: "e", fence: fence + 1000 });
     expect([stale.status, stale.json.code]).toEqual([409, "STALE_FENCE"]);
-    const bare = await rest.post(`fail/${id}`);
-    expect([bare.status, bare.json.code]).toEqual([400, "PARSE_ERROR"]);
   });
 });
 

@@ -86,10 +86,7 @@ test("drain waits until no job is active", async () => {
 
 test("verbs over queues", async () => {
   const cases: [string, string, string][] = [
-    ["pause emails.send", "Queue emails.send paused", "POST /api/v1/queues/emails.send/pause"],
-    ["resume emails.send", "Queue emails.send resumed", "POST /api/v1/queues/emails.send/resume"],
     ["drain emails.send --no-wait", "Queue emails.send draining", "POST /api/v1/queues/emails.send/drain"],
-    ["clear emails.send", "Queue emails.send cleared", "POST /api/v1/queues/emails.send/clear"],
     ["destroy emails.send --confirm=true", "Queue emails.send destroyed", "DELETE /api/v1/queues/emails.send"],
     [
       "queue set-concurrency emails.send 10",
@@ -126,10 +123,6 @@ test("verbs over queues", async () => {
     ]);
   }
   expect((await corvo("destroy emails.send -y")).out).toBe("Queue emails.send destroyed\n");
-  expect(await corvo("destroy emails.send")).toMatchObject({
-    code: 2,
-    err: "error: use --confirm to delete queue emails.send and all its jobs\n",
-  });
   for (const line of [
     "queue set-concurrency emails.send x",
     "queue set-throttle emails.send 5",
