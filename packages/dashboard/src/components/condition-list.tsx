@@ -5,9 +5,8 @@ import { useNow } from "../api/server-status.js";
 import { Link } from "../router/link.js";
 import { at, withQuery } from "../router/location.js";
 import { sentence } from "../words/cluster.js";
-import { age } from "../words/numbers.js";
 import type { StateName } from "../words/states.js";
-import { msOf } from "../words/time.js";
+import { clock, msOf } from "../words/time.js";
 import { shown } from "../words/untrusted.js";
 import { Button } from "./button.js";
 import { Icon } from "./icon.js";
@@ -57,7 +56,7 @@ export function ConditionList({ conditions, isDetailed }: Props) {
             </Link>
             <p className={isDetailed ? "whole" : undefined} title={`${text} ${sentence(remedy)}`}>
               {shown(text)} {isDetailed && sentence(remedy)}{" "}
-              {sinceMs !== undefined && <span className="muted">For {age(Math.max(0, now - sinceMs))}.</span>}
+              {sinceMs !== undefined && <span className="muted">(since {clock(sinceMs, now)})</span>}
             </p>
             {!isDetailed && (
               <Link className="btn" to={to} aria-label={`${action}: ${subject}`}>
