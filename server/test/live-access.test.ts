@@ -72,3 +72,14 @@ test("the cluster's status names the namespaces only to a key that may list them
   const { status, text } = await withoutNames();
   expect([status, text.includes("umbrella")]).toEqual([200, false]);
 });
+
+test("only an admin of the whole server sees the conditions of its backups", async () => {
+  const kindsFor = async (headers: Record<string, string>) =>
+    (await call("GET", "/cluster/status", undefined, headers)).json.conditions?.map(
+      ({ kind }: { kind: string }) => kind,
+    ) ?? [];
+  expect(await kindsFor(admin)).toContain("no_backup");
+  expect(await kindsFor(as(await newKey({ name: "tenant", role: "admin", namespace: "acme" })))).not.toContain(
+    "no_backup",
+  );
+});

@@ -36,6 +36,10 @@ beforeEach(async () => {
   await voting(nodes);
 });
 
+/** The tests share their nodes, whose logs therefore also report the faults that other tests have given their peers. */
+const isOwnError = (line: string): boolean =>
+  line.includes("level=ERROR") && !/condition=node_(unreachable|damaged) /.test(line);
+
 test("forming the cluster has logged no warning", () => {
   // On an overloaded machine, nodes and disks really do stall, and the log is right to say so.
   const ofStalls =
@@ -50,7 +54,7 @@ test("the audit log has a transfer, although the node that served it does not le
   await expect
     .poll(async () => JSON.stringify((await leader.rest.get("audit-logs")).json))
     .toContain("cluster/transfer");
-  expect(leader.process.lines.filter((line) => line.includes("level=ERROR"))).toEqual([]);
+  expect(leader.process.lines.filter(isOwnError)).toEqual([]);
 });
 
 test("while leadership moves, each node answers every call, without request IDs", async () => {
@@ -168,7 +172,7 @@ test("operators move leadership and remove a node, which stops and can join agai
 
   expect(await run("remove", "node-3")).toMatchObject({ code: 0, out: "Node node-3 removed\n" });
   expect(await third.process.exit).toBe(1);
-  const errors = third.process.lines.filter((line) => line.includes("level=ERROR"));
+  const errors = third.process.lines.filter(isOwnError);
   expect(errors).toEqual([expect.stringContaining("move the data directory aside, and start this node with --join")]);
   await expect(third.start()).rejects.toThrow("removed from its cluster");
   rmSync(join(third.folder, "data/node-3"), { recursive: true });
