@@ -1,6 +1,7 @@
 // Logs the elections that this node sees.
-import type { GroupFacts } from "../cluster/group-facts.js";
+
 import type { Log } from "../util/log.js";
+import type { GroupFacts } from "./group-facts.js";
 
 /**
  * Returns a function that logs any leader changes since its previous call. Shards that have the same old and new leader
