@@ -103,9 +103,9 @@ it("asks for a key when the server needs one, and keeps it out of the storage of
 it("says who is admin until the first key, which stays on the screen and signs in", async () => {
   const [{ url, rest }, unprotected] = [await serveInRealTime(), await serveInRealTime({ "insecure-open": "true" })];
   const { page } = await open(`${unprotected.url}/ui/queues`);
-  await page.getByText("Anyone who can reach this port has admin access.").waitFor();
+  await page.getByText("every client that can reach this server has admin access").waitFor();
   await page.goto(`${url}/ui/queues`);
-  const warning = page.getByText("Local clients have admin access");
+  const warning = page.getByText("local clients have admin access");
   await warning.waitFor();
   // The page loses its anonymous session before it has the new one.
   await page.route("**/SignIn", async (route) => {

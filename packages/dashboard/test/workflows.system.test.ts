@@ -39,7 +39,7 @@ it("leads from the overview to the parked workflows, and retries those of one er
     await job.fail(error);
   }
   const { page, faults } = await open(`${server.url}/ui/`);
-  await page.getByText("3 workflows are parked").waitFor();
+  await page.getByText("has 3 parked workflows").waitFor();
   await page.getByRole("link", { name: "View errors: orders" }).click();
   const row = page.getByRole("row").filter({ hasText: "warehouse is down" });
   await row.waitFor();
