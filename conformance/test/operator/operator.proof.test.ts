@@ -13,6 +13,7 @@ import { portsPerSite, Site } from "./site.js";
 
 /** These seeds together reach the most outcomes that fit into a short proof. */
 const shortSeeds = [1, 2, 14, 21, 33, 54];
+const failuresMax = 10;
 const range = (first: number, length: number): number[] => Array.from({ length }, (_, i) => first + i);
 
 /** Runs one sequence on ports from `firstPort` on. If it fails, the error tells what has happened. */
@@ -33,17 +34,18 @@ test("no sequence of an operator's mistakes makes things worse", async () => {
   const seeds = requestedSeed !== undefined ? [requestedSeed] : longProof ? range(seedOr(0), 200) : [...shortSeeds];
   const tally = new Map<string, number>();
   const count = (outcome: string) => void tally.set(outcome, (tally.get(outcome) ?? 0) + 1);
-  // A sequence mostly waits, so several run side by side. The first failure leaves the other lanes without seeds.
+  // A sequence mostly waits, so several run side by side. They go on after a failure, so that one run shows several.
+  const failures: unknown[] = [];
   const lanes = range(0, longProof ? 8 : 3).map(async () => {
     const port = await freePort(portsPerSite);
-    try {
-      while (seeds.length > 0) await withSeed(seeds.shift()!, (seed) => runSequence(seed, port, count));
-    } finally {
-      seeds.length = 0;
-    }
+    while (seeds.length > 0 && failures.length < failuresMax)
+      await withSeed(seeds.shift()!, (seed) => runSequence(seed, port, count)).catch((cause) => {
+        console.error(cause);
+        failures.push(cause);
+      });
   });
-  await Promise.allSettled(lanes);
   await Promise.all(lanes);
+  if (failures.length > 0) throw failures[0];
   console.log(Array.from(tally, ([outcome, times]) => `${outcome}: ${times}`).join("\n"));
   if (longProof && requestedSeed === undefined)
     expect(

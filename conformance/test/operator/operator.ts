@@ -236,6 +236,8 @@ export class Operator {
 
   /** Applies one of the remedies in an error, and starts the server again. Each must resolve one of the `conflicts`. */
   private async follow(machine: Machine, error: string, conflicts = conflictsMax(machine.flags, error)): Promise<void> {
+    // Joining a server without a peer port needs a flag on that other machine, which the error names.
+    if (error.includes("Restart it with --raft-bind")) return;
     const remedy = this.random.pick([...error.matchAll(/`([^`]+)`/g)])?.[1];
     const dropsBucket = remedy === undefined && error.includes("leave out --backup-url");
     if (remedy === undefined && !dropsBucket) throw new Violation("refusal", "the error has no command");
