@@ -215,4 +215,5 @@ async function addUndeletedJobs(api: Api, { jobs }: Scenario, backupFile: string
     onProgress() {},
   });
   await undelete.send(() => {}).finally(() => undelete.close());
+  for (const queue of ["mistake.child", "mistake"]) await api.post(`queues/${queue}/resume`);
 }
