@@ -168,7 +168,7 @@ async function fullJob(deps: ServiceDeps, call: Call, record: JobRecord): Promis
 }
 
 const lastErrorCharsMax = 256;
-const flowOption = shownOptions.filter(({ name }) => name === "flow");
+const listedOptions = copiedOptions.filter(({ localName }) => localName in JobSummarySchema.field);
 
 /** Builds the `JobSummary` message for a job, which is the short form that appears in search results and lists. */
 export function jobSummary(record: JobRecord): JobSummary {
@@ -177,13 +177,13 @@ export function jobSummary(record: JobRecord): JobSummary {
   // `record` loads its checkpoint and result lazily, and the summary needs neither. We use `Object.create` because a
   // spread would load both.
   const summary = Object.assign(Object.create(record) as JobRecord, {
+    ...readOptions(record.request, listedOptions),
     payloadJson: listedPayload(record),
     errorGroup: last === undefined ? "" : errorCause(record.queue, last.kind, errorWords(last.error)),
     lastError: firstLine((last?.error ?? "").slice(0, lastErrorCharsMax)),
     holds,
     heldAt: holds[0]?.createdAt,
     agent: record.agent && { ...record.agent, iterationTimeout: "" },
-    flow: readOptions(record.request, flowOption).flow,
     why: undefined,
   });
   return toMessage(JobSummarySchema, summary);
