@@ -486,8 +486,8 @@ type FieldRules struct {
 	// The field is required: a text needs at least one character, a list at least one element, and an enum one of its
 	// values other than 0.
 	Required bool `protobuf:"varint,11,opt,name=required,proto3" json:"required,omitempty"`
-	// Maximum length of a text in characters. A namespace and `::` before the name of a queue do not count. Names and IDs are
-	// also limited to as many bytes of UTF-8.
+	// Maximum length of a text: in bytes of UTF-8 if the request is written to the log, and otherwise in characters. A
+	// namespace and `::` before the name of a queue do not count.
 	MaxLength uint32 `protobuf:"varint,12,opt,name=max_length,json=maxLength,proto3" json:"max_length,omitempty"`
 	// Minimum number of elements of a list.
 	MinItems uint32 `protobuf:"varint,22,opt,name=min_items,json=minItems,proto3" json:"min_items,omitempty"`

@@ -112,8 +112,8 @@ export type FieldRules = Message<"corvo.options.v1.FieldRules"> & {
   required: boolean;
 
   /**
-   * Maximum length of a text in characters. A namespace and `::` before the name of a queue do not count. Names and IDs are
-   * also limited to as many bytes of UTF-8.
+   * Maximum length of a text: in bytes of UTF-8 if the request is written to the log, and otherwise in characters. A
+   * namespace and `::` before the name of a queue do not count.
    *
    * @generated from field: uint32 max_length = 12;
    */
