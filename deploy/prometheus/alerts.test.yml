@@ -218,16 +218,17 @@ tests:
         exp_samples:
           - { labels: '{alertname="CorvoNodeDiverged", instance="b"}', value: 1 }
 
-  - name: the leader's disk fills up, long after that of a follower
+  - name: the disk of a node that leads only the second shard fills up, long after that of a follower
     interval: 1m
     input_series:
       - { series: 'up{job="corvo", instance="a"}', values: 1x90 }
       - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x90 }
       - { series: 'corvo_condition{job="corvo", instance="a", kind="disk_low"}', values: _x3 1x17 }
       - { series: 'corvo_condition{job="corvo", instance="a", kind="disk_full"}', values: _x10 1x10 }
-      - { series: 'corvo_cluster_is_leader{job="corvo", instance="a"}', values: 1x20 }
+      - { series: 'corvo_cluster_is_leader{job="corvo", instance="a"}', values: 0x20 }
+      - { series: 'corvo_accepting_jobs{job="corvo", instance="a"}', values: 1x9 0x10 }
       - { series: 'corvo_condition{job="corvo", instance="b", kind="disk_full"}', values: 1x20 }
-      - { series: 'corvo_cluster_is_leader{job="corvo", instance="b"}', values: 0x20 }
+      - { series: 'corvo_accepting_jobs{job="corvo", instance="b"}', values: 1x20 }
     promql_expr_test:
       - eval_time: 3m
         expr: *firing

@@ -102,13 +102,10 @@ groups:
           description: "When the disk is full, new jobs are rejected. Run corvo status to see whether a backlog or finished jobs use the space."
           runbook_url: docs/operations/troubleshooting.md#the-disk-is-filling-up
 
-      # At the memory limit, every finished job makes room for another one, so the condition comes and goes.
+      # At the memory limit, every finished job makes room for another one, so the gauge keeps changing.
+      # `corvo_condition` does not say whether the full node leads a shard.
       - alert: CorvoJobsRejected
-        expr: |
-          max by (namespace, job) (
-            max_over_time(corvo_condition{job=~"corvo.*", kind=~"disk_full|memory_full|stopped_serving"}[1m])
-            and on (namespace, job, instance) corvo_cluster_is_leader == 1
-          )
+        expr: min by (namespace, job) (min_over_time(corvo_accepting_jobs{job=~"corvo.*"}[1m])) == 0
         for: 1m
         labels: { severity: critical }
         annotations:
