@@ -2,6 +2,7 @@ import { createClient } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-node";
 import { LiveService, LiveTopic } from "@corvo/gen/corvo/v1/live_pb.js";
 import { beforeAll, describe, expect, it } from "vitest";
+import { withVirtualClock } from "../src/index.js";
 import { serve, serveInRealTime, type TestServer } from "./harness.js";
 
 const clientOf = (url: string, headers: Record<string, string> = {}) =>
@@ -95,6 +96,23 @@ describe("Poll", () => {
     for (const id of ids.slice(0, 2)) await server.rest.post(`jobs/${id}/retry`);
     const message = "2 jobs died in queue half in the last hour (1 still dead)";
     expect(await dying()).toMatchObject([{ message, jobs: 1n }]);
+  });
+
+  it("reports a queue's deaths although hundreds of other queues have errors or lack workers", async () => {
+    const { rest, url } = await serve({}, undefined, { configure: withVirtualClock });
+    const fail = async (queue: string, options: Record<string, unknown>) => {
+      const id = await rest.add(queue, options);
+      await rest.take(queue);
+      await rest.post(`fail/${id}`, { error: "no route" });
+    };
+    await fail("sick", { max_retries: 1 });
+    await Promise.all(Array.from({ length: 210 }, (_, i) => fail(`idle-${i}`, { retry_backoff: "none" })));
+    await rest.post("dev/clock", { duration_ms: 600_000, settle: false });
+    const { conditions } = await clientOf(url).poll({ topics: [LiveTopic.OVERVIEW] });
+    expect(conditions.map(({ subject }) => subject)).toEqual([
+      ...Array(100).fill(expect.stringMatching(/^idle/)),
+      "sick",
+    ]);
   });
 });
 

@@ -320,7 +320,7 @@ type PollResponse struct {
 	LeaderId string `protobuf:"bytes,3,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
 	// The totals for all queues, for the topic `overview`.
 	Totals *LiveTotals `protobuf:"bytes,4,opt,name=totals,proto3" json:"totals,omitempty"`
-	// Up to 200 conditions of your queues and jobs, most serious first, for the topic `overview`.
+	// The conditions of your queues and jobs, most serious first and up to 100 of each kind, for the topic `overview`.
 	Conditions []*Condition `protobuf:"bytes,5,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	// The conditions of the cluster and its nodes, as in the cluster's status, for the topic `overview`.
 	ServerConditions []*Condition `protobuf:"bytes,12,rep,name=server_conditions,json=serverConditions,proto3" json:"server_conditions,omitempty"`

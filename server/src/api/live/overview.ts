@@ -16,7 +16,8 @@ import { overviewPartsOf } from "./overview-parts.js";
 
 const waitSpanMs = 120_000;
 const errorGroupsMax = 500;
-const conditionsMax = 200;
+/** The limit applies to each kind, so that a problem of many queues cannot hide a different one. */
+const conditionsPerKindMax = 100;
 
 /** Returns the totals and the problems, as far as the caller may see them. The totals lack today's cost. */
 export async function readOverview(deps: LiveDeps, call: Call, read: LongRead) {
@@ -36,7 +37,8 @@ export async function readOverview(deps: LiveDeps, call: Call, read: LongRead) {
   const openGroups = parts.includes("errors") ? recentErrorGroups(deps, call).filter(isOpen) : [];
   return {
     totals: { ...totalsOf(queues), ...waits(deps, call, nowMs), openErrorGroups: BigInt(openGroups.length) },
-    conditions: conditions.sort(bySeverity).slice(0, conditionsMax),
+    // Conditions of one kind are next to each other after sorting.
+    conditions: conditions.sort(bySeverity).filter(({ kind }, i, all) => all[i - conditionsPerKindMax]?.kind !== kind),
     // Everybody needs to know that there is no leader, which `/healthz` tells anybody anyway.
     serverConditions: deps.conditions
       .ofCluster(who)

@@ -29,7 +29,7 @@ const checkIntervalMs = 1000;
 const queuesPerCheck = 500;
 /** The time between the end of one pass over a shard's queues and the start of the next. */
 const passIntervalMs = 5000;
-const errorGroupsSearched = 100;
+const errorGroupsSearched = 1000;
 
 /** One shard, with the workers that its leader knows. */
 interface ShardDeps {

@@ -201,7 +201,7 @@ export type PollResponse = Message<"corvo.v1.PollResponse"> & {
   totals?: LiveTotals | undefined;
 
   /**
-   * Up to 200 conditions of your queues and jobs, most serious first, for the topic `overview`.
+   * The conditions of your queues and jobs, most serious first and up to 100 of each kind, for the topic `overview`.
    *
    * @generated from field: repeated corvo.v1.Condition conditions = 5;
    */
