@@ -107,7 +107,7 @@ test("an order that has shipped is rolled back or deleted only on request", asyn
 test("an operator finds parked workflows by their error, and continues them", async () => {
   const leases = [await preparedOrder("outage"), await preparedOrder("outage")];
   for (const lease of leases) await exhaustStep(server.rest, lease, "pack", "'north' is down\nsince noon");
-  expect((await corvo("status")).out).toContain("2 workflows are parked in queue outage");
+  expect((await corvo("status")).out).toContain("queue outage has 2 parked workflows");
   expect((await corvo(`wait ${leases[0].job_id} --for parked`)).err).toContain("is parked: 'north' is down");
   expect((await corvo("error list --queue outage")).out).toMatch(/ 'north' is down\n$/);
   expect((await corvo("error list --parked --queue other")).out).toBe("No parked workflows\n");
