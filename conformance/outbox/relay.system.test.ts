@@ -47,8 +47,12 @@ function startRelay(db: Database, url = server.url) {
 type Reply = { status: number; text: string };
 
 /** Starts a proxy whose `handle` decides about each request. */
-async function proxy(handle: (body: string, forward: () => Promise<Reply>) => Promise<Reply> | Reply) {
+async function proxy(
+  handle: (body: string, forward: () => Promise<Reply>) => Promise<Reply> | Reply,
+  info = '{"features": ["flow"]}',
+) {
   const listener = createServer(async (request, response) => {
+    if (request.url === "/api/v1/info") return void response.end(info);
     const body = await text(request);
     const reply = await handle(body, () => server.rest.call("POST", request.url!, body));
     response.writeHead(reply.status).end(reply.text);
@@ -64,12 +68,12 @@ const losingResponses = () => proxy(async (_, forward) => ({ ...(await forward()
 describe.each(["postgres", "sqlite"] as const)("with %s", (kind) => {
   const open = () => createOutbox(kind, postgresUrl);
 
-  test("a row with a flow stays in the table while the server would ignore the flow", async () => {
+  test("a row stays in the table while the server is a Corvo 0.3", async () => {
     const db = await open();
     const queue = `${kind}.flow`;
     await db.insert({ queue, payload: 1, flow: { group: "acme" } });
-    const older = await proxy(() => ({ status: 200, text: '{"server_version": "0.4.0"}' }));
-    expect(await relayOnce(db, older)).toMatchObject({ code: 1, err: expect.stringContaining("would ignore") });
+    const older = await proxy((_, forward) => forward(), '{"server_version": "0.3.0"}');
+    expect(await relayOnce(db, older)).toMatchObject({ code: 1, err: expect.stringContaining("needs Corvo 0.5") });
     expect(await relayOnce(db, server)).toMatchObject({ code: 0 });
     expect(await payloads(queue)).toEqual([1]);
   });

@@ -107,10 +107,11 @@ test.each([
   expect(await run(line)).toMatchObject({ code: 2, err: expect.stringContaining(text) });
 });
 
-test("nothing is sent to a server that would ignore a job's flow or time limit", async () => {
-  older.server.on("GET /api/v1/info", 200, { server_version: "0.4.0", api_version: "v1" });
-  const chain = `--chain '{"steps": [{"queue": "q"}, {"queue": "r", "options": {"flow": {"group": "g"}}}]}'`;
-  for (const line of ["enqueue q --group g", "schedule set s @daily q --time-limit 1m", `enqueue q ${chain}`])
-    expect(await older.corvo(line)).toMatchObject({ code: 1, err: expect.stringContaining("would ignore") });
+test("no job is sent to Corvo 0.3, which would ignore the options that it does not know", async () => {
+  older.server.on("GET /api/v1/info", 200, { server_version: "0.3.0", api_version: "v1" });
+  expect(await older.corvo("enqueue q --group g")).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("needs Corvo 0.5"),
+  });
   expect(new Set(older.calls())).toEqual(new Set(["GET /api/v1/info"]));
 });

@@ -64,7 +64,7 @@ test("--dry-run asks with validate_only and says that nothing changed", async ()
   server.seen.length = 0;
   expect(await corvo("pause q --dry-run")).toMatchObject({
     code: 1,
-    err: expect.stringContaining("does not support dry runs"),
+    err: expect.stringContaining("needs Corvo 0.5"),
   });
   expect(calls()).toEqual(["GET /api/v1/info"]);
 });

@@ -38,7 +38,7 @@ test("a dry run looks for the job, too", async () => {
     jobs: [{ id: jobA, queue: "mail", state: "dead", created_at: "2026-01-01T11:42:00Z" }],
     total: 1,
   });
-  server.on("GET /api/v1/info", 200, { server_version: "0.4.0" });
+  server.on("GET /api/v1/info", 200, { features: ["flow"] });
   await corvo(`retry ${jobA.slice(0, 16)} --dry-run`);
   expect(JSON.parse(server.seen[0].body)).toEqual({ job_id_prefix: jobA.slice(0, 16), limit: 5 });
   expect(calls().some((call) => call.startsWith(`POST /api/v1/jobs/${jobA}/retry`))).toBe(true);

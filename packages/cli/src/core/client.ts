@@ -90,6 +90,8 @@ const probeMsMax = 3000;
 /** The URL, HTTP module and connection pool for one server. */
 type Transport = Pick<typeof http, "request"> & { base: URL; agent: http.Agent };
 
+const methodsThatAddJobs: readonly MethodName[] = ["enqueue", "enqueueBatch", "putSchedule"];
+
 /**
  * Calls Corvo's REST API, with one kept-alive connection for each concurrent request. It uses `node:http`, because
  * loading `fetch` takes 100 ms longer.
@@ -99,10 +101,7 @@ export class Client {
   private current = 0;
   /** Connection pools, keyed by URL protocol. */
   private agents = new Map<string, http.Agent>();
-  /** Resolves once the server is known to support dry runs. */
-  private dryRunCheck: Promise<void> | undefined;
-  /** The optional features that each server listed when it was last asked. */
-  private readonly features = new Map<string, readonly string[]>();
+  private hasCheckedServer = false;
 
   constructor(private readonly options: ClientOptions) {
     this.bases = options.servers.map((server) => serverUrl(server));
@@ -150,7 +149,7 @@ export class Client {
    */
   async poll<M extends MethodName>(method: M, request: ApiRequest<M>, options: CallOptions, abortAfterMs?: number) {
     const isDryRun = this.options.validateOnly && !("isRead" in methods[method]);
-    if (isDryRun) await (this.dryRunCheck ??= this.requireDryRunSupport());
+    if (isDryRun || methodsThatAddJobs.includes(method)) await this.rejectOldServer();
     const encoded = encodeRequest(method, isDryRun ? { validate_only: true, ...request } : request, options);
     const response = await this.withFailover(() => this.exchange(encoded, abortAfterMs));
     return response as ApiResponse<Responses[M]> | undefined;
@@ -199,18 +198,20 @@ export class Client {
     return response;
   }
 
-  /** Throws unless the server supports these optional features. A server that lacks one is asked again next time. */
-  async requireFeatures(needed: readonly string[]): Promise<void> {
-    const missing = () => needed.find((feature) => !this.features.get(this.server)?.includes(feature));
-    if (missing() === undefined) return;
-    const info = (await this.call("getServerInfo")).body;
-    this.features.set(this.server, info.features ?? []);
-    if (missing() === undefined) return;
-    throw new Failure(
-      exitCodes.failed,
-      `${this.server} (version ${info.server_version || "unknown"}) would ignore the job option ${missing()}, so nothing was sent`,
-      { hint: "upgrade the server, or leave out the option" },
-    );
+  /**
+   * Throws if the server is a Corvo 0.3, which lists no features. It would ignore the job options that it does not know,
+   * and would execute a dry run.
+   */
+  private async rejectOldServer(): Promise<void> {
+    if (this.hasCheckedServer) return;
+    const { features = [], server_version: version } = (await this.call("getServerInfo")).body;
+    if (features.length === 0)
+      throw new Failure(
+        exitCodes.failed,
+        `this command needs Corvo 0.5 or newer, but ${this.server} is version ${version || "unknown"}`,
+        { hint: "nothing was sent; upgrade the server, or use the command line that came with it" },
+      );
+    this.hasCheckedServer = true;
   }
 
   /** Returns the options with which the SDK connects to the same servers as the same user. */
@@ -248,16 +249,6 @@ export class Client {
       new Agent({ keepAlive: true, maxSockets: 16, ...(isSecure && readCertificates(this.options.tls)) });
     this.agents.set(base.protocol, agent);
     return { base, request, agent };
-  }
-
-  /** A server that does not know `validate_only` would ignore it and execute the request. */
-  private async requireDryRunSupport(): Promise<void> {
-    const version = (await this.call("getServerInfo")).body.server_version ?? "";
-    const [major, minor] = version.split(".").map(Number);
-    if (major > 0 || minor >= 4) return;
-    throw new Failure(exitCodes.failed, `${this.server} (version ${version || "unknown"}) does not support dry runs`, {
-      hint: "nothing was sent",
-    });
   }
 
   /**

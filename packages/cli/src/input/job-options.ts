@@ -6,7 +6,6 @@ import { parseDurationMs } from "@corvo/sdk/where";
 import type { ApiRequest } from "../core/client.js";
 import { type FlagSpec, type Flags, flagValue, flagValues } from "../core/command.js";
 import { exitCodes, ServerError, usageFailure } from "../core/failure.js";
-import { featuresOfJob } from "../core/job-features.js";
 import type { Session } from "../core/session.js";
 import { elements, encodeObject, objectFields, RawJson, rawFields } from "../text/json.js";
 import { flowFlags, readFlow } from "./flow-options.js";
@@ -95,7 +94,7 @@ export const jobFlags: readonly FlagSpec[] = [
   { flags: "--on-exit <queue>", description: "with --chain, enqueue a job in this queue when the chain finishes" },
 ];
 
-/** Builds the request for a new job from `jobFlags`. Throws if the server would ignore one of its options. */
+/** Builds the request for a new job from `jobFlags`. */
 export async function readJob(session: Session, queue: string, payload: string | undefined, flags: Flags) {
   if (flags.timeout !== undefined && flags.wait !== true)
     throw usageFailure(
@@ -110,7 +109,7 @@ export async function readJob(session: Session, queue: string, payload: string |
   // Scripts written for Corvo 0.3 pass limits of 0 for an ordinary job, which must not make it an agent job.
   if (!Object.values(options.agent ?? {}).some(Boolean)) options.agent = undefined;
   const dependencies = flagValues(flags, "dependsOn");
-  const job = {
+  return {
     queue,
     payload: payload === undefined ? undefined : await readJson(session.io, "payload", payload, payloadExample),
     ...options,
@@ -120,8 +119,6 @@ export async function readJob(session: Session, queue: string, payload: string |
     chain: await readChain(session, queue, flags),
     flow: readFlow(flags),
   };
-  await session.client.requireFeatures(featuresOfJob({ ...job, chain: job.chain && JSON.parse(job.chain.text) }));
-  return job;
 }
 
 /** The server reads 0 as no limit, but a script that has computed it means that no time is left. */

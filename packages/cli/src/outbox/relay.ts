@@ -11,7 +11,6 @@
 
 import { createHash } from "node:crypto";
 import { exitCodes, Failure, ServerError } from "../core/failure.js";
-import { featuresOfJob } from "../core/job-features.js";
 import type { Session } from "../core/session.js";
 import { isOutboxMissing } from "../text/foreign-errors.js";
 import { objectFields, RawJson } from "../text/json.js";
@@ -47,8 +46,6 @@ interface Job {
   /** The name of the job's sequence, or an empty string. */
   sequence: string;
   json: string;
-  /** The optional server features that the job needs. */
-  features: string[];
 }
 
 /** Corvo's reason for rejecting a list, if the reason lies in its jobs. */
@@ -182,7 +179,6 @@ export class Relay {
   private async enqueue(jobs: Job[]): Promise<Rejection | undefined> {
     const { client } = this.session;
     try {
-      await client.requireFeatures(jobs.flatMap(({ features }) => features));
       const request = { jobs: jobs.map(({ json }) => new RawJson(json)) };
       const { status, text } = await client.call("enqueueBatch", request, this.options.once ? {} : { reusedTimeoutMs });
       // A redirect or a proxy's login page must never make the relay delete rows.
@@ -250,7 +246,7 @@ function jobOf(row: Row, keyField: KeyField): Job | string {
     group: `Group ${quoted(fieldOf(job, "flow", "group"))} of queue ${quoted(queue)}`,
     row: `Row ${row.id}`,
   };
-  const ready = { row, scopes, sequence: sequenceOf(job), features: featuresOfJob(job) };
+  const ready = { row, scopes, sequence: sequenceOf(job) };
   const added: Partial<Record<KeyField, string>> = {};
   if (!fieldOf(job, "idempotency_key") && !fieldOf(job, keyField)) {
     if (!row.key) return "REQUIRED: the column key is empty";

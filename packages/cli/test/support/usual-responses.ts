@@ -115,7 +115,7 @@ export function addUsualResponses(server: FakeServer): void {
     server.on("GET /api/v1/queues", 200, [{ ...queueRow, paused: true, active: 0 }]);
     response.writeHead(200).end('{"status":"draining"}\n');
   });
-  server.on("GET /api/v1/info", 200, { server_version: "0.4.0", api_version: "0.3.0" });
+  server.on("GET /api/v1/info", 200, { server_version: "0.4.0", api_version: "0.3.0", features: ["flow"] });
   addSearchResponses(server);
   server.on("GET /api/v1/schedules", 200, { schedules: [] });
   server.on("GET /api/v1/budgets", 200, []);
