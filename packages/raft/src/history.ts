@@ -90,8 +90,9 @@ export class LogHistory {
     return this.spans.at(-1);
   }
 
-  hasForgotten({ term }: TermSpan): boolean {
-    return term <= this.forgottenTerm;
+  /** Reports whether a span's term was forgotten to make room for later ones, and not because of a snapshot. */
+  hasOutgrown({ term }: TermSpan): boolean {
+    return term <= this.forgottenTerm && this.spans.length === spansMax;
   }
 
   /**
@@ -100,7 +101,7 @@ export class LogHistory {
    * has other entries of the same term.
    */
   compare(span: TermSpan): "contains" | "lacks" | "conflicts" {
-    if (this.hasForgotten(span)) return "contains";
+    if (span.term <= this.forgottenTerm) return "contains";
     const own = this.spans.find(({ term }) => term === span.term);
     if (own === undefined) return "lacks";
     if (own.firstIndex !== span.firstIndex || own.checksum !== span.checksum) return "conflicts";

@@ -13,16 +13,14 @@ import type { Shard } from "../../shards/shard.js";
 import type { BackgroundWork } from "../../util/idle.js";
 import { type StartCheck, startMsMax } from "./before-start.js";
 import { Bucket } from "./bucket.js";
-import { BackupError, HistoryDiffers } from "./errors.js";
-import { statusIntervalMs } from "./history.js";
-import { behindBackup, type Directory, newestSpan, otherOwner, readOwner, tryClaim } from "./owner.js";
+import { BackupError } from "./errors.js";
+import { type ShardHistory, statusIntervalMs } from "./history.js";
+import { behindBackup, type Directory, newestEntry, otherOwner, readOwner, tryClaim } from "./owner.js";
 import { pruneEarlier } from "./retention.js";
 import { Task } from "./task.js";
 import { type Claim, claimPath, historyOf, readTimelines } from "./timelines.js";
 import { Uploader, upkeepPauses } from "./uploader.js";
 
-/** How often a starting server checks whether only uploads remain, in milliseconds. */
-const startCheckMs = 1000;
 /**
  * How long a shutdown waits for the final upload. A cluster node waits less, because the remaining nodes usually upload
  * the same entries anyway.
@@ -41,6 +39,8 @@ export class ContinuousBackup implements BackgroundWork {
   private firstTimeline = 1;
   /** The shards whose log has been compared with the bucket's since this node started. */
   private readonly compared = new Set<Shard>();
+  /** Whether the first comparison found a shard without a base. */
+  private lacksBase = false;
   /** Why this node has stopped serving. Once set, this field is never cleared. */
   private conflict: Conflict | undefined;
   private stopTimer: (() => void) | undefined;
@@ -60,7 +60,7 @@ export class ContinuousBackup implements BackgroundWork {
     this.upkeep = new Task(clock, upkeepPauses, () => this.pruneTimelines());
     const onBase = () => reports.noteBackup(clock.nowMs());
     this.uploaders = node.shards.map((shard) => {
-      const history = async () => historyOf(this.bucket, await this.currentClaim(), shard.number);
+      const history = () => this.comparedHistory(shard);
       return new Uploader({ shard, options, clock, history, onBase, retentionMs: () => this.readRetentionMs() });
     });
     reports.continuousBackup = () => this.status();
@@ -74,8 +74,8 @@ export class ContinuousBackup implements BackgroundWork {
     this.stopTimer = repeat(this.node.clock, this.options.intervalMs, () => this.poll());
     if (typeof check === "number") this.firstTimeline = check;
     try {
-      if (check === "unanswered") this.poll();
-      else await this.compareAtStart(check !== "passed");
+      if (check !== "unanswered") await this.compareAtStart(check !== "passed");
+      this.poll();
       if (this.conflict !== undefined) throw this.conflict;
       signal.throwIfAborted();
     } catch (cause) {
@@ -92,29 +92,16 @@ export class ContinuousBackup implements BackgroundWork {
    * uploaded its first full backup.
    */
   private async compareAtStart(wasEmpty: boolean): Promise<void> {
-    const { uploaders } = this;
     const done = new AbortController();
-    const uploaded = this.comparing
-      .run()
-      .then(() => Promise.all(uploaders.map(({ log }) => log.run())))
-      .then(() => done.abort());
-    if (wasEmpty) await uploaded;
-    // Once every shard has compared its log with the bucket's, a long upload can continue in the background.
-    for (
-      let ms = 0;
-      ms < startMsMax[this.isAlone ? "alone" : "withPeers"] && !done.signal.aborted;
-      ms += startCheckMs
-    ) {
-      await sleep(this.node.clock, startCheckMs, done.signal);
-      if (uploaders.every(({ hasComparedLog }) => hasComparedLog)) break;
+    const compared = this.comparing.run().then(() => done.abort());
+    await (wasEmpty ? compared : sleep(this.node.clock, startMsMax[this.isAlone ? "alone" : "withPeers"], done.signal));
+    if (!wasEmpty && !(this.isAlone && this.lacksBase && this.claim!.number > 1)) return;
+    for (const { log, base } of this.uploaders) {
+      await log.run();
+      if (this.isAlone) await base.running?.then(() => log.run());
+      const error = log.error ?? base.error;
+      if (error && wasEmpty) throw error;
     }
-    if (this.isAlone && (wasEmpty || (this.claim?.number ?? 0) > 1))
-      await Promise.all(
-        uploaders.map(({ needsFirstBase, base, log }) => needsFirstBase && base.running?.then(() => log.run())),
-      );
-    this.stopIfHistoryDiffers();
-    const error = uploaders.map(({ log, base }) => log.error ?? base.error).find(Boolean);
-    if (error && wasEmpty) throw error;
   }
 
   /** Uploads the last changes. Call it after the server has stopped accepting requests. */
@@ -168,7 +155,6 @@ export class ContinuousBackup implements BackgroundWork {
   }
 
   private poll(): void {
-    this.stopIfHistoryDiffers();
     if (this.conflict !== undefined) return;
     this.comparing.poll();
     for (const uploader of this.uploaders) uploader.poll();
@@ -223,25 +209,33 @@ export class ContinuousBackup implements BackgroundWork {
   private async compareLog(shard: Shard): Promise<void> {
     const { raft, replica } = shard;
     const history = historyOf(this.bucket, await this.currentClaim(), shard.number);
-    const span = await newestSpan(history, !this.compared.has(shard));
+    const isFirst = !this.compared.has(shard);
+    const base = isFirst ? (await history.bases()).at(-1) : undefined;
+    if (isFirst && base === undefined) this.lacksBase = true;
+    const { span, index: logIndex } = await newestEntry(history, isFirst);
+    const newest = Math.max(logIndex, base?.index ?? 0);
     const compareAt = (index: number): void => {
-      if (span === undefined || raft.summaryThrough(index).compare(span) === "contains") this.compared.add(shard);
-      else this.stop(behindBackup(this.options, span.lastIndex, this.directory));
+      const own = raft.summaryThrough(index);
+      // A server that is refused and restarted again and again would otherwise forget the term, and then pass.
+      const differs = span && (own.compare(span) !== "contains" || (isFirst && own.hasOutgrown(span)));
+      if (differs || newest > index) this.stop(behindBackup(this.options, newest, this.directory));
+      else this.compared.add(shard);
     };
-    if (this.isAlone || span === undefined) return compareAt(replica.engine.appliedIndex);
+    if (this.isAlone || newest === 0) return compareAt(replica.engine.appliedIndex);
     // A cluster that was rolled back may have no leader yet. The node that wins must compare before it hands out a job.
-    if (!this.compared.has(shard) && raft.role !== "leader")
+    if (isFirst && raft.role !== "leader")
       void replica.whenServing().then(() => compareAt(replica.engine.appliedIndex));
     const index = raft.leaderId === 0 ? undefined : await raft.readIndex();
     if (index === undefined) throw new Error("the cluster has no leader");
     compareAt(index);
   }
 
-  /** A leader with peers may only have been deposed without knowing it, so `compareLog` alone decides for a cluster. */
-  private stopIfHistoryDiffers(): void {
-    for (const { log } of this.uploaders)
-      if (log.error instanceof HistoryDiffers && this.isAlone)
-        this.stop(behindBackup(this.options, log.error.index, this.directory));
+  /** Gives an uploader access to the bucket, once this cluster owns it and has all of the shard's changes in it. */
+  private async comparedHistory(shard: Shard): Promise<ShardHistory> {
+    if (!this.compared.has(shard)) await (this.comparing.running ?? this.comparing.run());
+    const claim = await this.currentClaim();
+    if (!this.compared.has(shard)) throw this.comparing.error;
+    return historyOf(this.bucket, claim, shard.number);
   }
 
   private stop(conflict: Conflict): void {

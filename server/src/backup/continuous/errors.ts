@@ -34,13 +34,6 @@ export class UploadLost extends BackupError {
   }
 }
 
-/** Thrown when the bucket has log entries that this node lacks or contradicts. */
-export class HistoryDiffers extends Error {
-  constructor(readonly index: number) {
-    super(`the backup has changes that this node lacks (log entry ${index})`);
-  }
-}
-
 /**
  * Thrown when a request to the object store fails for a temporary reason, such as HTTP status 503 or a lost connection.
  */

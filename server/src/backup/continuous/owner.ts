@@ -3,7 +3,6 @@
 import { rm } from "node:fs/promises";
 import { resolve } from "node:path";
 import { type Clock, sleepOrAbort } from "@corvo/protocol";
-import type { TermSpan } from "@corvo/raft";
 import { Conflict, moveAside, shellWord } from "../../cluster/conflict.js";
 import type { BucketOptions } from "../../config/backup-flags.js";
 import { shardsOf } from "../../config/shard-directories.js";
@@ -108,19 +107,23 @@ export async function takeOver<T extends RestoredShards>(bucket: Bucket, root: s
 async function contains({ meta, ends }: RestoredShards, { claim, shards }: Timeline): Promise<boolean> {
   if (meta.clusterId !== claim.clusterId) return false;
   for (const [shard, history] of shards.entries()) {
-    const span = await newestSpan(history, true);
+    const { span } = await newestEntry(history, true);
     // A former leader's log can be longer than the bucket's, and still lack the entries of a later term.
     if (span !== undefined && (span.lastIndex > ends[shard].index || span.term > ends[shard].term)) return false;
   }
   return true;
 }
 
-/** Returns the Raft term and the entries with which a shard's backup ends, as of its status or of its uploaded log. */
-export async function newestSpan(history: ShardHistory, readsLog: boolean): Promise<TermSpan | undefined> {
+/**
+ * Returns the highest index in a shard's uploaded log, and the Raft term with which that log ends. Unless `downloads` is
+ * set, the term is the one in the shard's status.
+ */
+export async function newestEntry(history: ShardHistory, downloads: boolean) {
   const status = await history.status().catch(ignoreDamage);
-  const later = readsLog ? await history.log((status?.span?.lastIndex ?? 0) + 1) : [];
-  const last = later.sort((a, b) => a.index - b.index).at(-1);
-  return (last && (await history.readLog(last))?.span) ?? status?.span;
+  const index = status?.span?.lastIndex ?? 0;
+  const last = (await history.log(index + 1)).sort((a, b) => a.index - b.index).at(-1);
+  const content = downloads && last ? await history.readLog(last) : undefined;
+  return { index: last?.index ?? index, span: content?.span ?? status?.span };
 }
 
 /** A data directory that conflicts with a bucket. */

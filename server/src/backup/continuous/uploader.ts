@@ -14,7 +14,7 @@ import { LogDamaged, type LoggedEntry } from "@corvo/storage";
 import type { BackupOptions } from "../../config/backup-flags.js";
 import type { Shard } from "../../shards/shard.js";
 import { durationText } from "../../util/times.js";
-import { BackupError, HistoryDiffers, ignoreDamage, UploadLost } from "./errors.js";
+import { BackupError, ignoreDamage, UploadLost } from "./errors.js";
 import {
   type Base,
   digestOf,
@@ -153,16 +153,6 @@ export class Uploader {
     return `the backup is ${durationText(lagMs)} behind, because ${why}`;
   }
 
-  /** Whether this node has confirmed that the bucket has no log entries that it lacks. */
-  get hasComparedLog(): boolean {
-    return this.position !== undefined;
-  }
-
-  /** Whether the bucket is known to contain no full backup (base backup) of this shard yet. */
-  get needsFirstBase(): boolean {
-    return this.position?.confirmed.index === 0;
-  }
-
   /** Starts an upload if one is due. Call it once per `--backup-interval`. */
   poll(): void {
     this.log.poll();
@@ -257,10 +247,7 @@ export class Uploader {
     return isLong || isRepaired || ageMs >= dayMs || ageMs < -clockSkewMsMax;
   }
 
-  /**
-   * Finds out where this shard's log in the bucket ends. Throws `HistoryDiffers` if the bucket has entries that this
-   * node's log lacks or contradicts.
-   */
+  /** Finds out where this shard's log in the bucket ends. */
   private async locate(): Promise<Position> {
     const { raft, replica, membership } = this.deps.shard;
     const history = await this.deps.history();
@@ -273,18 +260,11 @@ export class Uploader {
     const start = status?.index ? status : (base ?? { index: 0, timeMs: 0 });
     const log = await history.log(start.index);
     const end = endOfLog(start, log);
-    const highest = log.reduce((most, { index }) => Math.max(most, index), Math.max(end.index, base?.index ?? 0));
     const mayBeBehind = membership?.hasPeers && !this.leads;
-    if (!mayBeBehind && highest > replica.engine.appliedIndex) throw new HistoryDiffers(highest);
+    if (!mayBeBehind && end.index > replica.engine.appliedIndex) throw new Error("a later leader is uploading");
     const last = log.find(({ index }) => index === end.index);
     const content = last && (await history.readLog(last));
     const digest = content && digestOf(content.entries.at(-1)!);
-    const ownDigest = digest && (await this.ownDigest(end.index));
-    if (ownDigest !== undefined && ownDigest !== digest) throw new HistoryDiffers(end.index);
-    for (const span of [status?.span, content?.span]) {
-      if (span === undefined || (ownDigest !== undefined && span.lastIndex <= end.index)) continue;
-      if (!mayBeBehind || span.lastIndex <= replica.engine.appliedIndex) this.assertHasApplied(span);
-    }
     const position: Position = {
       term,
       history,
@@ -302,30 +282,8 @@ export class Uploader {
     return (this.position = position);
   }
 
-  private assertHasApplied(span: TermSpan): void {
-    const { raft, replica, membership } = this.deps.shard;
-    const own = raft.summaryThrough(replica.engine.appliedIndex);
-    // The comparison with the backup needs the Raft term in `span`, but a node remembers only its recent terms. In a
-    // cluster, a forgotten term is accepted, because a node forgets its terms whenever it copies the leader's data. On
-    // a standalone server, it counts as a mismatch. Otherwise a server that keeps failing this check and being
-    // restarted would eventually forget the term and pass.
-    const isUnknown = own.hasForgotten(span) && !membership?.hasPeers;
-    if (isUnknown || own.compare(span) !== "contains") throw new HistoryDiffers(span.lastIndex);
-  }
-
   private spanThrough(index: number): TermSpan | undefined {
     return this.deps.shard.raft.summaryThrough(index).newest;
-  }
-
-  private async ownDigest(index: number): Promise<string | undefined> {
-    const { stores, replica } = this.deps.shard;
-    if (index < stores.log.firstIndex || index > replica.engine.appliedIndex) return undefined;
-    try {
-      for await (const [entry] of stores.log.read(index, index)) return digestOf(entry);
-    } catch (cause) {
-      if (!(cause instanceof LogDamaged)) throw cause;
-    }
-    return undefined;
   }
 
   /**
@@ -410,23 +368,19 @@ export class Uploader {
    */
   private async readBack(position: Position): Promise<void> {
     const { history, confirmed, sent, base } = position;
-    const { replica, membership, stores } = this.deps.shard;
+    const { raft, replica, stores } = this.deps.shard;
     if (base === undefined) return;
     const [hasBase, log] = await Promise.all([history.holds(base), history.log(confirmed.index)]);
     // A base that has arrived meanwhile makes these listings obsolete.
     if (base !== position.base) return this.readBack(position);
     if (!hasBase || (confirmed.index > base.index && !log.some(({ first }) => first <= confirmed.index)))
       return this.requireBase(position, "objects have disappeared from the bucket");
+    // Objects overlap after a repeated upload, or if a copy of this server has run too. A restore cannot pass those.
     for (const one of log) {
-      if (one.index > replica.engine.appliedIndex && !membership?.hasPeers) throw new HistoryDiffers(one.index);
-      // Objects overlap after a repeated upload, or if a copy of this server has run too. A restore cannot pass those.
-      if (
-        one.index <= base.index ||
-        !log.some((other) => other !== one && other.first <= one.index && one.first <= other.index)
-      )
-        continue;
-      const [own, content] = [await this.ownDigest(one.index), await history.readLog(one)];
-      if (own && content && own !== digestOf(content.entries.at(-1)!))
+      const overlaps = log.some((other) => other !== one && other.first <= one.index && one.first <= other.index);
+      if (!overlaps || one.index <= base.index || one.index > replica.engine.appliedIndex) continue;
+      const span = (await history.readLog(one))?.span;
+      if (span && raft.summaryThrough(one.index).compare(span) !== "contains")
         return this.requireBase(position, "a copy of this server has uploaded other changes");
     }
     const canResendAfter = ({ index }: Moment): boolean =>
