@@ -80,6 +80,20 @@ test("a server that was lost before its first base does not block --restore-if-e
   await expectRefusal(bucket.copy(), temporaryDirectory(), "contains no complete backup", restoring);
 });
 
+test("--restore-if-empty does not hide that a server with jobs was lost before its first base", async () => {
+  const bucket = new TestBucket();
+  const first = await serve(withoutSearch);
+  await first.rest.add("mail");
+  await first.stop();
+  bucket.full = /parts/;
+  await addAndUpload(await bucket.serve(restoring, { dir: first.dir }));
+  const lost = Object.assign(new TestBucket(), { objects: new Map(bucket.objects) });
+  const starting = lost.serve(restoring).then(() => "serves", String);
+  await Promise.race([starting, lost.clock.whenTimerIsSet(2000)]);
+  lost.clock.jump(60_000);
+  expect(await starting).toContain("contains no complete backup");
+});
+
 test("a first start keeps a shard's folder that links to another disk", async () => {
   const [dir, disk] = [temporaryDirectory(), temporaryDirectory()];
   symlinkSync(disk, join(dir, "shard-01"));
@@ -166,14 +180,14 @@ test("a disk that was rolled back does not start, even once its log is as long a
   expect(json).toMatchObject({ reason: "READ_ONLY", error: expect.stringContaining("rolled back") });
 });
 
-test("of two copies of the owner's directory that both run, the one that has fallen behind stops", async () => {
+test.each([3, 16])("of two copies of a directory that both run, the one that is %i jobs behind stops", async (jobs) => {
   const bucket = new TestBucket();
   const original = await bucket.serve();
   await addAndUpload(original);
   const dir = temporaryDirectory();
   cpSync(original.dir, dir, { recursive: true });
   const copy = await bucket.serve({}, { dir, clock: new ManualClock() });
-  await addAndUpload(copy, 16);
+  await addAndUpload(copy, jobs);
   await original.advance(15_000);
   expect((await enqueue(original)).error).toContain("rolled back or copied");
 });

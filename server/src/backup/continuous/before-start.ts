@@ -100,10 +100,8 @@ async function prepareEmptyDirectory(bucket: Bucket, starting: Starting): Promis
   let timelines = await readTimelines(bucket);
   const owner = timelines.at(-1)?.claim;
   const restorable = (await newestRestorable(timelines))?.claim;
-  // `--restore-if-empty` replaces an owner that never uploaded a base, but not one whose base has been lost.
-  const hasLostBase = timelines.some(({ statuses }) => statuses.some((one) => one?.index && !one.base));
-  if (owner !== undefined && restorable === undefined && (hasLostBase || !backup.restoresIfEmpty))
-    throw noBackup(bucket);
+  const isReplaceable = backup.restoresIfEmpty && timelines.every(({ claim }) => claim.isUnused);
+  if (owner !== undefined && restorable === undefined && !isReplaceable) throw noBackup(bucket);
   if (owner !== undefined && !backup.restoresIfEmpty)
     throw new Conflict(
       `the data directory is empty, but ${bucket.url} contains a backup of cluster ${owner.clusterId}`,
@@ -121,7 +119,9 @@ async function prepareEmptyDirectory(bucket: Bucket, starting: Starting): Promis
       "leave out --restore-if-empty, and use corvo restore --take-over when you need the backup",
     );
   if (owner !== undefined) timelines = await whenAbandoned(bucket, starting);
-  if (await newestRestorable(timelines)) await restoreLatest(bucket, timelines, starting);
+  // The owner may have begun to serve during the wait.
+  if (timelines.some(({ claim }) => !claim.isUnused) || (await newestRestorable(timelines)))
+    await restoreLatest(bucket, timelines, starting);
   return (timelines.at(-1)?.claim.number ?? 0) + 1;
 }
 

@@ -37,6 +37,8 @@ export class ContinuousBackup implements BackgroundWork {
   private claim: Claim | undefined;
   /** The timeline that this cluster claims unless the bucket has it or a later one. */
   private firstTimeline = 1;
+  /** Whether this is a single server that began empty and is still starting. */
+  private isUnused = false;
   /** The shards whose log has been compared with the bucket's since this node started. */
   private readonly compared = new Set<Shard>();
   /** Whether the first comparison found a shard without a base. */
@@ -73,8 +75,10 @@ export class ContinuousBackup implements BackgroundWork {
     signal.addEventListener("abort", abort);
     this.stopTimer = repeat(this.node.clock, this.options.intervalMs, () => this.poll());
     if (typeof check === "number") this.firstTimeline = check;
+    this.isUnused = typeof check === "number" && this.isAlone;
     try {
       if (check !== "unanswered") await this.compareAtStart(check !== "passed");
+      this.isUnused = false;
       this.poll();
       if (this.conflict !== undefined) throw this.conflict;
       signal.throwIfAborted();
@@ -188,15 +192,18 @@ export class ContinuousBackup implements BackgroundWork {
   }
 
   private async checkClaim(): Promise<void> {
-    const { bucket, retentionMs, firstTimeline: number } = this;
+    const { bucket, retentionMs, isUnused, firstTimeline: number } = this;
     const { shards, clock, log, reports } = this.node;
     const { clusterId } = this.directory;
-    const own = this.claim ?? { number, clusterId, shards: shards.length, createdMs: clock.nowMs(), retentionMs };
+    const createdMs = clock.nowMs();
+    const own = this.claim ?? { number, clusterId, shards: shards.length, createdMs, retentionMs, isUnused };
     let owner = await readOwner(bucket, clusterId);
     if (owner === undefined || owner.number < number) owner = await tryClaim(bucket, own);
     if (owner.clusterId !== clusterId) return this.stop(otherOwner(this.options, owner, this.directory));
-    const claim = owner.claim ?? { ...own, number: owner.number };
-    if (owner.claim === undefined) await bucket.putJson(claimPath(claim.number), claim);
+    const found = owner.claim ?? { ...own, number: owner.number };
+    const claim = found.isUnused ? { ...found, isUnused } : found;
+    if (owner.claim === undefined || claim.isUnused !== found.isUnused)
+      await bucket.putJson(claimPath(claim.number), claim);
     if (this.claim === undefined) log.info("continuous backup is on", { url: bucket.url, timeline: claim.number });
     reports.backupRetentionMs = claim.retentionMs;
     this.claim = claim;

@@ -19,6 +19,8 @@ export interface Claim {
    * omitted later, so that a forgotten flag does not delete history.
    */
   retentionMs: number;
+  /** Whether the server began empty, and has not served yet. Such an owner has no jobs that anybody could miss. */
+  isUnused?: boolean;
 }
 
 /** Describes one timeline (one cluster's history in the bucket) at the time that it was read. */
