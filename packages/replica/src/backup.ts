@@ -185,13 +185,12 @@ export async function examineBackup(
   // that was truncated between two parts.
   const isMisplaced = place && (place.shard !== backup.place?.shard || place.shards !== backup.place?.shards);
   if (isMisplaced) throw new BackupDamaged(0, `the parts of its ${place.shards} shards are incomplete or out of order`);
-  const engine = await asBackupAsync(async () => {
-    const restored = await Engine.restore({ ...engineOptions, ...options, ...backup.place }, chunksOf(backup));
-    restored.examine(backup.onInconsistent ?? rejectInconsistent);
-    return restored;
-  }).catch((cause) => {
-    throw attributeVersion(cause, "the backup", meta.serverVersion);
-  });
+  const engine = await Engine.restore({ ...engineOptions, ...options, ...backup.place }, chunksOf(backup)).catch(
+    (cause) => {
+      throw attributeVersion(asDamage(cause), "the backup", meta.serverVersion);
+    },
+  );
+  asBackup(() => engine.examine(backup.onInconsistent ?? rejectInconsistent));
   const { segment, offset } = engine.archiveEnd;
   if (engine.appliedIndex !== meta.index || segment !== meta.archiveEnd.segment || offset !== meta.archiveEnd.offset) {
     throw new BackupDamaged(0, "the checksum of the saved state does not match");
@@ -398,7 +397,8 @@ function rejectDivision(what: string): never {
   );
 }
 
-async function* chunksOfCut(engine: Engine): AsyncIterable<Uint8Array> {
+/** Yields the chunks of a snapshot of the engine's current state. */
+export async function* chunksOfCut(engine: Engine): AsyncIterable<Uint8Array> {
   const cut = engine.cut();
   try {
     for (let chunk = cut.next(); chunk; chunk = cut.next()) yield chunk.slice();
@@ -416,18 +416,13 @@ async function writeRestored(
 ): Promise<void> {
   engine.restoredFromBackup(positionFloor, clusterId);
   await storage.noteEngineLevel(engine.level);
-  const cut = engine.cut();
   const writer = await storage.snapshots.create({
     index: engine.appliedIndex,
     term: engine.appliedTerm,
     conf: encodeConf(confOf(1)),
   });
-  try {
-    for (let chunk = cut.next(); chunk; chunk = cut.next()) await writer.write(chunk);
-    await writer.finish();
-  } finally {
-    cut.release();
-  }
+  for await (const chunk of chunksOfCut(engine)) await writer.write(chunk);
+  await writer.finish();
 }
 
 const syncBytes = 16 * 1024 * 1024;
@@ -473,15 +468,11 @@ function asBackup<T>(run: () => T): T {
   try {
     return run();
   } catch (cause) {
-    throw new BackupDamaged(0, `its content is inconsistent: ${(cause as Error).message}`);
+    throw asDamage(cause);
   }
 }
 
-async function asBackupAsync<T>(run: () => Promise<T>): Promise<T> {
-  try {
-    return await run();
-  } catch (cause) {
-    if (cause instanceof BackupDamaged || cause instanceof OtherVersion) throw cause;
-    throw new BackupDamaged(0, `its content is inconsistent: ${(cause as Error).message}`);
-  }
+function asDamage(cause: unknown): Error {
+  if (cause instanceof BackupDamaged || cause instanceof OtherVersion) return cause;
+  return new BackupDamaged(0, `its content is inconsistent: ${(cause as Error).message}`);
 }

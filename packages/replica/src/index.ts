@@ -6,6 +6,7 @@ export type { KnownDamage } from "./archive-repair.js";
 export {
   type BackupContent,
   backupFile,
+  chunksOfCut,
   divideBackup,
   examineBackup,
   planDivision,

@@ -1,14 +1,14 @@
 // Restores from snapshot files that an operator has copied into an otherwise empty data directory.
 import { existsSync } from "node:fs";
-import { mkdir, readdir } from "node:fs/promises";
+import { readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { positionFloorAt } from "@corvo/engine";
-import { copiedContent, restoreBackup } from "@corvo/replica";
+import { copiedContent } from "@corvo/replica";
 import { BackupDamaged, copiedSnapshots, lockFile, nodeDisk, SnapshotDamaged } from "@corvo/storage";
 import type { ServerOptions } from "../config/options.js";
 import type { Log } from "../util/log.js";
-import { applyPendingRestore, lostAndFound, previousData, staging, writeSynced } from "./restore.js";
-import { openFresh } from "./restore-parts.js";
+import { fillStaging, lostAndFound, previousData, staging } from "./restore.js";
+import { restoreShards } from "./restore-parts.js";
 
 /**
  * Runs at startup. If the data directory contains only snapshots that an operator has copied there, this restores the
@@ -27,38 +27,31 @@ export async function restoreCopiedSnapshots(
     throw new Error(
       "Cannot restore several shards from copied snapshots, because they were taken at different moments. Restore a file created by `corvo backup create` instead.",
     );
-  const dir = join(root, staging);
   for (const name of names) {
     try {
       const content = await copiedContent(disk, name);
-      try {
-        await mkdir(dir, { recursive: true });
-        const { liveJobs, finishedJobs, queues } = await restoreBackup(
-          { ...content, onWarning: (warning) => log.warn(warning) },
-          () => openFresh(join(dir, "data"), options.logBackend),
-          positionFloorAt(options.clock.nowMs()),
+      const asked = { logBackend: options.logBackend, positionFloor: positionFloorAt(options.clock.nowMs()) };
+      const fill = (target: string) =>
+        restoreShards(target, 1, asked, (_, write) =>
+          write({ ...content, onWarning: (warning) => log.warn(warning) }),
+        ).finally(() => content.close());
+      const { liveJobs, finishedJobs, queues } = await fillStaging(root, fill, { markers: ["keep", "ready"] });
+      log.info("restored from a copied snapshot", {
+        snapshot: name,
+        live_jobs: liveJobs,
+        finished_jobs: finishedJobs,
+        queues,
+        previous_data: join(root, previousData),
+      });
+      if (content.withoutFinished)
+        log.warn(
+          "the restored data has no finished jobs, because snapshots/archive was not copied or their retention period had expired",
         );
-        log.info("restored from a copied snapshot", {
-          snapshot: name,
-          live_jobs: liveJobs,
-          finished_jobs: finishedJobs,
-          queues,
-        });
-        if (content.withoutFinished)
-          log.warn(
-            "the restored data has no finished jobs, because snapshots/archive was not copied or their retention period had expired",
-          );
-      } finally {
-        await content.close();
-      }
+      return;
     } catch (cause) {
       if (!(cause instanceof SnapshotDamaged || cause instanceof BackupDamaged)) throw cause;
       log.warn("a copied snapshot is damaged; trying an older one", { error: cause.message });
-      continue;
     }
-    await writeSynced(join(dir, "keep"));
-    await writeSynced(join(dir, "ready"));
-    return applyPendingRestore(root, log);
   }
 }
 

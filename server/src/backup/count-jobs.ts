@@ -1,12 +1,10 @@
 // Counts the jobs in a data directory without changing it, for the error with which a server refuses to start. Opening
-// a directory writes to it, so this opens a scratch directory of links instead, and copies only the files it writes to.
-import { copyFile, cp, lstat, mkdir, mkdtemp, readdir, rename, rm, stat, symlink } from "node:fs/promises";
-import { tmpdir } from "node:os";
+// a directory writes to it, so this opens a temporary copy of the files that hold its state.
+import { constants, cp, readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { nodeDisk, openStorage } from "@corvo/storage";
 import { directoryOfShard, shardsOf } from "../config/shard-directories.js";
-import { nodeRandom } from "../util/random.js";
-import { replayed } from "./recover-cluster.js";
+import { withScratch } from "../util/files.js";
+import { withReplayed } from "./recover-cluster.js";
 
 /** Returns the number of live and finished jobs, or undefined if the directory cannot be read. */
 export async function countJobs(dataDir: string): Promise<number | undefined> {
@@ -23,37 +21,12 @@ export async function countJobs(dataDir: string): Promise<number | undefined> {
   }
 }
 
-async function countInShard(directory: string, shards: number): Promise<number> {
-  const scratch = await mkdtemp(join(tmpdir(), "corvo-count-"));
-  try {
-    await linkFiles(directory, scratch, ["identity", "hard-state", "log", "log-level", "snapshots"]);
-    const disk = nodeDisk(scratch);
-    const open = disk.open.bind(disk);
-    disk.open = async (name, mode) => {
-      if (mode === "write" && (await lstat(join(scratch, name))).isSymbolicLink()) {
-        await copyFile(join(scratch, name), join(scratch, `${name}.own`));
-        await rename(join(scratch, `${name}.own`), join(scratch, name));
-      }
-      return await open(name, mode);
-    };
-    const stores = await openStorage({ disk, random: nodeRandom, levelPath: join(scratch, "log-level") });
-    const engine = await replayed(stores, shards).finally(() => stores.close());
-    return engine.liveJobs + engine.finishedJobs;
-  } finally {
-    await rm(scratch, { recursive: true, force: true });
-  }
-}
-
-async function linkFiles(from: string, to: string, only?: readonly string[]): Promise<void> {
-  for (const name of await readdir(from)) {
-    if (only && !only.includes(name)) continue;
-    const [source, target] = [join(from, name), join(to, name)];
-    // LevelDB opens its files by itself, so it needs copies of all of them.
-    if (name === "log-level") await cp(source, target, { recursive: true, dereference: true });
-    else if (!(await stat(source)).isDirectory()) await symlink(source, target);
-    else {
-      await mkdir(target);
-      await linkFiles(source, target);
-    }
-  }
+function countInShard(directory: string, shards: number): Promise<number> {
+  return withScratch("count", async (scratch) => {
+    const options = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE };
+    for (const name of await readdir(directory))
+      if (["identity", "hard-state", "log", "log-level", "snapshots"].includes(name))
+        await cp(join(directory, name), join(scratch, name), options);
+    return withReplayed(scratch, shards, (engine) => engine.liveJobs + engine.finishedJobs);
+  });
 }

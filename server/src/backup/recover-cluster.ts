@@ -1,11 +1,10 @@
 // Implements `corvo cluster recover`, which turns the data of one stopped node into a new single-node cluster after the
 // majority is lost for good.
 import { existsSync } from "node:fs";
-import { mkdir, rm } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
-import { type Engine, positionFloorAt } from "@corvo/engine";
+import type { Engine } from "@corvo/engine";
 import { engineLevel, systemClock } from "@corvo/protocol";
-import { type BackupContent, openReplica, type RestoredBackup, restoreBackup } from "@corvo/replica";
+import { type BackupContent, chunksOfCut, openReplica, type RestoredBackup } from "@corvo/replica";
 import {
   assertDirectoryVersion,
   type BackupStep,
@@ -15,12 +14,12 @@ import {
   type Storage,
 } from "@corvo/storage";
 import { damageIn } from "../cluster/damage.js";
-import { directoryOfShard, noteShards, shardsOf } from "../config/shard-directories.js";
+import { directoryOfShard, shardsOf } from "../config/shard-directories.js";
 import { compileCore } from "../shards/replica.js";
 import { nodeRandom } from "../util/random.js";
 import { serverVersion } from "../util/version.js";
-import { applyPendingRestore, lockForRestore, previousData, RestoreRejected, staging, writeSynced } from "./restore.js";
-import { newClusterId, openFresh, type RestoredShards, together } from "./restore-parts.js";
+import { fillStaging, lockForRestore, previousData, RestoreRejected, staging } from "./restore.js";
+import { type RestoredShards, restoreShards } from "./restore-parts.js";
 
 /** Describes the data that `recoverDirectory` has recovered. */
 export interface RecoveredCluster extends Omit<RestoredBackup, "meta"> {
@@ -78,27 +77,17 @@ export async function recoverDirectory(
   try {
     assertNoPendingData(root); // A server may have prepared a restore before it released the lock.
     await assertDirectoryVersion(root, engineLevel);
-    await rm(join(root, staging), { recursive: true, force: true });
-    await mkdir(join(root, staging));
-    const target = join(root, staging, "data");
-    const copy = (clusterId = newClusterId()) =>
-      copyStates(dirs, target, clusterId).catch((cause) => {
-        throw new RecoveryFailed(root, cause);
-      });
+    const fill = (target: string) =>
+      write(target, (clusterId) =>
+        copyStates(dirs, target, clusterId).catch((cause) => {
+          throw new RecoveryFailed(root, cause);
+        }),
+      );
     const {
       meta: _,
       ends: __,
       ...found
-    } = await write(target, copy).catch(async (cause) => {
-      await rm(join(root, staging), { recursive: true, force: true });
-      throw cause;
-    });
-    if (examine) await rm(join(root, staging), { recursive: true });
-    else {
-      await writeSynced(join(root, staging, "keep"));
-      await writeSynced(join(root, staging, "ready"));
-      await applyPendingRestore(root);
-    }
+    } = await fillStaging(root, fill, { markers: examine ? [] : ["keep", "ready"] });
     return { ...found, previous: join(root, previousData) };
   } finally {
     unlock();
@@ -123,39 +112,36 @@ function assertNoPendingData(root: string): void {
 async function copyStates(
   dirs: readonly string[],
   target: string,
-  clusterId: string,
+  clusterId: string | undefined,
 ): Promise<RestoredShards & Pick<RecoveredCluster, "term" | "index">> {
-  const opened: Storage[] = [];
+  let [term, index] = [0, 0];
+  const copied = await restoreShards(target, dirs.length, { clusterId }, (shard, write) =>
+    withReplayed(dirs[shard], dirs.length, (engine, stores) => {
+      term = Math.max(term, stores.log.found.lastTerm);
+      // Counting from the latest restore keeps the sum a safe integer.
+      index += stores.log.found.lastIndex - engine.events.restoredPosition;
+      return write(contentOf(stores, engine), stores.identity.log);
+    }),
+  );
+  return { ...copied, term, index };
+}
+
+/** Opens a shard's directory, and calls `use` with the state after its whole log. */
+export async function withReplayed<T>(
+  dir: string,
+  shards: number,
+  use: (engine: Engine, stores: Storage) => Promise<T> | T,
+): Promise<T> {
+  const stores = await openStorage({ disk: nodeDisk(dir), random: nodeRandom, levelPath: join(dir, "log-level") });
   try {
-    for (const dir of dirs)
-      opened.push(await openStorage({ disk: nodeDisk(dir), random: nodeRandom, levelPath: `${dir}/log-level` }));
-    const engines: Engine[] = [];
-    for (const stores of opened) engines.push(await replayed(stores, dirs.length));
-    engines[0].reconcile(engines.map(({ holdings }) => holdings));
-    const copies: RestoredBackup[] = [];
-    const positionFloor = positionFloorAt(systemClock.nowMs());
-    for (const [shard, stores] of opened.entries()) {
-      const open = async (): Promise<Storage> => {
-        const directory = dirs.length === 1 ? target : directoryOfShard(target, shard);
-        await mkdir(directory, { recursive: true });
-        return openFresh(directory, stores.identity.log, { shard, clusterId });
-      };
-      const place = dirs.length === 1 ? undefined : { shard, shards: dirs.length };
-      copies.push(await restoreBackup({ ...contentOf(stores, engines[shard]), place }, open, positionFloor));
-    }
-    if (dirs.length > 1) await noteShards(target, dirs.length);
-    const ends = opened.map(({ log }) => log.found);
-    const term = Math.max(...ends.map(({ lastTerm }) => lastTerm));
-    // Counting from the latest restore keeps the sum a safe integer.
-    const index = ends.reduce((sum, { lastIndex }, i) => sum + (lastIndex - engines[i].events.restoredPosition), 0);
-    return { ...together(copies), term, index };
+    return await use(await replayed(stores, shards), stores);
   } finally {
-    for (const stores of opened) await stores.close();
+    await stores.close();
   }
 }
 
 /** Replays a shard's whole log, and returns the engine with the resulting state. */
-export async function replayed(stores: Storage, shards: number): Promise<Engine> {
+async function replayed(stores: Storage, shards: number): Promise<Engine> {
   const { identity, archive, snapshots } = stores;
   let failure: unknown;
   const opened = await openReplica({
@@ -196,12 +182,7 @@ export async function replayed(stores: Storage, shards: number): Promise<Engine>
  */
 function contentOf({ identity, archive }: Storage, engine: Engine): BackupContent {
   async function* steps(): AsyncGenerator<BackupStep> {
-    const cut = engine.cut();
-    try {
-      for (let bytes = cut.next(); bytes; bytes = cut.next()) yield { type: "chunk", bytes };
-    } finally {
-      cut.release();
-    }
+    for await (const bytes of chunksOfCut(engine)) yield { type: "chunk", bytes };
     for await (const record of archive.records(engine.archiveEnd)) yield { type: "record", record };
   }
   const meta = async () => ({

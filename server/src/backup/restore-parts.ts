@@ -2,7 +2,7 @@
 // be split into several shards.
 import { randomBytes } from "node:crypto";
 import { mkdir } from "node:fs/promises";
-import { type Holdings, positionFloorAt } from "@corvo/engine";
+import { type Engine, type Holdings, positionFloorAt } from "@corvo/engine";
 import { systemClock } from "@corvo/protocol";
 import {
   type BackupContent,
@@ -47,41 +47,63 @@ export const newClusterId = (): string => randomBytes(16).toString("hex");
  * change in the number of shards throws `RestoreImpossible`.
  */
 export async function restoreInto(root: string, file: BackupFile, request: RestoreRequest): Promise<RestoredShards> {
-  const {
-    cluster,
-    clusterId = newClusterId(),
-    logBackend = "segments",
-    positionFloor = positionFloorAt(systemClock.nowMs()),
-  } = request;
   const parts = await partsOfBackup(file);
   const shards = shardsFor(parts, request);
   const contents = contentsOf(parts, request);
-  const open = async (shard: number): Promise<Storage> => {
-    const directory = shards === 1 ? root : directoryOfShard(root, shard);
-    await mkdir(directory, { recursive: true });
-    return openFresh(directory, logBackend, { shard, clusterId });
-  };
-  if (shards === 1) return together([await restoreBackup(contents[0], () => open(0), positionFloor, cluster)]);
-  const restored: RestoredBackup[] = [];
-  if (parts.length === 1) restored.push(await divideBackup(contents[0], shards, open, positionFloor, cluster));
-  else {
-    const holdings: Holdings[] = [];
-    for (const part of contents) holdings.push(await holdingsOf(part, cluster));
-    for (const [shard, part] of contents.entries())
-      restored.push(await restoreBackup({ ...part, holdings }, () => open(shard), positionFloor, cluster));
-  }
+  if (shards === parts.length) return restoreShards(root, shards, request, (shard, write) => write(contents[shard]));
+  const { open, positionFloor } = newCluster(root, shards, request);
+  const divided = await divideBackup(contents[0], shards, open, positionFloor, request.cluster);
   await noteShards(root, shards);
+  return together([divided]);
+}
+
+type WriteShard = (content: BackupContent, logBackend?: RestoreRequest["logBackend"]) => Promise<RestoredBackup>;
+
+/**
+ * Writes the data directory `root` of a new cluster. `restoreShard` passes a shard's content to `write`, and may do that
+ * again after a failure.
+ */
+export async function restoreShards(
+  root: string,
+  shards: number,
+  request: RestoreRequest,
+  restoreShard: (shard: number, write: WriteShard) => Promise<RestoredBackup>,
+): Promise<RestoredShards> {
+  const { open, positionFloor } = newCluster(root, shards, request);
+  const holdings: Holdings[] = [];
+  const restored: RestoredBackup[] = [];
+  // Shard 0 is restored last, because it needs to know which namespaces the other shards contain.
+  for (let shard = shards - 1; shard >= 0; shard--)
+    restored[shard] = await restoreShard(shard, (content, logBackend) => {
+      const onExamined = (engine: Engine): void => {
+        holdings[shard] = engine.holdings;
+        content.onExamined?.(engine);
+      };
+      const part = shards === 1 ? content : { ...content, place: { shard, shards }, holdings, onExamined };
+      return restoreBackup(part, () => open(shard, logBackend), positionFloor, request.cluster);
+    });
+  if (shards > 1) await noteShards(root, shards);
   return together(restored);
 }
 
-/**
- * Returns the namespaces that one shard of the backup contains. It loads the shard's state and then discards it, so
- * that only one shard is in memory at a time. Inconsistent data is ignored here, because it is reported later, when the
- * shard is read again for the restore.
- */
-async function holdingsOf(part: BackupContent, cluster: string | undefined): Promise<Holdings> {
-  const { engine } = await examineBackup({ ...part, onInconsistent() {}, onExamined() {} }, cluster);
-  return engine.holdings;
+/** Returns a function that creates the storage of a new cluster's shard, and the floor of that cluster's positions. */
+function newCluster(root: string, shards: number, request: RestoreRequest) {
+  const { clusterId = newClusterId() } = request;
+  const open = async (shard: number, logBackend = request.logBackend ?? "segments"): Promise<Storage> => {
+    const directory = shards === 1 ? root : directoryOfShard(root, shard);
+    await mkdir(directory, { recursive: true });
+    return openStorage({
+      disk: nodeDisk(directory),
+      random: nodeRandom,
+      identity: { shard, clusterId },
+      logBackend,
+      levelPath: `${directory}/log-level`,
+      durable: true,
+      monotonicMs: systemClock.monotonicMs,
+      archiveReserveBytes: 0,
+    });
+  };
+  return { open, positionFloor: request.positionFloor ?? positionFloorAt(systemClock.nowMs()) };
 }
 
 /** Verifies a backup by reading all of it, and returns a summary of its content. Nothing is written to disk. */
@@ -117,7 +139,7 @@ function contentsOf(
 }
 
 /** Adds up the results of all shards into one summary. */
-export function together(parts: readonly RestoredBackup[]): RestoredShards {
+function together(parts: readonly RestoredBackup[]): RestoredShards {
   const sum = (of: (part: RestoredBackup) => number): number => parts.reduce((all, part) => all + of(part), 0);
   return {
     meta: { ...parts[0].meta, index: sum(({ meta }) => meta.index) },
@@ -128,21 +150,4 @@ export function together(parts: readonly RestoredBackup[]): RestoredShards {
     damagedRecords: sum(({ damagedRecords }) => damagedRecords),
     queues: sum(({ queues }) => queues),
   };
-}
-
-export function openFresh(
-  root: string,
-  logBackend: "segments" | "level",
-  identity?: { shard: number; clusterId?: string },
-): Promise<Storage> {
-  return openStorage({
-    disk: nodeDisk(root),
-    random: nodeRandom,
-    identity,
-    logBackend,
-    levelPath: `${root}/log-level`,
-    durable: true,
-    monotonicMs: systemClock.monotonicMs,
-    archiveReserveBytes: 0,
-  });
 }

@@ -243,15 +243,22 @@ export async function fillDirectory<T>(dataDir: string, command: string | undefi
       throw new RestoreRejected(
         `${target} already has data. Restore into another directory, or ${moveAside(target, await countJobs(target))}.`,
       );
-    return await fillStaging(target, fill, command);
+    return await fillStaging(target, fill, { command });
   } finally {
     if (isNew && !hasData(target) && !existsSync(join(target, staging))) await rm(target, { recursive: true });
     unlock();
   }
 }
 
-/** Does the work of `fillDirectory` for a caller that has locked the directory. */
-export async function fillStaging<T>(dataDir: string, fill: Fill<T>, command?: string): Promise<T> {
+/**
+ * Calls `fill` to write new data for a directory that the caller has locked, and then writes the `markers`, which say
+ * what `applyPendingRestore` does with that data.
+ */
+export async function fillStaging<T>(
+  dataDir: string,
+  fill: Fill<T>,
+  { command, markers = ["ready"] }: { command?: string; markers?: ("keep" | "ready")[] } = {},
+): Promise<T> {
   const dir = join(resolve(dataDir), staging);
   // The folder of a killed restore is emptied but never removed, because it keeps a server from starting without data.
   await mkdir(dir, { recursive: true });
@@ -260,7 +267,7 @@ export async function fillStaging<T>(dataDir: string, fill: Fill<T>, command?: s
   try {
     const found = await fill(join(dir, "data"), join(dir, "archive"));
     failpoint("restore-made");
-    await writeSynced(join(dir, "ready"));
+    for (const marker of markers) await writeSynced(join(dir, marker));
     failpoint("restore-ready");
     return found;
   } finally {
@@ -405,7 +412,7 @@ async function move(names: readonly string[], from: string, to: string, moved: (
  * Creates a marker file in the staging folder, and syncs it to disk. It also syncs the staging folder and the
  * data directory, so that the marker survives a crash even if the staging folder is new.
  */
-export async function writeSynced(path: string, text = ""): Promise<void> {
+async function writeSynced(path: string, text = ""): Promise<void> {
   await writeFile(path, text);
   for (const one of [".", "..", "../.."]) await syncDirectory(resolve(path, one));
 }

@@ -1,6 +1,7 @@
 // Reads small files, and writes them so that a crash leaves either the old content or the new content.
 
-import { chmod, open, readFile, rename } from "node:fs/promises";
+import { chmod, mkdtemp, open, readFile, rename, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 /** Returns undefined only if the file is missing, so that nobody replaces a file because one read has failed. */
@@ -35,4 +36,10 @@ export async function syncDirectory(path: string): Promise<void> {
   } finally {
     await handle.close();
   }
+}
+
+/** Calls `use` with a new temporary directory, and deletes that afterwards. */
+export async function withScratch<T>(purpose: string, use: (directory: string) => Promise<T>): Promise<T> {
+  const directory = await mkdtemp(join(tmpdir(), `corvo-${purpose}-`));
+  return use(directory).finally(() => rm(directory, { recursive: true, force: true }));
 }

@@ -1,10 +1,10 @@
 // Chooses which timeline (one cluster's history in the bucket) to restore, and restores all of its shards into a
 // directory.
-import { type Holdings, positionFloorAt } from "@corvo/engine";
-import { type BackupContent, backupFile, type RestoredBackup, restoreBackup } from "@corvo/replica";
-import { directoryOfShard, noteShards } from "../../config/shard-directories.js";
+import { positionFloorAt } from "@corvo/engine";
+import { backupFile } from "@corvo/replica";
+import { directoryOfShard } from "../../config/shard-directories.js";
 import { isoTime } from "../../util/times.js";
-import { newClusterId, openFresh, type RestoredShards, together } from "../restore-parts.js";
+import { type RestoredShards, restoreShards } from "../restore-parts.js";
 import type { RestoreWarnings } from "../restore-warnings.js";
 import type { Bucket } from "./bucket.js";
 import { BackupError, ObjectDamaged } from "./errors.js";
@@ -77,46 +77,31 @@ export async function restoreTimeline(
   root: string,
   request: TimelineRestore,
 ): Promise<RestoredTimeline> {
-  const { atMs = Infinity, logBackend = "segments", clusterId = newClusterId(), warnings } = request;
-  const { number, shards } = timeline.claim;
+  const { atMs = Infinity, warnings } = request;
+  const { number, shards, clusterId: cluster } = timeline.claim;
   const [{ bucket }] = timeline.shards;
   bucket.isPatient = true;
-  const holdings: Holdings[] = [];
-  const restored: RestoredBackup[] = [];
   const damagedObjects: string[] = [];
   let timeMs = Infinity;
-  // Shard 0 is restored last, because it needs to know which namespaces the other shards contain.
-  for (let shard = shards - 1; shard >= 0; shard--) {
-    const directory = shards === 1 ? root : directoryOfShard(root, shard);
+  const asked = { ...request, cluster, positionFloor: positionFloorAt(request.nowMs) };
+  const restored = await restoreShards(root, shards, asked, async (shard, write) => {
     const restore = new ShardRestore({
       history: timeline.shards[shard],
-      directory,
+      directory: shards === 1 ? root : directoryOfShard(root, shard),
       atMs,
-      write(file, replay) {
-        const base = warnings.watch(backupFile(file, shards === 1 ? undefined : { shard, shards }));
-        const content: BackupContent = {
-          ...base,
-          replay,
-          holdings: shards === 1 ? undefined : holdings,
-          onExamined(engine) {
-            holdings[shard] = engine.holdings;
-            base.onExamined?.(engine);
-          },
-        };
-        const open = () => openFresh(directory, logBackend, { shard, clusterId });
-        return restoreBackup(content, open, positionFloorAt(request.nowMs), timeline.claim.clusterId);
-      },
+      write: (file, replay) =>
+        write({ ...warnings.watch(backupFile(file, shards === 1 ? undefined : { shard, shards })), replay }),
       onProgress: (share) => request.onProgress?.((shards - 1 - shard + share) / shards),
       onWarning: (warning) => warnings.add(warning),
     });
-    restored[shard] = await restore.run().catch(async (cause) => {
+    const found = await restore.run().catch(async (cause) => {
       throw cause instanceof ObjectDamaged ? await withLatestTime(cause, timeline, restore.timeMs) : cause;
     });
     damagedObjects.push(...restore.damage.map(({ message }) => message));
     timeMs = Math.min(timeMs, restore.timeMs);
-  }
-  if (shards > 1) await noteShards(root, shards);
-  return { ...together(restored), timeline: number, shards, timeMs, damagedObjects };
+    return found;
+  });
+  return { ...restored, timeline: number, shards, timeMs, damagedObjects };
 }
 
 /**
