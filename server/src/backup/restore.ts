@@ -2,8 +2,7 @@
 // staging folder, and replaces the old data with it at the next start. The replacement is crash-safe.
 
 import { createReadStream, existsSync } from "node:fs";
-import { type FileHandle, mkdir, mkdtemp, open, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { type FileHandle, mkdir, open, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { positionFloorAt } from "@corvo/engine";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
@@ -25,7 +24,7 @@ import { Conflict, moveAside, shellWord } from "../cluster/conflict.js";
 import { hasData, isDataFile } from "../cluster/data-files.js";
 import { assertCaller, type Caller, callerFacts, hasChosenTenant } from "../rpc/admin-caller.js";
 import { killAtFailpoint } from "../util/failpoints.js";
-import { syncDirectory } from "../util/files.js";
+import { syncDirectory, withScratch } from "../util/files.js";
 import type { Log } from "../util/log.js";
 import { ArchiveInJson } from "./complete-backup.js";
 import { countJobs } from "./count-jobs.js";
@@ -296,13 +295,8 @@ export async function lockForRestore(directory: string): Promise<() => void> {
 }
 
 /** Implements `corvo verify FILE`. Throws `BackupDamaged` if the backup is not intact. */
-export async function examineBackupFile(path: string, request?: RestoreRequest): Promise<RestoredBackup> {
-  const scratch = await mkdtemp(join(tmpdir(), "corvo-verify-"));
-  try {
-    return await withArchive(path, join(scratch, "archive"), (file) => examine(file, request));
-  } finally {
-    await rm(scratch, { recursive: true, force: true });
-  }
+export function examineBackupFile(path: string, request?: RestoreRequest): Promise<RestoredBackup> {
+  return withScratch("verify", (dir) => withArchive(path, join(dir, "archive"), (file) => examine(file, request)));
 }
 
 /** Thrown when the data directory cannot be used for a restore, or when the backup file cannot be read. */
@@ -324,7 +318,9 @@ export async function withArchive<T>(
     file = await openForReading(path);
     const begin = ArchiveInJson.begins(Buffer.from(await file.read(0, 4096)));
     if (begin !== undefined && begin !== "more") {
-      await unpackArchive(path, begin.reader, begin.offset, unpacked);
+      const parts = createReadStream(path, { start: begin.offset, highWaterMark: 1024 * 1024 });
+      const pieces = parts.flatMap((part) => begin.reader.read(part));
+      await writeFile(unpacked, pieces, { mode: 0o600 });
       await file.close();
       file = await openForReading(unpacked);
     }
@@ -338,16 +334,6 @@ export async function withArchive<T>(
   } finally {
     await file.close();
     await rm(unpacked, { force: true });
-  }
-}
-
-async function unpackArchive(path: string, reader: ArchiveInJson, start: number, to: string): Promise<void> {
-  const out = await open(to, "w", 0o600);
-  try {
-    for await (const part of createReadStream(path, { start, highWaterMark: 1024 * 1024 }))
-      for (const bytes of reader.read(part)) await out.writeFile(bytes);
-  } finally {
-    await out.close();
   }
 }
 

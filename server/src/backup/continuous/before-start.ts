@@ -63,17 +63,8 @@ export async function checkBucketBeforeJoin(url: string, starting: Starting): Pr
   );
 }
 
-async function withBucket<T>({ options, backup, signal }: Starting, use: (bucket: Bucket) => Promise<T>): Promise<T> {
-  const bucket = new Bucket(backup, options.clock);
-  const close = (): void => bucket.close();
-  signal.addEventListener("abort", close);
-  try {
-    return await use(bucket);
-  } finally {
-    signal.removeEventListener("abort", close);
-    close();
-  }
-}
+const withBucket = <T>({ options: { clock }, backup, signal }: Starting, use: (bucket: Bucket) => Promise<T>) =>
+  Bucket.use(backup, { clock, signal }, use);
 
 async function ownerWithin(ms: number, bucket: Bucket, clusterId: string | undefined, { options, signal }: Starting) {
   const cancel = options.clock.after(ms, () => bucket.close());

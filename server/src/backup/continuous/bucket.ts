@@ -1,6 +1,6 @@
 // Reads and writes the encrypted objects of a backup, in S3 or in a folder.
 import { setMaxListeners } from "node:events";
-import { type Clock, sleepOrAbort } from "@corvo/protocol";
+import { type Clock, sleepOrAbort, systemClock } from "@corvo/protocol";
 import { type BucketOptions, folderOf } from "../../config/backup-flags.js";
 import type { ListedObject, ObjectStore } from "../../util/object-store.js";
 import { decrypt, encrypt } from "./encryption.js";
@@ -51,6 +51,17 @@ export class Bucket {
     this.hint = folder
       ? "check that the folder exists, and that this user can read and write it"
       : "check that the bucket exists, and check --backup-endpoint, AWS_REGION and your AWS credentials";
+  }
+
+  /** Calls `use` with a bucket that is closed afterwards, or as soon as `signal` is aborted. */
+  static async use<T>(
+    options: BucketOptions,
+    { clock = systemClock, signal }: { clock?: Clock; signal?: AbortSignal },
+    use: (bucket: Bucket) => Promise<T>,
+  ): Promise<T> {
+    const bucket = new Bucket(options, clock);
+    signal?.addEventListener("abort", () => bucket.close(), { signal: bucket.closing.signal });
+    return use(bucket).finally(() => bucket.close());
   }
 
   /** Encrypts and writes an object. With `ifAbsent`, it resolves to false instead of replacing an existing object. */

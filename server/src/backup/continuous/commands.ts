@@ -1,10 +1,6 @@
-// Implements the commands that work without a server: `corvo backup list`, `corvo restore` into a directory,
-// `corvo cluster recover`, and `corvo verify` for a continuous backup. Only a takeover writes to the bucket.
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { type Clock, systemClock } from "@corvo/protocol";
 import type { BucketOptions } from "../../config/backup-flags.js";
+import { withScratch } from "../../util/files.js";
 import { recoverDirectory } from "../recover-cluster.js";
 import { fillDirectory, withArchive } from "../restore.js";
 import { type RestoredShards, type RestoreRequest, restoreInto } from "../restore-parts.js";
@@ -67,15 +63,11 @@ async function writeCluster<T extends RestoredShards>(
 ): Promise<T> {
   if (request.takeOver === undefined) return write();
   const { clock = systemClock, signal = new AbortController().signal, warnings = new RestoreWarnings() } = request;
-  const bucket = new Bucket(request.takeOver, clock);
-  signal.addEventListener("abort", () => bucket.close());
-  try {
+  return Bucket.use(request.takeOver, request, async (bucket) => {
     const timelines = await readTimelines(bucket);
     bucket.isPatient = true;
     return await takeOver(bucket, root, { ...request, clock, signal, warnings, timelines, write, followsBucket });
-  } finally {
-    bucket.close();
-  }
+  });
 }
 
 /** Restores a backup file into a directory without data. An error leaves no data behind. */
@@ -103,29 +95,27 @@ export interface BucketRestore extends Omit<TimelineRestore, "nowMs">, Omit<Dire
  * Restores a continuous backup. If the restore fails with `BackupError`, `RestoreRejected` or `OtherVersion`, it leaves
  * no partial data behind.
  */
-export async function restoreFromBucket(options: BucketOptions, request: BucketRestore): Promise<RestoredTimeline> {
-  const bucket = new Bucket(options, systemClock);
-  request.signal?.addEventListener("abort", () => bucket.close());
-  const { timeline: number, cluster, atMs } = request;
-  const write = async (root: string, clusterId?: string): Promise<RestoredTimeline> => {
-    const listHint = `list the timelines with corvo backup list ${bucket.url}`;
-    if (number !== undefined && !(await listTimelines(bucket)).some((one) => one.number === number))
-      throw new BackupError(`the backup has no timeline ${number}`, listHint);
-    const all = number === undefined ? await readTimelines(bucket) : [await readTimeline(bucket, number)];
-    // A takeover restores a second time if the previous owner has uploaded more, and by then has its own timeline.
-    const others = all.filter(({ claim }) => claim.clusterId !== clusterId);
-    const timeline = await chooseTimeline(bucket, others, request);
-    if (cluster !== undefined && cluster !== timeline.claim.clusterId)
-      throw new BackupError(`the backup belongs to cluster ${timeline.claim.clusterId}, not to ${cluster}`, listHint);
-    return restoreTimeline(timeline, root, { ...request, clusterId, nowMs: systemClock.nowMs() });
-  };
-  const restore = (root: string) =>
-    writeCluster(root, request, (clusterId) => write(root, clusterId), (atMs ?? number) === undefined);
-  try {
-    if (request.dataDir !== undefined) return await fillDirectory(request.dataDir, request.command, restore);
-    const scratch = await mkdtemp(join(tmpdir(), "corvo-verify-"));
-    return await write(scratch).finally(() => rm(scratch, { recursive: true, force: true }));
-  } finally {
-    bucket.close();
-  }
+export function restoreFromBucket(options: BucketOptions, request: BucketRestore): Promise<RestoredTimeline> {
+  const { dataDir, signal, command, atMs, timeline } = request;
+  return Bucket.use(options, { signal }, (bucket) => {
+    if (dataDir === undefined) return withScratch("verify", (root) => restoreChosen(bucket, root, request));
+    const followsBucket = (atMs ?? timeline) === undefined;
+    return fillDirectory(dataDir, command, (root) =>
+      writeCluster(root, request, (clusterId) => restoreChosen(bucket, root, { ...request, clusterId }), followsBucket),
+    );
+  });
+}
+
+async function restoreChosen(bucket: Bucket, root: string, request: BucketRestore): Promise<RestoredTimeline> {
+  const { timeline: number, cluster, clusterId } = request;
+  const listHint = `list the timelines with corvo backup list ${bucket.url}`;
+  if (number !== undefined && !(await listTimelines(bucket)).some((one) => one.number === number))
+    throw new BackupError(`the backup has no timeline ${number}`, listHint);
+  const all = number === undefined ? await readTimelines(bucket) : [await readTimeline(bucket, number)];
+  // A takeover restores a second time if the previous owner has uploaded more, and by then has its own timeline.
+  const others = all.filter(({ claim }) => claim.clusterId !== clusterId);
+  const timeline = await chooseTimeline(bucket, others, request);
+  if (cluster !== undefined && cluster !== timeline.claim.clusterId)
+    throw new BackupError(`the backup belongs to cluster ${timeline.claim.clusterId}, not to ${cluster}`, listHint);
+  return restoreTimeline(timeline, root, { ...request, nowMs: systemClock.nowMs() });
 }

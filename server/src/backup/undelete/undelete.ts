@@ -1,10 +1,3 @@
-// Implements `corvo undelete`, which brings back deleted jobs from a backup. The CLI loads the backup in its own
-// process, so the live server needs neither memory nor disk space for it. The CLI then picks the selected jobs that the
-// server no longer has, and sends them to the server. The loaded backup is only read: it runs no timers and makes no
-// requests.
-
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { type JobCollector, jobStateNames, type OfferedJob } from "@corvo/engine";
@@ -14,6 +7,7 @@ import { type BackupFile, openBackup, partsOfBackup } from "@corvo/storage";
 import type { Database } from "better-sqlite3";
 import { defaultNamespace } from "../../auth/principal.js";
 import type { BucketOptions } from "../../config/backup-flags.js";
+import { withScratch } from "../../util/files.js";
 import { isoTime } from "../../util/times.js";
 import { Bucket } from "../continuous/bucket.js";
 import { BackupError, ObjectDamaged } from "../continuous/errors.js";
@@ -111,17 +105,17 @@ export class Undelete {
     const { default: Sqlite } = await import("better-sqlite3");
     // A database without a name is a temporary file, which is gone when the process ends.
     const undelete = new Undelete(new Sqlite("").exec("BEGIN"), options);
-    const scratch = await mkdtemp(join(tmpdir(), "corvo-undelete-"));
     try {
-      if (typeof source !== "string") await undelete.readBucket(source, scratch);
-      else await withArchive(source, join(scratch, "archive"), (file) => undelete.readFile(file));
+      await withScratch("undelete", (scratch) =>
+        typeof source === "string"
+          ? withArchive(source, join(scratch, "archive"), (file) => undelete.readFile(file))
+          : Bucket.use(source, options, (bucket) => undelete.readBucket(bucket, scratch)),
+      );
       await undelete.keepMissing();
       return undelete;
     } catch (cause) {
       undelete.close();
       throw cause;
-    } finally {
-      await rm(scratch, { recursive: true, force: true });
     }
   }
 
@@ -189,31 +183,25 @@ export class Undelete {
     );
   }
 
-  private async readBucket(source: BucketOptions, directory: string): Promise<void> {
-    const { selection, signal } = this.options;
-    const bucket = new Bucket(source, systemClock);
-    signal.addEventListener("abort", () => bucket.close());
-    try {
-      const { shards } = await this.findTimeline(bucket);
-      bucket.isPatient = true;
-      for (const [shard, history] of shards.entries()) {
-        const restore = new ShardRestore({
-          history,
-          directory,
-          atMs: selection.atMs ?? Infinity,
-          baseIndexMax: selection.deleted && (await this.baseBefore(history, selection.deleted.sinceMs)),
-          write: (base, replay) => this.readShard(base, shard, shards.length, replay),
-          onProgress: (share) => this.reportReading((shard + share) / shards.length),
-          onWarning: (warning) => this.warnings.add(warning),
-        });
-        await restore.run().catch((cause) => {
-          if (!(cause instanceof ObjectDamaged)) throw cause;
-          const hint = `run corvo backup list ${bucket.url}; use a --since within its last period, or --at with a time before the delete`;
-          throw new BackupError(cause.message, hint);
-        });
-      }
-    } finally {
-      bucket.close();
+  private async readBucket(bucket: Bucket, directory: string): Promise<void> {
+    const { selection } = this.options;
+    const { shards } = await this.findTimeline(bucket);
+    bucket.isPatient = true;
+    for (const [shard, history] of shards.entries()) {
+      const restore = new ShardRestore({
+        history,
+        directory,
+        atMs: selection.atMs ?? Infinity,
+        baseIndexMax: selection.deleted && (await this.baseBefore(history, selection.deleted.sinceMs)),
+        write: (base, replay) => this.readShard(base, shard, shards.length, replay),
+        onProgress: (share) => this.reportReading((shard + share) / shards.length),
+        onWarning: (warning) => this.warnings.add(warning),
+      });
+      await restore.run().catch((cause) => {
+        if (!(cause instanceof ObjectDamaged)) throw cause;
+        const hint = `run corvo backup list ${bucket.url}; use a --since within its last period, or --at with a time before the delete`;
+        throw new BackupError(cause.message, hint);
+      });
     }
   }
 
