@@ -1,6 +1,7 @@
 // The public interface of the server package: starting a server, its flags, and the operations on backups and data
 // directories that the CLI runs in its own process. Start with `runServer` in app/run-server.ts.
 
+export type { RestoredBackup } from "@corvo/replica";
 export { type RunningServer, type RunOptions, runServer, startServer, withVirtualClock } from "./app/run-server.js";
 export {
   type DirectoryRequest,

@@ -23,7 +23,7 @@ import {
 } from "@corvo/protocol";
 import { assertFormat, OtherVersion } from "@corvo/protocol/formats";
 import type { Command } from "@corvo/replica";
-import { accessOf, type BudgetPart, RpcError, rejected, restExtensions, Turn } from "@corvo/transport";
+import { accessOf, RpcError, rejected, restExtensions, Turn } from "@corvo/transport";
 import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
 import { assertCaller, type Caller, chosenNamespace } from "../rpc/admin-caller.js";
@@ -113,43 +113,32 @@ export async function importJobs(
   const leave = context.open.imports.enter(caller);
   const memory = context.admin.plans.part(caller.principal, caller.peer);
   try {
-    return await importFile(context, bytes, query, caller, memory, onEnqueued);
+    const turn = new Turn(caller.principal, () => assertCaller(context, caller, AdminService.method.importJobs));
+    const file = await FileValue.ofFile(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), fileFields, turn);
+    const namespace = query.namespace || chosenNamespace(caller) || file.string("namespace") || "default";
+    if (!namespacePattern.test(namespace))
+      throw invalid(
+        `Invalid namespace ${JSON.stringify(namespace.slice(0, 64))}: use 1 to 63 lower-case letters, digits or dashes, with no dash at the start or end.`,
+        "namespace",
+      );
+    checkAccess(context, caller, namespace);
+    const meta = await file.given("meta")?.fields(metaFields);
+    assertReadable(meta);
+    const plan = await ImportPlan.of(file.given("jobs"), query.state, context.clock, memory);
+    const ofFile = new ImportWarnings();
+    if (meta?.has("incomplete")) ofFile.add("incomplete", "meta");
+    const run = new Import(context, caller, namespace, plan, query.skipWorkflows, turn);
+    const checked = await run.check();
+    for await (const restriction of run.restrictionsIn(file)) {
+      await run.restrict(restriction, true);
+      ofFile.add(restrictions[restriction.kind].warning, restriction.field);
+    }
+    const done = query.validateOnly ? checked : await run.enqueue(run.restrictionsIn(file), onEnqueued);
+    return { ...done, warnings: [...done.warnings, ...ofFile.sentences()] };
   } finally {
     memory.set(0);
     leave();
   }
-}
-
-async function importFile(
-  context: BackupDeps,
-  bytes: Uint8Array,
-  query: ImportQuery,
-  caller: Caller,
-  memory: BudgetPart,
-  onEnqueued: () => void,
-): Promise<Imported> {
-  const turn = new Turn(caller.principal, () => assertCaller(context, caller, AdminService.method.importJobs));
-  const file = await FileValue.ofFile(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), fileFields, turn);
-  const namespace = query.namespace || chosenNamespace(caller) || file.string("namespace") || "default";
-  if (!namespacePattern.test(namespace))
-    throw invalid(
-      `Invalid namespace ${JSON.stringify(namespace.slice(0, 64))}: use 1 to 63 lower-case letters, digits or dashes, with no dash at the start or end.`,
-      "namespace",
-    );
-  checkAccess(context, caller, namespace);
-  const meta = await file.given("meta")?.fields(metaFields);
-  assertReadable(meta);
-  const plan = await ImportPlan.of(file.given("jobs"), query.state, context.clock, memory);
-  const ofFile = new ImportWarnings();
-  if (meta?.has("incomplete")) ofFile.add("incomplete", "meta");
-  const run = new Import(context, caller, namespace, plan, query.skipWorkflows, turn);
-  const checked = await run.check();
-  for await (const restriction of run.restrictionsIn(file)) {
-    await run.restrict(restriction, true);
-    ofFile.add(restrictions[restriction.kind].warning, restriction.field);
-  }
-  const done = query.validateOnly ? checked : await run.enqueue(run.restrictionsIn(file), onEnqueued);
-  return { ...done, warnings: [...done.warnings, ...ofFile.sentences()] };
 }
 
 /**

@@ -5,7 +5,7 @@ import type { GetClusterStatusResponse } from "@corvo/gen/corvo/rest-types.js";
 import { type CommandSpec, type Flags, flagValue } from "../core/command.js";
 import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
-import { jobStates, parseChoice, requireFlag } from "../input/values.js";
+import { integerFlag, jobStates, parseChoice, requireFlag } from "../input/values.js";
 import { plural } from "../text/format.js";
 import {
   asFailure,
@@ -14,6 +14,7 @@ import {
   isContinuousBackup,
   repeatedRestore,
   restoreContinuous,
+  restoredFields,
   takeOverFlags,
   takeOverOf,
 } from "./continuous-backup.js";
@@ -199,17 +200,16 @@ export const restore: CommandSpec = {
     if (!(await session.io.isFile(path))) throw new Failure(exitCodes.notFound, `there is no file ${path}`);
     const cluster = flagValue(flags, "clusterId");
     const directory = flagValue(flags, "dataDir");
-    const shards = flagValue(flags, "raftShards");
+    const givenShards = flagValue(flags, "raftShards");
+    const shards = givenShards === undefined ? undefined : integerFlag("--raft-shards", givenShards, 1, 16);
     const replaces = directory !== undefined || (await isArchive(session, path));
     if (replaces && (flagValue(flags, "state") !== undefined || flags.skipWorkflows || session.flags.namespace))
       throw usageFailure(
         "--state, --skip-workflows and --namespace can only be used with a JSON export",
         "a full backup is always restored completely",
       );
-    const accepts = flags.acceptInconsistent === true;
-    if (directory !== undefined)
-      return await restoreOffline(session, path, directory, { cluster, shards: shardsGiven(shards) }, flags);
-    if (accepts)
+    if (directory !== undefined) return await restoreOffline(session, path, directory, { cluster, shards }, flags);
+    if (flags.acceptInconsistent)
       throw usageFailure(
         "--accept-inconsistent needs --data-dir",
         "an inconsistent backup can only be restored into a new data directory",
@@ -243,13 +243,6 @@ export const restore: CommandSpec = {
   },
 };
 
-function shardsGiven(text: string | undefined): number | undefined {
-  if (text === undefined) return undefined;
-  if (!/^([1-9]|1[0-6])$/.test(text))
-    throw usageFailure(`--raft-shards "${text}" is not supported`, "use a number from 1 to 16");
-  return Number(text);
-}
-
 /** Distinguishes an archive from a JSON export by its first bytes. */
 async function isArchive(session: Session, path: string): Promise<boolean> {
   for await (const part of session.io.readParts(path) as AsyncIterable<Buffer>)
@@ -267,33 +260,14 @@ async function restoreOffline(
   const { restoreDirectory, examineBackupFile, RestoreWarnings } = await session.io.load.backups();
   const takeover = await takeOverOf(session, flags);
   const command = repeatedRestore(resolve(path), directory, flags);
-  try {
-    const asked = {
-      ...request,
-      ...takeover,
-      command,
-      warnings: new RestoreWarnings(flags.acceptInconsistent === true),
-    };
-    const found = session.dryRun
-      ? await examineBackupFile(path, asked)
-      : await restoreDirectory(path, directory, asked);
-    for (const warning of asked.warnings.sentences()) session.note(warning);
-    if (request.shards !== undefined && request.shards > 1) session.note(shardingNote);
-    const restored = {
-      content_digest: found.contentDigest,
-      live_jobs: found.liveJobs,
-      finished_jobs: found.finishedJobs,
-      queues: found.queues,
-    };
-    if (session.object({ status: "ok", ...restored, cluster_id: found.meta.clusterId, log_index: found.meta.index }))
-      return;
-    if (session.dryRun) session.success(`${path} can be restored; nothing was changed (dry run)`);
-    else session.success(`Restored: ${found.liveJobs} live and ${found.finishedJobs} finished jobs into ${directory}`);
-    const shards = request.shards === undefined ? "" : ` --raft-shards ${request.shards}`;
-    if (!session.dryRun && session.io.stdoutIsTty) session.hint(`corvo server --data-dir ${directory}${shards}`);
-  } catch (error) {
-    if (error instanceof Error && error.name === "RestoreImpossible")
-      throw new Failure(exitCodes.wrongState, error.message);
-    asFailure(error as Error);
-  }
+  const asked = { ...request, ...takeover, command, warnings: new RestoreWarnings(flags.acceptInconsistent === true) };
+  const restoring = session.dryRun ? examineBackupFile(path, asked) : restoreDirectory(path, directory, asked);
+  const found = await restoring.catch(asFailure);
+  for (const warning of asked.warnings.sentences()) session.note(warning);
+  if (request.shards !== undefined && request.shards > 1) session.note(shardingNote);
+  if (session.object(restoredFields(found))) return;
+  if (session.dryRun) session.success(`${path} can be restored; nothing was changed (dry run)`);
+  else session.success(`Restored: ${found.liveJobs} live and ${found.finishedJobs} finished jobs into ${directory}`);
+  const shards = request.shards === undefined ? "" : ` --raft-shards ${request.shards}`;
+  if (!session.dryRun && session.io.stdoutIsTty) session.hint(`corvo server --data-dir ${directory}${shards}`);
 }

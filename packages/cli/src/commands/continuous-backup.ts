@@ -2,7 +2,7 @@
 // instead of a file. None of them needs a running server.
 
 import { resolve } from "node:path";
-import type { BucketOptions, DirectoryRequest } from "@corvo/server/bundle";
+import type { BucketOptions, DirectoryRequest, RestoredBackup } from "@corvo/server/bundle";
 import { type CommandSpec, type Flags, flagValue } from "../core/command.js";
 import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
@@ -165,25 +165,25 @@ async function restore(session: Session, url: string, flags: Flags, dataDir?: st
     );
   for (const warning of dataDir === undefined && !session.dryRun ? warnings.aboutData() : warnings.sentences())
     session.note(warning);
-  const { liveJobs, finishedJobs, queues, timeMs, meta } = restored;
+  const { liveJobs, finishedJobs, timeMs, shards } = restored;
   return {
     restored,
     summary: `${liveJobs} live and ${plural(finishedJobs, "finished job")} as of ${iso(timeMs)} (timeline ${restored.timeline})`,
-    fields: {
-      status: "ok",
-      at: iso(timeMs),
-      timeline: restored.timeline,
-      shards: restored.shards,
-      content_digest: restored.contentDigest,
-      live_jobs: liveJobs,
-      finished_jobs: finishedJobs,
-      damaged_records: restored.damagedRecords,
-      queues,
-      cluster_id: meta.clusterId,
-      log_index: meta.index,
-    },
+    fields: { ...restoredFields(restored), at: iso(timeMs), timeline: restored.timeline, shards },
   };
 }
+
+/** Describes restored data for `-o json`. */
+export const restoredFields = (restored: RestoredBackup) => ({
+  status: "ok",
+  content_digest: restored.contentDigest,
+  live_jobs: restored.liveJobs,
+  finished_jobs: restored.finishedJobs,
+  damaged_records: restored.damagedRecords,
+  queues: restored.queues,
+  cluster_id: restored.meta.clusterId,
+  log_index: restored.meta.index,
+});
 
 /** Draws a progress bar in place on a terminal, and prints it every ten seconds elsewhere. */
 export function showProgress(session: Session, action: string) {
@@ -217,7 +217,7 @@ export function asFailure(error: Error & { hint?: string; code?: string }): neve
   const { name, message, hint, code } = error;
   if (name === "BackupError") throw new Failure(exitCodes.failed, message, { hint });
   if (name === "BackupDamaged") throw new Failure(exitCodes.failed, message, { hint: "nothing was changed" });
-  if (name === "RestoreRefused") throw new Failure(exitCodes.wrongState, message);
+  if (name === "RestoreRefused" || name === "RestoreImpossible") throw new Failure(exitCodes.wrongState, message);
   if (name === "DiskFull" || code === "ENOSPC" || code === "SQLITE_FULL")
     throw new Failure(exitCodes.failed, "there is not enough disk space to restore the backup", {
       hint: "it needs twice the size of the data; corvo verify, corvo undelete and --dry-run use the folder in TMPDIR",
