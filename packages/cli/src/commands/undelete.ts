@@ -18,6 +18,7 @@ import {
 
 /** The maximum number of attempts for a request that a busy server rejects. The attempts are half a second apart. */
 const triesMax = 120;
+const notesShownMax = 10;
 
 export const undelete: CommandSpec = {
   name: "undelete",
@@ -267,8 +268,9 @@ function printReport(session: Session, { groups, notes }: Report): void {
     ],
     groups,
   );
-  for (const { note, jobs, job_id } of notes)
+  for (const { note, jobs, job_id } of notes.slice(0, notesShownMax))
     session.note(`${job_id}${jobs > 1 ? ` and ${plural(jobs - 1, "other job")}` : ""}: ${note}`);
+  if (notes.length > notesShownMax) session.note(`To see all ${notes.length} notes, use -o json.`);
 }
 
 async function printForPrograms(session: Session, { jobs }: Undelete, report: Report): Promise<void> {

@@ -40,10 +40,7 @@ interface UndeleteSummary {
     firstDeletedMs: number;
     lastDeletedMs: number;
   }[];
-  /**
-   * The notes that explain what happened to individual jobs, grouped by kind. Each entry has a sample note, the number
-   * of jobs with that kind of note, and the first such job's ID.
-   */
+  /** The notes about individual jobs, most frequent first, each with the number of its jobs and the first one's ID. */
   notes: { note: string; jobs: number; jobId: string }[];
 }
 
@@ -71,7 +68,6 @@ export class CollectedJobs {
         workflow, rank, size, bytes, progress, outcome, notes, isChosen, obstacle);
       CREATE INDEX jobs_order ON jobs(namespace, endedMs = 0, workflow, rank);
       CREATE TABLE copies(seq INTEGER PRIMARY KEY, copy)`);
-    db.function("kindOfNote", (note) => String(note).replace(/job_\w+|"[^"]*"/g, ""));
   }
 
   /** Chooses a job. It is copied now, unless it has been copied with its workflow. */
@@ -187,10 +183,9 @@ export class CollectedJobs {
     const groups = this.sql(`
       SELECT namespace, queue, state, outcome, count(*) AS jobs, min(deletedMs) AS firstDeletedMs, max(deletedMs) AS lastDeletedMs
       FROM jobs GROUP BY 1, 2, 3, 4`).all();
-    // Jobs with identical notes are grouped first, so that `kindOfNote` runs once per group instead of once per job.
     const notes = this.sql(`
-      WITH alike AS (SELECT notes, count(*) AS size, min(jobId) AS jobId FROM jobs WHERE notes <> '[]' GROUP BY notes)
-      SELECT value AS note, sum(size) AS jobs, min(jobId) AS jobId FROM alike, json_each(notes) GROUP BY kindOfNote(value)`).all();
+      SELECT value AS note, count(*) AS jobs, min(jobId) AS jobId FROM jobs, json_each(notes)
+      GROUP BY 1 ORDER BY 2 DESC, 3`).all();
     return { groups, notes } as UndeleteSummary;
   }
 
