@@ -195,9 +195,8 @@ export async function* readBackup(file: BackupFile): AsyncIterable<BackupStep> {
   let bytes = 0;
   let place: ArchivePlace = { segment: 0, offset: 0 };
   for (;;) {
-    const { kind, index, body, offset } = await nextRecord(reader, chain, (link) => {
-      chain = link;
-    });
+    const { kind, index, body, offset, sum } = await nextRecord(reader, chain);
+    chain = sum;
     if (kind === kinds.backupEnd) {
       const view = viewOf(body);
       const right =
@@ -280,15 +279,12 @@ async function begin(file: BackupFile): Promise<{ reader: SegmentReader; meta: B
   if (seed !== seedOf(head)) throw new BackupDamaged(0, "the file's header is corrupt");
   const reader = new SegmentReader(file, seed, 1, segmentHeaderBytes, await file.size());
   reader.bodyBytesMax = bodyBytesMax;
-  let first = seed;
-  const record = await nextRecord(reader, seed, (link) => {
-    first = link;
-  });
+  const record = await nextRecord(reader, seed);
   const meta = record.kind === kinds.backupMeta ? metaOf(record.body) : undefined;
   if (meta === undefined) throw new BackupDamaged(record.offset, "the file's metadata is corrupt");
   if (meta.clusterId !== header.clusterId || meta.index !== header.number)
     throw new BackupDamaged(record.offset, "the file's header and its content come from different clusters");
-  return { reader, meta, first };
+  return { reader, meta, first: record.sum };
 }
 
 /** Returns the version of Corvo that wrote a backup of another format, if its first record can be read. */
@@ -299,17 +295,12 @@ async function writerOf(file: BackupFile, head: Uint8Array): Promise<string | un
   return "record" in step ? metaOf(step.record.body)?.serverVersion : undefined;
 }
 
-async function nextRecord(
-  reader: SegmentReader,
-  chain: number,
-  linked: (link: number) => void,
-): Promise<{ kind: number; index: number; body: Uint8Array; offset: number }> {
+async function nextRecord(reader: SegmentReader, chain: number) {
   const step = await reader.next();
   if (step.type === "end") throw new BackupDamaged(step.offset, "the file is truncated");
   if (step.type === "damaged") throw new BackupDamaged(step.offset, step.what);
   if (step.record.chain !== chain)
     throw new BackupDamaged(step.record.offset, "a record is corrupt or missing, because its checksum does not match");
-  linked(step.record.sum);
   return step.record;
 }
 

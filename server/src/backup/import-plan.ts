@@ -111,7 +111,7 @@ export class ImportPlan {
     clock: Clock,
     memory: BudgetPart,
   ): Promise<ImportPlan> {
-    const plan = new ImportPlan(list, [...new Set(states)], clock, memory);
+    const plan = new ImportPlan(list, states, clock, memory);
     for await (const job of plan.all()) await plan.note(job);
     plan.inSequences.sort((a, b) => a.position - b.position);
     return plan;

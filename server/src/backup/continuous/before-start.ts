@@ -1,5 +1,6 @@
 // Compares the data directory with the bucket before a server opens the directory, so that a refused start changes
 // neither. An empty directory needs an empty prefix or `--restore-if-empty`, and any other must belong to the owner.
+import { positionFloorAt } from "@corvo/engine";
 import { repeat, sleepOrAbort } from "@corvo/protocol";
 import { Conflict } from "../../cluster/conflict.js";
 import { hasData } from "../../cluster/data-files.js";
@@ -148,18 +149,11 @@ async function restoreLatest(bucket: Bucket, timelines: Timeline[], { options, l
   const report = (): void => log.info("restoring the backup", { timeline: timeline.claim.number, percent });
   const stopReporting = repeat(clock, 10_000, report);
   report();
+  const request = { clock, signal, timelines, logBackend, warnings, onProgress };
   const restored = await fillStaging(dataDir, (root) => {
     const write = (clusterId: string) =>
-      restoreTimeline(timeline, root, { clusterId, nowMs: clock.nowMs(), logBackend, warnings, onProgress });
-    return takeOver(bucket, root, {
-      clock,
-      signal,
-      warnings,
-      timelines,
-      write,
-      followsBucket: true,
-      isAbandoned: true,
-    });
+      restoreTimeline(timeline, root, { ...request, clusterId, positionFloor: positionFloorAt(clock.nowMs()) });
+    return takeOver(bucket, root, { ...request, write, followsBucket: true, isAbandoned: true });
   }).finally(stopReporting);
   for (const warning of [...restored.damagedObjects, ...warnings.sentences()]) log.warn(warning);
   log.info("restored the backup", {

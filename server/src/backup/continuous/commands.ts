@@ -83,12 +83,10 @@ export function recoverCluster(dataDir: string, request: { examine?: boolean } &
   return recoverDirectory(dataDir, request.examine ?? false, (root, copy) => writeCluster(root, request, copy));
 }
 
-export interface BucketRestore extends Omit<TimelineRestore, "nowMs">, Omit<DirectoryRequest, "warnings"> {
+export interface BucketRestore extends TimelineRestore, Omit<DirectoryRequest, "warnings"> {
   /** The new or empty directory to restore into. Without it, the backup is only verified, in a temporary directory. */
   dataDir?: string;
   timeline?: number;
-  /** If this cluster ID is set, a backup of any other cluster is rejected. */
-  cluster?: string;
 }
 
 /**
@@ -117,5 +115,5 @@ async function restoreChosen(bucket: Bucket, root: string, request: BucketRestor
   const timeline = await chooseTimeline(bucket, others, request);
   if (cluster !== undefined && cluster !== timeline.claim.clusterId)
     throw new BackupError(`the backup belongs to cluster ${timeline.claim.clusterId}, not to ${cluster}`, listHint);
-  return restoreTimeline(timeline, root, { ...request, nowMs: systemClock.nowMs() });
+  return restoreTimeline(timeline, root, request);
 }

@@ -161,7 +161,7 @@ export class ContinuousBackup implements BackgroundWork {
   private poll(): void {
     if (this.conflict !== undefined) return;
     this.comparing.poll();
-    for (const uploader of this.uploaders) uploader.poll();
+    for (const { log } of this.uploaders) log.poll();
     const [first] = this.uploaders;
     // Expired objects are deleted even while uploads are failing, because a full bucket may be the cause of the
     // failures.

@@ -1,24 +1,16 @@
-// Chooses which timeline (one cluster's history in the bucket) to restore, and restores all of its shards into a
-// directory.
-import { positionFloorAt } from "@corvo/engine";
 import { backupFile } from "@corvo/replica";
 import { directoryOfShard } from "../../config/shard-directories.js";
 import { isoTime } from "../../util/times.js";
-import { type RestoredShards, restoreShards } from "../restore-parts.js";
+import { type RestoredShards, type RestoreRequest, restoreShards } from "../restore-parts.js";
 import type { RestoreWarnings } from "../restore-warnings.js";
 import type { Bucket } from "./bucket.js";
 import { BackupError, ObjectDamaged } from "./errors.js";
 import { ShardRestore } from "./restore-shard.js";
 import { newestRestorable, noBackup, periodsOf, type Timeline } from "./timelines.js";
 
-export interface TimelineRestore {
+export interface TimelineRestore extends Omit<RestoreRequest, "shards"> {
   /** The point in time to restore, in Unix milliseconds. By default, the latest state of each shard is restored. */
   atMs?: number;
-  /** The current time in Unix milliseconds. The restored server's positions start from a value derived from it. */
-  nowMs: number;
-  /** The ID of the new cluster. It is random by default. */
-  clusterId?: string;
-  logBackend?: "segments" | "level";
   warnings: RestoreWarnings;
   /** Receives the fraction of the work that is done, from 0 to 1. */
   onProgress?: (share: number) => void;
@@ -83,8 +75,7 @@ export async function restoreTimeline(
   bucket.isPatient = true;
   const damagedObjects: string[] = [];
   let timeMs = Infinity;
-  const asked = { ...request, cluster, positionFloor: positionFloorAt(request.nowMs) };
-  const restored = await restoreShards(root, shards, asked, async (shard, write) => {
+  const restored = await restoreShards(root, shards, { ...request, cluster }, async (shard, write) => {
     const restore = new ShardRestore({
       history: timeline.shards[shard],
       directory: shards === 1 ? root : directoryOfShard(root, shard),

@@ -95,6 +95,7 @@ export const upkeepPauses = { afterSuccessMs: 3_600_000, afterFailureMsMax: 600_
  * uploads are behind.
  */
 export class Uploader {
+  /** Poll this task once per `--backup-interval`. It starts the other two. */
   readonly log: Task;
   readonly base: Task;
   readonly upkeep: Task;
@@ -151,11 +152,6 @@ export class Uploader {
     if (lagMs <= lagIntervalsMax * status.intervalMs) return undefined;
     const why = this.leads ? "the bucket is too slow" : "no leader has confirmed later changes";
     return `the backup is ${durationText(lagMs)} behind, because ${why}`;
-  }
-
-  /** Starts an upload if one is due. Call it once per `--backup-interval`. */
-  poll(): void {
-    this.log.poll();
   }
 
   /**
