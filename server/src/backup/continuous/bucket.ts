@@ -1,6 +1,6 @@
 // Reads and writes the encrypted objects of a backup, in S3 or in a folder.
 import { setMaxListeners } from "node:events";
-import { type Clock, sleepOrAbort, systemClock } from "@corvo/protocol";
+import { type Clock, sleepOrAbort } from "@corvo/protocol";
 import { type BucketOptions, folderOf } from "../../config/backup-flags.js";
 import type { ListedObject, ObjectStore } from "../../util/object-store.js";
 import { decrypt, encrypt } from "./encryption.js";
@@ -56,7 +56,7 @@ export class Bucket {
   /** Calls `use` with a bucket that is closed afterwards, or as soon as `signal` is aborted. */
   static async use<T>(
     options: BucketOptions,
-    { clock = systemClock, signal }: { clock?: Clock; signal?: AbortSignal },
+    { clock, signal }: { clock: Clock; signal?: AbortSignal },
     use: (bucket: Bucket) => Promise<T>,
   ): Promise<T> {
     const bucket = new Bucket(options, clock);

@@ -63,7 +63,7 @@ async function writeCluster<T extends RestoredShards>(
 ): Promise<T> {
   if (request.takeOver === undefined) return write();
   const { clock = systemClock, signal = new AbortController().signal, warnings = new RestoreWarnings() } = request;
-  return Bucket.use(request.takeOver, request, async (bucket) => {
+  return Bucket.use(request.takeOver, { clock, signal }, async (bucket) => {
     const timelines = await readTimelines(bucket);
     bucket.isPatient = true;
     return await takeOver(bucket, root, { ...request, clock, signal, warnings, timelines, write, followsBucket });
@@ -95,7 +95,7 @@ export interface BucketRestore extends TimelineRestore, Omit<DirectoryRequest, "
  */
 export function restoreFromBucket(options: BucketOptions, request: BucketRestore): Promise<RestoredTimeline> {
   const { dataDir, signal, command, atMs, timeline } = request;
-  return Bucket.use(options, { signal }, (bucket) => {
+  return Bucket.use(options, { clock: systemClock, signal }, (bucket) => {
     if (dataDir === undefined) return withScratch("verify", (root) => restoreChosen(bucket, root, request));
     const followsBucket = (atMs ?? timeline) === undefined;
     return fillDirectory(dataDir, command, (root) =>

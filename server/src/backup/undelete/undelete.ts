@@ -109,7 +109,7 @@ export class Undelete {
       await withScratch("undelete", (scratch) =>
         typeof source === "string"
           ? withArchive(source, join(scratch, "archive"), (file) => undelete.readFile(file))
-          : Bucket.use(source, options, (bucket) => undelete.readBucket(bucket, scratch)),
+          : Bucket.use(source, { ...options, clock: systemClock }, (bucket) => undelete.readBucket(bucket, scratch)),
       );
       await undelete.keepMissing();
       return undelete;
