@@ -599,3 +599,16 @@ def test_abandoned_temporary_queues_are_deleted(monkeypatch: pytest.MonkeyPatch)
 
 def test_the_core_sdk_does_not_load_celery() -> None:
     subprocess.run([sys.executable, "-c", "import corvo, sys; assert 'kombu' not in sys.modules"], check=True)
+
+
+def test_a_listener_changes_its_queue_only_if_it_was_deleted(open_shop: Any) -> None:
+    shop = open_shop()
+    queue = broadcasts.listener_queue(shop.queue)
+    with shop.app.connection() as connection:
+        fetcher = connection.default_channel.fetcher
+        fetcher.listen(queue)
+        fetcher._register(fetcher.listening)
+        assert shop.client.access.audit_log(subject=queue).total == 1
+        shop.client.destroy_queue(queue)
+        fetcher._register(fetcher.listening)
+        assert shop.client.queue(queue).retention.completed == 0

@@ -87,7 +87,8 @@ class Fetcher:
     def _register(self, queues: tuple[str, ...]) -> None:
         """Senders skip a queue that has had no worker for a minute, and a busy worker does not fetch."""
         for queue in queues:
-            self.leases.client.set_retention(queue, completed=0, cancelled=0)
+            if self.leases.client.queue(queue).retention is None:  # Every change takes a place in the audit log.
+                self.leases.client.set_retention(queue, completed=0, cancelled=0)
         self.leases.client.heartbeat({}, worker=corvo.WorkerFacts(worker_id=self._listener_id, queues=queues))
 
     def close(self) -> None:
