@@ -84,6 +84,15 @@ describe("GET /api/v1/jobs/{id}/explain", () => {
     expect([unknown.status, unknown.json.code]).toEqual([404, "NOT_FOUND"]);
   });
 
+  it("gives the error with which a handler has cancelled its job, and does not advise a retry", async () => {
+    const id = await server.rest.add("tasks");
+    await server.rest.take("tasks");
+    await server.rest.post(`fail/${id}`, { error: "connection refused", cancel: true });
+    const [reason] = (await explain(id)).reasons;
+    expect(reason.message).toMatch(/^The job was cancelled by its own handler at .* Last error: connection refused$/);
+    expect(reason.remedy).toBeUndefined();
+  });
+
   it("a fetch that sleeps on the queue is somebody who asks", async () => {
     await server.rest.post("queues/asked/pause");
     const id = await server.rest.add("asked");

@@ -8,6 +8,7 @@ import {
   type ExplainService,
   RemedyAction,
 } from "@corvo/gen/corvo/v1/explain_pb.js";
+import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
 import { isRefusal, parseJobId, toMessage } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { readsOf } from "../../rpc/context.js";
@@ -161,10 +162,12 @@ async function explainFinished(deps: ServiceDeps, call: Call, jobId: string): Pr
   if (job === undefined || job.endedIndex === 0) return undefined;
   const state = jobStateNames[job.state];
   const atMs = job.completedMs || job.cancelledMs || job.failedMs;
-  const detail = state === "dead" ? (job.failures.at(-1)?.error ?? "") : "";
+  const isByHandler = state === "cancelled" && job.cancelCause === CancelCause.HANDLER;
+  const detail = state === "dead" || isByHandler ? (job.failures.at(-1)?.error ?? "") : "";
+  const ending = state === "dead" ? "failed permanently" : `was ${state}${isByHandler ? " by its own handler" : ""}`;
   const reason: Reason = {
     code: ReasonCode.finished,
-    message: `The job ${state === "dead" ? "failed permanently" : `was ${state}`}${atMs === 0 ? "" : ` at ${new Date(atMs).toISOString()}`}.${detail === "" ? "" : ` Last error: ${detail.slice(0, 200)}`}`,
+    message: `The job ${ending}${atMs === 0 ? "" : ` at ${new Date(atMs).toISOString()}`}.${detail === "" ? "" : ` Last error: ${detail.slice(0, 200)}`}`,
     name: state,
     atMs,
     detail: detail.slice(0, 1024),
@@ -173,8 +176,9 @@ async function explainFinished(deps: ServiceDeps, call: Call, jobId: string): Pr
     reason.message += ` Its work was done, but its result could not be stored: ${job.resultError.slice(0, 200)}`;
     reason.detail = job.resultError.slice(0, 1024);
   }
-  // A completed job needs no remedy, and a retry would repeat its work.
-  if (state !== "completed") await recommendRetry(deps, call, jobId, reason);
+  // A retry would repeat the work of a completed job. A handler that cancels its job has decided that it must not run
+  // again, for example because Celery has enqueued the next try as a new job.
+  if (state !== "completed" && !isByHandler) await recommendRetry(deps, call, jobId, reason);
   return {
     id: jobId,
     queue: job.queue,
