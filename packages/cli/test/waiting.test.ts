@@ -132,5 +132,5 @@ test("a job that hangs, and one that waits for its limit, both say how long it h
     await server.advance(ms);
   }
   expect((await corvo(`explain ${hung}`)).out).toContain("The job has been running for 8s on");
-  expect((await corvo(`explain ${waiting}`)).out).toContain("2 jobs have been running for 6s to 8s.");
+  expect((await corvo(`explain ${waiting}`)).out).toContain("2 jobs have been running for 6s to 8s.\n    job_");
 });

@@ -111,7 +111,8 @@ export const explain = rpcCommand("explainJob", {
     session.line(`${response.job_id}  ${response.queue}  ${c.bold(response.state)}`);
     const printReason = (reason: (typeof response.reasons)[number], indent: string): void => {
       session.line(`${indent}${oneLine(reason.message)}`);
-      if (reason.detail && !reason.message.includes(reason.detail))
+      // The detail of a limit is a word for programs, which the message already explains.
+      if (reason.detail && reason.code !== "limit" && !reason.message.includes(reason.detail))
         session.line(c.dim(`${indent}  ${reason.detail.split("\n")[0]}`));
       if (reason.job_ids?.length) session.line(c.dim(`${indent}  ${reason.job_ids.join(" ")}`));
       const command = remedyCommand({ ...reason.remedy, jobId: reason.remedy?.job_id });
