@@ -40,6 +40,15 @@ it("never calls a queue healthy that has an alert, or whose jobs are blocked or 
   expect(status({ retrying: 4n })).toBe("4 jobs retrying");
 });
 
+it("ranks a queue without workers above other problems only if the server reports it", () => {
+  const condition = (kind: ConditionKind) => [create(ConditionSchema, { kind, area: "queues", subject: "mail" })];
+  const waiting = { name: "mail", pending: 20n, oldestPendingAt: since(90) };
+  const unread = create(QueueSchema, { ...waiting, why: { code: Code.NO_WORKER } });
+  const { rank } = queueStatus(create(QueueSchema, waiting), nowMs, condition(ConditionKind.DYING));
+  expect(queueStatus(unread, nowMs).rank).toBeLessThan(rank);
+  expect(queueStatus(unread, nowMs, condition(ConditionKind.NO_WORKER)).rank).toBeGreaterThan(rank);
+});
+
 it("tells what another limit on running jobs changes", () => {
   const busy = { active: 50n, maxConcurrency: 50, outPerSecond: 100, inPerSecond: 120, pending: 8000n };
   const effect = (max: number, queue: MessageInitShape<typeof QueueSchema> = busy) =>

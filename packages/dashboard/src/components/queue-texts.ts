@@ -69,7 +69,8 @@ function statusFromNumbers(queue: Queue, nowMs: number): Label {
   // Jobs that wait for dependencies count as pending, but are never the oldest pending job.
   if (pending > 0n && queue.oldestPendingAt === undefined)
     return { text: `${count(pending, "job")} blocked`, icon: "blocked", tone: "blocked", rank: 2 };
-  if (pending > 0n && why?.code === Code.NO_WORKER) return { text: reason, icon: "blocked", tone: "blocked", rank: 6 };
+  // The server decides whether this is a problem. It is none for a temporary queue, for example.
+  if (pending > 0n && why?.code === Code.NO_WORKER) return { text: reason, icon: "blocked", tone: "blocked", rank: 1 };
   const growth = queue.inPerSecond - queue.outPerSecond;
   const grows = growth > Math.max(0.2, queue.inPerSecond / 20);
   const limits = why !== undefined && limitCodes.includes(why.code) ? reason : "";
