@@ -64,7 +64,8 @@ export function BusiestGroups({ queue }: { queue: string }) {
   const request = useSession().may(listGroups) ? { name: queue, limit: groupsShown } : skipToken;
   const found = useLive(listGroups, request, { everyMs });
   const groups = useStableOrder(found.data?.groups ?? [], ({ group }) => group, `${found.isPlaceholderData} ${queue}`);
-  if (groups.length === 0 && !found.error) return null;
+  // The jobs without a group are listed under an empty name.
+  if (groups.every(({ group }) => group === "") && !found.error) return null;
   return (
     <section className="band" aria-label="Groups">
       <div className="w6 flush">
@@ -96,7 +97,7 @@ function Groups({ queue, groups, sampled }: { queue: string; groups: readonly Gr
       phone: 1,
       cell: ({ group }) => (
         <Link to={jobsWhere(`queue:${inQuotes(queue)} group:${inQuotes(group)}`)}>
-          <b title={group}>{group}</b>
+          <b title={group}>{group || "(none)"}</b>
         </Link>
       ),
     },

@@ -172,6 +172,7 @@ function Activity({ queue, workers }: { queue: Queue; workers: readonly Worker[]
               { title: "Parked", note: amount(queue.parked), states: "parked" },
               { title: "Dead", note: amount(queue.dead), states: "dead" },
               { title: "Completed", note: amount(queue.completed), states: "completed" },
+              { title: "Cancelled", note: amount(queue.cancelled), states: "cancelled" },
             ]
               .map(
                 ({ states, ...tab }): Tab => ({
