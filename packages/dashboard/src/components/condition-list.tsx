@@ -45,7 +45,7 @@ export function ConditionList({ conditions, isDetailed }: Props) {
         const { kind, severity, subject, message, example, remedy } = condition;
         const [action, to] = destination(condition);
         const sinceMs = msOf(condition.since);
-        const text = `${sentence(message)}${example && ` Example error: ${example}`}`;
+        const text = `${sentence(message)}${example && ` Example error: “${example}”`}`;
         return (
           <li key={`${kind} ${subject}`} className={`s-${tones[severity] ?? "pending"}`}>
             <span className="tone">
