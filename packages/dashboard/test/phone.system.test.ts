@@ -15,3 +15,15 @@ it("a phone shows each job's queue, and how a schedule's runs have ended", async
   await page.getByRole("row", { name: /nightly.*dead.*Before that: completed/ }).waitFor();
   await expectAccessible(page);
 });
+
+it.each([390, 1440])("a notification does not cover the inbox's buttons at a width of %d", async (width) => {
+  const { rest, url } = await serveInRealTime();
+  const ids = [await rest.add("refunds"), await rest.add("refunds")];
+  for (const id of ids) await rest.post(`jobs/${id}/hold`);
+  const { page } = await open(`${url}/ui/inbox?job=${ids[0]}`, { viewport: { width, height: 800 } });
+  const approve = page.getByRole("button", { name: /^Approve/ });
+  const buttons = (await approve.boundingBox())!;
+  await approve.click();
+  const toast = (await page.getByRole("region", { name: "Notification" }).boundingBox())!;
+  expect(toast.y + toast.height).toBeLessThan(buttons.y);
+});
