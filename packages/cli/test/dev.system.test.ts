@@ -58,6 +58,7 @@ test("dev: a server with made-up contents, of which nothing is left", async () =
   const { url, out, printed, data, stop, ended } = await dev(["--seed"]);
   onTestFinished(stop);
   expect(out).toContain(`Server:     ${url}\n`);
+  expect(out).not.toContain("No queue");
   expect(out).toMatch(/^Samples: +\d\d+ jobs/m);
   expect(existsSync(join(data, "identity"))).toBe(true);
   const queues = JSON.parse((await runCli(["queues", "-o", "json"], { env: { CORVO_SERVER: url } })).out) as {

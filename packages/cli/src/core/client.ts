@@ -63,6 +63,8 @@ export interface ClientOptions {
 }
 
 export interface CallOptions {
+  /** Whether to drop the server's warning, because the request contains nothing that the user has typed. */
+  ignoresWarning?: boolean;
   /** How long the server may deliberately wait before it responds. This time is added to the timeout. */
   serverWaitMs?: number;
   /**
@@ -327,7 +329,7 @@ export class Client {
           }
           if (response.headers["corvo-stale"] === "true") this.options.onStale?.(this.server);
           const warning = response.headers["corvo-warning"];
-          if (warning !== undefined) this.options.onWarning?.(String(warning));
+          if (warning !== undefined && !options.ignoresWarning) this.options.onWarning?.(String(warning));
           resolve(response);
         },
       );

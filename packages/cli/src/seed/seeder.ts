@@ -31,7 +31,7 @@ export class Seeder {
    */
   async call<M extends MethodName>(method: M, request: ApiRequest<M>, mayFail = false): Promise<Partial<Responses[M]>> {
     try {
-      return (await this.session.client.call(method, request)).body;
+      return (await this.session.client.call(method, request, { ignoresWarning: true })).body;
     } catch (error) {
       if (!(error instanceof ServerError)) throw error;
       const absent = (error.status === 404 && error.code === "") || error.status === 405 || error.status === 501;
