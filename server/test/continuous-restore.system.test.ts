@@ -61,42 +61,38 @@ test("a moment within an object can be restored, before a queue was cleared and 
   expect((await restored.rest.take("mail")).payload).toBe("y".repeat(2000));
 });
 
-test("a clock that was briefly ahead does not hide the moments that it skipped", async () => {
+test("a time that a briefly wrong clock has passed too needs a choice, and each choice is exact", async () => {
   const bucket = new TestBucket();
   const server = await bucket.serve();
-  const shift = async (ms: number) => {
-    await addAndUpload(server);
-    server.clock.shiftWallClock(ms);
-    await addAndUpload(server);
-  };
-  await shift(dayMs / 12);
-  await shift(-dayMs / 12);
-  await server.advance(dayMs / 24);
-  await addAndUpload(server);
-  const atMs = server.clock.nowMs() - 1;
-  await addAndUpload(server);
-  expect(await bucket.restore({ atMs })).toMatchObject({ liveJobs: 5, warnings: [] });
-
-  // A moment that has really occurred twice means the first occurrence.
-  await server.advance(dayMs / 24);
-  await shift(atMs - 1000 - server.clock.nowMs() - 1000);
   await addAndUpload(server, 2);
-  const warnings = [expect.stringContaining("occurred twice")];
-  expect(await bucket.restore({ atMs })).toMatchObject({ liveJobs: 5, warnings });
+  for (const ms of [dayMs / 12, -dayMs / 12]) {
+    server.clock.shiftWallClock(ms);
+    await addAndUpload(server, 3);
+  }
+  const atMs = server.clock.nowMs() - 1;
+  await addAndUpload(server, 2);
+  const hint = expect.stringMatching(/--occurrence 1 .* or --occurrence 2 /);
+  await expect(bucket.restore({ atMs })).rejects.toMatchObject({ hint });
+  await expect(bucket.restore({ atMs, occurrence: 3 })).rejects.toMatchObject({ hint });
+  expect((await bucket.restore({ atMs, occurrence: 1 })).liveJobs).toBe(2);
+  expect((await bucket.restore({ atMs, occurrence: 2 })).liveJobs).toBe(8);
 });
 
-test("a base that was written while the clock was far behind is not taken for an earlier moment", async () => {
+test("a base that was written while the clock was behind is not taken for an earlier moment", async () => {
   const bucket = new TestBucket();
   const server = await bucket.serve();
+  await server.advance(dayMs - 900_000);
   await addAndUpload(server, 2);
   const atMs = server.clock.nowMs() - 1;
-  for (const ms of [-3650 * dayMs, 3650 * dayMs]) {
-    await addAndUpload(server);
+  await server.advance(1_800_000);
+  await addAndUpload(server, 5);
+  for (const ms of [-3_600_000, 3_600_000]) {
     server.clock.shiftWallClock(ms);
     await addAndUpload(server, 3);
   }
   expect(bucket.paths("bases")).toHaveLength(3);
-  expect((await bucket.restore({ atMs })).liveJobs).toBe(2);
+  await expect(bucket.restore({ atMs })).rejects.toThrow("2 times");
+  expect((await bucket.restore({ atMs, occurrence: 1 })).liveJobs).toBe(2);
 });
 
 test("a moment that is a base's own time includes the later entries of that millisecond", async () => {

@@ -27,12 +27,25 @@ export const takeOverFlags = [
   },
 ];
 
+export const occurrenceFlag = {
+  flags: "--occurrence <number>",
+  description: "which time the server's clock passed --at, if it was changed; the error lists the choices",
+};
+
+export function occurrenceOf(flags: Flags): number | undefined {
+  const text = flagValue(flags, "occurrence");
+  if (text === undefined) return undefined;
+  if (flags.at === undefined) throw usageFailure("--occurrence needs --at", "add the time with --at");
+  return integerFlag("--occurrence", text, 1);
+}
+
 export const continuousBackupFlags = [
   {
     flags: "--at <time>",
     description:
       "for a continuous backup, use the state at this time, such as 2027-01-05T14:03:00Z (default: the latest)",
   },
+  occurrenceFlag,
   { flags: "--timeline <number>", description: "for a continuous backup, use this timeline from corvo backup list" },
   endpointFlag,
 ];
@@ -82,9 +95,10 @@ export const backups: CommandSpec = {
 };
 
 /** Reports whether an argument is a URL. If it is not, this rejects the flags that only a continuous backup has. */
-export function isContinuousBackup(source: string, { at, timeline, backupEndpoint, takeOver }: Flags): boolean {
+export function isContinuousBackup(source: string, flags: Flags): boolean {
+  const { at, timeline, backupEndpoint, takeOver } = flags;
   if (/^(\w+:\/\/|s3:|file:)/.test(source)) return true;
-  if ((at ?? timeline ?? (takeOver ? undefined : backupEndpoint)) === undefined) return false;
+  if ((at ?? occurrenceOf(flags) ?? timeline ?? (takeOver ? undefined : backupEndpoint)) === undefined) return false;
   throw usageFailure(
     "--at, --timeline and --backup-endpoint can only be used with a continuous backup",
     "pass its URL, such as s3://acme/corvo or file:///mnt/backup",
@@ -108,7 +122,8 @@ export async function takeOverOf(session: Session, flags: Flags, source?: string
 /** Returns a command that repeats a restore from any directory. A server prints it if the restore was killed. */
 export function repeatedRestore(source: string, dataDir: string, flags: Flags): string {
   const words = ["corvo", "restore", source, "--data-dir", resolve(dataDir)];
-  const names = "at timeline cluster-id raft-shards accept-inconsistent take-over backup-url backup-endpoint";
+  const names =
+    "at occurrence timeline cluster-id raft-shards accept-inconsistent take-over backup-url backup-endpoint";
   for (const name of names.split(" ")) {
     const value = flags[camelCase(name)];
     if (value) words.push(`--${name}`, ...(value === true ? [] : [String(value)]));
@@ -156,7 +171,8 @@ async function restore(session: Session, url: string, flags: Flags, dataDir?: st
   const warnings = new RestoreWarnings(flags.acceptInconsistent === true);
   const signal = session.io.interruption();
   const { onProgress, clear } = showProgress(session, dataDir === undefined ? "verifying" : "restoring");
-  const request = { dataDir, atMs, timeline, cluster: flagValue(flags, "clusterId"), warnings, signal, onProgress };
+  const [occurrence, cluster] = [occurrenceOf(flags), flagValue(flags, "clusterId")];
+  const request = { dataDir, atMs, occurrence, timeline, cluster, warnings, signal, onProgress };
   const command = dataDir && repeatedRestore(url, dataDir, flags);
   const restored = await restoreFromBucket(bucket, { ...takeover, ...request, command })
     .finally(clear)

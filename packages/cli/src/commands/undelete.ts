@@ -13,6 +13,8 @@ import {
   continuousBackupNote,
   endpointFlag,
   isContinuousBackup,
+  occurrenceFlag,
+  occurrenceOf,
   showProgress,
 } from "./continuous-backup.js";
 
@@ -40,6 +42,7 @@ export const undelete: CommandSpec = {
       flags: "--at <time>",
       description: "read the jobs from a continuous backup as they were at this time, instead of using --since",
     },
+    occurrenceFlag,
     { flags: "--queue <name>", description: "choose only the jobs of this queue", repeated: true },
     { flags: "--id <job>", description: "choose only the job with this full ID", repeated: true },
     { flags: "--state <names>", description: "choose only the jobs that were in these states, separated by commas" },
@@ -103,6 +106,7 @@ function selectionOf(session: Session, flags: Flags, isContinuous: boolean): Und
     states: (flagValue(flags, "state")?.split(",") ?? []).map((state) => parseChoice("--state", state, jobStates)),
     deleted: sinceMs === undefined ? undefined : { sinceMs, untilMs },
     atMs,
+    occurrence: occurrenceOf(flags),
     clusterId: flagValue(flags, "clusterId"),
   };
 }

@@ -239,14 +239,14 @@ export class ShardHistory {
 }
 
 /**
- * Returns the bases from which a replay can reach `atMs`, newest first. It starts with the one whose time is closest,
- * because a later base can show a much earlier time if the clock was wrong.
+ * Returns each place in a history at which the server's clock passed `atMs`, as the moments before and after it. There
+ * are several if the clock was set back, or was ahead for a while.
  */
-export function basesUntil(bases: readonly Base[], atMs: number): Base[] {
-  const earlier = bases.filter(({ timeMs }) => timeMs <= atMs).reverse();
-  if (atMs === Infinity) return earlier;
-  const closestMs = Math.max(...earlier.map(({ timeMs }) => timeMs));
-  return earlier.slice(earlier.findIndex(({ timeMs }) => timeMs === closestMs));
+export function crossingsOf(moments: readonly Moment[], atMs: number): [before: Moment, after?: Moment][] {
+  const sorted = moments.filter(({ timeMs }) => timeMs > 0).sort((a, b) => a.index - b.index || a.timeMs - b.timeMs);
+  return sorted.flatMap((before, i) =>
+    before.timeMs <= atMs && atMs < (sorted[i + 1]?.timeMs ?? Infinity) ? [[before, sorted[i + 1]]] : [],
+  );
 }
 
 /**

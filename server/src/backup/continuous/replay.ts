@@ -89,7 +89,7 @@ export class Replay {
      */
     private readonly indexMin: number,
     /** The entries up to this log index come before the target, whatever time they show. */
-    private readonly nearIndex: number,
+    private readonly beforeIndex: number,
   ) {
     this.reached = [base];
   }
@@ -137,7 +137,7 @@ export class Replay {
   }
 
   private isTooLate({ index, data }: LoggedEntry): boolean {
-    return this.atMs !== Infinity && index > this.nearIndex && this.reader.read(data).logTimeMs > this.atMs;
+    return this.atMs !== Infinity && index > this.beforeIndex && this.reader.read(data).logTimeMs > this.atMs;
   }
 
   /** Applies an entry. Returns false without applying it if the entry is later than the target time. */

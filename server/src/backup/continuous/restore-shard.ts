@@ -5,10 +5,10 @@ import { join } from "node:path";
 import type { BackupContent } from "@corvo/replica";
 import { BackupDamaged, type BackupFile, lockFile, nodeDisk } from "@corvo/storage";
 import { isoTime } from "../../util/times.js";
-import { ObjectDamaged } from "./errors.js";
+import { BackupError, ObjectDamaged } from "./errors.js";
 import {
   type Base,
-  basesUntil,
+  crossingsOf,
   endOfLog,
   type LogObject,
   type Moment,
@@ -23,6 +23,8 @@ export interface ShardRestoreOptions<Result> {
   directory: string;
   /** The moment to restore in Unix milliseconds, or Infinity for the latest one. */
   atMs: number;
+  /** Which time the clock showed `atMs`, counting from 1. It is required if that happened more than once. */
+  occurrence?: number;
   /**
    * Only full backups at or below this log index are used as the starting point. By default, the restore prefers the
    * newest full backup before `atMs`.
@@ -60,10 +62,11 @@ export class ShardRestore<Result> {
     const bases = await history.bases();
     // `status` names the latest full backup. If that backup is missing from the listing, its manifest file has been
     // lost. We add the backup anyway, so that the attempt to restore it reports the missing file.
-    if (status?.base && status.base.timeMs > (bases.at(-1)?.timeMs ?? 0)) bases.push(status.base);
-    const earlier = basesUntil(bases, atMs);
+    if (status?.base && status.base.index > (bases.at(-1)?.index ?? 0)) bases.push(status.base);
+    const beforeIndex = atMs === Infinity ? (bases.at(-1)?.index ?? 0) : await this.indexBeforeTarget(bases);
+    const earlier = bases.filter(({ index }) => index <= beforeIndex).reverse();
     const usable = earlier.filter(({ index }) => index <= baseIndexMax);
-    const needed = Math.max(earlier[0]?.index ?? 0, status && status.timeMs <= atMs ? status.index : 0);
+    const needed = Math.max(beforeIndex, status && status.timeMs <= atMs ? status.index : 0);
     let failure: ObjectDamaged | undefined;
     let brokenIndex = 0;
     // Try the most complete base backups (full copies of the shard) first, even if they are older. A newer copy may
@@ -77,8 +80,8 @@ export class ShardRestore<Result> {
         if (base === usable[0]) failure = gap;
         continue;
       }
-      const { objects, indexMin, nearIndex } = this.objectsUntilTarget(base, log);
-      const replay = new Replay(history, base, objects, atMs, indexMin, nearIndex);
+      const { objects, indexMin } = this.objectsUntilTarget(base, log, beforeIndex);
+      const replay = new Replay(history, base, objects, atMs, indexMin, beforeIndex);
       try {
         const restored = await this.restoreFrom(base, objects, replay);
         this.damage.push(...replay.damage);
@@ -100,6 +103,23 @@ export class ShardRestore<Result> {
       }
     }
     throw failure ?? this.damage.at(-1) ?? new ObjectDamaged(`${history.folder}/bases/*`, "is missing");
+  }
+
+  /** Returns the log index with which the last base or log object before the target ends. */
+  private async indexBeforeTarget(bases: readonly Base[]): Promise<number> {
+    const { history, atMs, occurrence } = this.options;
+    const crossings = crossingsOf([...bases, ...(await history.log())], atMs);
+    if (occurrence === undefined && crossings.length <= 1) return crossings[0]?.[0].index ?? 0;
+    const chosen = occurrence && crossings[occurrence - 1];
+    if (chosen) return chosen[0].index;
+    const choices = crossings.map(
+      ([before, after], i) =>
+        `--occurrence ${i + 1} (when it went from ${isoTime(before.timeMs)} to ${after ? isoTime(after.timeMs) : "the end"})`,
+    );
+    throw new BackupError(
+      `the server's clock passed ${isoTime(atMs)} ${crossings.length === 1 ? "only once" : `${crossings.length} times, because it was changed`}`,
+      `choose ${choices.join(" or ")}`,
+    );
   }
 
   private note(cause: unknown): undefined {
@@ -125,27 +145,20 @@ export class ShardRestore<Result> {
     return missingLog(history, end.index + 1, last);
   }
 
-  private objectsUntilTarget(base: Base, log: readonly LogObject[]) {
+  private objectsUntilTarget(base: Base, log: readonly LogObject[], beforeIndex: number) {
     const { atMs, onWarning } = this.options;
     const end = endOfLog(base, log);
-    const all: Moment[] = [base, ...log].filter(({ index }) => index <= end.index);
-    const near = firstNear(all, atMs) ?? base;
-    const moments = all.slice(all.indexOf(near));
+    const moments: Moment[] = [base, ...log].filter(({ index }) => beforeIndex <= index && index <= end.index);
     // Find how far to replay the log. The replay must reach `enough`, the first backup object that ends at or after the
     // target time. It then tries to continue through `last`, the first object that ends strictly after that time,
     // because entries from the same millisecond can be split across objects.
     const enough = moments.find(({ timeMs }) => timeMs >= atMs) ?? end;
     const last = moments.find(({ timeMs }) => timeMs > atMs) ?? end;
-    const later = log.filter(({ first }) => first > last.index);
-    if (atMs === Infinity && later.length > 0)
+    if (atMs === Infinity && log.some(({ first }) => first > last.index))
       onWarning(
         `log entry ${end.index + 1} never reached the bucket, so the changes after ${isoTime(end.timeMs)} are lost`,
       );
-    else if (later.some(({ timeMs }) => timeMs > 0 && timeMs < atMs))
-      onWarning(
-        `the server's clock was set back, so ${isoTime(atMs)} occurred twice; the first occurrence was restored`,
-      );
-    return { objects: log.filter(({ first }) => first <= last.index), indexMin: enough.index, nearIndex: near.index };
+    return { objects: log.filter(({ first }) => first <= last.index), indexMin: enough.index };
   }
 
   private async restoreFrom(base: Base, objects: readonly LogObject[], replay: Replay): Promise<Result> {
@@ -173,17 +186,4 @@ export class ShardRestore<Result> {
       await rm(join(directory, baseFile));
     }
   }
-}
-
-/** Even an idle server logs an entry within this time. */
-const nearMs = 120_000;
-
-/**
- * Returns the first moment at which the server was about to reach `atMs`. Earlier moments can show a later time, if the
- * clock was ahead and has been corrected.
- */
-function firstNear(moments: readonly Moment[], atMs: number): Moment | undefined {
-  const earlier = moments.filter(({ timeMs }) => timeMs <= atMs);
-  const latestMs = earlier.reduce((ms, { timeMs }) => Math.max(ms, timeMs), 0);
-  return earlier.find(({ timeMs }) => timeMs > latestMs - nearMs);
 }

@@ -11,6 +11,8 @@ import { newestRestorable, noBackup, periodsOf, type Timeline } from "./timeline
 export interface TimelineRestore extends Omit<RestoreRequest, "shards"> {
   /** The point in time to restore, in Unix milliseconds. By default, the latest state of each shard is restored. */
   atMs?: number;
+  /** Which time the clock showed `atMs`, if it was changed. See `ShardRestoreOptions`. */
+  occurrence?: number;
   warnings: RestoreWarnings;
   /** Receives the fraction of the work that is done, from 0 to 1. */
   onProgress?: (share: number) => void;
@@ -80,6 +82,7 @@ export async function restoreTimeline(
       history: timeline.shards[shard],
       directory: shards === 1 ? root : directoryOfShard(root, shard),
       atMs,
+      occurrence: request.occurrence,
       write: (file, replay) =>
         write({ ...warnings.watch(backupFile(file, shards === 1 ? undefined : { shard, shards })), replay }),
       onProgress: (share) => request.onProgress?.((shards - 1 - shard + share) / shards),

@@ -11,7 +11,7 @@ import { withScratch } from "../../util/files.js";
 import { isoTime } from "../../util/times.js";
 import { Bucket } from "../continuous/bucket.js";
 import { BackupError, ObjectDamaged } from "../continuous/errors.js";
-import { basesUntil, type ShardHistory } from "../continuous/history.js";
+import { crossingsOf, type ShardHistory } from "../continuous/history.js";
 import { ShardRestore } from "../continuous/restore-shard.js";
 import { chooseTimeline } from "../continuous/restore-timeline.js";
 import { noBackup, readTimelines, type Timeline } from "../continuous/timelines.js";
@@ -53,6 +53,7 @@ export interface UndeleteSelection {
    * set.
    */
   atMs?: number;
+  occurrence?: number;
   /** The ID of the cluster that wrote the backup. It defaults to the live server's cluster ID. */
   clusterId?: string;
 }
@@ -192,6 +193,7 @@ export class Undelete {
         history,
         directory,
         atMs: selection.atMs ?? Infinity,
+        occurrence: selection.occurrence,
         baseIndexMax: selection.deleted && (await this.baseBefore(history, selection.deleted.sinceMs)),
         write: (base, replay) => this.readShard(base, shard, shards.length, replay),
         onProgress: (share) => this.reportReading((shard + share) / shards.length),
@@ -236,8 +238,9 @@ export class Undelete {
    */
   private async baseBefore(history: ShardHistory, sinceMs: number) {
     const bases = await history.bases();
-    const base = basesUntil(bases, sinceMs - 1).at(0) ?? bases.at(0);
-    if (base === undefined || base.timeMs < sinceMs) return base?.index;
+    const [base] = bases;
+    if (base === undefined) return undefined;
+    if (base.timeMs < sinceMs) return crossingsOf([...bases, ...(await history.log())], sinceMs - 1)[0][0].index;
     const former = this.formerClusterId;
     const advice = former ? `; for those before the server's last restore, add --cluster-id ${former}` : "";
     this.warnings.add(`the backup begins at ${isoTime(base.timeMs)}, so it shows no earlier deletions${advice}`);
