@@ -205,8 +205,7 @@ export const voting = (nodes: readonly ClusterNode[], pauseMs?: number) =>
   }, pauseMs);
 
 /** Returns what a node says about its own archive. */
-export const archiveOf = (status: Status | undefined): ArchiveStatus =>
-  status?.nodes.find(({ self }) => self)?.archive ?? {};
+const archiveOf = (status: Status | undefined): ArchiveStatus => status?.nodes.find(({ self }) => self)?.archive ?? {};
 
 /** Reports whether a node has checked its whole archive, and has repaired all damage that it knows of. */
 export function hasIntactArchive(status: Status | undefined): boolean {

@@ -53,7 +53,7 @@ export function* queueRecords(s: State, tenant: Tenant): Generator<QueueRecord> 
   for (const queue of s.queues.bySerial.values()) if (canAccess(tenant, queue)) yield queueRecord(s, tenant, queue);
 }
 
-export function settingsOf(s: State, queue: Queue) {
+function settingsOf(s: State, queue: Queue) {
   const settings = { maxConcurrency: 0, maxDepth: 0, rateLimit: 0, rateWindowMs: 0, maxGroupDepth: 0, ageingMs: 0 };
   if (queue.gates.length > 0) s.hooks.describeQueue.each(always, queue, settings);
   return settings;

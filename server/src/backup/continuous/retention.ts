@@ -11,7 +11,7 @@ async function pathsIn({ bucket, folder }: ShardHistory, kind: string, before?: 
 }
 
 /** Returns the base backups that have all of their parts in the bucket, oldest first. */
-export async function completeBases(history: ShardHistory): Promise<Base[]> {
+async function completeBases(history: ShardHistory): Promise<Base[]> {
   const bases = await history.bases();
   const parts = new Set(await pathsIn(history, "parts"));
   return bases.filter((base) => history.partPaths(base).every((path) => parts.has(path)));
