@@ -78,6 +78,21 @@ test("a time that a briefly wrong clock has passed too needs a choice, and each 
   expect((await bucket.restore({ atMs, occurrence: 2 })).liveJobs).toBe(8);
 });
 
+test("a clock that was briefly ahead does not hide a missing log object", async () => {
+  const bucket = new TestBucket();
+  const server = await bucket.serve();
+  for (const ms of [dayMs / 12, -dayMs / 12]) {
+    server.clock.shiftWallClock(ms);
+    await addAndUpload(server, 3);
+  }
+  const lost = bucket.paths("/log/").length;
+  await addAndUpload(server);
+  const atMs = server.clock.nowMs() - 1;
+  await addAndUpload(server, 2);
+  bucket.objects.delete(bucket.paths("/log/")[lost]);
+  await expect(bucket.restore({ atMs, occurrence: 2 })).rejects.toThrow("is missing");
+});
+
 test("a base that was written while the clock was behind is not taken for an earlier moment", async () => {
   const bucket = new TestBucket();
   const server = await bucket.serve();

@@ -66,7 +66,6 @@ export class ShardRestore<Result> {
     const beforeIndex = atMs === Infinity ? (bases.at(-1)?.index ?? 0) : await this.indexBeforeTarget(bases);
     const earlier = bases.filter(({ index }) => index <= beforeIndex).reverse();
     const usable = earlier.filter(({ index }) => index <= baseIndexMax);
-    const needed = Math.max(beforeIndex, status && status.timeMs <= atMs ? status.index : 0);
     let failure: ObjectDamaged | undefined;
     let brokenIndex = 0;
     // Try the most complete base backups (full copies of the shard) first, even if they are older. A newer copy may
@@ -74,7 +73,7 @@ export class ShardRestore<Result> {
     for (const base of usable.toSorted((a, b) => a.damaged - b.damaged)) {
       if (base.index < brokenIndex) continue;
       const log = await history.log(base.index + 1);
-      const gap = this.gapAfter(base, log, needed, status);
+      const gap = this.gapAfter(base, log, beforeIndex, status);
       if (gap !== undefined) {
         brokenIndex = endOfLog(base, log).index + 1;
         if (base === usable[0]) failure = gap;
@@ -129,10 +128,16 @@ export class ShardRestore<Result> {
 
   /**
    * Returns an error if the uploaded Raft log that follows the full backup `base` has a gap before the time being
-   * restored, or ends before the log index `needed`. Otherwise it returns undefined.
+   * restored, or ends before it. Otherwise it returns undefined.
    */
-  private gapAfter(base: Base, log: readonly LogObject[], needed: number, status?: Status): ObjectDamaged | undefined {
+  private gapAfter(
+    base: Base,
+    log: readonly LogObject[],
+    beforeIndex: number,
+    status?: Status,
+  ): ObjectDamaged | undefined {
     const { history, atMs } = this.options;
+    const needed = Math.max(beforeIndex, status && status.timeMs <= atMs ? status.index : 0);
     const end = endOfLog(base, log);
     if (end.index === status?.index) end.timeMs = Math.max(end.timeMs, status.timeMs);
     const next = log.find(({ index }) => index > end.index);
@@ -140,7 +145,11 @@ export class ShardRestore<Result> {
     // The latest state ends at a gap that lies after everything which the server has confirmed. Such a gap is a lost
     // upload that the server had no time to repeat.
     const mayEndAtGap = atMs === Infinity && status !== undefined;
-    if (end.index >= needed && (end.timeMs >= atMs || last <= end.index || mayEndAtGap)) return undefined;
+    // Moments before `beforeIndex` prove nothing, because the clock may have been ahead then.
+    const reachesTarget = [base, ...log, ...(status ? [status] : [])].some(
+      ({ index, timeMs }) => beforeIndex <= index && index <= end.index && timeMs >= atMs,
+    );
+    if (end.index >= needed && (reachesTarget || last <= end.index || mayEndAtGap)) return undefined;
     this.timeMs = Math.max(this.timeMs, end.timeMs);
     return missingLog(history, end.index + 1, last);
   }
