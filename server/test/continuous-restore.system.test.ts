@@ -78,6 +78,20 @@ test("a time that a briefly wrong clock has passed too needs a choice, and each 
   expect((await bucket.restore({ atMs, occurrence: 2 })).liveJobs).toBe(8);
 });
 
+test("a choice is possible although an idle shard has not recorded the wrong clock", async () => {
+  const bucket = new TestBucket();
+  const server = await bucket.serve({ "raft-shards": "2" });
+  await addAndUpload(server, 2);
+  for (const ms of [dayMs / 12, -dayMs / 12]) {
+    server.clock.shiftWallClock(ms);
+    await addAndUpload(server, 3);
+  }
+  const atMs = server.clock.nowMs() - 1;
+  await addAndUpload(server, 20);
+  const warnings = [expect.stringContaining("only once")];
+  expect(await bucket.restore({ atMs, occurrence: 2 })).toMatchObject({ liveJobs: 8, warnings });
+});
+
 test("a clock that was briefly ahead does not hide a missing log object", async () => {
   const bucket = new TestBucket();
   const server = await bucket.serve();

@@ -106,9 +106,14 @@ export class ShardRestore<Result> {
 
   /** Returns the log index with which the last base or log object before the target ends. */
   private async indexBeforeTarget(bases: readonly Base[]): Promise<number> {
-    const { history, atMs, occurrence } = this.options;
+    const { history, atMs, occurrence, onWarning } = this.options;
     const crossings = crossingsOf([...bases, ...(await history.log())], atMs);
-    if (occurrence === undefined && crossings.length <= 1) return crossings[0]?.[0].index ?? 0;
+    if (crossings.length <= 1) {
+      // An idle shard uploads rarely, so it can miss a wrong clock that another shard has recorded.
+      if (occurrence)
+        onWarning(`${history.folder} passed ${isoTime(atMs)} only once, so --occurrence does not affect it`);
+      return crossings[0]?.[0].index ?? 0;
+    }
     const chosen = occurrence && crossings[occurrence - 1];
     if (chosen) return chosen[0].index;
     const choices = crossings.map(
@@ -116,7 +121,7 @@ export class ShardRestore<Result> {
         `--occurrence ${i + 1} (when it went from ${isoTime(before.timeMs)} to ${after ? isoTime(after.timeMs) : "the end"})`,
     );
     throw new BackupError(
-      `the server's clock passed ${isoTime(atMs)} ${crossings.length === 1 ? "only once" : `${crossings.length} times, because it was changed`}`,
+      `the server's clock passed ${isoTime(atMs)} ${crossings.length} times, because it was changed`,
       `choose ${choices.join(" or ")}`,
     );
   }
