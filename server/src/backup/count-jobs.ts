@@ -1,7 +1,8 @@
 // Counts the jobs in a data directory without changing it, for the error with which a server refuses to start. Opening
-// a directory writes to it, so this opens a temporary copy of the files that hold its state.
-import { constants, cp, readdir } from "node:fs/promises";
+// a directory writes to it, so this opens a scratch directory of links instead, and copies only the files it writes to.
+import { copyFile, cp, lstat, mkdir, readdir, rename, stat, symlink } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { nodeDisk } from "@corvo/storage";
 import { directoryOfShard, shardsOf } from "../config/shard-directories.js";
 import { withScratch } from "../util/files.js";
 import { withReplayed } from "./recover-cluster.js";
@@ -23,10 +24,30 @@ export async function countJobs(dataDir: string): Promise<number | undefined> {
 
 function countInShard(directory: string, shards: number): Promise<number> {
   return withScratch("count", async (scratch) => {
-    const options = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE };
-    for (const name of await readdir(directory))
-      if (["identity", "hard-state", "log", "log-level", "snapshots"].includes(name))
-        await cp(join(directory, name), join(scratch, name), options);
-    return withReplayed(scratch, shards, (engine) => engine.liveJobs + engine.finishedJobs);
+    await linkFiles(directory, scratch, ["identity", "hard-state", "log", "log-level", "snapshots"]);
+    const disk = nodeDisk(scratch);
+    const open = disk.open.bind(disk);
+    disk.open = async (name, mode) => {
+      if (mode === "write" && (await lstat(join(scratch, name))).isSymbolicLink()) {
+        await copyFile(join(scratch, name), join(scratch, `${name}.own`));
+        await rename(join(scratch, `${name}.own`), join(scratch, name));
+      }
+      return await open(name, mode);
+    };
+    return withReplayed(scratch, shards, (engine) => engine.liveJobs + engine.finishedJobs, disk);
   });
+}
+
+async function linkFiles(from: string, to: string, only?: readonly string[]): Promise<void> {
+  for (const name of await readdir(from)) {
+    if (only && !only.includes(name)) continue;
+    const [source, target] = [join(from, name), join(to, name)];
+    // LevelDB opens its files by itself, so it needs copies of all of them.
+    if (name === "log-level") await cp(source, target, { recursive: true, dereference: true });
+    else if (!(await stat(source)).isDirectory()) await symlink(source, target);
+    else {
+      await mkdir(target);
+      await linkFiles(source, target);
+    }
+  }
 }

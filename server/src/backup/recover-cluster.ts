@@ -131,8 +131,9 @@ export async function withReplayed<T>(
   dir: string,
   shards: number,
   use: (engine: Engine, stores: Storage) => Promise<T> | T,
+  disk = nodeDisk(dir),
 ): Promise<T> {
-  const stores = await openStorage({ disk: nodeDisk(dir), random: nodeRandom, levelPath: join(dir, "log-level") });
+  const stores = await openStorage({ disk, random: nodeRandom, levelPath: join(dir, "log-level") });
   try {
     return await use(await replayed(stores, shards), stores);
   } finally {
