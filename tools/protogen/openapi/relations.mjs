@@ -134,7 +134,9 @@ export const relations = {
   AckBatchItem: [resultOrError, implies(hasArtifacts, { properties: { agent_status: notUnfinished } })],
   FailRequest: [
     when("final", true, { properties: { retry_after_ms: { type: "null" } } }),
-    when("cancel", true, { properties: { retry_after_ms: { type: "null" }, final: { not: { const: true } } } }),
+    when("cancel", true, {
+      properties: { retry_after_ms: { type: "null" }, final: { not: { const: true } }, reason: { type: "null" } },
+    }),
   ],
   ReleaseRequest: [when("cancel", true, { properties: undelayed })],
   // The field has no format in its proto, because an age can be longer than the 366 days of other durations.
