@@ -373,7 +373,7 @@ describe.runIf(isLinuxX64)("the packages", () => {
         ...base,
         ...keys,
       });
-      expect(bucket.stderr).toContain("did not respond with a list of objects");
+      expect(bucket.stderr).toContain("does not come from an S3 service");
       server.child.kill();
       expect(await server.result).toMatchObject({ code: 0, stderr: "" });
       expect(received).toContain("/v1/traces");

@@ -230,14 +230,14 @@ export class Operator {
     // A server cannot know that its bucket will drop an upload, so it has nothing to refuse in advance.
     if (isBucketBroken) return;
     oracle.checkRefused(machine, server, filesBefore);
+    // Joining a server without a peer port needs a flag on that other machine, which the error names.
+    if (error.includes("Restart it with --raft-bind")) return;
     if (mustStart) throw new Violation("refusal", `${machine.name} refuses a start that should work`);
     if (follows) await this.follow(machine, error, conflicts);
   }
 
   /** Applies one of the remedies in an error, and starts the server again. Each must resolve one of the `conflicts`. */
   private async follow(machine: Machine, error: string, conflicts = conflictsMax(machine.flags, error)): Promise<void> {
-    // Joining a server without a peer port needs a flag on that other machine, which the error names.
-    if (error.includes("Restart it with --raft-bind")) return;
     const remedy = this.random.pick([...error.matchAll(/`([^`]+)`/g)])?.[1];
     const dropsBucket = remedy === undefined && error.includes("leave out --backup-url");
     if (remedy === undefined && !dropsBucket) throw new Violation("refusal", "the error has no command");
