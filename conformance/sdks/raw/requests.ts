@@ -83,7 +83,7 @@ function job(answer: Args): Args {
   return {
     ...job,
     state: String(job.state).replace("JOB_STATE_", "").toLowerCase(),
-    priority: priorities[job.priority ?? 0],
+    priority: priorities[job.priority ?? 0] ?? String(job.priority),
     maxAttempts: job.maxRetries,
     backoff: job.retryBackoff,
     backoffBaseMs: job.retryBaseDelayMs,

@@ -92,7 +92,9 @@ class RestLine implements Line {
     });
     const others = Object.entries(request).filter(([name, value]) => value !== undefined && !inPath.has(name));
     const query = new URLSearchParams(
-      binding.body === "none" ? others.map(([name, value]) => [name, String(value)]) : [],
+      binding.body === "none"
+        ? others.flatMap(([name, value]) => [value].flat().map((one) => [name, String(one)]))
+        : [],
     );
     const body = binding.body === "none" ? undefined : asRest(Object.fromEntries(others));
     try {
