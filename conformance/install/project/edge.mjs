@@ -2,11 +2,11 @@
 // each request's timers and connections when that request ends.
 import { connectWeb } from "@corvo/sdk/web";
 
-let onStream;
+let onWait;
 const client = connectWeb({
   url: "http://localhost",
   fetch(url, init) {
-    if (url.endsWith("/Subscribe")) onStream?.();
+    if (url.endsWith("/AwaitJobs")) onWait?.();
     return fetch(url, init);
   },
 });
@@ -19,10 +19,10 @@ const routes = {
     connectWeb({ url: "http://localhost" })
       .job("missing")
       .catch(({ reason }) => reason),
-  /** Finishes only if this request opens its own event stream. */
-  async stream() {
+  /** Finishes only if this request makes its own call. */
+  async wait() {
     const { id } = await client.enqueue("no-worker", 1);
-    onStream = () => client.cancel(id);
+    onWait = () => client.cancel(id);
     return (await client.finished(id)).state;
   },
 };
@@ -33,6 +33,6 @@ export default {
     const get = async (route) => (await self.fetch(`http://${route}`)).text();
     await get("abandon");
     const results = await Promise.all(["call", "call", "missing"].map(get));
-    console.log(...results, await get("stream"), await get("stream"));
+    console.log(...results, await get("wait"), await get("wait"));
   },
 };
