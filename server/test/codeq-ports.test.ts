@@ -29,7 +29,7 @@ test("the stream ports serve health checks but not the API, and the log says who
     { "insecure-open": "true" },
   );
   expect(server.streamPorts).toHaveLength(2);
-  expect(server.lines.join("\n")).toMatch(/condition=open_to_all[^]*worker_stream=0\.0\.0\.0:/);
+  expect(server.lines.join("\n")).toMatch(/condition=open_to_all.*worker_stream=0\.0\.0\.0:/s);
   for (const port of server.streamPorts) {
     const url = `http://127.0.0.1:${port}`;
     const status = async (path: string, body?: object): Promise<number> => {
