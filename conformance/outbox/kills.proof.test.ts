@@ -33,7 +33,7 @@ test.each(["postgres", "sqlite"] as const)(
     const proxy = createServer(async (request, response) => {
       try {
         const [, relay, path] = /^\/(\d)(.*)/.exec(request.url!)!;
-        const reply = await rest.call("POST", path, await text(request));
+        const reply = await rest.call(request.method!, path, (await text(request)) || undefined);
         const kill = reply.status === 201 ? onResponse : undefined;
         if (kill === undefined) return void response.writeHead(reply.status).end(reply.text);
         onResponse = undefined;
