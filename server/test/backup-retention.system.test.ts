@@ -1,6 +1,6 @@
 // Which retention period a continuous backup uses after a restart or a restore with other flags, and how it is counted.
 import { beforeEach, expect, test } from "vitest";
-import { dayMs, TestBucket } from "./backup-bucket.js";
+import { addAndUpload, dayMs, TestBucket } from "./backup-bucket.js";
 import { cleanUpFromHere } from "./clean-up.js";
 
 beforeEach(cleanUpFromHere);
@@ -57,3 +57,15 @@ test.each(["while the server runs", "at a restart", "at a takeover"])(
     expect(bucket.paths("/bases/").filter((path) => meanwhile.includes(path))).toEqual([]);
   },
 );
+
+test("timelines expire although every server is replaced within the retention period", async () => {
+  const bucket = new TestBucket();
+  for (let deploy = 0; deploy < 5; deploy++) {
+    const server = await bucket.serve({ "backup-retention": "1d", "restore-if-empty": "true" });
+    await addAndUpload(server);
+    for (const ms of [0.4 * dayMs, 1000]) await server.advance(ms);
+    await server.stop();
+  }
+  expect(bucket.paths("timelines/")).toEqual(["timelines/000003", "timelines/000004", "timelines/000005"]);
+  expect((await bucket.restore({ atMs: bucket.clock.nowMs() - dayMs })).liveJobs).toBe(3);
+});

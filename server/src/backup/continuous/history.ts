@@ -76,6 +76,8 @@ export interface LogContent {
  */
 export interface Status extends Moment {
   writtenMs: number;
+  /** The shard's serving time when the status was written. The next owner counts the retention from it. */
+  servingMs: number;
   /** The writer's `--backup-interval`, from which a reader knows when to expect the next status. */
   intervalMs: number;
   /** The writer's build, which has also written `base`. */

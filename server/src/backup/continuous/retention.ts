@@ -42,8 +42,8 @@ export async function pruneShard(history: ShardHistory, nowMs: number, startMs: 
  * Deletes the expired backups of the clusters that this cluster has replaced. Each cluster writes to its own numbered
  * part of the bucket, called a timeline, and `own` is ours.
  *
- * An earlier timeline is deleted entirely once it is no longer needed. That is the case when each of our shards has a
- * full backup from before the retention period. `servingMs` has the current serving time of each of our shards.
+ * An earlier timeline is deleted entirely once the later ones together cover the retention period. `servingMs` has the
+ * current serving time of each of our shards.
  */
 export async function pruneEarlier(
   own: Timeline,
@@ -54,17 +54,24 @@ export async function pruneEarlier(
 ): Promise<void> {
   const others = all.filter(({ claim }) => claim.number < own.claim.number);
   if (others.length === 0) return;
-  const bases = await Promise.all(own.shards.map(completeBases));
-  const servedMs = Math.min(...bases.map(([first], shard) => (first ? servingMs[shard] - first.servingMs : 0)));
-  for (const other of others) {
-    if (servedMs >= retentionMs) await deleteTimeline(other);
-    else
-      for (const shard of other.shards) {
-        // The serving times of two clusters cannot be compared, but theirs has ended before ours began.
-        const endMs = (await shard.bases()).at(-1)?.servingMs ?? 0;
-        await pruneShard(shard, nowMs, endMs + servedMs - retentionMs);
-      }
+  // The serving times of two clusters cannot be compared, but each timeline has ended before the next one began.
+  let laterMs = await coveredMs(own, servingMs);
+  for (const other of others.toReversed()) {
+    if (laterMs >= retentionMs) {
+      await deleteTimeline(other);
+      continue;
+    }
+    const endsMs = other.statuses.map((status) => status?.servingMs ?? 0);
+    for (const [shard, history] of other.shards.entries())
+      await pruneShard(history, nowMs, endsMs[shard] + laterMs - retentionMs);
+    laterMs += await coveredMs(other, endsMs);
   }
+}
+
+/** Returns how much serving time a timeline covers in every shard, from its oldest full backup until `endsMs`. */
+async function coveredMs({ shards }: Timeline, endsMs: readonly number[]): Promise<number> {
+  const bases = await Promise.all(shards.map(completeBases));
+  return Math.max(0, Math.min(...bases.map(([first], shard) => (first ? endsMs[shard] - first.servingMs : 0))));
 }
 
 async function deleteTimeline({ claim, shards }: Timeline): Promise<void> {

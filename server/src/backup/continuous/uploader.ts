@@ -394,13 +394,21 @@ export class Uploader {
 
   /** Reads back the latest uploads, and records the result in the shard's status. */
   private async writeStatus(position: Position, isStopping = false): Promise<void> {
-    const { clock, options } = this.deps;
+    const { shard, clock, options } = this.deps;
     await this.readBack(position);
     const { history, confirmed, sent, base, logBytes } = position;
     if (isStopping && base === undefined) throw new UploadLost("the base");
-    const { intervalMs, build } = options;
-    const [span, writtenMs] = [this.spanThrough(sent.index), clock.nowMs()];
-    const status: Status = { ...confirmed, span, base, logBytes, isStopped: isStopping, writtenMs, intervalMs, build };
+    const status: Status = {
+      ...confirmed,
+      span: this.spanThrough(sent.index),
+      base,
+      logBytes,
+      isStopped: isStopping,
+      writtenMs: clock.nowMs(),
+      servingMs: shard.replica.servingMs,
+      intervalMs: options.intervalMs,
+      build: options.build,
+    };
     this.statusDueMs = 0;
     await history.putStatus(status);
     this.accept(status);
