@@ -269,6 +269,14 @@ test("a takeover that fails or loses a race changes no owner, and one that never
   expect(await bucket.restore()).toMatchObject({ timeline: 4, liveJobs: 1, warnings: [] });
 });
 
+test("a takeover that is interrupted while it waits says that it has replaced the owner", async () => {
+  const bucket = new TestBucket();
+  await addAndUpload(await bucket.serve());
+  const interruption = new AbortController();
+  const takingOver = bucket.takeOver({ signal: interruption.signal, onWait: () => interruption.abort() });
+  await expect(takingOver).rejects.toThrow(/^interrupted.*already lost s3:\/\/test/);
+});
+
 test("a replaced owner deletes nothing, and does not return after its timeline has expired", async () => {
   const bucket = new TestBucket();
   const first = await bucket.serve({ "backup-retention": "1h" });

@@ -176,9 +176,10 @@ async function restore(session: Session, url: string, flags: Flags, dataDir?: st
   const command = dataDir && repeatedRestore(url, dataDir, flags);
   const restored = await restoreFromBucket(bucket, { ...takeover, ...request, command })
     .finally(clear)
-    .catch((error) =>
-      asFailure(signal.aborted ? new Failure(exitCodes.failed, "interrupted; nothing was restored") : error),
-    );
+    .catch((error) => {
+      if (!signal.aborted || error.hasReplacedOwner) return asFailure(error);
+      throw new Failure(exitCodes.failed, "interrupted; nothing was restored");
+    });
   for (const warning of dataDir === undefined && !session.dryRun ? warnings.aboutData() : warnings.sentences())
     session.note(warning);
   const { liveJobs, finishedJobs, timeMs, shards } = restored;

@@ -34,6 +34,18 @@ export class UploadLost extends BackupError {
   }
 }
 
+/** Thrown when a takeover fails after it has replaced the bucket's owner, which cannot be undone. */
+export class TakeoverUnfinished extends BackupError {
+  readonly hasReplacedOwner = true;
+
+  constructor(url: string, why: string) {
+    super(
+      `${why}; nothing was restored, but the previous server has already lost ${url}, and will reject all writes`,
+      "run this command again; or, to go on with the previous server, restart it and follow its error",
+    );
+  }
+}
+
 /**
  * Thrown when a request to the object store fails for a temporary reason, such as HTTP status 503 or a lost connection.
  */

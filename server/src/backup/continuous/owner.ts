@@ -10,7 +10,7 @@ import { isoTime } from "../../util/times.js";
 import { newClusterId, type RestoredShards } from "../restore-parts.js";
 import type { RestoreWarnings } from "../restore-warnings.js";
 import type { Bucket } from "./bucket.js";
-import { BackupError, ignoreDamage, ObjectDamaged, UploadLost } from "./errors.js";
+import { BackupError, ignoreDamage, ObjectDamaged, TakeoverUnfinished, UploadLost } from "./errors.js";
 import type { ShardHistory } from "./history.js";
 import { type Claim, claimPath, listTimelines, newestRestorable, readTimelines, type Timeline } from "./timelines.js";
 
@@ -68,7 +68,7 @@ export interface Takeover<T> {
 export async function takeOver<T extends RestoredShards>(bucket: Bucket, root: string, how: Takeover<T>): Promise<T> {
   const { clock, timelines } = how;
   const clusterId = newClusterId();
-  let restored = await how.write(clusterId);
+  const restored = await how.write(clusterId);
   const owner = await tryClaim(bucket, {
     number: (timelines.at(-1)?.claim.number ?? 0) + 1,
     clusterId,
@@ -82,12 +82,25 @@ export async function takeOver<T extends RestoredShards>(bucket: Bucket, root: s
       `cluster ${owner.clusterId} has taken over ${bucket.url} in the meantime`,
       "find out who started it; to replace it, run this command again",
     );
+  return catchUp(bucket, root, how, clusterId, restored).catch((cause: Error) => {
+    throw new TakeoverUnfinished(bucket.url, how.signal.aborted ? "interrupted" : cause.message);
+  });
+}
+
+/** Waits until the previous owner has stopped, and then adds its last uploads to the new data, or warns about them. */
+async function catchUp<T extends RestoredShards>(
+  bucket: Bucket,
+  root: string,
+  how: Takeover<T>,
+  clusterId: string,
+  restored: T,
+): Promise<T> {
   // A server that may still be running asks for the owner four times within its `silenceMs`, and then stops uploading.
   const writer = (await readTimelines(bucket)).findLast(({ statuses }) => statuses.some(Boolean));
   if (writer !== undefined && !writer.isStopped && !how.isAbandoned) {
     const waitMs = Math.ceil(writer.silenceMs / 3);
     how.onWait?.(waitMs);
-    await sleepOrAbort(clock, waitMs, how.signal);
+    await sleepOrAbort(how.clock, waitMs, how.signal);
   }
   const previous = await newestRestorable(await readTimelines(bucket));
   if (previous === undefined || (await contains(restored, previous))) return restored;
