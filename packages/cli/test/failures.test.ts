@@ -51,6 +51,11 @@ test("a refusal of the server becomes a sentence, a hint and the code of its cla
   }
 });
 
+test("a read-only server points to the live one", async () => {
+  server.on(`POST /api/v1/ack/${jobA}`, 503, { error: "read-only", code: "READ_ONLY", reason: "READ_ONLY" });
+  expect((await corvo(`job ack ${jobA}`)).err).toContain("hint:  send writes to the live server");
+});
+
 test("a wrong state says what the state allows", async () => {
   server.on(`POST /api/v1/jobs/${jobA}/approve`, 400, {
     error: `job "${jobA}" not found or cannot be approved from current state`,

@@ -166,6 +166,8 @@ function hintOf(response: ErrorResponse, exitCode: number): string | undefined {
       return "this --request-id was used for a different request within the last hour; choose a new one";
     case "OUTCOME_UNKNOWN":
       return "the request may have succeeded; check before you retry, or retry with the same --request-id";
+    case "READ_ONLY":
+      return "send writes to the live server, with --server or CORVO_SERVER";
     case "DISK_FULL":
       return "delete old finished jobs with corvo job purge --older-than 24h, or enlarge the server's disk";
     case "MEMORY_FULL":
