@@ -168,3 +168,8 @@ test.each([
   expect(resolve).toThrow(message);
   expect(resolve).not.toThrow("hunter2");
 });
+
+test("a key without a URL gets a notice", () => {
+  const { notices } = resolveServerOptions({}, { CORVO_BACKUP_KEY: backupKey });
+  expect(notices).toEqual([expect.stringContaining("add --backup-url")]);
+});

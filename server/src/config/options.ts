@@ -181,6 +181,9 @@ export function resolveServerOptions(
   const store = values["raft-store"];
   if (store !== "segments" && store !== "level") notices.push(`--raft-store ${store} is an alias of segments`);
   if (values.inspect === "true") notices.push("--inspect makes this server read-only, and turns continuous backup off");
+  // This is no error, because the shell in which someone has just restored a backup has the key.
+  else if (values["backup-key"] !== "" && values["backup-url"] === "")
+    notices.push("a backup key is set, but continuous backup is off; add --backup-url to turn it on");
   return {
     ...parseBind(values.bind),
     dataDir: values["data-dir"],
