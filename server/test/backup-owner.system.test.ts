@@ -192,6 +192,22 @@ test.each([3, 16])("of two copies of a directory that both run, the one that is 
   expect((await enqueue(original)).error).toContain("rolled back or copied");
 });
 
+test("a server that a copy has stopped can keep its jobs by following its error", async () => {
+  const bucket = new TestBucket();
+  const original = await bucket.serve();
+  const dir = temporaryDirectory();
+  cpSync(original.dir, dir, { recursive: true });
+  const copy = await bucket.serve({}, { dir, clock: new ManualClock() });
+  await addAndUpload(copy, 16);
+  const id = await original.rest.add("mail");
+  await original.advance(15_000);
+  const hint = original.lines.find((line) => line.includes("has stopped serving"));
+  expect(hint).toMatch(/stop any other server.*jobs that the backup lacks.*restart.*corvo cluster recover.*`mv /s);
+  await Promise.all([copy.stop(), original.stop()]);
+  await recoverCluster(original.dir, bucket.takeover);
+  expect((await (await bucket.serve({}, { dir: original.dir })).rest.job(id)).state).toBe("pending");
+});
+
 test("a copy of the owner's directory does not spoil the backup of the server that keeps running", async () => {
   const bucket = new TestBucket();
   const original = await bucket.serve();
@@ -229,7 +245,7 @@ test.each(["1", "2"])("a takeover says so if its data is behind the bucket: %s s
   }
 });
 
-test("a takeover stops a running owner, and includes what it has uploaded until then", async () => {
+test("a takeover stops a running owner, and includes everything that it has acknowledged", async () => {
   const bucket = new TestBucket();
   const previous = await bucket.serve();
   await addAndUpload(previous);
@@ -237,17 +253,59 @@ test("a takeover stops a running owner, and includes what it has uploaded until 
   (clock as ManualClock).shiftWallClock(120_000); // The clocks of two machines need not agree.
   const runMeanwhile = async (ms: number): Promise<void> => {
     await addAndUpload(previous, 2);
+    await previous.rest.add("mail");
     await previous.advance(ms - 2000);
     onWait!(ms);
   };
   const restored = await bucket.takeOver({ clock, onWait: (ms) => void runMeanwhile(ms) });
-  expect(restored).toMatchObject({ liveJobs: 3, warnings: [] });
+  expect(restored).toMatchObject({ liveJobs: 4, warnings: [] });
   expect(await enqueue(previous)).toMatchObject({ reason: "READ_ONLY", error: expect.stringContaining("timeline 2") });
   expect((await fetch(`${previous.url}/readyz`)).status).toBe(503);
   await previous.stop();
   await expectRefusal(bucket, previous.dir, "timeline 2");
   await addAndUpload(await bucket.serve({}, { dir: restored.dir }));
-  expect(await bucket.restore()).toMatchObject({ timeline: 2, liveJobs: 4 });
+  expect(await bucket.restore()).toMatchObject({ timeline: 2, liveJobs: 5 });
+});
+
+test("both sides say so if a replaced owner cannot upload its last changes", async () => {
+  const bucket = new TestBucket();
+  const previous = await bucket.serve();
+  await previous.rest.add("mail");
+  expect((await bucket.takeOver()).warnings).toEqual([expect.stringContaining("has not confirmed that it stopped")]);
+  expect((await bucket.periods())[0]).toMatchObject({ timeline: 1, end: "replaced" });
+  bucket.full = /./;
+  await previous.advance(15_000);
+  expect(previous.lines.join("\n")).toContain("without having uploaded the latest changes");
+});
+
+test("an owner that is replaced just before its shutdown uploads its last changes", async () => {
+  const bucket = new TestBucket();
+  const previous = await bucket.serve();
+  await bucket.takeOver();
+  await previous.rest.add("mail");
+  bucket.clock.jump(15_000);
+  await previous.stop();
+  expect((await bucket.restore({ timeline: 1 })).liveJobs).toBe(1);
+});
+
+test("a replaced owner does not bring back a timeline that has expired", async () => {
+  const bucket = new TestBucket();
+  const previous = await bucket.serve({}, { clock: new ManualClock() });
+  const next = await bucket.serve({}, { dir: (await bucket.takeOver()).dir });
+  for (const ms of [8 * dayMs, 1000]) await next.advance(ms);
+  await previous.rest.add("mail");
+  await previous.advance(15_000);
+  await previous.stop();
+  expect(bucket.paths("000001-")).toEqual([]);
+});
+
+test("a restored directory that was never started can be recovered", async () => {
+  const bucket = new TestBucket();
+  await (await bucket.serve()).stop();
+  const warnings = new RestoreWarnings();
+  const { index } = await recoverCluster((await bucket.restore()).dir, { ...bucket.takeover, warnings });
+  expect(index).toBe(0);
+  expect(warnings.sentences()).toEqual([expect.stringContaining("may lack changes")]);
 });
 
 test("a takeover that fails or loses a race changes no owner, and one that never starts hides no jobs", async () => {
@@ -350,7 +408,6 @@ test("a new server waits until the previous one is silent, which then rejects wr
   const { json } = await previous.rest.post("enqueue", { queue: "mail" });
   expect(json).toMatchObject({ reason: "READ_ONLY", error: expect.stringContaining("timeline 2") });
   expect(await bucket.restore()).toMatchObject({ timeline: 2, liveJobs: 3 });
-  expect((await bucket.periods())[0]).toMatchObject({ timeline: 1, end: "replaced" });
 });
 
 test("--inspect shows a past moment, and neither changes nor sends anything", async () => {

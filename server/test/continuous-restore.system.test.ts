@@ -170,7 +170,8 @@ test("a changed, missing or swapped object is named, and leaves no directory", a
     expect(readdirSync(parent)).toEqual([]);
     return `${error.message}; ${error.hint}`;
   };
-  const namesSecond = new RegExp(`${second.replace(/(log\/\d+).*/, "$1")}.* --at ${new Date(atMs).toISOString()}$`);
+  const advice = `repeat the restore with --at ${new Date(atMs).toISOString()}$`;
+  const namesSecond = new RegExp(`${second.replace(/(log\/\d+).*/, "$1")}.*${advice}`);
   expect(await failure((bucket) => bucket.flipBit(second))).toMatch(namesSecond);
   expect(await failure((bucket) => bucket.delete(second))).toMatch(namesSecond);
   expect(await failure((bucket) => bucket.put(second, bucket.objects.get(third)!))).toMatch(namesSecond);
@@ -256,5 +257,8 @@ test("overlapping objects are accepted, unless they come from a cloned data dire
   await addAndUpload(await bucket.serve({}, { dir: first.dir }), 1, "one");
   await addAndUpload(await other.serve({}, { dir }), 1, "other");
   for (const path of other.paths("/log/")) await bucket.put(path, other.objects.get(path)!);
-  await expect(bucket.restore()).rejects.toThrow(/log\/\S+ and \S+log\/\S+ disagree about log entry/);
+  await expect(bucket.restore()).rejects.toMatchObject({
+    message: expect.stringMatching(/log\/\S+ and \S+log\/\S+ disagree about log entry/),
+    hint: expect.stringMatching(/^stop one of them/),
+  });
 });

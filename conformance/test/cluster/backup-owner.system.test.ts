@@ -29,12 +29,12 @@ const shell = (command: string, env = {}) =>
 
 const commandsIn = (line: string): string[] => Array.from(line.matchAll(/`(.+?)`/g), ([, command]) => command);
 
-/** Expects the node not to start, and returns the commands in its hint. */
-async function refusal(node: ClusterNode, message: string): Promise<string[]> {
+/** Expects the node not to start with an error that contains `texts`, and returns the commands in its hint. */
+async function refusal(node: ClusterNode, ...texts: string[]): Promise<string[]> {
   await expect(node.start()).rejects.toThrow();
-  await expect.poll(() => node.process.lines.at(-1)).toMatch(/^hint:/);
-  expect(node.process.lines.slice(-2).join("\n")).toContain(message);
-  return commandsIn(node.process.lines.at(-1)!);
+  const error = (): string => /^error: .*/ms.exec(node.process.lines.join("\n"))?.[0] ?? "";
+  for (const text of ["\nhint:", ...texts]) await expect.poll(error).toContain(text);
+  return commandsIn(error());
 }
 
 test("a replacement server gets the backup by following its errors, after any mistake", async () => {
@@ -56,7 +56,7 @@ test("a replacement server gets the backup by following its errors, after any mi
   await run(withBackup, checkAndAdd);
 
   rmSync(dir, { recursive: true });
-  const [restore] = await refusal(node, "contains a backup");
+  const [restore] = await refusal(node, "contains a backup", "--join");
   expect(readdirSync(dir)).toEqual(["lock"]);
   await expect(shell(restore, { CORVO_FAILPOINT: "restore-made:1" })).rejects.toThrow();
   node.command = withoutBackup;
@@ -65,12 +65,12 @@ test("a replacement server gets the backup by following its errors, after any mi
 
   rmSync(dir, { recursive: true });
   await run(withoutBackup, () => node.rest.add("other"));
-  await shell((await refusal(node, "it holds 1 job"))[0]);
+  await shell((await refusal(node, "it holds 1 job", "--join"))[1]);
   await run(withBackup, checkAndAdd);
 
   rmSync(dir, { recursive: true });
   await shell(`corvo restore ${url} --data-dir ${dir}`);
-  await shell((await refusal(node, "belongs to cluster"))[1]);
+  await shell((await refusal(node, "belongs to cluster", "without cluster flags"))[0]);
   await run(withBackup, checkAndAdd);
   expect((await shell(`corvo verify ${url}`)).stdout).toContain(`intact  ${ids.length} live`);
 });
@@ -107,9 +107,26 @@ test("no node serves after all three were rolled back, and the restore in their 
   await killAll();
   const hintOf = ({ process }: ClusterNode) => process.lines.find((line) => line.includes("corvo restore"));
   const node = nodes.find(hintOf)!;
-  await shell(commandsIn(hintOf(node)!)[0]);
+  await shell(commandsIn(hintOf(node)!).at(-1)!);
   await node.start();
   expect((await node.rest.job(id)).state).toBe("pending");
+});
+
+test("a takeover beside a busy cluster has every job that the cluster has acknowledged", async () => {
+  const nodes = await threeVoters(
+    undefined,
+    documentedWithoutSearch.map((command) => `${command} --backup-url ${url} --backup-interval 500ms`),
+  );
+  const { rest, folder } = await leaderOf(nodes);
+  await until(async () => (await shell(`corvo verify ${url}`).catch(() => {})) !== undefined);
+  let acknowledged = 0;
+  const clients = Array.from({ length: 4 }, async () => {
+    while ((await rest.post("enqueue", { queue: "mail" })).json.reason !== "READ_ONLY") acknowledged++;
+  });
+  const { stdout, stderr } = await shell(`corvo restore ${url} --data-dir ${folder}/restored --take-over -o json`);
+  await Promise.all(clients);
+  expect(JSON.parse(stdout).live_jobs).toBe(acknowledged);
+  expect(stderr).not.toContain("warning");
 });
 
 test("a node with another cluster's bucket does not join, and a member with that bucket forwards no job", async () => {
@@ -120,7 +137,7 @@ test("a node with another cluster's bucket does not join, and a member with that
   await Promise.all([owner.start(), leader.start()]);
   const { command } = node;
   node.command = `${command} ${backup}`;
-  await refusal(node, "leave out --backup-url");
+  await refusal(node, "leave out --backup-url", `corvo restore ${url} --data-dir`);
   expect(readdirSync(join(node.folder, "data/node-2"))).toEqual(["lock"]);
   expect((await leader.status())?.nodes).toHaveLength(1);
 

@@ -238,9 +238,12 @@ export class Operator {
 
   /** Applies one of the remedies in an error, and starts the server again. Each must resolve one of the `conflicts`. */
   private async follow(machine: Machine, error: string, conflicts = conflictsMax(machine.flags, error)): Promise<void> {
-    const remedy = this.random.pick([...error.matchAll(/`([^`]+)`/g)])?.[1];
-    const dropsBucket = remedy === undefined && error.includes("leave out --backup-url");
+    const dropsBucket = error.includes("leave out --backup-url") && this.random.oneIn(2);
+    const remedy = dropsBucket ? undefined : this.random.pick([...error.matchAll(/`([^`]+)`/g)])?.[1];
     if (remedy === undefined && !dropsBucket) throw new Violation("refusal", "the error has no command");
+    // The error names one node of the cluster that has to go, and the others would be named next.
+    if (remedy !== undefined && error.includes("stop the node at"))
+      for (const peer of machine.flags.join ?? []) if (peer !== machine) await this.stop(peer);
     for (const command of remedy?.split(" && ") ?? []) {
       if (command.startsWith("mv ")) machine.disk = { nodeId: machine.disk.nodeId };
       const { code, output } = await this.type(machine, command);

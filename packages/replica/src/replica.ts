@@ -308,9 +308,14 @@ export class Replica {
     this.waits.check();
     this.ticker.stop();
     this.endLongPolls();
-    await this.waits.until(() => this.isDrained || this.hasFailed || !this.leadership.leads);
+    await this.whenDrained();
     await waitUntil(this.clock, () => this.isDrained || this.hasFailed, outcomeWaitMs);
     if (!this.hasFailed) this.inFlight.giveUp();
+  }
+
+  /** Resolves when no command is left for this node to acknowledge. Unlike `whenIdle`, it also waits on a frozen node. */
+  whenDrained(): Promise<void> {
+    return this.waits.until(() => this.isDrained || this.hasFailed || !this.leadership.leads);
   }
 
   private get isDrained(): boolean {

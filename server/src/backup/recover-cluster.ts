@@ -117,9 +117,9 @@ async function copyStates(
   let [term, index] = [0, 0];
   const copied = await restoreShards(target, dirs.length, { clusterId }, (shard, write) =>
     withReplayed(dirs[shard], dirs.length, (engine, stores) => {
-      term = Math.max(term, stores.log.found.lastTerm);
+      term = Math.max(term, engine.appliedTerm);
       // Counting from the latest restore keeps the sum a safe integer.
-      index += stores.log.found.lastIndex - engine.events.restoredPosition;
+      index += engine.appliedIndex - engine.events.restoredPosition;
       return write(contentOf(stores, engine), stores.identity.log);
     }),
   );

@@ -19,6 +19,9 @@ export class Conflict extends Error {
   }
 }
 
+/** Lists the remedies of a hint, one on each line. Put those first that lose nothing. */
+export const chooseOne = (...remedies: string[]): string => ["choose one of these:", ...remedies].join("\n  - ");
+
 type Shards = readonly { readonly replica: Replica }[];
 
 /** Makes this node reject all writes and fetches, and fail `/readyz`, until it exits. Only the first call counts. */

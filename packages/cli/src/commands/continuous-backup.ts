@@ -64,7 +64,7 @@ export const backups: CommandSpec = {
   flags: [endpointFlag],
   notes: [
     continuousBackupNote,
-    "Each row is a period of time that you can restore. Every takeover starts a separate backup history, and the TIMELINE column shows the number of that history. The END column shows 'gap' if the time after the row's period cannot be restored. It shows 'stopped' if a single server has shut down cleanly, 'replaced' after a takeover, and 'open' otherwise. To check the backup's data itself, run corvo verify.",
+    "Each row is a period of time that you can restore. Every takeover starts a separate backup history, and the TIMELINE column shows the number of that history. The END column shows 'gap' if the time after the row's period cannot be restored. It shows 'stopped' if a single server has shut down cleanly or a replaced owner has uploaded its last changes, 'replaced' after any other takeover, and 'open' otherwise. To check the backup's data itself, run corvo verify.",
   ],
   async run(session, [url], flags) {
     const { listBackupPeriods } = await session.io.load.backups();

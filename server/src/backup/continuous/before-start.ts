@@ -2,7 +2,7 @@
 // neither. An empty directory needs an empty prefix or `--restore-if-empty`, and any other must belong to the owner.
 import { positionFloorAt } from "@corvo/engine";
 import { repeat, sleepOrAbort } from "@corvo/protocol";
-import { Conflict } from "../../cluster/conflict.js";
+import { Conflict, chooseOne } from "../../cluster/conflict.js";
 import { hasData } from "../../cluster/data-files.js";
 import { askNeighbor } from "../../cluster/identity.js";
 import { clusterOf } from "../../cluster/other-clusters.js";
@@ -60,7 +60,11 @@ export async function checkBucketBeforeJoin(url: string, starting: Starting): Pr
   if (!hasData(options.dataDir)) await forgetShards(options);
   throw new Conflict(
     `${backup.url} belongs to cluster ${owner.clusterId}, but this node was about to join cluster ${clusterId} at ${url}`,
-    `to join cluster ${owner.clusterId}, give --join the URL of one of its nodes; or, to join cluster ${clusterId}, use the backup settings of its nodes, and leave out --backup-url if they have none`,
+    chooseOne(
+      `To join cluster ${owner.clusterId}, give --join the URL of one of its nodes.`,
+      `To join cluster ${clusterId}, use the backup settings of its nodes, and leave out --backup-url if they have none.`,
+      `If all nodes of cluster ${owner.clusterId} are lost, stop the node at ${url} and move its data directory aside. Then run \`${restoreCommand(backup, options.dataDir)}\` on this node only, and let the others join it.`,
+    ),
   );
 }
 
@@ -97,7 +101,11 @@ async function prepareEmptyDirectory(bucket: Bucket, starting: Starting): Promis
   if (owner !== undefined && !backup.restoresIfEmpty)
     throw new Conflict(
       `the data directory is empty, but ${bucket.url} contains a backup of cluster ${owner.clusterId}`,
-      `if this server replaces that cluster, run \`${restoreCommand(backup, options.dataDir)}\` on one node; or, to start without its jobs, give --backup-url a new prefix`,
+      chooseOne(
+        "If other nodes of that cluster still have their data, give --join the URL of one of them.",
+        "To start without its jobs, give --backup-url a new prefix.",
+        `If this server replaces that cluster, run \`${restoreCommand(backup, options.dataDir)}\` on one node.`,
+      ),
     );
   if (restorable !== undefined && restorable.shards !== options.shards)
     throw new Conflict(

@@ -18,7 +18,7 @@ export interface BackupPeriod extends Period {
   shards: number;
   /**
    * How this restorable period ends. It is `gap` if the backup is missing data after the period, `stopped` if the
-   * server shut down cleanly, `replaced` if another one took over before that, and `open` if it may still be uploading.
+   * server uploaded its last changes, `replaced` if another one took over before that, and `open` if it may still be uploading.
    */
   end: "gap" | "stopped" | "replaced" | "open";
 }

@@ -15,10 +15,10 @@ import { type StartCheck, startMsMax } from "./before-start.js";
 import { Bucket } from "./bucket.js";
 import { BackupError } from "./errors.js";
 import { type ShardHistory, statusIntervalMs } from "./history.js";
-import { behindBackup, type Directory, newestEntry, otherOwner, readOwner, tryClaim } from "./owner.js";
+import { behindBackup, type Directory, newestEntry, type Owner, otherOwner, readOwner, tryClaim } from "./owner.js";
 import { pruneEarlier } from "./retention.js";
 import { Task } from "./task.js";
-import { type Claim, claimPath, historyOf, readTimelines } from "./timelines.js";
+import { type Claim, claimPath, historyOf, listTimelines, readTimelines } from "./timelines.js";
 import { Uploader, upkeepPauses } from "./uploader.js";
 
 /**
@@ -34,7 +34,10 @@ export class ContinuousBackup implements BackgroundWork {
   private readonly claiming: Task;
   private readonly comparing: Task;
   private readonly upkeep: Task;
+  private readonly finishing: Task;
   private claim: Claim | undefined;
+  /** Whether a takeover has stopped this node, which may still upload its last changes to its own timeline. */
+  private isReplaced = false;
   /** The timeline that this cluster claims unless the bucket has it or a later one. */
   private firstTimeline = 1;
   /** Whether this is a single server that began empty and is still starting. */
@@ -60,6 +63,11 @@ export class ContinuousBackup implements BackgroundWork {
       await Promise.all(node.shards.map((shard) => this.compareLog(shard)));
     });
     this.upkeep = new Task(clock, upkeepPauses, () => this.pruneTimelines());
+    const warn = ({ message }: Error): void =>
+      node.log.warn("stopping without having uploaded the latest changes; keep the data directory", { error: message });
+    this.finishing = new Task(clock, { afterFailureMsMax: 0 }, async () => {
+      await Promise.all(this.uploaders.map((uploader) => uploader.finish().catch(warn)));
+    });
     const onBase = () => reports.noteBackup(clock.nowMs());
     this.uploaders = node.shards.map((shard) => {
       const history = () => this.comparedHistory(shard);
@@ -110,15 +118,12 @@ export class ContinuousBackup implements BackgroundWork {
 
   /** Uploads the last changes. Call it after the server has stopped accepting requests. */
   async close(): Promise<void> {
-    const { clock, log } = this.node;
     this.stopTimer?.();
-    if (this.stopTimer !== undefined && this.conflict === undefined) {
-      const cancel = clock.after(closeMsMax[this.isAlone ? "alone" : "withPeers"], () => this.bucket.close());
-      const warn = ({ message }: Error): void =>
-        log.warn("stopping without having uploaded the latest changes; keep the data directory", { error: message });
-      await Promise.all(this.uploaders.map((uploader) => uploader.finish().catch(warn)));
-      cancel();
-    }
+    if (this.stopTimer !== undefined && this.conflict === undefined) this.finishing.poll();
+    const cancel = this.node.clock.after(closeMsMax[this.isAlone ? "alone" : "withPeers"], () => this.bucket.close());
+    await this.claiming.running; // It starts the last upload if it finds a takeover.
+    await this.finishing.running;
+    cancel();
     this.bucket.close();
     await this.whenIdle();
   }
@@ -132,7 +137,8 @@ export class ContinuousBackup implements BackgroundWork {
   }
 
   private get tasks(): Task[] {
-    return [this.comparing, this.upkeep, ...this.uploaders.flatMap(({ log, base, upkeep }) => [log, base, upkeep])];
+    const ofShards = this.uploaders.flatMap(({ log, base, upkeep }) => [log, base, upkeep]);
+    return [this.comparing, this.upkeep, this.finishing, ...ofShards];
   }
 
   private get isAlone(): boolean {
@@ -199,7 +205,7 @@ export class ContinuousBackup implements BackgroundWork {
     const own = this.claim ?? { number, clusterId, shards: shards.length, createdMs, retentionMs, isUnused };
     let owner = await readOwner(bucket, clusterId);
     if (owner === undefined || owner.number < number) owner = await tryClaim(bucket, own);
-    if (owner.clusterId !== clusterId) return this.stop(otherOwner(this.options, owner, this.directory));
+    if (owner.clusterId !== clusterId) return await this.giveWayTo(owner);
     const found = owner.claim ?? { ...own, number: owner.number };
     const claim = found.isUnused ? { ...found, isUnused } : found;
     if (owner.claim === undefined || claim.isUnused !== found.isUnused)
@@ -207,6 +213,17 @@ export class ContinuousBackup implements BackgroundWork {
     if (this.claim === undefined) log.info("continuous backup is on", { url: bucket.url, timeline: claim.number });
     reports.backupRetentionMs = claim.retentionMs;
     this.claim = claim;
+  }
+
+  /** Stops this node. If its cluster was the owner, it uploads what it has acknowledged, for which a takeover waits. */
+  private async giveWayTo(owner: Owner): Promise<void> {
+    const wasOwner = this.claim !== undefined && this.conflict === undefined;
+    this.stop(otherOwner(this.options, owner, this.directory));
+    if (!wasOwner) return;
+    // Writing to a timeline that has expired would leave a status without its record, which blocks every restore.
+    const timelines = await listTimelines(this.bucket).catch(() => []);
+    this.isReplaced = timelines.some(({ clusterId }) => clusterId === this.claim!.clusterId);
+    this.finishing.poll();
   }
 
   /**
@@ -225,7 +242,7 @@ export class ContinuousBackup implements BackgroundWork {
       const own = raft.summaryThrough(index);
       // A server that is refused and restarted again and again would otherwise forget the term, and then pass.
       const differs = span && (own.compare(span) !== "contains" || (isFirst && own.hasOutgrown(span)));
-      if (differs || newest > index) this.stop(behindBackup(this.options, newest, this.directory));
+      if (differs || newest > index) this.stop(behindBackup(this.options, newest, this.directory, !isFirst));
       else this.compared.add(shard);
     };
     if (this.isAlone || newest === 0) return compareAt(replica.engine.appliedIndex);
@@ -240,7 +257,7 @@ export class ContinuousBackup implements BackgroundWork {
   /** Gives an uploader access to the bucket, once this cluster owns it and has all of the shard's changes in it. */
   private async comparedHistory(shard: Shard): Promise<ShardHistory> {
     if (!this.compared.has(shard)) await (this.comparing.running ?? this.comparing.run());
-    const claim = await this.currentClaim();
+    const claim = await this.currentClaim().catch((cause) => (this.isReplaced ? this.claim! : Promise.reject(cause)));
     if (!this.compared.has(shard)) throw this.comparing.error;
     return historyOf(this.bucket, claim, shard.number);
   }

@@ -87,7 +87,7 @@ export interface Status extends Moment {
    * The uploaded log has the same information (`LogContent.span`), but it is deleted when its retention expires.
    */
   span?: TermSpan;
-  /** Whether a standalone server wrote this status at shutdown, after it had uploaded all of its changes. */
+  /** Whether all changes were uploaded, because a single server has shut down or a takeover has stopped the owner. */
   isStopped: boolean;
   /**
    * The newest base backup (a full copy of the shard), which is absent while a new one is needed. `logBytes` counts the

@@ -3,7 +3,7 @@
 import { rm } from "node:fs/promises";
 import { resolve } from "node:path";
 import { type Clock, sleepOrAbort } from "@corvo/protocol";
-import { Conflict, moveAside, shellWord } from "../../cluster/conflict.js";
+import { Conflict, chooseOne, moveAside, shellWord } from "../../cluster/conflict.js";
 import type { BucketOptions } from "../../config/backup-flags.js";
 import { shardsOf } from "../../config/shard-directories.js";
 import { isoTime } from "../../util/times.js";
@@ -95,14 +95,20 @@ async function catchUp<T extends RestoredShards>(
   clusterId: string,
   restored: T,
 ): Promise<T> {
-  // A server that may still be running asks for the owner four times within its `silenceMs`, and then stops uploading.
+  // A server that may still be running asks for the owner four times within its `silenceMs`, and then uploads the rest.
+  // Every node of a cluster must have asked, so the wait does not end as soon as its leader has stopped.
   const writer = (await readTimelines(bucket)).findLast(({ statuses }) => statuses.some(Boolean));
-  if (writer !== undefined && !writer.isStopped && !how.isAbandoned) {
+  const waits = writer !== undefined && !writer.isStopped && !how.isAbandoned;
+  if (waits) {
     const waitMs = Math.ceil(writer.silenceMs / 3);
     how.onWait?.(waitMs);
     await sleepOrAbort(how.clock, waitMs, how.signal);
   }
   const previous = await newestRestorable(await readTimelines(bucket));
+  if (waits && how.followsBucket && !previous?.isStopped)
+    how.warnings.add(
+      "warning: the previous server has not confirmed that it stopped, so its last changes may be missing. If it is still running, stop it and keep its data directory.",
+    );
   if (previous === undefined || (await contains(restored, previous))) return restored;
   if (how.followsBucket) {
     await rm(root, { recursive: true });
@@ -110,8 +116,9 @@ async function catchUp<T extends RestoredShards>(
     if (await contains(restored, previous)) return restored;
   }
   const { claim, writtenMs } = previous;
+  const lacks = restored.meta.clusterId === claim.clusterId ? "lacks" : "comes from another cluster, and may lack";
   how.warnings.add(
-    `warning: the new data lacks changes that timeline ${claim.number} had at ${isoTime(writtenMs)}, so jobs can be missing or run again. To get them back before the backup's retention ends, run corvo restore ${bucket.url} --timeline ${claim.number} with another --data-dir`,
+    `warning: the new data ${lacks} changes that timeline ${claim.number} had at ${isoTime(writtenMs)}, so jobs can be missing or run again. To get them back before the backup's retention ends, run corvo restore ${bucket.url} --timeline ${claim.number} with another --data-dir`,
   );
   return restored;
 }
@@ -152,20 +159,32 @@ const flagsFor = ({ endpoint }: BucketOptions, dataDir: string): string =>
 export const restoreCommand = (backup: BucketOptions, dataDir: string): string =>
   `corvo restore ${shellWord(backup.url)} ${flagsFor(backup, dataDir)}`;
 
-const restoreInstead = (backup: BucketOptions, { dataDir, jobs }: Directory): string =>
-  `${moveAside(dataDir, jobs, restoreCommand(backup, dataDir))}, which also restores the backup (in a cluster, restore on one node, and only move the directories of the others)`;
+/** The remedies that give up either the directory's changes or the backup's. */
+const keepOne = (backup: BucketOptions, { dataDir, jobs }: Directory): string[] => [
+  `To keep this directory, and lose the changes that only the backup has, stop this server and run \`corvo cluster recover ${flagsFor(backup, dataDir)} --backup-url ${shellWord(backup.url)} --yes\``,
+  `To restore the backup, and lose the changes that only this directory has, stop this server and ${moveAside(dataDir, jobs, restoreCommand(backup, dataDir))}. In a cluster, restore on one node, and only move the directories of the others.`,
+];
 
 export function otherOwner(backup: BucketOptions, owner: Owner, own: Directory): Conflict {
-  const recover = `corvo cluster recover ${flagsFor(backup, own.dataDir)} --backup-url ${shellWord(backup.url)} --yes`;
   return new Conflict(
     `${backup.url} belongs to cluster ${owner.clusterId} (timeline ${owner.number}), but the data directory belongs to cluster ${own.clusterId}`,
-    `if you are rehearsing a restore, add --inspect; or, to run beside that cluster, give --backup-url a new prefix; or, to continue from the backup, ${restoreInstead(backup, own)}; or, to continue from this directory without the changes that only the backup has, run \`${recover}\``,
+    chooseOne(
+      "To rehearse a restore, start with --inspect and without cluster flags.",
+      "To join that cluster, move the data directory aside, and give --join the URL of one of its nodes.",
+      "To run beside that cluster, give --backup-url a new prefix.",
+      ...keepOne(backup, own),
+    ),
   );
 }
 
-export function behindBackup(backup: BucketOptions, index: number, own: Directory): Conflict {
+/** Nothing shows which of two copies is the original, so the hint must be right for both. */
+export function behindBackup(backup: BucketOptions, index: number, own: Directory, hasServed: boolean): Conflict {
   return new Conflict(
     `${backup.url} has changes of cluster ${own.clusterId} that its data directory lacks (log entry ${index}), so the directory was rolled back or copied`,
-    `${restoreInstead(backup, own)}; or, to continue without those changes, give --backup-url a new prefix`,
+    `first stop any other server that runs on a copy of this directory. This directory may have acknowledged jobs that the backup lacks, so ${chooseOne(
+      ...(hasServed ? ["If the copy had no clients, try to restart this server."] : []),
+      "To keep this directory and leave the backup as it is, give --backup-url a new prefix.",
+      ...keepOne(backup, own),
+    )}`,
   );
 }

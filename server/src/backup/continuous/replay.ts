@@ -167,6 +167,7 @@ export class Replay {
       throw new ObjectDamaged(
         path,
         `and ${other.path} disagree about log entry ${index}, so two servers have run on copies of one data directory`,
+        "stop one of them and restore a time after the other's next base",
       );
     };
     if (previous !== undefined) check(first - 1, previous);

@@ -106,5 +106,5 @@ async function withLatestTime(error: ObjectDamaged, timeline: Timeline, reachedM
   const period = (await periodsOf(timeline)).findLast(({ fromMs }) => fromMs <= reachedMs);
   if (period === undefined) return error;
   const at = isoTime(Math.min(reachedMs, period.toMs));
-  return new BackupError(error.message, `${error.hint}, or restore the state before it with corvo restore --at ${at}`);
+  return new BackupError(error.message, `${error.hint}, or repeat the restore with --at ${at}`);
 }

@@ -155,11 +155,12 @@ export class Uploader {
   }
 
   /**
-   * Uploads the rest of the Raft log during a shutdown, after the last request has been handled. Rejects unless a
-   * listing of the bucket confirms that it has all changes.
+   * Uploads the rest of the Raft log once the node accepts no more writes. Rejects unless a listing of the bucket
+   * confirms that it has all changes.
    */
   async finish(): Promise<void> {
-    await this.deps.shard.replica.whenIdle();
+    const { replica } = this.deps.shard;
+    await (replica.frozen ? replica.whenDrained() : replica.whenIdle());
     await this.log.running;
     for (let attempt = 1; ; attempt++) {
       try {
@@ -174,7 +175,9 @@ export class Uploader {
     // At shutdown, followers upload too, because there may be no leader to do it if all nodes stop at once.
     await this.uploadLog(position, false);
     await this.readBack(position);
-    if (this.deps.shard.membership?.hasPeers) {
+    const { membership, replica, raft } = this.deps.shard;
+    // A cluster outlives the shutdown of a node, but not a takeover, which freezes its leader.
+    if (membership?.hasPeers && !(replica.frozen && raft.role === "leader")) {
       if (position.base !== undefined) return;
       throw new BackupError("the backup needs a new base", "run the cluster until its leader has uploaded one");
     }
