@@ -27,6 +27,11 @@ const programs = {
   "nats-typescript": () => nodeClient("nats", "@nats-io/jetstream@3.4.0", "@nats-io/transport-node@3.5.0"),
   "graphile-typescript": () => nodeClient("graphile", "graphile-worker@0.18.0"),
   "dbos-typescript": () => nodeClient("dbos", "@dbos-inc/dbos-sdk@5.3.0"),
+  async "restate-typescript"() {
+    const packages = ["@restatedev/restate-sdk@1.17.2", "@restatedev/restate-sdk-clients@1.17.2"];
+    // By default, the SDK logs the start and the end of every invocation.
+    return { ...(await nodeClient("restate", ...packages)), env: { RESTATE_LOGGING: "ERROR" } };
+  },
 
   "corvo-go": (checkout) => goClient("corvo", join(checkout, "sdks/go"), checkout),
   "asynq-go": () => goPeer("asynq", "github.com/hibiken/asynq@v0.26.0"),
@@ -34,6 +39,7 @@ const programs = {
 
   "corvo-python": (checkout) => pythonClient("corvo", join(checkout, "sdks/python/src"), checkout),
   "dramatiq-python": () => pythonPeer("dramatiq", "dramatiq[redis]==2.2.1"),
+  "rq-python": () => pythonPeer("rq", "rq==3.1.0"),
   "celery-python": () => pythonPeer("celery", "celery[redis]==5.7.0"),
   async "celery-on-corvo"(checkout) {
     const celery = await programs["celery-python"]();
@@ -56,6 +62,13 @@ const programs = {
   async nats() {
     const folder = await installed(natsServer, (into) => go(into, ["install", natsServer], { GOBIN: into }));
     return { command: join(folder, "nats-server"), version: natsServer };
+  },
+
+  /** The package's own command is a wrapper in Node.js, which would leave the server running when it is killed. */
+  async restate() {
+    const version = "@restatedev/restate-server@1.8.1";
+    const binary = `node_modules/@restatedev/restate-server-${process.platform}-${process.arch}/bin/restate-server`;
+    return { command: join(await npmFolder([version]), binary), version };
   },
 };
 
@@ -87,12 +100,15 @@ function skip(reason) {
 }
 
 async function nodeClient(name, ...packages) {
-  const version = packages.join(", ");
-  const folder = await installed(version, (cwd) => {
+  return { ...nodeClientIn(await npmFolder(packages), name), version: packages.join(", ") };
+}
+
+/** No peer needs its install scripts, and one of Restate's would report the installation to a third party. */
+function npmFolder(packages) {
+  return installed(packages.join(", "), (cwd) => {
     writeFileSync(join(cwd, "package.json"), "{}");
-    return run("npm", ["install", "--no-fund", "--no-audit", ...packages], { cwd });
+    return run("npm", ["install", "--no-fund", "--no-audit", "--ignore-scripts", ...packages], { cwd });
   });
-  return { ...nodeClientIn(folder, name), version };
 }
 
 /** Copies the clients into `folder`, because Node looks for packages next to the file that imports them. */

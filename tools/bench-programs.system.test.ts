@@ -9,7 +9,7 @@ beforeAll(async () => {
   programs = await Promise.all(["corvo-typescript", "corvo-go", "corvo-python"].map((name) => prepareProgram(name)));
 }, 900_000);
 
-test("the benchmark's client for each SDK adds jobs and works them off", async () => {
+test("the benchmark's client for each SDK adds, reads and processes jobs", async () => {
   const server = await TestServer.start();
   onTestFinished(() => server.end());
   const done = (jobs: number) => ({ jobs, ms: expect.any(Number) });
@@ -24,7 +24,13 @@ test("the benchmark's client for each SDK adds jobs and works them off", async (
     expect(await client.ask({ do: "work", concurrency: 10, jobs: 26 })).toEqual(done(26));
     const queue = await fetch(`${server.url}/api/v1/queues/bench_${i}`);
     expect(await queue.json()).toMatchObject({ completed: 26 });
+    await client.ask({ do: "answer", concurrency: 2, steps: 0 });
+    expect(await client.ask({ do: "call", concurrency: 2, ms: 0 })).toEqual(timed(2));
+    await client.ask({ do: "close" });
+    await client.ask({ do: "store", jobs: 2 });
+    expect(await client.ask({ do: "read", concurrency: 2, ms: 0 })).toEqual(timed(2));
     if (i > 0) continue;
+    await client.ask({ do: "open", queue: "bench_timed", payloads: ['{"data":"x"}'] });
     expect(await client.ask({ do: "latency", concurrency: 1, jobs: 2, perSecond: 1000 })).toEqual(timed(2));
     expect(await client.ask({ do: "cycle", concurrency: 2, handlerMs: 0, ms: 0 })).toEqual({ ...timed(2), added: 2 });
   }

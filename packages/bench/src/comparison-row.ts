@@ -57,7 +57,8 @@ export function rowsOf(shape: Shape, results: ProductResult[], caveat?: string) 
   const targets = hasBaseline ? { must: baselineRatioMin } : { must: shape.must, aim: shape.aim };
   const errors = results.filter(({ error }) => error).length;
   const runs = errors > 0 || rivals.length === 0 ? [] : ratios(own, rivals, figure);
-  const unit = figure !== "perSecond" ? "ms" : shape.load === "steps" ? "steps/s" : "jobs/s";
+  const counted = shape.load === "steps" || shape.steps > 0 ? "steps" : shape.load === "read" ? "reads" : "jobs";
+  const unit = figure === "perSecond" ? `${counted}/s` : "ms";
   const rival = rivals.length === 1 ? products[rivals[0].product].name : "the best peer";
   const compared: Compared = { figure, unit, seconds, rival, results };
   const row = { name, unit: "x", more: true, runs, median: median(runs), errors, caveat, compared };

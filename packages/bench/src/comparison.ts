@@ -6,8 +6,8 @@ import { cpus } from "node:os";
 import { join } from "node:path";
 import { type Figures, type ProductResult, rowsOf } from "./comparison-row.js";
 import { payloadsOf } from "./payloads.js";
-import { Client, type Installer, type Program } from "./program.js";
-import { type Server, startCorvo, startNats, startRedis } from "./servers.js";
+import { Client, type Installer, type Program, type ResponseBody } from "./program.js";
+import { type Server, startCorvo, startNats, startRedis, startRestate } from "./servers.js";
 import { type Product, products, type Shape } from "./shapes.js";
 import type { Row } from "./table.js";
 import { round, type TableOptions, wait } from "./test-bed.js";
@@ -27,6 +27,15 @@ const warmUpSecondsMax = 12;
 
 /** A Celery worker runs about this many empty tasks a second, which sets the length of its turn. */
 const celeryTasksPerSecond = 1000;
+
+/** A read goes through this many waiting jobs, so that no two callers ask for the same job at once. */
+const storedJobs = 200;
+
+/** A `start` enqueues this many workflows for each second of its turn. */
+const workflowsPerSecond = 500;
+
+/** The worker of a `start` has a slot for each workflow of a standard turn, because Restate runs all of them at once. */
+const workflowSlots = 1000;
 
 /** Runs Corvo and its peers side by side. The caller must stop the comparison, which stops its servers and clients. */
 export class Comparison {
@@ -76,8 +85,10 @@ export class Comparison {
           if (!wasQuiet) busyTurns++;
         } catch (error) {
           result.error = (error as Error).message;
-          await this.clients.get(clientKey(product, shape))?.stop();
-          this.clients.delete(clientKey(product, shape));
+          for (const key of [clientKey(product, shape), clientKey(product, shape, "worker")]) {
+            await this.clients.get(key)?.stop();
+            this.clients.delete(key);
+          }
         }
         if (isCycle) await this.stop();
       }
@@ -118,13 +129,14 @@ export class Comparison {
     if (shape.usesCelery) return Math.ceil(seconds * celeryTasksPerSecond);
     if (load === "work" && shape.handlerMs > 0)
       return Math.ceil((shape.concurrency * seconds * 1000) / shape.handlerMs);
-    if (!loads.has(load)) {
+    const path = `${load} with ${shape.steps} steps`;
+    if (!loads.has(path)) {
       // A cycle runs the same code as a latency, but more often, and it cannot overload the server.
       const quick = { ...shape, batch: 1, payload: 200, ...(load === "latency" && { load: "cycle" as const }) };
       const share = usesNode && load !== "work" ? 1 : 0.15;
       await this.runFor(product, quick, share * Math.min(warmUpSecondsMax, 20 * seconds));
     }
-    this.warmed.set(client, loads.add(load));
+    this.warmed.set(client, loads.add(path));
     if (syncDelayMs > 0 && product !== "everysec") {
       const { figures } = await this.turn(
         product,
@@ -150,7 +162,7 @@ export class Comparison {
 
   /** Rejects unless the server confirms the number of jobs. */
   private async turn(product: Product, shape: Shape, backlog: number, isMeasured: boolean) {
-    const { load, concurrency, batch, perSecond, handlerMs, seconds } = shape;
+    const { load, concurrency, batch, perSecond, handlerMs, seconds, steps } = shape;
     const ms = seconds * 1000;
     const [client, server] = await this.connect(product, shape);
     const queue = `bench_${++this.queues}`;
@@ -163,13 +175,27 @@ export class Comparison {
       await client.ask({ do: "enqueue", concurrency: 16, batch, jobs: backlog, ms: 60_000 });
       await expectStored(backlog);
     }
+    if (load === "read") await client.ask({ do: "store", jobs: storedJobs });
+    const worker = load === "call" || load === "start" ? await this.startWorker(product, shape, queue) : undefined;
+    const clients = worker ? [client, worker] : [client];
     const wasQuiet = isMeasured && (await quiet(Math.min(6000, 10 * ms)));
     const latency = Math.ceil(perSecond * seconds);
-    const jobs = { cycle: 1e9, enqueue: 1e9, work: backlog, latency, steps: 10 * concurrency }[load];
+    const start = Math.ceil(workflowsPerSecond * seconds);
+    const counts: Record<string, number> = { work: backlog, latency, steps: 10 * concurrency, start };
+    const jobs = counts[load] ?? 1e9;
 
-    const [serverStartMs, clientStartMs] = [cpuMsOf(server.pids), cpuMsOf([client.pid])];
-    const response = await client.ask({ do: load, concurrency, batch, jobs, ms, perSecond, handlerMs }, ms + 60_000);
-    const clientCpuMs = cpuMsOf([client.pid]) - clientStartMs;
+    const clientPids = clients.map(({ pid }) => pid);
+    const [serverStartMs, clientStartMs] = [cpuMsOf(server.pids), cpuMsOf(clientPids)];
+    const settings = { concurrency, batch, jobs, ms, perSecond, handlerMs };
+    let response = await client.ask(
+      load === "start" ? { do: "enqueue", ...settings, ms: 60_000 } : { do: load, ...settings },
+      ms + 60_000,
+    );
+    if (worker && steps > 0) {
+      const recorded = await recordedSteps(worker, response.jobs * steps);
+      response = load === "start" ? recorded : { ...response, jobs: recorded.jobs };
+    }
+    const clientCpuMs = cpuMsOf(clientPids) - clientStartMs;
     if (isMeasured) await deferredWork(server, ms);
     const figures = known({
       perSecond: (response.jobs * 1000) / response.ms,
@@ -181,17 +207,31 @@ export class Comparison {
     });
 
     if (load === "enqueue") await expectStored(greetings + response.jobs);
-    else expectJobs("handled", response.jobs, response.added ?? jobs);
-    await client.ask({ do: "close" });
+    else if (load === "cancel") await expectStored(0);
+    else if (load === "start") await client.ask({ do: "drain" });
+    else if (load !== "read" && load !== "call") expectJobs("handled", response.jobs, response.added ?? jobs);
+    for (const one of clients) await one.ask({ do: "close" });
     if (shape.load !== "cycle" || !isMeasured) await server.empty?.(queue);
     return { figures, wasQuiet };
   }
 
-  private async connect(product: Product, shape: Shape): Promise<[Client, Server]> {
+  /** Starts a worker in a second process, and resolves when it has answered a first call. */
+  private async startWorker(product: Product, shape: Shape, queue: string): Promise<Client> {
+    const { load, concurrency, steps } = shape;
+    const [client] = await this.connect(product, shape);
+    const [worker] = await this.connect(product, shape, "worker");
+    await worker.ask({ do: "open", queue, payloads: [] });
+    await worker.ask({ do: "answer", concurrency: load === "start" ? workflowSlots : concurrency, steps });
+    await client.ask({ do: "call", concurrency: 1, ms: 0 });
+    if (steps > 0) await recordedSteps(worker, steps);
+    return worker;
+  }
+
+  private async connect(product: Product, shape: Shape, role?: "worker"): Promise<[Client, Server]> {
     const server = await cached(this.servers, serverKey(product, shape), () => this.startServer(product, shape));
     const program = await this.clientProgram(product, shape);
     for (const { version } of [server, program]) if (version) this.versions.add(version);
-    return [cached(this.clients, clientKey(product, shape), () => new Client(program, server.url)), server];
+    return [cached(this.clients, clientKey(product, shape, role), () => new Client(program, server.url)), server];
   }
 
   private async startServer(product: Product, shape: Shape): Promise<Server> {
@@ -210,6 +250,8 @@ export class Comparison {
         return startRedis(await this.program("redis"), home, "everysec", wrapper);
       case "nats":
         return startNats(await this.program("nats"), home, nodes, wrapper);
+      case "restate":
+        return startRestate(await this.program("restate"), home);
       case "postgres":
         return this.installer.startPostgres(home);
     }
@@ -228,8 +270,8 @@ export class Comparison {
 const serverKey = (product: Product, shape: Shape) => `${products[product].server}-${shape.nodes}-${shape.syncDelayMs}`;
 const clientName = (product: Product, { usesCelery, language }: Shape) =>
   usesCelery && product !== "celery" ? "celery-on-corvo" : `${products[product].client}-${language.toLowerCase()}`;
-const clientKey = (product: Product, shape: Shape) =>
-  `${product}-${clientName(product, shape)}-${serverKey(product, shape)}`;
+const clientKey = (product: Product, shape: Shape, role = "client") =>
+  `${product}-${role}-${clientName(product, shape)}-${serverKey(product, shape)}`;
 
 /** The backlog grows at most tenfold, because a small one can be worked off in one burst, which overstates the rate. */
 function nextBacklog(last: number, { perSecond = 0 }: Figures, { seconds }: Shape): number {
@@ -268,6 +310,12 @@ async function quiet(msMax: number): Promise<boolean> {
     if (busyMs() - before <= stepMs / 5) return true;
   }
   return false;
+}
+
+async function recordedSteps(worker: Client, steps: number): Promise<ResponseBody> {
+  const response = await worker.ask({ do: "recorded", jobs: steps });
+  if (response.jobs !== steps) throw new Error(`${response.jobs} steps have run instead of ${steps}`);
+  return response;
 }
 
 function expectJobs(what: string, found: number, expected: number): void {

@@ -34,7 +34,12 @@ export const labels: Record<string, string> = {
   "worker, Python, c=10": "Process a backlog in Python",
   "worker with 100 KB, TypeScript, c=10": "Process a backlog of 100 KB jobs",
   "enqueue to handler at 100 jobs/s, TypeScript, c=10": "Median time until a job starts, at 100 jobs a second",
+  "read a waiting job, TypeScript, c=32": "Read a job from 32 callers that share a client",
+  "read a waiting job from separate clients, TypeScript, c=32": "Read a job from 32 separate clients",
+  "enqueue and wait for the result, TypeScript, c=1": "Enqueue and wait for the result from one caller",
+  "enqueue and wait for the result, TypeScript, c=32": "Enqueue and wait for the result from 32 callers",
   "workflows of ten steps, TypeScript, c=1000": "Run 1,000 workflows of ten steps",
+  "awaited workflows, TypeScript, c=32": "Start a workflow of ten steps and wait for it, from 32 callers",
   "enqueue on three nodes, TypeScript, c=1": "Enqueue on three nodes from one caller",
   "enqueue on three nodes, TypeScript, c=100": "Enqueue on three nodes from 100 callers",
 

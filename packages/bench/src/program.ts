@@ -24,7 +24,7 @@ export interface Installer {
 export type Command =
   /** Chooses the queue of the following commands, and the payloads, as JSON, that they use one after another. */
   | { do: "open"; queue: string; payloads: string[] }
-  /** Gives each caller of `enqueue` its own client, which adds one job to open its connection. TypeScript only. */
+  /** Gives each caller of `enqueue` or `read` its own client, which adds one job to open its connection. TypeScript only. */
   | { do: "connect"; concurrency: number }
   /**
    * Runs `concurrency` producers for `ms`, and a worker with as many slots until all jobs have finished. The producers
@@ -42,8 +42,25 @@ export type Command =
   | { do: "latency"; concurrency: number; jobs: number; perSecond: number }
   /** Runs `concurrency` workflows at once, which have `jobs` steps together, until all of them have finished. */
   | { do: "steps"; concurrency: number; jobs: number }
+  /** Adds jobs, and remembers their IDs and payloads for `read`. */
+  | { do: "store"; jobs: number }
+  /**
+   * Repeats an operation for `ms`, and at least once for each caller. `read` reads the next of the stored jobs, and
+   * `call` adds a job and waits for its result. Both end the program unless they get that job's payload. `cancel` adds
+   * a job and cancels it, in TypeScript only.
+   */
+  | { do: "read" | "call" | "cancel"; concurrency: number; ms: number }
+  /** Starts a worker that runs until `close`. It returns each job's payload, in TypeScript after `steps` steps. */
+  | { do: "answer"; concurrency: number; steps: number }
+  /**
+   * Waits until that worker has recorded `jobs` more steps, and returns how many have run. The time runs from the start
+   * of the first one until the last one is recorded. TypeScript only.
+   */
+  | { do: "recorded"; jobs: number }
   /** Asks the server how many jobs are unfinished. */
   | { do: "count" }
+  /** Waits until the server has no unfinished job. TypeScript only. */
+  | { do: "drain" }
   | { do: "close" };
 
 export interface ResponseBody {
@@ -51,7 +68,7 @@ export interface ResponseBody {
   ms: number;
   /** The number of jobs that a cycle has added. */
   added?: number;
-  /** The duration of a call for `enqueue`, and the time until the handler starts for `cycle` and `latency`. */
+  /** The time until the handler starts for `cycle` and `latency`, and otherwise the duration of an operation. */
   p50Ms?: number;
   p99Ms?: number;
 }

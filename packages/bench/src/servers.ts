@@ -90,6 +90,26 @@ export async function startNats(
   return { url: addresses.join(","), version, ...processes };
 }
 
+/** Clients get the address of the ingress, and that of the admin API. */
+export async function startRestate({ command, version }: Program, home: string): Promise<Server> {
+  const firstPort = await freePort(3);
+  const [ingress, admin, node] = [0, 1, 2].map((i) => `127.0.0.1:${firstPort + i}`);
+  const config = `
+    base-dir = ${JSON.stringify(home)}
+    listen-mode = "tcp"
+    bind-address = "${node}"
+    advertised-host = "127.0.0.1"
+    ingress.bind-address = "${ingress}"
+    admin.bind-address = "${admin}"
+    disable-telemetry = true
+    default-num-partitions = 1 # On two cores, this is faster than the default of 24.
+  `;
+  const file = join(home, "restate.toml");
+  writeFileSync(file, config);
+  const processes = await startUntil([command], [["--config-file", file]], /Processor became leader/);
+  return { url: `http://${ingress},http://${admin}`, version, ...processes };
+}
+
 /** Starts a process for each list of flags, and waits until one logs `ready`. */
 async function startUntil([command, ...common]: string[], flags: string[][], ready: RegExp) {
   const children = flags.map((args) => spawn(command, [...common, ...args]));

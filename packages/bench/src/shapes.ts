@@ -11,19 +11,21 @@ export const products = {
   asynq: { name: "Asynq", client: "asynq", server: "redis" },
   dramatiq: { name: "Dramatiq", client: "dramatiq", server: "redis" },
   celery: { name: "Celery", client: "celery", server: "redis" },
+  rq: { name: "RQ", client: "rq", server: "redis" },
   nats: { name: "NATS", client: "nats", server: "nats" },
   graphile: { name: "graphile-worker", client: "graphile", server: "postgres" },
   dbos: { name: "DBOS", client: "dbos", server: "postgres" },
+  restate: { name: "Restate", client: "restate", server: "restate" },
 } as const;
 export type Product = keyof typeof products;
 
 const peersOf = { TypeScript: ["bullmq", "nats", "graphile"], Go: ["asynq", "nats"], Python: ["dramatiq"] } as const;
 type Language = keyof typeof peersOf;
 
-/** The load of a row. program.ts explains each kind of load. */
+/** The load of a row. program.ts explains each kind of load, except `start`, which enqueues workflows for a worker. */
 export interface Shape {
   name: string;
-  load: "cycle" | "enqueue" | "work" | "latency" | "steps";
+  load: "cycle" | "enqueue" | "work" | "latency" | "steps" | "read" | "cancel" | "call" | "start";
   language: Language;
   /** The number of concurrent callers, and of a worker's slots. */
   concurrency: number;
@@ -34,6 +36,8 @@ export interface Shape {
   payload: PayloadKind;
   /** The number of jobs in one call. */
   batch: number;
+  /** The number of durable steps in each job of a `call` or `start`. If there are any, the row counts steps. */
+  steps: number;
   nodes: number;
   /** The rate at which jobs arrive, for a latency. */
   perSecond: number;
@@ -58,7 +62,7 @@ export interface Shape {
 
 function shape(title: string, load: Shape["load"], language: Language, c: number, more: Partial<Shape> = {}): Shape {
   const name = `${title}, ${language}, c=${c}`;
-  const work = { payload: 200, batch: 1, nodes: 1, perSecond: 0, handlerMs: 0, syncDelayMs: 0 };
+  const work = { payload: 200, batch: 1, steps: 0, nodes: 1, perSecond: 0, handlerMs: 0, syncDelayMs: 0 };
   const method = { seconds: 0.6, runs: 5, figure: load === "latency" ? "p50Ms" : "perSecond" } as const;
   return { name, load, language, concurrency: c, peers: peersOf[language], ...work, ...method, ...more };
 }
@@ -66,8 +70,9 @@ function shape(title: string, load: Shape["load"], language: Language, c: number
 const toBullMq = (must: number, aim: number) => ({ rival: "bullmq", must, aim }) as const;
 const sustained = (seconds: number) =>
   ({ seconds, runs: 3, rival: "bullmq", peers: ["bullmq", "nats", "everysec"] }) as const;
+const only = (peer: Product, must?: number, aim?: number) => ({ peers: [peer], seconds: 1, must, aim });
 
-/** The clusters come last, because even an idle cluster uses some CPU time. */
+/** Restate and the clusters come last, because they use some CPU time even while they are idle. */
 export const shapes: readonly Shape[] = [
   shape("cycle of webhooks", "cycle", "TypeScript", 100, {
     ...sustained(60),
@@ -124,7 +129,27 @@ export const shapes: readonly Shape[] = [
     ...toBullMq(0.55, 1),
   }),
   shape("worker with 100 KB", "work", "TypeScript", 10, { payload: "ten webhooks", must: 0.7, aim: 1 }),
+  shape("read a waiting job", "read", "TypeScript", 32, only("bullmq", 0.2, 1)),
+  shape("read a waiting job from separate clients", "read", "TypeScript", 32, {
+    ...only("bullmq", 0.12, 0.5),
+    hasSeparateClients: true,
+  }),
+  shape("read a waiting job", "read", "Go", 32, only("asynq")),
+  shape("read a waiting job", "read", "Python", 32, only("rq")),
+  shape("enqueue and cancel", "cancel", "TypeScript", 32, only("bullmq", 0.3, 1)),
+  shape("enqueue and wait for the result", "call", "TypeScript", 32, only("bullmq", 2, 4)),
+  shape("enqueue and wait for the result", "call", "TypeScript", 1, only("bullmq", 0.8, 1.2)),
+  // Asynq cannot wait for a result, so the row would measure the interval at which we poll it.
+  shape("enqueue and wait for the result", "call", "Go", 32, { peers: [], seconds: 1 }),
+  shape("enqueue and wait for the result", "call", "Python", 32, only("dramatiq")),
   shape("workflows of ten steps", "steps", "TypeScript", 1000, { peers: ["dbos"], must: 10 }),
+  shape("awaited workflows", "call", "TypeScript", 32, { ...only("restate", 1.8, 3), steps: 10 }),
+  shape("awaited workflows", "call", "TypeScript", 1, { ...only("restate", 1, 1.5), steps: 10 }),
+  shape("workflows that nobody awaits", "start", "TypeScript", 32, {
+    ...only("restate", 2.4, 4),
+    steps: 10,
+    seconds: 2,
+  }),
   shape("enqueue on three nodes", "enqueue", "TypeScript", 1, { peers: ["nats"], nodes: 3 }),
   shape("enqueue on three nodes", "enqueue", "TypeScript", 100, { peers: ["nats"], nodes: 3, must: 1.5, aim: 3 }),
 ];

@@ -29,6 +29,10 @@ func connect(address string) func(string, func() []byte) queue {
 				// Shutdown waits until the worker wakes up, which takes about a second on an empty queue.
 				return func() { go server.Shutdown() }
 			},
+			store: func(payload []byte) func() []byte {
+				id := must(client.Enqueue(asynq.NewTask("job", payload), asynq.Queue(name))).ID
+				return func() []byte { return must(inspector.GetTaskInfo(name, id)).Payload }
+			},
 			unfinished: func() int { return must(inspector.GetQueueInfo(name)).Size },
 			close:      func() {},
 		}

@@ -20,6 +20,11 @@ type queue struct {
 	work       func(slots int, handler func()) (stop func())
 	unfinished func() int
 	close      func()
+	// store adds a job, and returns a function that reads the job's payload from the server.
+	store func(payload []byte) (read func() []byte)
+	// call adds a job and returns its result, and answer starts a worker that returns each job's payload.
+	call   func(payload []byte) []byte
+	answer func(slots int) (stop func())
 }
 
 type command struct {
@@ -42,16 +47,35 @@ var ctx = context.Background()
 func main() {
 	open := connect(os.Getenv("BENCH_SERVER"))
 	var q queue
+	var payload func() []byte
+	var reads []func()
 	for input := json.NewDecoder(os.Stdin); input.More(); {
-		var c command
+		c := command{Batch: 1, Jobs: 1e9}
 		var a answer
 		check(input.Decode(&c))
 		switch c.Do {
 		case "open":
 			var sent atomic.Int64
-			q = open(c.Queue, func() []byte { return []byte(c.Payloads[int(sent.Add(1))%len(c.Payloads)]) })
+			payload = func() []byte { return []byte(c.Payloads[int(sent.Add(1))%len(c.Payloads)]) }
+			q, reads = open(c.Queue, payload), nil
 		case "enqueue":
 			a = enqueue(q, c)
+		case "store":
+			for range c.Jobs {
+				sent := payload()
+				read := q.store(sent)
+				reads = append(reads, func() { expect(read(), sent) })
+			}
+		case "read":
+			var next atomic.Int64
+			a = repeat(c, func(int) { reads[int(next.Add(1))%len(reads)]() })
+		case "call":
+			a = repeat(c, func(int) {
+				sent := payload()
+				expect(q.call(sent), sent)
+			})
+		case "answer":
+			q.close = q.answer(c.Concurrency)
 		case "work":
 			a = work(q, c)
 		case "count":
@@ -66,6 +90,14 @@ func main() {
 }
 
 func enqueue(q queue, c command) answer {
+	if c.Batch == 1 {
+		return repeat(c, func(int) { q.add() })
+	}
+	return repeat(c, q.addMany)
+}
+
+// repeat lets each caller run one operation after another. An operation counts as up to c.Batch jobs.
+func repeat(c command, operation func(jobs int)) answer {
 	var jobs atomic.Int64
 	var callers sync.WaitGroup
 	start := time.Now()
@@ -77,11 +109,8 @@ func enqueue(q queue, c command) answer {
 				called := time.Now()
 				if size <= 0 {
 					return
-				} else if c.Batch == 1 {
-					q.add()
-				} else {
-					q.addMany(size)
 				}
+				operation(size)
 				latencies[i] = append(latencies[i], msSince(called))
 			}
 		})
@@ -116,6 +145,12 @@ func work(q queue, c command) answer {
 }
 
 func msSince(start time.Time) float64 { return time.Since(start).Seconds() * 1000 }
+
+func expect(got, sent []byte) {
+	if string(got) != string(sent) {
+		log.Fatalf("got %s instead of %s", got, sent)
+	}
+}
 
 func check(err error) {
 	if err != nil {

@@ -20,6 +20,16 @@ class Queue:
     def add_many(self, jobs):
         client.enqueue_many([corvo.add(self.name, next(self.payloads)) for _ in range(jobs)])
 
+    def store(self, payload):
+        job_id = client.enqueue(self.name, payload).id
+        return lambda: client.job(job_id).payload
+
+    def call(self, payload):
+        return client.call(self.name, payload)
+
+    def answer(self, slots):
+        return self.work(slots, lambda payload: payload)
+
     def work(self, slots, handler):
         """The handler is a plain function, so it runs in threads, as it does in Dramatiq."""
         stop = Future()

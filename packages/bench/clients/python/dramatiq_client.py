@@ -4,9 +4,12 @@ import threading
 import dramatiq
 import redis
 from dramatiq.brokers.redis import RedisBroker
+from dramatiq.results import Results
+from dramatiq.results.backends import RedisBackend
 from loads import serve
 
 client = redis.Redis.from_url(f"redis://{os.environ['BENCH_SERVER']}")
+results = RedisBackend(client=client)
 
 
 class Queue:
@@ -20,6 +23,13 @@ class Queue:
     def add_many(self, jobs):
         for _ in range(jobs):
             self.add()
+
+    def call(self, payload):
+        return self.actor.send(payload).get_result(backend=results, block=True)
+
+    def answer(self, slots):
+        self.broker.add_middleware(Results(backend=results, store_results=True))
+        return self.work(slots, lambda payload: payload)
 
     def work(self, slots, handler):
         self.actor.fn = handler

@@ -14,19 +14,49 @@ from concurrent.futures import ThreadPoolExecutor
 def serve(open_queue):
     """Executes commands until stdin ends. `open_queue(name, payloads)` returns the calls of one product."""
     for line in sys.stdin:
-        command = json.loads(line)
+        command = {"batch": 1, "jobs": 1e9} | json.loads(line)
         answer = {}
         if command["do"] == "open":
             queue = open_queue(command["queue"], itertools.cycle([json.loads(text) for text in command["payloads"]]))
+            stop_worker = None
+        elif command["do"] == "store":
+            # `store(payload)` adds a job, and returns a function that reads the job's payload from the server.
+            payloads = itertools.islice(queue.payloads, command["jobs"])
+            queue.stored = itertools.cycle([(queue.store(payload), payload) for payload in payloads])
+        elif command["do"] == "answer":
+            stop_worker = queue.answer(command["concurrency"])
         elif command["do"] == "count":
             answer = {"jobs": queue.unfinished()}
         elif command["do"] != "close":
-            answer = {"enqueue": enqueue, "work": work}[command["do"]](queue, command)
+            answer = {"enqueue": enqueue, "work": work, "read": read, "call": call}[command["do"]](queue, command)
+        elif stop_worker:
+            stop_worker()
         print(json.dumps(answer), flush=True)
     os._exit(0)
 
 
 def enqueue(queue, command):
+    return repeat(command, lambda size: queue.add() if command["batch"] == 1 else queue.add_many(size))
+
+
+def read(queue, command):
+    def operation(_):
+        read_payload, payload = next(queue.stored)
+        assert read_payload() == payload
+
+    return repeat(command, operation)
+
+
+def call(queue, command):
+    def operation(_):
+        payload = next(queue.payloads)
+        assert queue.call(payload) == payload
+
+    return repeat(command, operation)
+
+
+def repeat(command, operation):
+    """Lets each caller run one operation after another. An operation counts as up to `batch` jobs."""
     batch, start = command["batch"], time.perf_counter()
     offsets = itertools.count(0, batch)
     latencies = []
@@ -35,7 +65,7 @@ def enqueue(queue, command):
         jobs = 0
         while (size := min(batch, command["jobs"] - next(offsets))) > 0:
             called = time.perf_counter()
-            queue.add() if batch == 1 else queue.add_many(size)
+            operation(size)
             latencies.append(ms_since(called))
             jobs += size
             if ms_since(start) >= command["ms"]:

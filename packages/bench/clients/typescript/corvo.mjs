@@ -4,14 +4,18 @@ import { finished, serve } from "./loads.mjs";
 // With every product, the producer and the worker have separate connections, as they would in separate processes.
 const options = { url: process.env.BENCH_SERVER };
 const [producer, consumer] = [connect(options), connect(options)];
+const reader = (client) => async (id) => (await client.job(id)).payload;
 
 await serve((name) => ({
   connect() {
     const client = connect(options);
-    return { add: (payload) => client.enqueue(name, payload), close: () => client.close() };
+    return { add: (payload) => client.enqueue(name, payload), read: reader(client), close: () => client.close() };
   },
   add: (payload) => producer.enqueue(name, payload),
   addMany: (payloads) => producer.enqueueMany(payloads.map((payload) => ({ job: name, payload }))),
+  read: reader(producer),
+  cancel: ({ id }) => producer.cancel(id),
+  call: (payload) => producer.call(name, payload),
   work(concurrency, handler) {
     const worker = new Worker(consumer, { concurrency }).handle(name, handler);
     const running = worker.run();
@@ -20,8 +24,11 @@ await serve((name) => ({
       return running;
     };
   },
+  workInSteps(concurrency, handler) {
+    return this.work(concurrency, (payload, job) => handler(payload, (step, run) => job.step(step, run)));
+  },
   async runWorkflows(count, body) {
-    const stop = this.work(count, (_, job) => body((step, run) => job.step(step, run)));
+    const stop = this.workInSteps(count, (_, step) => body(step));
     await Promise.all(Array.from({ length: count }, () => this.add({})));
     await finished();
     await stop();
