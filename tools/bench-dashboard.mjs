@@ -11,7 +11,6 @@ Usage: npm run bench:dashboard -- [flags]
   -h, --help    show this help
 
 This takes under a minute. Keep the machine otherwise idle.
-To measure how much open dashboards slow down workers, run: npm run bench -- --corvo-only --only dashboards
 `;
 
 const options = {

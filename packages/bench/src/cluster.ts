@@ -18,7 +18,6 @@ export interface Node {
 interface Status {
   applied_index?: string;
   state: string;
-  term: number;
   nodes: { id: string; voter: boolean; reachable: boolean }[];
   /** The shards. They are listed only if the server has more than one. */
   groups?: { leader_id: string }[];

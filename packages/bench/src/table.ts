@@ -10,14 +10,11 @@ import { machine, syncsPerSecond } from "./machine.js";
 import type { Installer } from "./program.js";
 import { backupCostRow, restoreGroup } from "./rows-of-backup.js";
 import { clusterGroup } from "./rows-of-clusters.js";
-import { dashboardGroup } from "./rows-of-dashboards.js";
 import { historyGroup } from "./rows-of-history.js";
 import { queueRows } from "./rows-of-queues.js";
 import { sdkRows } from "./rows-of-sdks.js";
 import { shardGroup } from "./rows-of-shards.js";
 import { sizeRows } from "./rows-of-size.js";
-import { stepRows } from "./rows-of-steps.js";
-import { workerRows } from "./rows-of-workers.js";
 import { products, shapes } from "./shapes.js";
 import { type Group, median, type Result, type RowPlan, round, type TableOptions, TestBed } from "./test-bed.js";
 
@@ -101,20 +98,12 @@ export async function* runCorvoOnly(options: TableOptions, installer: Installer)
 
 /** Returns the rows that start a new server for each run. */
 export function aloneRows(bed: TestBed, installer: Installer): RowPlan<string>[] {
-  return [
-    ...sizeRows(bed),
-    ...stepRows(bed),
-    ...queueRows(bed),
-    ...sdkRows(bed, installer),
-    ...workerRows(bed),
-    backupCostRow(bed, installer),
-  ];
+  return [...sizeRows(bed), ...queueRows(bed), ...sdkRows(bed, installer), backupCostRow(bed, installer)];
 }
 
 /** The other rows of the table. */
 export async function groups(bed: TestBed, installer: Installer): Promise<Group<unknown>[]> {
   return [
-    dashboardGroup(bed),
     await clusterGroup(bed),
     await shardGroup(bed),
     restoreGroup(bed, installer),
