@@ -32,7 +32,7 @@ test("the benchmark's client for each SDK adds, reads and processes jobs", async
     if (i > 0) continue;
     await client.ask({ do: "open", queue: "bench_timed", payloads: ['{"data":"x"}'] });
     expect(await client.ask({ do: "latency", concurrency: 1, jobs: 2, perSecond: 1000 })).toEqual(timed(2));
-    expect(await client.ask({ do: "cycle", concurrency: 2, handlerMs: 0, ms: 0 })).toEqual({ ...timed(2), added: 2 });
+    expect(await client.ask({ do: "cycle", concurrency: 2, ms: 0 })).toEqual({ ...timed(2), added: 2 });
   }
 });
 

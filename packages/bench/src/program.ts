@@ -30,7 +30,7 @@ export type Command =
    * Runs `concurrency` producers for `ms`, and a worker with as many slots until all jobs have finished. The producers
    * wait while ten jobs for each slot have not started, so no backlog builds up. TypeScript only.
    */
-  | { do: "cycle"; concurrency: number; handlerMs: number; ms: number }
+  | { do: "cycle"; concurrency: number; ms: number }
   /** Adds `batch` jobs a call, until `jobs` jobs were added or `ms` have passed. */
   | { do: "enqueue"; concurrency: number; batch: number; jobs: number; ms: number }
   /**

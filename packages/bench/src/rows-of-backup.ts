@@ -80,7 +80,7 @@ async function measureCost(setup: Setup): Promise<Result> {
   const payloads = payloadsOf(1000);
   const sides = [await setup.start("without backup", payloads), await setup.start("with backup", payloads)];
   const cycle = async ({ server, client }: (typeof sides)[number]) => {
-    const response = await client.ask({ do: "cycle", concurrency: 100, handlerMs: 0, ms }, ms + 60_000);
+    const response = await client.ask({ do: "cycle", concurrency: 100, ms }, ms + 60_000);
     await uploaded(server);
     await server.idle(); // Otherwise a base or the search index would take time from the other server's turn.
     return response;

@@ -6,7 +6,7 @@ import { medianInterval } from "./compare-rates.js";
 import { Latencies } from "./histogram.js";
 import { Probe } from "./probe.js";
 import { ServerProcess } from "./server-process.js";
-import { type Group, median, type Result, rate, round, type TestBed } from "./test-bed.js";
+import { type Group, median, type Result, round, type TestBed } from "./test-bed.js";
 
 const kills = 30;
 const cyclePairs = 7;
@@ -78,9 +78,9 @@ async function cycleShare(bed: TestBed, { alone, members }: Nodes, settle: () =>
   for (let pair = 0; pair < Math.max(cyclePairs, bed.options.runs); pair++)
     for (const [server, rates] of [[alone, one] as const, [leader.process, three] as const]) {
       await settle();
-      const measured = rate(await bed.stream(server, {}));
-      errors += measured.errors;
-      rates.push(measured.value);
+      const measured = await bed.stream(server, {});
+      errors += measured.errors + measured.overloaded;
+      rates.push(Math.round((measured.completed * 1000) / measured.elapsedMs));
     }
   const shares = three.map((jobs, pair) => round((100 * jobs) / one[pair]));
   const spread = `${shares.length} pairs, 95 % interval ${medianInterval(shares).join(" to ")} %`;

@@ -41,7 +41,7 @@ export interface Shape {
   nodes: number;
   /** The rate at which jobs arrive, for a latency. */
   perSecond: number;
-  /** How long a handler waits in a cycle, or computes in a Python worker, which then uses a process pool. */
+  /** How long a handler computes in a Python worker, which then uses a process pool. */
   handlerMs: number;
   /** The time that is added to each of the server's disk syncs. */
   syncDelayMs: number;
@@ -81,7 +81,6 @@ export const shapes: readonly Shape[] = [
     memoryRow: { name: "the server's memory in the cycle of webhooks", must: 450, aim: 300 },
   }),
   shape("cycle of 1 KB jobs", "cycle", "TypeScript", 100, { ...sustained(60), ...toBullMq(2.5, 4), payload: 1000 }),
-  shape("cycle with handlers of 50 ms", "cycle", "TypeScript", 200, { ...sustained(10), payload: 1000, handlerMs: 50 }),
   shape("enqueue from separate clients", "enqueue", "TypeScript", 200, {
     ...sustained(5),
     ...toBullMq(1.7, 2.5),

@@ -127,16 +127,6 @@ export class TestBed {
   }
 }
 
-export function rate(m: Measured): Result {
-  return {
-    value: Math.round((m.completed * 1000) / m.elapsedMs),
-    errors: m.errors + m.overloaded,
-    note:
-      m.firstError ??
-      `p50 ${(m.latencies.percentileUs(50) / 1000).toFixed(2)} ms, p99 ${(m.latencies.percentileUs(99) / 1000).toFixed(2)} ms`,
-  };
-}
-
 /** Returns the values of metrics that have no labels. A metric that the server lacks has the value 0. */
 export async function series(url: string, ...names: string[]): Promise<number[]> {
   const { body } = await fetchText(`${url}/api/v1/metrics`);

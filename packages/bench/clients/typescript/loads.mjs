@@ -130,13 +130,12 @@ async function recorded({ jobs }) {
   return { jobs: run, ms: endMs - startMs };
 }
 
-async function cycle({ concurrency, handlerMs, ms }) {
+async function cycle({ concurrency, ms }) {
   const latencies = [];
   const waitingProducers = [];
   const stop = await startWorker(concurrency, (latencyMs) => {
     latencies.push(latencyMs);
     waitingProducers.shift()?.();
-    if (handlerMs > 0) return sleep(handlerMs);
   });
   const nextStart = () => new Promise((resolve) => waitingProducers.push(resolve));
   const startMs = performance.now();
