@@ -2,13 +2,15 @@
 import { execFile } from "node:child_process";
 import { cpSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { afterAll, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { backupKey } from "../../../server/test/backup-bucket.js";
 import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { temporaryDirectory } from "../../../server/test/harness.js";
 import { corvoArgs } from "../../../server/test/process.js";
+import { Buckets } from "../operator/buckets.js";
 import { type ClusterNode, documentedWithoutSearch, leaderOf, nodesOf, threeVoters, until } from "./nodes.js";
 
 let url: string;
@@ -20,7 +22,7 @@ beforeEach(() => {
   vi.stubEnv("CORVO_BACKUP_KEY", backupKey);
   return cleanUp;
 });
-afterAll(() => void vi.unstubAllEnvs());
+afterEach(() => void vi.unstubAllEnvs());
 
 const shell = (command: string, env = {}) =>
   promisify(execFile)("sh", ["-c", `corvo() { ${process.execPath} ${corvoArgs.join(" ")} "$@"; }; ${command}`], {
@@ -76,9 +78,14 @@ test("a replacement server gets the backup by following its errors, after any mi
 });
 
 test("no node serves after all three were rolled back, and the restore in their error has the later jobs", async () => {
+  const buckets = new Buckets();
+  onTestFinished(() => buckets.close());
+  const env = { CORVO_BACKUP_ENDPOINT: await buckets.listen(), AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "key" };
+  for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
+  url = "s3://production";
   const nodes = await threeVoters(
     undefined,
-    documentedWithoutSearch.map((command) => `${command} ${backup}`),
+    documentedWithoutSearch.map((command) => `${command} --backup-url ${url} --backup-interval 100ms`),
   );
   const [data, copy] = ["data", "copy"].map((name) => join(nodes[0].folder, name));
   const killAll = () => Promise.all(nodes.map((node) => node.kill()));
@@ -91,6 +98,8 @@ test("no node serves after all three were rolled back, and the restore in their 
   rmSync(data, { recursive: true });
   cpSync(copy, data, { recursive: true });
 
+  // A distant bucket names its owner in time, but the comparison of the logs takes several more requests.
+  buckets.onRequest = (_, path) => path.includes("bases") && delay(2000);
   const served = nodes.map(async (node) => {
     if (
       !(await node.start().then(
@@ -105,6 +114,7 @@ test("no node serves after all three were rolled back, and the restore in their 
   });
   expect(await Promise.all(served)).toEqual([false, false, false]);
   await killAll();
+  buckets.onRequest = undefined;
   const hintOf = ({ process }: ClusterNode) => process.lines.find((line) => line.includes("corvo restore"));
   const node = nodes.find(hintOf)!;
   await shell(commandsIn(hintOf(node)!).at(-1)!);

@@ -16,15 +16,15 @@ export class Buckets {
   readonly faults = new Map<string, (typeof bucketFaults)[number]>();
   /** The access keys that have changed a bucket. Every program has its own key. */
   readonly writers = new Set<string>();
-  /** Is called before each request is handled. */
-  onRequest: ((accessKey: string) => void) | undefined;
+  /** Is called before each request, which waits for its result. */
+  onRequest: ((accessKey: string, url: string) => unknown) | undefined;
   private readonly buckets = new Map<string, Map<string, Buffer>>();
   private uploads = 0;
 
   private readonly server = createServer(async (request, response) => {
     const upload = await buffer(request).catch(() => undefined);
     if (upload === undefined) return; // The sender was killed.
-    const [status, body] = this.respond(request, upload);
+    const [status, body] = await this.respond(request, upload);
     response.statusCode = status;
     response.end(body);
   });
@@ -48,12 +48,12 @@ export class Buckets {
     }
   }
 
-  private respond({ method, url, headers }: IncomingMessage, upload: Buffer): Response {
+  private async respond({ method, url, headers }: IncomingMessage, upload: Buffer): Promise<Response> {
     const { pathname, searchParams } = new URL(url!, "http://s3");
     const [, bucket, ...names] = pathname.split("/");
     const key = names.join("/");
     const accessKey = /Credential=([^/]+)/.exec(headers.authorization!)![1];
-    this.onRequest?.(accessKey);
+    await this.onRequest?.(accessKey, url!);
 
     const fault = this.faults.get(bucket);
     if (fault === "is down") return s3Error(503, "ServiceUnavailable");

@@ -22,11 +22,13 @@ import { newestRestorable, noBackup, readTimelines, type Timeline } from "./time
 
 const pollMs = 2000;
 
+/** How long a node with data waits at startup for a slow bucket. It then serves, and keeps asking. */
+export const startMsMax = 60_000;
 /**
- * How long a node with data waits at startup for a slow bucket, in milliseconds. It then serves, and keeps asking. A
- * cluster's node hardly waits, because the others may need its vote.
+ * A cluster's node waits only this long for the owner's name, because it cannot vote until then. That is enough to load
+ * the S3 libraries, get credentials and send two requests.
  */
-export const startMsMax = { alone: 60_000, withPeers: 1000 };
+const withoutVoteMsMax = 3000;
 
 /** `unanswered` means that the bucket could not be read in time. An empty directory gets the number of its timeline. */
 export type StartCheck = "passed" | "unanswered" | number;
@@ -55,7 +57,7 @@ export async function checkBucketBeforeJoin(url: string, starting: Starting): Pr
   const { options, backup, signal } = starting;
   const clusterId = (await askNeighbor(url, options, signal).catch(() => undefined))?.clusterId;
   if (!clusterId) return;
-  const owner = await withBucket(starting, (bucket) => ownerWithin(startMsMax.alone, bucket, clusterId, starting));
+  const owner = await withBucket(starting, (bucket) => ownerWithin(startMsMax, bucket, clusterId, starting));
   if (owner === "unanswered" || owner === undefined || owner.clusterId === clusterId) return;
   if (!hasData(options.dataDir)) await forgetShards(options);
   throw new Conflict(
@@ -84,8 +86,7 @@ async function checkOwner(bucket: Bucket, starting: Starting): Promise<StartChec
   const { options, backup } = starting;
   const { dataDir } = options;
   const { clusterId, hasPeers } = (await clusterOf(dataDir)) ?? {};
-  const waitMs = startMsMax[hasPeers ? "withPeers" : "alone"];
-  const owner = await ownerWithin(waitMs, bucket, clusterId, starting);
+  const owner = await ownerWithin(hasPeers ? withoutVoteMsMax : startMsMax, bucket, clusterId, starting);
   if (owner === "unanswered") return owner;
   if (owner === undefined || clusterId === undefined || owner.clusterId === clusterId) return "passed";
   throw otherOwner(backup, owner, { dataDir, clusterId, jobs: await countJobs(dataDir) });

@@ -106,7 +106,7 @@ export class ContinuousBackup implements BackgroundWork {
   private async compareAtStart(wasEmpty: boolean): Promise<void> {
     const done = new AbortController();
     const compared = this.comparing.run().then(() => done.abort());
-    await (wasEmpty ? compared : sleep(this.node.clock, startMsMax[this.isAlone ? "alone" : "withPeers"], done.signal));
+    await (wasEmpty ? compared : sleep(this.node.clock, startMsMax, done.signal));
     if (!wasEmpty && !(this.isAlone && this.lacksBase && this.claim!.number > 1)) return;
     for (const { log, base } of this.uploaders) {
       await log.run();
