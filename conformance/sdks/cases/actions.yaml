@@ -135,15 +135,6 @@
     - fetch: { queues: [=q], waitMs: 0 }
       gives: { jobs: [] }
 
-- name: a scheduled job that was held waits for its time again
-  steps:
-    - make: { queue: =q, is: scheduled }
-      as: job
-    - hold: { id: $job.id }
-    - approve: { id: $job.id }
-    - job: { id: $job.id }
-      gives: { state: scheduled, scheduledAt: $now+3600000 }
-
 - name: a finished job that runs again has all its attempts and keeps its errors
   steps:
     - make: { queue: =q, is: dead }

@@ -68,6 +68,45 @@
     - { schedules.get: { name: =s }, gives: { queue: =q, timezone: Europe/Madrid, overlap: buffer_one, catchUp: last, paused: true, runs: 0 } }
     - { schedules.nextRuns: { name: =s, count: 2 }, gives: { runs: [$any, $any] } }
     - { schedules.run: { name: =s }, as: run }
-    - { job: { id: $run.jobId }, gives: { queue: =q, maxAttempts: 2 } }
+    - { job: { id: $run.jobId }, gives: { queue: =q, payload: 1, maxAttempts: 2 } }
+    - { schedules.list: {}, gives: { schedules: [{ name: =s, cron: "30 2 * * *", payload: 1 }] } }
     - schedules.delete: { name: =s }
     - { schedules.get: { name: =s }, fails: NOT_FOUND }
+
+- name: a key has its scope and its roles until it is revoked, and the audit log shows what it did
+  tags: [sdk]
+  steps:
+    - { access.createKey: { name: =k, role: worker, queueScope: =q.* }, as: key }
+    - connect: { client: app, apiKey: $key.key, tries: 1 }
+    - { access.whoAmI: { client: app }, gives: { principal: =k }, eventually: true }
+    - { enqueue: { client: app, queue: =q.in, payload: 1 }, as: job }
+    - { enqueue: { client: app, queue: =other, payload: 1 }, fails: FORBIDDEN }
+    # Roles belong to the whole server, so they need the runner's key, which is in the namespace `default`.
+    - connect: { client: root, apiKey: conformance-runner }
+    - access.setRole: { client: root, name: =r, permissions: [{ resource: jobs, actions: [cancel] }] }
+    - access.assignRole: { keyHash: $key.keyHash, role: =r }
+    - { access.keyRoles: { keyHash: $key.keyHash }, gives: { roles: [=r] } }
+    - { access.roles: { client: root }, gives: { roles: [{ name: =r, permissions: [{ resource: jobs, actions: [cancel] }] }] } }
+    - { cancel: { client: app, id: $job.id }, eventually: true }
+    - access.unassignRole: { keyHash: $key.keyHash, role: =r }
+    - access.deleteRole: { client: root, name: =r }
+    - access.revokeKey: { keyHash: $key.keyHash }
+    - { job: { client: app, id: $job.id }, fails: UNAUTHENTICATED, eventually: true }
+    - access.auditLog: { principal: =k, method: POST, limit: 1 }
+      gives: { total: 1, entries: [{ path: /corvo.v1.JobService/CancelJob, role: worker, subject: $job.id, statusCode: 200, at: $now }] }
+    - { access.auditLog: { principal: =k, method: DELETE }, gives: { total: 0 } }
+
+- name: a search finds jobs by the words of their payloads, newest first
+  tags: [sdk]
+  steps:
+    - { enqueueMany: { jobs: [{ queue: =q, payload: =bird owl }, { queue: =q, payload: =bird crow }] }, as: many }
+    - search.fulltext: { text: owl =bird }
+      gives: { results: [{ id: $many.jobs.0.id, queue: =q, state: pending, payload: =bird owl, createdAt: $now }] }
+      eventually: true
+    - { search.fulltext: { text: =bird, limit: 1 }, gives: { results: [{ id: $many.jobs.1.id }] } }
+
+- name: "{verb} of something that does not exist names the field {field}"
+  tags: [sdk]
+  each: [{ verb: batches.get, field: batch_id }, { verb: batches.seal, field: batch_id }, { verb: batches.chain, field: chain_id }, { verb: batches.dependencies, field: job_id }]
+  steps:
+    - { do: { verb: $verb, id: nope }, fails: { reason: NOT_FOUND, field: $field } }

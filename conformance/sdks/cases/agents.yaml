@@ -14,6 +14,27 @@
     - agents.iterations: { id: $job.id }
       gives: { iterations: [{ iteration: 1, status: continue, costUsd: 0.25 }] }
 
+- name: an agent job is replayed from an iteration, and its usage is billed
+  tags: [sdk]
+  steps:
+    - { make: { queue: =q, is: active, options: { agent: {} } }, as: job }
+    - ack: { id: $job.id, fence: $job.fence, agentStatus: continue, checkpoint: { page: 1 }, usage: { costUsd: 1, inputTokens: 7 } }
+    - { agents.replay: { id: $job.id, iteration: 1 }, as: again }
+    - { job: { id: $again.jobId }, gives: { state: pending, checkpoint: { page: 1 }, agent: { iteration: 1, totalCostUsd: 0 } } }
+    - { budgets.billing: {}, gives: { summary: [{ namespace: $any, costUsd: $any, inputTokens: $any, count: $any }] } }
+
+- name: a policy and a budget show their settings until they are deleted
+  tags: [sdk]
+  steps:
+    - { agents.addPolicy: { name: =p, queue: =q, mode: all, tags: { risk: high }, minCostUsd: 1 }, as: policy }
+    - { agents.policies: {}, gives: { policies: [{ id: $policy.id, name: =p, mode: all, tags: { risk: high }, minCostUsd: 1, minIteration: null }] } }
+    - agents.deletePolicy: { id: $policy.id }
+    - { agents.deletePolicy: { id: $policy.id }, fails: NOT_FOUND }
+    - budgets.set: { queue: =q, dailyUsd: 5, onExceed: alert_only }
+    - { budgets.list: {}, gives: { budgets: [{ scope: queue, target: =q, dailyUsd: 5, perJobUsd: null, onExceed: alert_only }] } }
+    - budgets.delete: { queue: =q }
+    - { budgets.list: {}, gives: { budgets: [] } }
+
 - name: "an agent job is held after {max} iterations"
   each: [{ max: 1 }]
   steps:

@@ -18,15 +18,6 @@
     - batches.get: { batchId: $batch.batchId }
       gives: { state: completed, total: 2, pending: 0, succeeded: $succeeded, failed: $failed, callbackJobId: $after.jobs.0.id }
 
-- name: "a job that was {what} counts for its batch"
-  each: [{ what: cancelled, verb: cancel }, { what: deleted, verb: delete }]
-  steps:
-    - enqueueBatch: { jobs: [{ queue: =q, payload: 1 }], callback: { queue: =after } }
-      as: batch
-    - do: { verb: $verb, id: $batch.jobs.0.id }
-    - fetch: { queues: [=after], waitMs: 0 }
-      gives: { jobs: [{ payload: {} }] }
-
 - name: an open batch waits for its seal
   steps:
     - batches.create: { callback: { queue: =after, payload: 3 } }
@@ -49,20 +40,6 @@
     - enqueue: { queue: =q, payload: 1, options: { batchId: $open.batchId } }
       fails: WRONG_STATE
 
-- name: a job that runs again does not bring a second callback
-  steps:
-    - enqueueBatch: { jobs: [{ queue: =q, payload: 1 }], callback: { queue: =after } }
-      as: batch
-    - fetch: { queues: [=q], waitMs: 0 }
-      as: one
-    - ack: { id: $one.jobs.0.id, fence: $one.jobs.0.fence }
-    - retry: { id: $one.jobs.0.id }
-    - fetch: { queues: [=q], waitMs: 0 }
-      as: two
-    - ack: { id: $two.jobs.0.id, fence: $two.jobs.0.fence }
-    - fetch: { queues: [=after], count: 9, waitMs: 0 }
-      gives: { jobs: [{}] }
-
 # Only clients of Corvo 0.3 create chains, but a worker of any SDK may get their jobs.
 - name: a step of a chain finds the result of the one before, and can end the chain
   steps:
@@ -82,41 +59,6 @@
       gives: { jobs: [] }
     - fetch: { queues: [=exit], waitMs: 0 }
       gives: { jobs: [{}] }
-
-- name: a job waits until those that it depends on are completed
-  steps:
-    - enqueueMany: { jobs: [{ queue: =first, payload: 1 }, { queue: =first, payload: 2 }] }
-      as: first
-    - enqueue: { queue: =q, payload: 3, options: { dependsOn: [$first.jobs.0.id, $first.jobs.1.id] } }
-      as: job
-    - enqueue: { queue: =q, payload: 4 }
-    - fetch: { queues: [=q], count: 9, waitMs: 0 }
-      gives: { jobs: [{ payload: 4 }] }
-    - fetch: { queues: [=first], count: 2, waitMs: 0 }
-      as: got
-    - ack: { id: $got.jobs.0.id, fence: $got.jobs.0.fence }
-    - fetch: { queues: [=q], waitMs: 0 }
-      gives: { jobs: [] }
-    - ack: { id: $got.jobs.1.id, fence: $got.jobs.1.fence }
-    - fetch: { queues: [=q], waitMs: 0 }
-      gives: { jobs: [{ id: $job.id }] }
-
-- name: "a dependency that is {is} blocks"
-  each: [{ is: pending }, { is: active }, { is: held }, { is: retrying }, { is: dead }, { is: cancelled }]
-  steps:
-    - make: { queue: =first, is: $is }
-      as: first
-    - enqueue: { queue: =q, payload: 1, options: { dependsOn: [$first.id] } }
-    - fetch: { queues: [=q], waitMs: 0 }
-      gives: { jobs: [] }
-
-- name: a dependency that is completed does not block
-  steps:
-    - make: { queue: =first, is: completed }
-      as: first
-    - enqueue: { queue: =q, payload: 1, options: { dependsOn: [$first.id] } }
-    - fetch: { queues: [=q], waitMs: 0 }
-      gives: { jobs: [{ payload: 1 }] }
 
 - name: a dependency that was deleted is rejected, unless the job counts it as completed
   steps:

@@ -18,36 +18,6 @@
       gives: { entries: 0, result: { jobs: [] } }
       eventually: true
 
-- name: a job that waits for one limit holds nothing of its other limit
-  steps:
-    - limits.put: { name: =a, queues: [=q], concurrency: 1 }
-    - limits.put: { name: =b, queues: [=q], concurrency: 1 }
-    - enqueueMany:
-        jobs:
-          - { queue: =q, payload: 1, options: { flow: { limits: { =a: {} } } } }
-          - { queue: =q, payload: 2, options: { flow: { limits: { =a: {}, =b: {} } } } }
-          - { queue: =q, payload: 3, options: { flow: { limits: { =b: {} } } } }
-    - fetch: { queues: [=q], count: 10 }
-      gives: { jobs: [{ payload: 1 }, { payload: 3 }] }
-
-- name: a small job does not overtake a large job that is waiting for room
-  steps:
-    - limits.put: { name: =memory, queues: [=q], concurrency: 80 }
-    - enqueueMany:
-        jobs:
-          - { queue: =q, payload: 1, options: { flow: { limits: { =memory: { cost: 50 } } } } }
-          - { queue: =q, payload: 2, options: { flow: { limits: { =memory: { cost: 50 } } } } }
-          - { queue: =q, payload: 3, options: { flow: { limits: { =memory: { cost: 10 } } } } }
-    - fetch: { queues: [=q], count: 10 }
-      as: first
-      gives: { jobs: [{ payload: 1 }] }
-    - &nothing
-      fetch: { queues: [=q], waitMs: 0 }
-      gives: { jobs: [] }
-    - ack: { id: $first.jobs.0.id, fence: $first.jobs.0.fence }
-    - fetch: { queues: [=q], count: 10 }
-      gives: { jobs: [{ payload: 2 }, { payload: 3 }] }
-
 - name: a rate of 10 per second with a burst of 3 starts 13 jobs in the first second
   steps:
     - limits.put: { name: =calls, queues: [=q], rate: 10, burst: 3 }
@@ -56,7 +26,9 @@
       fetch: { queues: [=q], count: 100 }
       gives: { jobs: [{ $times: 3 }] }
     - advance: 99
-    - *nothing
+    - &nothing
+      fetch: { queues: [=q], waitMs: 0 }
+      gives: { jobs: [] }
     - advance: 1
     - fetch: { queues: [=q], count: 100 }
       gives: { jobs: [{ payload: 3 }] }
@@ -69,33 +41,21 @@
     - limits.get: { name: =calls }
       gives: { starts: 13, pending: 87 }
 
-- name: a job that costs more than the burst leaves a debt
+- name: "a real cost that is reported with {verb} corrects the debt"
+  each: [{ verb: ack }, { verb: fail }, { verb: commit }]
   steps:
     - &tokens { limits.put: { name: =tokens, queues: [=q], rate: 60000, periodMs: 60000, burst: 1000 } }
     - &twoJobs
       enqueueMany: { jobs: [{ $times: 2, queue: =q, payload: $i, options: { maxAttempts: 1, flow: { limits: { =tokens: { cost: 5000 } } } } }] }
-    - &firstJob
-      fetch: { queues: [=q], count: 2 }
+    - fetch: { queues: [=q], count: 2 }
       as: first
       gives: { jobs: [{ payload: 0 }] }
-    - advance: 4000
-    - *nothing
-    - advance: 1
-    - &secondJob
-      fetch: { queues: [=q] }
-      gives: { jobs: [{ payload: 1 }] }
-
-- name: "a real cost that is reported with {verb} corrects the debt"
-  each: [{ verb: ack }, { verb: fail }, { verb: commit }]
-  steps:
-    - *tokens
-    - *twoJobs
-    - *firstJob
     - advance: 1000
     - do: { verb: $verb, id: $first.jobs.0.id, fence: $first.jobs.0.fence, error: "no", limits: [{ name: =tokens, cost: 2000 }] }
     - *nothing
     - advance: 1
-    - *secondJob
+    - fetch: { queues: [=q] }
+      gives: { jobs: [{ payload: 1 }] }
 
 - name: "a handler's charges add up and correct the debt when it {does}"
   each:

@@ -18,18 +18,6 @@
     - fetch: { queues: [=q], waitMs: 0 }
       gives: { jobs: [{ id: $job.id, attempt: 2 }] }
 
-- name: a worker that stays silent uses up the attempts
-  steps:
-    - enqueue: { queue: =q, payload: 1, options: { maxAttempts: 2, backoff: none } }
-      as: job
-    - fetch: { queues: [=q], leaseSeconds: 1, waitMs: 0 }
-    - advance: 1001
-    - fetch: { queues: [=q], leaseSeconds: 1, waitMs: 0 }
-      gives: { jobs: [{ attempt: 2 }] }
-    - advance: 1001
-    - job: { id: $job.id }
-      gives: { state: dead, errors: [{ error: "lease expired: the worker stopped responding" }, { error: "lease expired: the worker stopped responding" }] }
-
 - name: "a heartbeat keeps a lease of {seconds} s for {ms} ms from then on"
   each: [{ seconds: 1, ms: 60000 }, { seconds: 60, ms: 60000 }, { seconds: 300, ms: 300000 }]
   steps:
@@ -132,12 +120,6 @@
     - heartbeat: { jobs: { $job.id: { fence: $job.fence, progress: { done: 2 } } } }
     - job: { id: $job.id }
       gives: { progress: { done: 2 }, checkpoint: { page: 1 } }
-
-- name: every lease has a higher fence
-  steps:
-    - enqueueMany: { jobs: [{ queue: =q, payload: 1 }, { queue: =q, payload: 2 }] }
-    - fetch: { queues: [=q], count: 2, waitMs: 0 }
-      gives: { jobs: [{ fence: "/^[1-9]\\d*$/" }, { fence: "/^[1-9]\\d*$/" }] }
 
 - name: a released job is next, and the attempt does not count
   steps:

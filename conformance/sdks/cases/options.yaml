@@ -2,6 +2,7 @@
 - name: "the option {option} can be {value}"
   tags: [sdk]
   each:
+    - { option: backoff, value: exponential }
     - { option: backoff, value: full_jitter }
     - { option: backoff, value: equal_jitter }
     - { option: priority, value: "3" }
@@ -71,5 +72,9 @@
       fails: UNSUPPORTED
     - schedules.put: { client: app, name: =s, cron: "@daily", queue: =q, payload: 1 }
       fails: UNSUPPORTED
+    - commit: { client: app, id: job_18000000000000000000000001, fence: "1", jobs: [{ queue: =q, payload: 1 }] }
+      fails: UNSUPPORTED
     - otherServer:
       gives: { received: [GetServerInfo] }
+    - work: { worker: =w, client: app, options: { scheduleSet: =set }, handlers: [{ queue: =q, schedules: [{ cron: "@daily" }] }] }
+    - { event: { event: stopped, worker: =w }, gives: { error: { reason: UNSUPPORTED } } }

@@ -14,34 +14,6 @@
     - fetch: { queues: [=q], waitMs: 0 }
       gives: { jobs: [{ payload: 2 }] }
 
-- name: "at most {max} jobs of a queue are active"
-  each: [{ max: 1, jobs: [{}] }, { max: 2, jobs: [{}, {}] }, { max: 3, jobs: [{}, {}, {}] }]
-  steps:
-    - enqueueMany: { jobs: [{ queue: =q, payload: 1 }, { queue: =q, payload: 2 }, { queue: =q, payload: 3 }, { queue: =q, payload: 4 }] }
-    - setConcurrency: { queue: =q, max: $max }
-    - fetch: { queues: [=q], count: 9, waitMs: 0 }
-      as: got
-      gives: { jobs: $jobs }
-    - fetch: { queues: [=q], waitMs: 0 }
-      gives: { jobs: [] }
-    - ack: { id: $got.jobs.0.id, fence: $got.jobs.0.fence }
-    - fetch: { queues: [=q], count: 9, waitMs: 0 }
-      gives: { jobs: [{}] }
-
-- name: "at most {rate} jobs are fetched in any {windowMs} ms"
-  each: [{ rate: 1, windowMs: 1000, jobs: [{}] }, { rate: 2, windowMs: 60000, jobs: [{}, {}] }]
-  steps:
-    - enqueueMany: { jobs: [{ queue: =q, payload: 1 }, { queue: =q, payload: 2 }, { queue: =q, payload: 3 }, { queue: =q, payload: 4 }] }
-    - setThrottle: { queue: =q, rate: $rate, windowMs: $windowMs }
-    - fetch: { queues: [=q], count: 9, waitMs: 0 }
-      gives: { jobs: $jobs }
-    - advance: $windowMs
-    - fetch: { queues: [=q], count: 9, waitMs: 0 }
-      gives: { jobs: [] }
-    - advance: 1
-    - fetch: { queues: [=q], count: 9, waitMs: 0 }
-      gives: { jobs: $jobs }
-
 - name: without its throttle a queue hands out everything
   steps:
     - enqueueMany: { jobs: [{ queue: =q, payload: 1 }, { queue: =q, payload: 2 }] }

@@ -22,7 +22,16 @@
     - { enqueue: { queue: =q, payload: 1 }, as: job }
     - { bulk: { action: delete, filter: { queue: =q } }, fails: REQUIRED }
     - { bulk: { action: delete, filter: { queue: =q }, expectedCount: 0 }, fails: SCOPE_CHANGED }
+    - { bulk: { action: delete, filter: { queue: =q }, expectedCount: 2 }, fails: SCOPE_CHANGED }
+    - { bulk: { action: delete, ids: [$job.id], expectedCount: 0 }, fails: SCOPE_CHANGED }
+    - { bulk: { action: delete, filter: { queue: =unused }, expectedCount: 0 }, gives: { affected: 0 } }
     - { job: { id: $job.id }, gives: { state: pending } }
+
+- name: a search goes through all pages
+  tags: [sdk]
+  steps:
+    - { flood: { queue: =q, count: 250 }, as: jobs }
+    - { search: { filter: { queue: =q } }, gives: { ids: { length: 250, 249: $jobs.ids.0 } }, eventually: true }
 
 - name: "search finds jobs that are {is}"
   each: [{ is: pending }, { is: active }, { is: held }, { is: scheduled }, { is: retrying }, { is: completed }, { is: dead }, { is: cancelled }]

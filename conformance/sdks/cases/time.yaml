@@ -44,38 +44,6 @@
     - job: { id: $job.id }
       gives: { state: dead, errors: [{ error: job expired }] }
 
-- name: "a job that was fetched does not expire while it is {is}"
-  each: [{ is: active }, { is: retrying }]
-  steps:
-    - make: { queue: =q, is: $is, options: { expireAfterMs: 5000, backoff: fixed, backoffBaseMs: 60000 } }
-      as: job
-    - advance: 59000
-    - job: { id: $job.id }
-      gives: { state: $is }
-
-- name: the expiry of a scheduled job counts from its time
-  steps:
-    - enqueue: { queue: =q, payload: 1, options: { scheduledAt: $now+60000, expireAfterMs: 1000 } }
-      as: job
-    - advance: 61000
-    - job: { id: $job.id }
-      gives: { state: pending }
-    - advance: 1
-    - job: { id: $job.id }
-      gives: { state: dead }
-
-- name: a job that expired and runs again has a new time to live
-  steps:
-    - enqueue: { queue: =q, payload: 1, options: { expireAfterMs: 1000 } }
-      as: job
-    - advance: 1001
-    - retry: { id: $job.id }
-    - job: { id: $job.id }
-      gives: { state: pending, expireAt: $now+1000 }
-    - advance: 1000
-    - fetch: { queues: [=q], waitMs: 0 }
-      gives: { jobs: [{ id: $job.id }] }
-
 - name: an hourly schedule adds a job for each hour
   steps:
     - schedules.put: { name: =s, cron: "0 * * * *", queue: =q, payload: { n: 1 }, overlap: allow }

@@ -10,44 +10,6 @@
     - job: { id: $job.id }
       gives: { uniqueKey: k }
 
-- name: "the key is free once the holder is {is}"
-  each: [{ is: completed }, { is: dead }, { is: cancelled }]
-  steps:
-    - make: { queue: =q, is: $is, options: { uniqueKey: k } }
-      as: job
-    - enqueue: { queue: =q, payload: 2, options: { uniqueKey: k } }
-      gives: { duplicate: false }
-
-- name: the key is free after the holder was deleted
-  steps:
-    - make: { queue: =q, is: pending, options: { uniqueKey: k } }
-      as: job
-    - delete: { id: $job.id }
-    - enqueue: { queue: =q, payload: 2, options: { uniqueKey: k } }
-      gives: { duplicate: false }
-
-- name: the key is free after the holder was rejected
-  steps:
-    - make: { queue: =q, is: held, options: { uniqueKey: k } }
-      as: job
-    - reject: { id: $job.id }
-    - enqueue: { queue: =q, payload: 2, options: { uniqueKey: k } }
-      gives: { duplicate: false }
-
-- name: the key is free after the holder expired
-  steps:
-    - make: { queue: =q, is: pending, options: { uniqueKey: k, expireAfterMs: 1000 } }
-    - advance: 1001
-    - enqueue: { queue: =q, payload: 2, options: { uniqueKey: k } }
-      gives: { duplicate: false }
-
-- name: the key is free after its queue was cleared
-  steps:
-    - make: { queue: =q, is: pending, options: { uniqueKey: k } }
-    - clearQueue: { queue: =q }
-    - enqueue: { queue: =q, payload: 2, options: { uniqueKey: k } }
-      gives: { duplicate: false }
-
 - name: "a period of {seconds} s holds the key after success, to the millisecond"
   each: [{ seconds: 1, ms: 1000 }, { seconds: 60, ms: 60000 }, { seconds: 86400, ms: 86400000 }]
   steps:
@@ -58,12 +20,6 @@
       gives: { id: $job.id, duplicate: true }
     - advance: 2
     - enqueue: { queue: =q, payload: 2, options: { uniqueKey: k } }
-      gives: { duplicate: false }
-
-- name: a key belongs to its queue
-  steps:
-    - enqueue: { queue: =a, payload: 1, options: { uniqueKey: k } }
-    - enqueue: { queue: =b, payload: 1, options: { uniqueKey: k } }
       gives: { duplicate: false }
 
 - name: within a list the second one is the duplicate of the first

@@ -71,10 +71,10 @@
 
 - name: "the outcome {what}"
   each:
-    - { what: retry at its own time, outcome: { retry: { afterMs: 2500, cause: limited } }, gives: { state: retrying, attempt: 1, scheduledAt: $now+2500 } }
+    - { what: retry at its own time, outcome: { retry: { afterMs: 2500, cause: limited } }, gives: { state: retrying, attempt: 1, scheduledAt: $now+2500, errors: [{ error: /limited/ }] } }
     - { what: snooze does not count the attempt, outcome: { snooze: { delayMs: 90000 } }, gives: { state: scheduled, attempt: 0, scheduledAt: $now+90000 } }
     - { what: discard ends the job, outcome: { discard: { cause: declined } }, gives: { state: dead, errors: [{ error: "/declined/" }] } }
-    - { what: cancel ends the job without a failure, outcome: { cancel: { reason: obsolete } }, gives: { state: cancelled, errors: [] } }
+    - { what: cancel ends the job without a failure, outcome: { cancel: { reason: obsolete } }, gives: { state: cancelled, errors: [], releaseReason: obsolete } }
   steps:
     - work: { worker: =w, options: { concurrency: 1, shutdownTimeoutMs: 20000 }, handlers: [{ queue: =q }] }
     - enqueue: { queue: =q, payload: 1, options: { maxAttempts: 5 } }
@@ -647,3 +647,28 @@
     - event: { event: told, type: connection_lost }
     - { get: "http://${it.address}/livez", gives: { status: 200 }, eventually: true }
     - { get: "http://${it.address}/readyz", gives: { status: 503 } }
+
+- name: a worker that the server refuses, or whose client is closed, ends with an error
+  steps:
+    - { key: { role: readonly }, as: key }
+    - connect: { client: reader, apiKey: $key }
+    - work: { worker: =refused, client: reader, handlers: [{ queue: =q }] }
+    - { event: { event: stopped, worker: =refused }, gives: { error: { reason: FORBIDDEN } } }
+    - connect: { client: app }
+    - work: { worker: =w, client: app, handlers: [{ queue: =q, echo: true }] }
+    - call: { queue: =q, payload: {} }
+    - close: { client: app }
+    - { event: { event: stopped, worker: =w }, gives: { error: { reason: CANCELLED } } }
+
+# The next heartbeat is 20 minutes away, so only the new delivery can tell the worker that the first lease is over.
+- name: a job that comes again ends its earlier attempt
+  steps:
+    - work: { worker: =w, options: { leaseSeconds: 3600 }, handlers: [{ queue: =q }] }
+    - { enqueue: { queue: =q, payload: 1, options: { backoff: none } }, as: job }
+    - { event: { event: started, worker: =w }, as: old }
+    - advance: 3600001
+    - { event: { event: started, worker: =w }, as: new }
+    - { event: { event: cancelled, worker: =w }, gives: { run: $old.run, reason: LEASE_LOST } }
+    - finish: { run: $old.run, outcome: { return: late } }
+    - finish: { run: $new.run, outcome: { return: 2 } }
+    - { finished: { id: $job.id }, gives: { state: completed, attempt: 2, result: 2 } }

@@ -35,6 +35,8 @@ def keywords(words: dict[str, Any]) -> dict[str, Any]:
             found[python.removesuffix("_seconds")] = value
         elif python.endswith(("_at", "_after", "_before")) and isinstance(value, str):
             found[python] = datetime.fromisoformat(value)
+        elif python == "permissions":
+            found[python] = [corvo.admin.Permission(**one) for one in value]
         else:
             found[python] = value
     return found
