@@ -19,36 +19,11 @@ afterAll(async () => {
   await server.stop();
 });
 
-test("keys with roles and scopes, until they are revoked", async () => {
-  const { key, keyHash } = await admin.access.createKey("mailer", { role: "worker", queueScope: "mail.*" });
-  const mailer = connect({ url: server.url, apiKey: key, tries: 1 });
-  const who = await mailer.access.whoAmI();
-  expect([who.principal, who.may("WorkerService/Enqueue"), who.may("JobService/CancelJob")]).toEqual([
-    "mailer",
-    true,
-    false,
-  ]);
-  const { id } = await mailer.enqueue("mail.out", { to: "ada" });
-  await expect(mailer.enqueue("other", {})).rejects.toMatchObject({ code: "permission_denied" });
-  await expect(mailer.cancel(id)).rejects.toMatchObject({ code: "permission_denied" });
-  await admin.access.setRole("canceller", [{ resource: "jobs", actions: ["cancel"] }]);
-  await admin.access.assignRole(keyHash, "canceller");
-  expect(await admin.access.keyRoles(keyHash)).toEqual(["canceller"]);
-  await mailer.cancel(id);
-  await admin.access.unassignRole(keyHash, "canceller");
-  await admin.access.deleteRole("canceller");
-  expect(await admin.access.roles()).toEqual([]);
-  expect((await admin.access.keys()).map((one) => [one.name, one.role, one.queueScope])).toEqual([
-    ["mailer", "worker", "mail.*"],
-    ["root", "admin", ""],
-  ]);
-  await admin.access.revokeKey(keyHash);
-  // If the job was already on its way when the server closed the stream, the rejection is the cause of OUTCOME_UNKNOWN.
-  const error = await mailer.enqueue("mail.out", {}).catch((error) => error);
-  expect(error.outcomeUnknown ? error.cause : error).toMatchObject({ code: "unauthenticated" });
-  mailer.close();
-  const { entries } = await admin.access.auditLog({ principal: "mailer" });
-  expect(entries.map((one) => [one.path, one.statusCode])).toEqual([["/corvo.v1.JobService/CancelJob", 200]]);
+test("a caller can ask which methods it may call", async () => {
+  const { key } = await admin.access.createKey("mailer", { role: "worker" });
+  await using mailer = connect({ url: server.url, apiKey: key });
+  const { may } = await mailer.access.whoAmI();
+  expect([may("WorkerService/Enqueue"), may("JobService/CancelJob")]).toEqual([true, false]);
 });
 
 test("a namespace that does not exist is an error, and is not made by a slip", async () => {

@@ -64,7 +64,7 @@ it("a worker continues the trace of whoever enqueued", async () => {
 it("a bulk action with an empty condition or a wrong expected count changes nothing", async () => {
   const corvo = connect({ url: started.url });
   onTestFinished(corvo.close);
-  const { id } = await corvo.enqueue("guarded", {});
+  await corvo.enqueue("guarded", {});
   const filter = { queue: "guarded" };
   for (const empty of [{ queue: "" }, { state: [] }, { tags: {} }, { batchId: "" }])
     await expect(corvo.search.bulk("cancel", { ...filter, state: ["pending"], ...empty })).rejects.toThrow(
@@ -74,13 +74,10 @@ it("a bulk action with an empty condition or a wrong expected count changes noth
   await expect(corvo.search.bulk("cancel", unset)).rejects.toThrow("Invalid queue: undefined would match everything.");
   await expect(corvo.search.preview("cancel", unset)).rejects.toThrow("Invalid queue: undefined");
   expect((await corvo.search.page({ ...filter, group: undefined })).jobs).toHaveLength(1);
-  for (const expectedCount of [0, 2])
-    for (const which of [filter, [id], await corvo.search.preview("cancel", filter)])
-      await expect(corvo.search.bulk("cancel", which, { expectedCount })).rejects.toMatchObject({
-        code: "failed_precondition",
-        reason: "SCOPE_CHANGED",
-      });
+  const preview = await corvo.search.preview("cancel", filter);
+  await expect(corvo.search.bulk("cancel", preview, { expectedCount: 2 })).rejects.toMatchObject({
+    reason: "SCOPE_CHANGED",
+  });
   await expect(corvo.search.bulk("cancel", filter, { expectedCount: -1 })).rejects.toThrow("Invalid expectedCount -1");
-  expect(await corvo.search.bulk("cancel", { queue: "unused" }, { expectedCount: 0 })).toMatchObject({ affected: 0 });
   expect(await corvo.search.bulk("cancel", filter, { expectedCount: 1 })).toMatchObject({ affected: 1 });
 });

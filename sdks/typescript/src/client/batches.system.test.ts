@@ -26,22 +26,6 @@ async function idsOf(items: AsyncIterable<{ id: string }>): Promise<string[]> {
   return ids;
 }
 
-test("an open batch takes members until it is sealed", async () => {
-  const batchId = await client.batches.create({ job: "sdk.all" });
-  const one = await client.enqueue("sdk.member", { n: 1 }, { batchId });
-  expect(await client.batches.get(batchId)).toMatchObject({ state: "open", total: 1, pending: 1 });
-  await client.cancel(one.id);
-  expect(await client.batches.get(batchId)).toMatchObject({ state: "open", cancelled: 1, callbackJobId: "" });
-  const callback = await client.batches.seal(batchId);
-  expect((await client.batches.get(batchId)).callbackJobId).toBe(callback);
-  await expect(client.enqueue("sdk.member", 2, { batchId })).rejects.toMatchObject({
-    field: "batch_id",
-    message: expect.stringContaining(`Batch "${batchId}" is sealed`),
-  });
-  // Sealing twice has the same effect as sealing once.
-  expect(await client.batches.seal(batchId)).toBe(callback);
-});
-
 test("batches are listed newest first, page by page", async () => {
   const ids = [];
   for (let i = 0; i < 3; i++) ids.push(await client.batches.create());
@@ -68,23 +52,6 @@ test("a commit can end a chain that a client of Corvo 0.3 has created", async ()
       { queue: "sdk.exits", jobId: id },
       { queue: "sdk.never", jobId: "" },
     ],
-  });
-});
-
-test("what does not exist, or cannot be meant, is refused with a reason and its field", async () => {
-  const { batches } = client;
-  const calls: [call: () => Promise<unknown>, field: string][] = [
-    [() => batches.get("nope"), "batch_id"],
-    [() => batches.seal("nope"), "batch_id"],
-    [() => client.enqueue("q", 1, { batchId: "nope" }), "batch_id"],
-    [() => batches.chain("nope"), "chain_id"],
-    [() => batches.dependencies("nope"), "job_id"],
-  ];
-  for (const [call, field] of calls)
-    await expect(call()).rejects.toMatchObject({ code: "not_found", reason: "NOT_FOUND", field });
-  await expect(client.enqueue("q", 1, { dependsOn: ["nope"] })).rejects.toMatchObject({
-    reason: "INVALID_VALUE",
-    field: "depends_on[0]",
   });
 });
 

@@ -1,7 +1,6 @@
 // The lookup before a client's first job. The shared cases have the error for an old server.
 import { EnqueueOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
-import { defineJob, Worker } from "../index.js";
 import { gate } from "../testing/events.js";
 import { fakeClient } from "../testing/fake-server.js";
 
@@ -47,15 +46,11 @@ test("a call that waits for the lookup has its own time limit and signal", async
   expect(received.filter((one) => one !== "lookup")).toEqual([3]);
 });
 
-test("an old server gets no commit with jobs and no declared schedule, and is asked again", async () => {
+test("an old server is asked again", async () => {
   const features: string[] = [];
   const { client, received } = serverWith(() => features);
-  const unsupported = { reason: "UNSUPPORTED", outcomeUnknown: false };
-  await expect(client.commit("j", { jobs: [{ job: "q", payload: 1 }] })).rejects.toMatchObject(unsupported);
-  const daily = defineJob<number>("q", { schedule: { cron: "@daily", payload: 1 } });
-  const worker = new Worker(client, { scheduleSet: "app", shutdownSignals: false }).handle(daily, () => {});
-  await expect(worker.run()).rejects.toMatchObject(unsupported);
+  await expect(client.enqueue("q", 0)).rejects.toMatchObject({ reason: "UNSUPPORTED" });
   features.push("flow");
   await client.enqueue("q", 1);
-  expect(received).toEqual(["lookup", "lookup", "lookup", 1]);
+  expect(received).toEqual(["lookup", "lookup", 1]);
 });

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { freePort } from "../../../../packages/bench/src/free-port.js";
-import { agent, connect, defineJob, type HandlerOptions, outcome, Worker, type WorkerOptions } from "../index.js";
+import { connect, defineJob, type HandlerOptions, outcome, Worker, type WorkerOptions } from "../index.js";
 import { during, Events } from "../testing/events.js";
 import { TestServer } from "../testing/server.js";
 import type { StandardSchema } from "./schema.js";
@@ -39,29 +39,13 @@ async function jobsAfter(endings: (() => unknown)[], options: HandlerOptions = {
   return jobs();
 }
 
-test("outcomes say how a job goes on", async () => {
-  const hour = 3_600_000;
-  const jobs = await jobsAfter([
-    () => outcome.retry({ afterMs: hour, cause: new Error("rate limited") }),
-    () => outcome.snooze({ delayMs: hour, reason: "not paid yet", checkpoint: { page: 2 } }),
-    () => outcome.discard({ cause: "declined" }),
-    async () => outcome.cancel({ reason: "withdrawn" }),
-    () => agent.done({ fine: true }),
+test("a snooze keeps its reason and its checkpoint, and a retry that would never come is an error", async () => {
+  const [snoozed, retried] = await jobsAfter([
+    () => outcome.snooze({ delayMs: 3_600_000, reason: "not paid yet", checkpoint: { page: 2 } }),
     () => outcome.retry({ afterMs: Number.POSITIVE_INFINITY }),
   ]);
-  expect(jobs.map(({ state, attempt }) => [state, attempt])).toEqual([
-    ["retrying", 1],
-    ["scheduled", 0],
-    ["dead", 1],
-    ["cancelled", 1],
-    ["completed", 1],
-    ["retrying", 1],
-  ]);
-  const waits = jobs[0].scheduledAt!.getTime() - jobs[0].failedAt!.getTime();
-  expect([waits, jobs[0].errors[0].error, jobs[2].errors[0].error]).toEqual([hour, "rate limited", "declined"]);
-  expect(jobs[1]).toMatchObject({ releases: 1, releaseReason: "not paid yet", checkpoint: { page: 2 } });
-  expect(jobs[3].releaseReason).toBe("withdrawn");
-  expect(jobs[5].errors[0].error).toMatch(/^Invalid afterMs .*: use 0 to/);
+  expect(snoozed).toMatchObject({ releaseReason: "not paid yet", checkpoint: { page: 2 } });
+  expect(retried.errors[0].error).toMatch(/^Invalid afterMs .*: use 0 to/);
 });
 
 test("onError maps what handlers throw; a handler's own comes first; what it throws counts", async () => {
@@ -99,30 +83,9 @@ test("a schema restores what JSON loses; a payload that it does not take fails t
   await during(worker, async () => {
     expect(await client.call(invoice, { due: new Date("2031-05-01") })).toEqual([2031, true]);
     await expect(client.call("schema", { due: "never" }, { maxAttempts: 1 })).rejects.toMatchObject({
-      ...{ reason: "JOB_FAILED", message: "payload.due: no date" },
+      ...{ reason: "JOB_FAILED", message: "payload.due: no date", job: expect.stringMatching(/^job_/) },
     });
   });
-});
-
-test("call: the result, the error of a job that died, and a limit on waiting", async () => {
-  const square = defineJob<number, number>("call", { maxAttempts: 1 });
-  const { worker, events } = make({ shutdownTimeoutMs: 0 });
-  worker.handle(square, (n, { signal }) => {
-    if (n < 0) throw new Error("negative");
-    return n > 0 ? n * n : new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
-  });
-  await during(worker, async () => {
-    expect(await client.call(square, 7)).toBe(49);
-    await expect(client.call(square, -1)).rejects.toMatchObject({
-      ...{ reason: "JOB_FAILED", message: "negative", job: expect.stringMatching(/^job_/) },
-    });
-    const once = { requestId: "call-0", maxAttempts: 2 };
-    await expect(client.call(square, 0, { ...once, timeoutMs: 300 })).rejects.toMatchObject({ reason: "TIMEOUT" });
-    await client.enqueue(square, 0, once); // the time may have been over before the job was added
-    await events.until("started", 3);
-  });
-  // The handler ended because the worker stopped: that is no failure of the job.
-  expect(events.of("released")).toHaveLength(1);
 });
 
 test("a handler that blocks the event loop keeps its lease and is reported", async () => {

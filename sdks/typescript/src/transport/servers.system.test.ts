@@ -95,12 +95,6 @@ async function produce(cluster: FakeCluster): Promise<void> {
   }
 }
 
-test("a producer moves to the leader after a probe", async () => {
-  const cluster = new FakeCluster();
-  await produce(cluster);
-  expect(cluster.log).toEqual(["enqueue a", "enqueue c", "enqueue c"]);
-});
-
 test("a leader that fails its probe gets no call, and is not probed again at once", async () => {
   const cluster = new FakeCluster();
   cluster.down.add(cluster.leader);

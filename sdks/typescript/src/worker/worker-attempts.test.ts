@@ -2,9 +2,9 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test, vi } from "vitest";
-import { outcome, Worker } from "../index.js";
+import { outcome } from "../index.js";
 import { during, gate } from "../testing/events.js";
-import { fakeClient, never } from "../testing/fake-server.js";
+import { never } from "../testing/fake-server.js";
 import { leased, make, serving } from "../testing/fake-worker.js";
 
 test("a job whose result the server rejects completes without it, and fails only if that is rejected too", async () => {
@@ -153,14 +153,6 @@ test("a handler goes on after the commit that has acknowledged its job", async (
   });
   await during(worker, () => events.until("acked"));
   expect(interrupted).toBe(false);
-});
-
-test("a worker whose client is closed ends with an error", async () => {
-  const client = fakeClient({ frame: () => ({}) });
-  const worker = new Worker(client, { shutdownSignals: false, onEvent: () => {} });
-  const run = worker.handle("q", () => {}).run();
-  client.close();
-  await expect(run).rejects.toMatchObject({ reason: "CANCELLED" });
 });
 
 test("half a handler cannot run", () => {

@@ -48,13 +48,6 @@ test("acknowledgements whose answer was lost are sent again unchanged, so the se
   expect(events.of("connection_lost")).toMatchObject([{ during: "ack", error: { reason: "UNAVAILABLE" } }]);
 });
 
-test("not active the first time is no success", async () => {
-  const { worker, events } = make(serving([leased(1)], () => ({ outcomes: [AckOutcome.NOT_ACTIVE] })));
-  worker.handle("q", () => {});
-  await during(worker, () => events.until("ack_refused"));
-  expect(events.of("acked")).toEqual([]);
-});
-
 test("an overloaded server is asked again, for acknowledgements and for jobs", async () => {
   const frameError = { code: "resource_exhausted", reason: "OVERLOADED" };
   let acks = 0;

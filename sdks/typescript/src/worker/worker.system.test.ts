@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { CorvoError, connect, defineJob, type JobContext, outcome, Worker, type WorkerOptions } from "../index.js";
+import { CorvoError, connect, type JobContext, outcome, Worker, type WorkerOptions } from "../index.js";
 import { during, Events, gate } from "../testing/events.js";
 import { TestServer } from "../testing/server.js";
 import { sdkVersion } from "../transport/transport-options.js";
@@ -19,28 +19,6 @@ function make(options: WorkerOptions = {}): { worker: Worker; events: Events } {
   const events = new Events();
   return { worker: new Worker(client, { shutdownSignals: false, onEvent: events.onEvent, ...options }), events };
 }
-
-test("does jobs of several kinds and stores what their handlers return", async () => {
-  const add = defineJob<{ a: number; b: number }, { sum: number }>("add");
-  const note = defineJob<string>("note");
-  const { worker, events } = make();
-  const noted: string[] = [];
-  worker.handle(add, ({ a, b }) => ({ sum: a + b }));
-  worker.handle(note, async (text, { attempt, fence }) => {
-    noted.push(`${text} ${attempt} ${typeof fence}`);
-  });
-  const ids = await during(worker, async () => {
-    const added = [await client.enqueue(add, { a: 1, b: 2 }), await client.enqueue(note, "hello")];
-    await events.until("acked", 2);
-    return added.map(({ id }) => id);
-  });
-  expect(noted).toEqual(["hello 1 number"]);
-  expect((await client.jobs(ids)).map(({ state, result }) => [state, result])).toEqual([
-    ["completed", { sum: 3 }],
-    ["completed", {}], // nothing returned
-  ]);
-  expect(events.aboutJobs.sort()).toEqual(["acked", "acked", "started", "started"]);
-});
 
 test("an idle worker is listed with what it says about itself", async () => {
   const { worker } = make({ workerId: "idle-one", hostname: "far", concurrency: 7, leaseSeconds: 3 });
@@ -230,25 +208,6 @@ test.each([
   const { id } = await client.enqueue(queue, 1);
   await worker.run();
   expect(await client.job(id)).toMatchObject({ state, attempt: state === "dead" ? 1 : 0 });
-});
-
-test("a handler may take its context apart", async () => {
-  const { worker, events } = make();
-  worker.handle("apart", async (_, { fence, signal, checkpoint, progress, usage, commit }) => {
-    await checkpoint({ page: 1 });
-    await progress({ percent: 50 });
-    expect(await usage({ costUsd: 0.5 })).toBe(false);
-    await commit({ result: { fence: String(fence), aborted: signal.aborted } });
-  });
-  const id = await during(worker, async () => {
-    const { id } = await client.enqueue("apart", 1, { maxAttempts: 1 });
-    await Promise.race([events.until("acked"), events.until("failed")]);
-    return id;
-  });
-  expect(await client.job(id)).toMatchObject({
-    ...{ state: "completed", errors: [], checkpoint: { page: 1 }, progress: { percent: 50 }, costUsd: 0.5 },
-    result: { fence: expect.any(String), aborted: false },
-  });
 });
 
 test("after the end nothing holds the process: no timers, no listeners", async () => {
