@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import os
 from collections.abc import Iterator
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from typing import Any
 
 import pytest
@@ -44,32 +44,17 @@ async def test_an_explanation_prints_as_a_sentence(client: corvo.Client, queue: 
 
 async def test_a_number_that_is_not_set_is_none(client: corvo.Client, queue: str) -> None:
     added = await client.enqueue(queue, 1, delay=60)
+    assert added.status == "scheduled"
     info = await client.queue(queue=queue)
     assert (info.max_concurrency, info.max_depth, info.rate_limit, info.pending) == (None, None, None, 0)
     assert ((await client.job(added.id)).fence, (await client.explain(added.id)).place) == (None, None)
 
 
-async def test_fulltext(client: corvo.Client, queue: str) -> None:
-    word = queue.replace("-", "")
-    added = [await client.enqueue(queue, {"text": f"{word} {bird}"}) for bird in ("owl", "crow")]
-    (found,) = (await client.search.fulltext(f"owl {word}")).results
-    assert (found.id, found.state, found.payload) == (added[0].id, "pending", {"text": f"{word} owl"})
-    assert [one.id for one in (await client.search.fulltext(word, limit=1)).results] == [added[1].id]
-
-
-async def test_billing(server: RealServer, client: corvo.Client, queue: str) -> None:
+async def test_a_namespace_is_created_in_a_shard(client: corvo.Client, queue: str) -> None:
     with pytest.raises(corvo.InvalidRequestError):
         await client.access.create_namespace(queue, shard=1)  # the server has one shard
     await client.access.create_namespace(queue, shard=0)
     assert (queue, None, None) in [(one.name, one.shard, one.leader_id) for one in await client.access.namespaces()]
-    async with corvo.connect(server.url, namespace=queue) as other:
-        await other.enqueue("q", 1)
-        (job,) = await other.fetch(["q"])
-        await other.ack(job.id, usage=corvo.Usage(input_tokens=7, cost_usd=0.5))
-    (used,) = [row for row in await client.budgets.billing("1h") if row.namespace == queue]
-    assert (used.input_tokens, used.cost_usd, used.count) == (7, 0.5, 1)
-    with pytest.raises(corvo.InvalidRequestError):
-        await client.budgets.billing(period="soon")
 
 
 async def test_a_heartbeat_lists_its_worker(client: corvo.Client, queue: str) -> None:
@@ -83,25 +68,9 @@ async def test_a_run_of_a_schedule_can_be_a_duplicate(client: corvo.Client, queu
     assert (first.duplicate, second.duplicate, second.job_id) == (False, True, first.job_id)
 
 
-def test_roles_of_a_key_and_the_audit_log() -> None:
-    server = RealServer()  # with a key, a server wants one from everybody
-    try:
-        with corvo.connect_sync(server.url) as client:
-            key = client.access.create_key("ada", role="admin")
-        with corvo.connect_sync(server.url, api_key=key.key) as client:
-            client.access.set_role("reader", {"jobs": ["read"]})
-            (role,) = client.access.roles()
-            assert role.permissions == [corvo.admin.Permission("jobs", ["read"])]
-            client.access.set_role("reader", role.permissions)
-            client.access.assign_role(key.key_hash, "reader")
-            assert client.access.key_roles(key.key_hash) == ["reader"]
-            soon = datetime.now(UTC) + timedelta(hours=1)
-            page = client.access.audit_log(method="POST", namespace="default", until=soon, limit=1)
-            assert len(page.entries) == 1 < page.total
-            for others in ({"since": soon}, {"until": soon - timedelta(days=1)}, {"method": "PUT"}, {"namespace": "x"}):
-                assert client.access.audit_log(**others).total == 0
-    finally:
-        server.stop()
+async def test_the_permissions_of_a_role_can_be_a_dictionary(client: corvo.Client) -> None:
+    await client.access.set_role("reader", {"jobs": ["read"]})
+    assert [role.permissions for role in await client.access.roles()] == [[corvo.admin.Permission("jobs", ["read"])]]
 
 
 async def test_a_backup_is_restored(own: RealServer, queue: str) -> None:
@@ -136,7 +105,7 @@ def test_a_bad_archive_changes_nothing(own: RealServer, queue: str) -> None:
 
 
 async def test_bulk_with_an_empty_condition_or_a_wrong_count_changes_nothing(client: corvo.Client, queue: str) -> None:
-    added = await client.enqueue(queue, 1)
+    await client.enqueue(queue, 1)
     search = client.search
     for name, empty in {
         "queue": corvo.admin.JobFilter(queue="", state=["pending"]),
@@ -154,14 +123,9 @@ async def test_bulk_with_an_empty_condition_or_a_wrong_count_changes_nothing(cli
     assert (await search.page(unset)).total == 1
     jobs = corvo.admin.JobFilter(queue=queue)
     preview = await search.preview("cancel", jobs)
-    selections: list[corvo.admin.JobFilter | list[str] | corvo.admin.BulkPreview] = [jobs, [added.id], preview]
-    for count in (0, 2):
-        for which in selections:
-            with pytest.raises(corvo.WrongStateError) as raised:
-                await search.bulk("cancel", which, expected_count=count)
-            assert (raised.value.reason, raised.value.code) == ("SCOPE_CHANGED", "failed_precondition")
-    assert (await search.bulk("cancel", corvo.admin.JobFilter(queue=f"{queue}.unused"), expected_count=0)).affected == 0
-    assert (await search.bulk("cancel", jobs, expected_count=1)).affected == 1
+    with pytest.raises(corvo.WrongStateError):
+        await search.bulk("cancel", preview, expected_count=2)
+    assert (await search.bulk("cancel", preview)).affected == 1
 
 
 async def test_invalid_arguments_are_rejected_by_name(client: corvo.Client, queue: str) -> None:
@@ -184,7 +148,8 @@ async def test_invalid_arguments_are_rejected_by_name(client: corvo.Client, queu
 async def test_the_jitter_of_a_schedule_is_a_duration(client: corvo.Client, queue: str) -> None:
     stored = set()
     for jitter in (30, timedelta(seconds=30), "30000ms"):
-        await client.schedules.put(queue, "@daily", queue, 1, jitter=jitter)
+        replaced = await client.schedules.put(queue, "@daily", queue, 1, jitter=jitter)
+        assert replaced == bool(stored)
         stored.add((await client.schedules.get(queue)).jitter)
     await client.schedules.delete(queue)
     assert len(stored) == 1

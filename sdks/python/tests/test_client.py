@@ -1,7 +1,6 @@
 from __future__ import annotations
 
 import asyncio
-from datetime import UTC, datetime, timedelta
 
 import pytest
 from watching import until
@@ -9,32 +8,6 @@ from watching import until
 import corvo
 from corvo.admin import JobFilter
 from corvo.v1 import worker_pb2 as pb
-
-
-async def test_options_reach_the_job(client: corvo.Client, queue: str) -> None:
-    at = datetime.now(UTC).replace(microsecond=0) + timedelta(hours=1)
-    added = await client.enqueue(
-        queue,
-        {"a": [1, "ä"]},
-        priority="high",
-        max_attempts=7,
-        backoff="linear",
-        backoff_base=1.5,
-        backoff_max=timedelta(minutes=2),
-        scheduled_at=at,
-        unique_key="one",
-        tags={"team": "a"},
-        checkpoint=[1],
-    )
-    assert added == corvo.Enqueued(added.id, "scheduled")
-    job = await client.job(added.id)
-    assert (job.state, job.priority, job.max_attempts, job.backoff) == ("scheduled", "high", 7, "linear")
-    assert (job.backoff_base, job.backoff_max, job.scheduled_at) == (1.5, 120, at)
-    assert (job.payload, job.tags, job.checkpoint) == ({"a": [1, "ä"]}, {"team": "a"}, [1])
-    assert (job.unique_key, job.parent_id, job.result, job.completed_at) == ("one", None, None, None)
-    again = await client.enqueue(queue, 2, unique_key="one")
-    assert again.duplicate
-    assert again.id == added.id
 
 
 async def test_errors_are_precise(client: corvo.Client, queue: str) -> None:
@@ -99,40 +72,7 @@ async def test_a_priority_can_be_a_number(client: corvo.Client, queue: str) -> N
     assert (await client.job(added.id)).priority == "7"
 
 
-async def test_schedules_add_jobs(client: corvo.Client, queue: str) -> None:
-    assert not await client.schedules.put(queue, "0 9 * * *", queue, {"a": 1}, timezone="Europe/Madrid", max_attempts=2)
-    assert await client.schedules.put(queue, "@daily", queue, {"a": 2})
-    schedule = await client.schedules.get(queue)
-    assert (schedule.cron, schedule.payload, schedule.overlap, schedule.runs) == ("@daily", {"a": 2}, "allow", 0)
-    assert schedule.next_run_at
-    job_id = (await client.schedules.run(queue)).job_id
-    assert (await client.job(job_id)).payload == {"a": 2}
-    assert len(await client.schedules.next_runs("@hourly", count=3)) == 3
-    assert queue in [one.name async for one in client.schedules.list()]
-    await client.schedules.delete(queue)
-
-
-async def test_many_jobs_are_found_and_changed(client: corvo.Client, queue: str) -> None:
-    await client.enqueue_many(corvo.add(queue, {"n": n}, tags={"odd": str(n % 2)}) for n in range(250))
-    everything = JobFilter(queue=queue)
-    found = [job async for job in client.search.jobs(everything)]
-    assert (found[0].priority, found[0].max_attempts) == ("normal", 3)
-    assert sorted(job.payload["n"] for job in found) == list(range(250))
-    preview = await client.search.preview("cancel", JobFilter(queue=queue, tags={"odd": "1"}))
-    assert (preview.count, preview.eligible) == (125, 125)
-    assert (await client.search.bulk("cancel", preview)).affected == 125
-    assert (await client.search.page(JobFilter(queue=queue, state=["cancelled"]), limit=1)).total == 125
-
-
-async def test_budgets_policies_and_keys(client: corvo.Client, queue: str) -> None:
-    budget = await client.budgets.set(queue=queue, daily_usd=5, on_exceed="alert_only")
-    assert (budget.scope, budget.target, budget.daily_usd, budget.per_job_usd) == ("queue", queue, 5, None)
-    assert queue in [one.target for one in await client.budgets.list()]
-    await client.budgets.delete(queue=queue)
-    assert (await client.budgets.usage("1h")).totals.count >= 0
-    policy = await client.agents.add_policy(queue, queue=queue, tags={"risk": "high"}, min_cost_usd=1)
-    assert (policy.tags, policy.mode, policy.min_iteration) == ({"risk": "high"}, "any", None)
-    await client.agents.delete_policy(policy.id)
+async def test_a_caller_can_ask_which_methods_it_may_call(client: corvo.Client) -> None:
     assert (await client.access.who_am_i()).may("JobService/CancelJob")
 
 

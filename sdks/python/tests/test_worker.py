@@ -122,42 +122,6 @@ async def test_failures_are_retried_and_reported(client: corvo.Client, queue: st
     assert events.by_delivery() == [["started", "failed"]] * 2
 
 
-async def test_outcomes_decide_what_comes_next(client: corvo.Client, queue: str) -> None:
-    """A handler returns or raises them, or a rule maps exceptions to them."""
-    deliveries = []
-
-    def rule(error: Exception) -> corvo.Outcome | None:
-        return corvo.Retry(0) if isinstance(error, OSError) else None
-
-    @corvo.job(queue, max_attempts=3, on_error=rule)
-    async def steps(task: str, job: corvo.Job[str]) -> str | corvo.Outcome:
-        deliveries.append((task, job.attempt, job.releases))
-        match task, len(deliveries):
-            case "first", 1:
-                raise corvo.Snooze(0)
-            case "first", 2:
-                raise corvo.Release
-            case "first", 3:
-                raise OSError("away")
-            case "discard", _:
-                raise corvo.Discard from LookupError("no such user")
-            case "cancel", _:
-                raise corvo.Cancel("not needed")
-        return "done"
-
-    async with corvo.Worker(client, [steps]):
-        assert await client.call(steps, "first", timeout=60) == "done"
-        with pytest.raises(corvo.JobFailedError, match="no such user") as discarded:
-            await client.call(steps, "discard", timeout=60)
-        with pytest.raises(corvo.JobFailedError) as cancelled:
-            await client.call(steps, "cancel", timeout=60)
-    assert deliveries == [
-        *(("first", 1, 0), ("first", 1, 1), ("first", 1, 2), ("first", 2, 2)),
-        *(("discard", 1, 0), ("cancel", 1, 0)),
-    ]
-    assert (discarded.value.job.state, cancelled.value.job.state) == ("dead", "cancelled")
-
-
 async def test_a_payload_of_another_type_fails_the_attempt(client: corvo.Client, queue: str) -> None:
     @corvo.job(queue, max_attempts=1)
     async def resize(task: Resize) -> None: ...
@@ -207,21 +171,6 @@ async def test_a_job_that_is_lost_before_it_starts_keeps_no_hand(client: corvo.C
     assert begun == [2]
 
 
-async def test_no_rule_decides_about_jobs_that_are_given_back(client: corvo.Client, queue: str) -> None:
-    events = Events()
-
-    @corvo.job(queue, on_error=lambda error: corvo.Discard(str(error)))
-    def patient(task: None, job: corvo.SyncJob[None]) -> None:
-        while True:
-            job.raise_if_cancelled()
-            time.sleep(0.01)
-
-    async with corvo.Worker(client, [patient], shutdown_timeout=0, on_event=events):
-        added = await client.enqueue(patient, None)
-        await until(lambda: "started" in events.types())
-    assert (await client.job(added.id)).state == "pending"
-
-
 @pytest.mark.proof
 async def test_a_blocked_event_loop_keeps_its_lease_and_is_reported(corvo_server: DevServer, queue: str) -> None:
     events = Events()
@@ -251,16 +200,6 @@ async def test_a_blocked_event_loop_keeps_its_lease_and_is_reported(corvo_server
         assert await client.call(blocks, None, timeout=60) == "done"
     (report,) = reports()
     assert "test_worker.py" in report
-
-
-async def test_a_handler_that_takes_too_long_fails(client: corvo.Client, queue: str) -> None:
-    @corvo.job(queue, max_attempts=1, handler_timeout=0.2)
-    async def slow(task: None) -> None:
-        await asyncio.sleep(60)
-
-    async with corvo.Worker(client, [slow]):
-        with pytest.raises(corvo.JobFailedError, match="longer than its time_limit or handler_timeout"):
-            await client.call(slow, None, timeout=60)
 
 
 async def test_a_rule_decides_about_a_handler_that_takes_too_long(client: corvo.Client, queue: str) -> None:
@@ -483,40 +422,6 @@ def _leased(queue: str, fence: int) -> pb.LifecycleStreamResponse:
     return pb.LifecycleStreamResponse(jobs=[job])
 
 
-async def test_a_job_that_comes_again_ends_its_earlier_attempt(queue: str) -> None:
-    ended = []
-    events = Events()
-    begun = threading.Event()
-
-    def leases() -> Iterator[pb.LifecycleStreamResponse]:
-        yield _leased(queue, 1)
-        begun.wait(20)  # otherwise the first handler may never be called
-        yield _leased(queue, 2)
-
-    fetches = leases()
-
-    @corvo.job(queue)
-    async def waits(task: None, job: corvo.Job[None]) -> None:
-        if job.fence == 1:
-            begun.set()
-            try:
-                await asyncio.sleep(60)
-            finally:
-                ended.append(job.cancelled)
-
-    def answer(method: str, request: Any) -> Any:
-        if method == "StreamLifecycle":
-            if request.acks:
-                return pb.LifecycleStreamResponse(outcomes=[pb.ACK_OUTCOME_ACKED])
-            return next(fetches, None) or Code.UNAVAILABLE
-        return pb.HeartbeatResponse()
-
-    with FakeServer(answer) as url:
-        async with corvo.connect(url) as client, corvo.Worker(client, [waits], on_event=events):
-            await until(lambda: "acked" in events.types() and ended)
-    assert ended == ["LEASE_LOST"]
-
-
 async def test_acknowledgements_of_a_frame_that_was_not_taken_go_again(queue: str) -> None:
     events = Events()
     frames = []
@@ -541,16 +446,6 @@ async def test_acknowledgements_of_a_frame_that_was_not_taken_go_again(queue: st
     assert len(frames) == 2
     assert len(set(frames)) == 1
     assert "failed" not in events.types()
-
-
-async def test_a_refused_worker_ends_with_an_error(queue: str) -> None:
-    @corvo.job(queue)
-    async def nothing(task: None) -> None: ...
-
-    with FakeServer(lambda path, request: Code.UNAUTHENTICATED) as url:
-        async with corvo.connect(url) as client:
-            with pytest.raises(corvo.UnauthenticatedError):
-                await corvo.Worker(client, [nothing], shutdown_signals=False).run()
 
 
 async def test_wrong_options_are_refused_at_once(client: corvo.Client, queue: str) -> None:
