@@ -35,7 +35,7 @@ export const aDeadJob = async (world: World) => {
   const queue = world.queue();
   await world.rest.add(queue, { max_retries: 1 });
   const { job_id } = await world.rest.take(queue);
-  await world.rest.post(`fail/${job_id}`, { error: "boom" });
+  await world.rest.post(`fail/${job_id}`, { error: "boom", backtrace: "at line 1" });
   return { queue, id: job_id };
 };
 export const twoTagged = async (world: World) => {

@@ -112,7 +112,17 @@ export const jobRows: readonly Row[] = [
         answers: {
           state: "dead",
           failed_at: time,
-          errors: [{ id: int, job_id: "{id}", attempt: 1, error: "boom", created_at: time }],
+          errors: [
+            {
+              id: int,
+              job_id: "{id}",
+              attempt: 1,
+              error: "boom",
+              backtrace: "at line 1",
+              kind: "handler",
+              created_at: time,
+            },
+          ],
         },
       },
       {

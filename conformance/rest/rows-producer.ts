@@ -136,6 +136,7 @@ export const producerRows: readonly Row[] = [
         answers: { job_ids: [jobId], batch_id: text },
       },
       invalid("no jobs", { jobs: [] }, "jobs array is required"),
+      { ...unreadable, what: "an item that is no object", body: { jobs: [7] }, error: /jobs\[0\] must be an object/ },
       invalid("a job without queue", { jobs: [{ queue: "q" }, {}] }, "queue is required for each job"),
       unreadable,
       {

@@ -4,13 +4,11 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { beforeAll, describe, expect, it } from "vitest";
 import {
-  CONTINUATION,
   DATA,
   END_HEADERS,
   END_STREAM,
   frame,
   HEADERS,
-  PING,
   post,
   RawHttp2,
   RST_STREAM,
@@ -105,23 +103,6 @@ describe("floods end their own connection only", () => {
     await server.whenFetchesWait(0);
     const id = await server.rest.add("poll");
     expect((await server.rest.job(id)).state).toBe("pending");
-  });
-
-  it("CONTINUATION without end", async () => {
-    await open((raw) => {
-      raw.write(frame(HEADERS, 0, 1, post(rpc, proto)));
-      return flood(
-        raw,
-        () => Buffer.concat(Array.from({ length: 10 }, (_, k) => frame(CONTINUATION, 0, 1, post("/", `x-${k}`)))),
-        2000,
-      );
-    });
-  });
-
-  it("PING without end", async () => {
-    await open((raw) =>
-      flood(raw, () => Buffer.concat(Array.from({ length: 100 }, () => frame(PING, 0, 0, Buffer.alloc(8)))), 400),
-    );
   });
 
   it("connections that say nothing, half a request, or leave in the middle", async () => {

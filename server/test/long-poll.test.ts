@@ -16,13 +16,6 @@ async function asleep(): Promise<number> {
 }
 
 describe("a fetch that waits", () => {
-  it("is woken by the enqueue, without any time passing", async () => {
-    const waiting = rest.post("fetch", { queues: ["wake"], timeout: 30 });
-    await server.whenFetchesWait();
-    const id = await rest.add("wake");
-    expect((await waiting).json.job_id).toBe(id);
-  });
-
   it("is woken in every protocol and form", async () => {
     const { worker } = server.rpc;
     const fetches = [

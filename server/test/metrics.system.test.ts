@@ -65,6 +65,12 @@ function* lint(text: string): Generator<string> {
   }
 }
 
+it("a histogram of Corvo 0.3 has its buckets", async () => {
+  const buckets = (await scrape(server)).text.matchAll(/^corvo_raft_queue_time_seconds_bucket\{le="([^"+]+)"\}/gm);
+  const boundsMs = [0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50, 100, 200, 500, 1000];
+  expect([...buckets].map(([, seconds]) => Number(seconds) * 1000)).toEqual(boundsMs);
+});
+
 it("promlint finds nothing", async () => {
   await server.rest.add("mail");
   expect([...lint((await scrape(server)).text)]).toEqual([]);
@@ -88,9 +94,9 @@ it("an idle server's scheduler is not late, and disk and processor are measured"
 it("what jobs did is counted over every path", async () => {
   const server = await serve({ "read-view": "false", "rate-limit-enabled": "true" });
   const { rest, rpc } = server;
-  await rest.add("mail");
+  await rest.post("webhooks/mail", "1");
   await rpc.worker.enqueue({ queue: "mail" });
-  await rpc.worker.enqueueBatch({ jobs: [{ queue: 'odd "name"\\' }, { queue: "mail" }] });
+  await rpc.worker.enqueueBatch({ jobs: [{ queue: 'odd "name"\\\n' }, { queue: "mail" }] });
   const first = await rest.take("mail");
   const second = await rest.take("mail");
   await rest.post(`ack/${first.job_id}`, { fence: first.fence });
@@ -107,9 +113,14 @@ it("what jobs did is counted over every path", async () => {
   expect(value('corvo_job_running_seconds_bucket{le="+Inf"}')).toBe(2);
   expect(value('corvo_queue_jobs{queue="mail",state="pending"}')).toBe(1);
   expect(value('corvo_queue_jobs{queue="mail",state="retrying"}')).toBe(1);
-  expect(value('corvo_queue_jobs{queue="odd \\"name\\"\\\\",state="pending"}')).toBe(1);
+  expect(value('corvo_queue_jobs{queue="odd \\"name\\"\\\\\\n",state="pending"}')).toBe(1);
   expect(value('corvo_queue_oldest_seconds{queue="mail",state="pending"}')).toBeGreaterThanOrEqual(0);
   expect(value('corvo_queue_oldest_seconds{queue="mail",state="retrying"}')).toBeGreaterThanOrEqual(0);
+  expect(value('corvo_jobs{state="pending"}')).toBe(2);
+  expect(["cluster_is_leader", "raft_state", "workers_active"].map((name) => value(`corvo_${name}`))).toEqual([
+    1, 2, 1,
+  ]);
+  expect(value("corvo_raft_commit_index")).toBe(value("corvo_raft_applied_index"));
   expect(value("corvo_raft_apply_time_seconds_count")).toBeGreaterThan(4);
   expect(value("corvo_log_sync_seconds_count")).toBeGreaterThan(4);
   expect(value('corvo_http_requests_total{method="POST",route="/api/v1/ack/{job_id}"}')).toBe(2);

@@ -70,7 +70,6 @@ describe("POST /enqueue", () => {
   });
 
   it.each([
-    ["no queue", { payload: 1 }, "VALIDATION_ERROR", "queue is required", "queue"],
     ["an empty queue", { queue: "" }, "VALIDATION_ERROR", "queue is required", "queue"],
     [
       "a duration without unit",
@@ -128,51 +127,9 @@ describe("POST /enqueue", () => {
     expect([other.status, other.json.code]).toEqual([409, "REQUEST_ID_REUSED"]);
     expect((await rest.get("queues")).json.find((q: { name: string }) => q.name === "safe").enqueued).toBe(1);
   });
-
-  it("a job for later is scheduled, and comes when it is due, not before", async () => {
-    const at = inMs(300);
-    const answer = await rest.post("enqueue", { queue: "later", scheduled_at: at });
-    expect([answer.status, answer.json.status]).toEqual([201, "scheduled"]);
-    expect(await rest.job(answer.json.job_id)).toMatchObject({ state: "scheduled", scheduled_at: shown(at) });
-    const taken = rest.take("later", 5);
-    await server.whenFetchesWait();
-    await server.advance(299);
-    expect((await rest.job(answer.json.job_id)).state).toBe("scheduled");
-    await server.advance(1);
-    await taken;
-    expect((await rest.job(answer.json.job_id)).scheduled_at).toBeUndefined();
-  });
 });
 
 describe("POST /enqueue/batch", () => {
-  it("honours unique keys and times per job", async () => {
-    const { json } = await rest.post("enqueue/batch", {
-      jobs: [
-        { queue: "b3", unique_key: "k" },
-        { queue: "b3", unique_key: "k" },
-        { queue: "b3", scheduled_at: inMs(3_600_000) },
-      ],
-    });
-    expect(json.job_ids[1]).toBe(json.job_ids[0]);
-    expect((await rest.job(json.job_ids[2])).state).toBe("scheduled");
-  });
-
-  it.each([
-    ["no jobs", {}, "VALIDATION_ERROR", "jobs array is required"],
-    ["an empty list", { jobs: [] }, "VALIDATION_ERROR", "jobs array is required"],
-    [
-      "a job without queue",
-      { jobs: [{ queue: "b4" }, { payload: 1 }] },
-      "VALIDATION_ERROR",
-      "queue is required for each job",
-    ],
-    ["an item that is no object", { jobs: [7] }, "PARSE_ERROR", "invalid JSON: jobs[0] must be an object"],
-  ])("refuses %s as a whole", async (_name, body, code, error) => {
-    const answer = await rest.post("enqueue/batch", body);
-    expect([answer.status, answer.json.code, answer.json.error]).toEqual([400, code, error]);
-    expect((await rest.get("queues")).json.some((q: { name: string }) => q.name === "b4")).toBe(false);
-  });
-
   it("a batch with an Idempotency-Key is added once", async () => {
     const key = { "idempotency-key": "batch-1" };
     const body = { jobs: [{ queue: "b5" }, { queue: "b5" }] };

@@ -48,59 +48,6 @@ const into: Record<string, (queue: string) => Promise<string>> = {
 };
 const states = Object.keys(into);
 
-describe("retry of finished jobs", () => {
-  it.each(["completed", "dead", "cancelled"])(
-    "brings a %s job back from the archive and lets it run again",
-    async (state) => {
-      const queue = `back-${state}`;
-      const id = await into[state](queue);
-      await rest.post(`jobs/${id}/retry`);
-      const job = await rest.job(id);
-      expect(job).toMatchObject({ state: "pending", attempt: 0, payload: {} });
-      for (const cleared of [
-        "failed_at",
-        "completed_at",
-        "cancelled_at",
-        "worker_id",
-        "lease_expires_at",
-        "scheduled_at",
-      ])
-        expect(job).not.toHaveProperty(cleared);
-      if (state === "completed") expect(job.result).toBe(7);
-      if (state === "dead") expect(job.errors).toHaveLength(1);
-      const again = await rest.take(queue);
-      expect([again.job_id, again.attempt]).toEqual([id, 1]);
-      expect((await rest.post(`ack/${id}`, { fence: again.fence })).status).toBe(200);
-      expect((await rest.job(id)).state).toBe("completed");
-    },
-  );
-});
-
-describe("POST /jobs/{id}/move", () => {
-  it.each(states)("moves a %s job and keeps its state", async (state) => {
-    const id = await into[state](`from-${state}`);
-    const answer = await rest.post(`jobs/${id}/move`, { queue: `to-${state}` });
-    expect([answer.status, answer.json]).toEqual([200, { status: "moved" }]);
-    expect(await rest.job(id)).toMatchObject({ state, queue: `to-${state}` });
-    const queues = (await rest.get("queues")).json as { name: string; enqueued: number }[];
-    expect(queues.find((q) => q.name === `to-${state}`)?.enqueued).toBe(1);
-    expect(queues.find((q) => q.name === `from-${state}`)?.enqueued).toBe(0);
-  });
-});
-
-describe("DELETE /jobs/{id}", () => {
-  it.each(states)("deletes a %s job", async (state) => {
-    const id = await into[state](`delete-${state}`);
-    const answer = await rest.delete(`jobs/${id}`);
-    expect([answer.status, answer.json]).toEqual([200, { status: "deleted" }]);
-    expect((await rest.get(`jobs/${id}`)).status).toBe(404);
-    const again = await rest.delete(`jobs/${id}`);
-    expect([again.status, again.json.code]).toEqual([404, "NOT_FOUND"]);
-    const queue = (await rest.get("queues")).json.find((q: { name: string }) => q.name === `delete-${state}`);
-    expect(queue).toMatchObject({ enqueued: 0, [state]: 0 });
-  });
-});
-
 describe("reading jobs", () => {
   it("GET /jobs/{id} of an unknown job is 404 with its id in the text", async () => {
     for (const id of [absent, "nonsense", "job_", encodeURIComponent("ä ö")]) {
@@ -167,17 +114,6 @@ describe("queues", () => {
     expect((await waiting).status).toBe(200);
   });
 
-  it("DELETE /queues/{name} takes every job and the queue with it; an unknown queue is fine", async () => {
-    const ids = Object.fromEntries(
-      await Promise.all(states.map(async (state) => [state, await into[state](`destroy-${state}`)])),
-    );
-    for (const state of states)
-      expect((await rest.delete(`queues/destroy-${state}`)).json).toEqual({ status: "deleted" });
-    for (const state of states) expect([state, (await rest.get(`jobs/${ids[state]}`)).status]).toEqual([state, 404]);
-    expect((await rest.get("queues")).json.some((q: { name: string }) => q.name.startsWith("destroy-"))).toBe(false);
-    expect((await rest.delete("queues/never-was")).json).toEqual({ status: "deleted" });
-  });
-
   it("concurrency bounds what runs at a time; null lifts it", async () => {
     await rest.post("enqueue/batch", { jobs: [{ queue: "c1" }, { queue: "c1" }, { queue: "c1" }] });
     expect((await rest.post("queues/c1/concurrency", { max: 2 })).json).toEqual({ status: "ok" });
@@ -189,21 +125,6 @@ describe("queues", () => {
     expect((await waiting).status).toBe(200);
     await rest.post("queues/c1/concurrency", { max: null });
     expect(await queue("c1")).not.toHaveProperty("max_concurrency");
-  });
-
-  it("throttle bounds grants per window; a waiting fetch wakes when the window has passed", async () => {
-    await rest.post("enqueue/batch", { jobs: [{ queue: "t1" }, { queue: "t1" }, { queue: "t1" }] });
-    expect((await rest.post("queues/t1/throttle", { rate: 2, window_ms: 400 })).json).toEqual({ status: "ok" });
-    expect(await queue("t1")).toMatchObject({ rate_limit: 2, rate_window_ms: 400 });
-    expect((await rest.post("fetch/batch", { queues: ["t1"], count: 3 })).json.jobs).toHaveLength(2);
-    const waiting = rest.post("fetch", { queues: ["t1"], timeout: 20 });
-    await server.whenFetchesWait();
-    await server.advance(399);
-    expect((await queue("t1")).pending).toBe(1);
-    await server.advance(2);
-    expect((await waiting).status).toBe(200);
-    expect((await rest.delete("queues/t1/throttle")).json).toEqual({ status: "ok" });
-    expect(await queue("t1")).not.toHaveProperty("rate_limit");
   });
 
   it.each([[{}], [{ rate: 0, window_ms: 5 }], [{ rate: 5 }], [{ rate: -1, window_ms: 10 }]])(

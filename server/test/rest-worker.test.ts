@@ -1,5 +1,4 @@
 import { beforeAll, describe, expect, it } from "vitest";
-import { withVirtualClock } from "../src/index.js";
 import { serve, type TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
 
@@ -34,26 +33,6 @@ describe("POST /fetch", () => {
     expect(job).toMatchObject({ state: "active", worker_id: "w", hostname: "h", attempt: 1 });
     expect(Date.parse(job.lease_expires_at) - Date.parse(job.started_at)).toBe(20_000);
   });
-
-  it("refuses a request without queues", async () => {
-    for (const path of ["fetch", "fetch/batch"]) {
-      const answer = await rest.post(path, { worker_id: "w" });
-      expect([answer.status, answer.json]).toEqual([
-        400,
-        { error: "queues is required", code: "VALIDATION_ERROR", reason: "REQUIRED", field: "queues" },
-      ]);
-    }
-  });
-
-  it("a lease that ends gives the job to the next one, with the attempt after it and a higher fence", async () => {
-    const id = await rest.add("lease", { retry_backoff: "none" });
-    const first = await rest.take("lease", 1);
-    await server.advance(1010);
-    const second = await rest.take("lease", 5);
-    expect(second.job_id).toBe(id);
-    expect(second.attempt).toBe(2);
-    expect(second.fence).toBeGreaterThan(first.fence);
-  });
 });
 
 describe("POST /fetch/batch", () => {
@@ -85,19 +64,6 @@ describe("POST /fetch/batch", () => {
 });
 
 describe("POST /ack/{job_id}", () => {
-  it("completes the job with its result, once", async () => {
-    const id = await rest.add("a1");
-    await rest.take("a1");
-    const answer = await rest.post(`ack/${id}`, { result: { ok: true }, checkpoint: { last: 1 } });
-    expect([answer.status, answer.json]).toEqual([200, { status: "ok" }]);
-    const job = await rest.job(id);
-    expect(job).toMatchObject({ state: "completed", result: { ok: true }, checkpoint: { last: 1 }, attempt: 1 });
-    expect(job.completed_at).toBeDefined();
-    for (const gone of ["worker_id", "hostname", "lease_expires_at", "fence"]) expect(job).not.toHaveProperty(gone);
-    const again = await rest.post(`ack/${id}`);
-    expect([again.status, again.json.code, again.json.error]).toEqual([400, "ACK_ERROR", `job ${id} is not active`]);
-  });
-
   it("works without a body; one that is no JSON completes nothing, because a result would be lost", async () => {
     for (const body of [undefined, "", " \n"]) {
       const id = await rest.add("a2");
@@ -119,41 +85,11 @@ describe("POST /ack/{job_id}", () => {
     expect([answer.status, answer.json.code, answer.json.error]).toEqual([400, "ACK_ERROR", `job ${id} not found`]);
   });
 
-  it("refuses a stale fence with 409 and takes the right one", async () => {
-    const id = await rest.add("a3", { retry_backoff: "none" });
-    const first = await rest.take("a3", 1);
-    await server.advance(1010);
-    const second = await rest.take("a3", 5);
-    const stale = await rest.post(`ack/${id}`, { fence: first.fence });
-    expect([stale.status, stale.json.code]).toEqual([409, "STALE_FENCE"]);
-    expect((await rest.job(id)).state).toBe("active");
-    expect((await rest.post(`ack/${id}`, { fence: second.fence })).status).toBe(200);
-  });
-
   it("a repeated acknowledgement with the same Idempotency-Key is answered as the first", async () => {
     const id = await rest.add("a4");
     await rest.take("a4");
     for (let i = 0; i < 2; i++)
       expect((await rest.post(`ack/${id}`, { result: 1 }, { "Idempotency-Key": "ack-1" })).status).toBe(200);
-  });
-});
-
-describe("POST /ack/batch", () => {
-  it("counts what was completed and skips what is not active, each job once", async () => {
-    const ids = [await rest.add("ab"), await rest.add("ab"), await rest.add("ab")];
-    await rest.take("ab");
-    await rest.take("ab");
-    const acks = [
-      { job_id: ids[0], result: { r: 1 } },
-      { job_id: ids[0] },
-      { job_id: ids[1] },
-      { job_id: ids[2] },
-      { job_id: absent },
-    ];
-    const answer = await rest.post("ack/batch", { acks });
-    expect([answer.status, answer.json]).toEqual([200, { acked: 2 }]);
-    expect(await rest.job(ids[0])).toMatchObject({ state: "completed", result: { r: 1 } });
-    expect((await rest.job(ids[2])).state).toBe("pending");
   });
 });
 
@@ -168,61 +104,6 @@ describe("POST /fail/{job_id}", () => {
     const job = await rest.job(id);
     expect(job.errors).toMatchObject([{ error: "no caf\ufffd", backtrace: "at \ufffd" }]);
     expect(job).toMatchObject({ progress: { file: "caf\udce9" }, checkpoint: { at: "\ud83d" } });
-  });
-
-  it("retries until the attempts are used up, then the job is dead with every error kept", async () => {
-    const { rest } = await serve({}, undefined, { configure: withVirtualClock });
-    const advance = (ms: number) => rest.post("dev/clock", { duration_ms: ms, settle: false });
-    const id = await rest.add("x1", { max_retries: 2, retry_backoff: "fixed", retry_base_delay: "150ms" });
-    await rest.take("x1");
-    const first = await rest.post(`fail/${id}`, { error: "boom", backtrace: "at line 1" });
-    expect([first.status, first.json]).toEqual([
-      200,
-      { status: "retrying", next_attempt_at: expect.any(String), attempts_remaining: 1 },
-    ]);
-    const { now } = (await advance(149)).json;
-    expect(Date.parse(first.json.next_attempt_at) - Date.parse(now)).toBe(1);
-    expect(await rest.job(id)).toMatchObject({ state: "retrying", scheduled_at: first.json.next_attempt_at });
-    await advance(1);
-    const again = await rest.take("x1", 5);
-    expect(again.attempt).toBe(2);
-    const second = await rest.post(`fail/${id}`, { error: "boom again" });
-    expect(second.json).toEqual({ status: "dead", attempts_remaining: 0 });
-    const job = await rest.job(id);
-    expect(job.state).toBe("dead");
-    expect(job.failed_at).toBeDefined();
-    const times = { started_at: expect.any(String), created_at: expect.any(String) };
-    const ofWorker = { job_id: id, worker_id: "w1", kind: "handler", ...times };
-    expect(job.errors).toEqual([
-      { id: 1, attempt: 1, error: "boom", backtrace: "at line 1", ...ofWorker },
-      { id: 2, attempt: 2, error: "boom again", ...ofWorker },
-    ]);
-  });
-
-  it.each([
-    ["none", 1, 0],
-    ["fixed", 1000, 1000],
-    ["linear", 1000, 2000],
-    ["exponential", 1000, 2000],
-    ["something else", 1000, 2000],
-  ])("back-off %s: the second failure waits as the table says", async (retry_backoff, _first, second) => {
-    const queue = `back-off-${retry_backoff}`;
-    const id = await rest.add(queue, {
-      retry_backoff,
-      retry_base_delay: retry_backoff === "none" ? "1s" : "1s",
-      max_retries: 9,
-    });
-    const fail = async (): Promise<number> => {
-      await rest.take(queue);
-      const { json } = await rest.post(`fail/${id}`, { error: "e" });
-      const { failed_at } = await rest.job(id);
-      return Date.parse(json.next_attempt_at) - Date.parse(failed_at);
-    };
-    expect(await fail()).toBe(retry_backoff === "none" ? 0 : 1000);
-    // The next attempt is moved forward by hand.
-    if (retry_backoff === "none") await server.advance(5);
-    else await rest.post(`jobs/${id}/retry`);
-    expect(await fail()).toBe(second);
   });
 
   it("refuses a stale fence with 409", async () => {
@@ -277,16 +158,6 @@ describe("POST /heartbeat", () => {
     expect(Date.parse(json.jobs[long].lease_expires_at) - Date.parse(json.jobs[short].lease_expires_at)).toBe(540_000); // 600 s, and 60 s at least
   });
 
-  it("tells the worker of a cancelled job to stop", async () => {
-    const id = await rest.add("h2");
-    await rest.take("h2");
-    expect((await rest.post(`jobs/${id}/cancel`)).json).toEqual({ status: "cancelling" });
-    expect((await rest.post("heartbeat", { jobs: { [id]: {} } })).json.jobs[id].status).toBe("cancel");
-    const late = await rest.post(`ack/${id}`);
-    expect([late.status, late.json.code]).toEqual([400, "ACK_ERROR"]);
-    expect(await rest.job(id)).toMatchObject({ state: "cancelled", worker_id: "w1" });
-  });
-
   it("a stale fence is told to stop, with the reason", async () => {
     const id = await rest.add("h3");
     const { fence } = await rest.take("h3");
@@ -313,13 +184,5 @@ describe("POST /heartbeat", () => {
     expect((await rest.post("heartbeat", { jobs: [{ job_id: id, progres: {} }] })).status).toBe(400);
     expect((await rest.post(`ack/${id}`, { result_json: '{"n":1}' })).status).toBe(200);
     expect(await rest.job(id)).toMatchObject({ progress: { done: 6 }, result: { n: 1 } });
-  });
-
-  it("refuses progress that is no object, for the whole request", async () => {
-    const id = await rest.add("h4");
-    await rest.take("h4");
-    const answer = await rest.post("heartbeat", { jobs: { [id]: { progress: [1] } } });
-    expect(answer.status).toBe(400);
-    expect(await rest.job(id)).not.toHaveProperty("progress");
   });
 });

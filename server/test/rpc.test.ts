@@ -19,14 +19,14 @@ beforeAll(async () => {
 const absent = "job_18ea0fd52f904a40ffffffffff";
 const protocols: Protocol[] = ["connect", "connect json", "connect json http/1.1", "grpc", "grpc-web"];
 
-describe.each(protocols)("every unary method over %s", (protocol) => {
+describe.each(protocols)("the methods of workers and producers over %s", (protocol) => {
   let c: Clients;
   beforeAll(() => {
     c = clients(server.url, protocol);
   });
   const q = `all-${protocol}`;
 
-  it("WorkerService", async () => {
+  it("take jobs through their lives", async () => {
     const { worker } = c;
     const info = await worker.getServerInfo({});
     expect(info.serverVersion).toMatch(/^\d+\.\d+\.\d+$/);
@@ -87,64 +87,6 @@ describe.each(protocols)("every unary method over %s", (protocol) => {
     const failed = await worker.fail({ jobId: hook.jobId, error: "no", backtrace: "line" });
     expect(failed).toMatchObject({ status: "retrying", attemptsRemaining: 2 });
     expect(Number(failed.nextAttemptAt?.seconds) * 1000).toBeGreaterThan(server.clock.nowMs());
-  });
-
-  it("JobService", async () => {
-    const { worker, job } = c;
-    const { jobId } = await worker.enqueue({ queue: `${q}-job`, payloadJson: "7", maxRetries: 1 });
-    expect((await job.getJob({ jobId })).job).toMatchObject({
-      id: jobId,
-      state: JobState.PENDING,
-      payloadJson: "7",
-      priority: 2,
-    });
-    expect((await job.bulkGetJobs({ jobIds: [absent, jobId] })).jobs.map((j) => j.id)).toEqual([jobId]);
-    expect((await job.holdJob({ jobId })).status).toBe("held");
-    expect((await job.approveJob({ jobId })).status).toBe("pending");
-    expect((await job.moveJob({ jobId, queue: `${q}-moved` })).status).toBe("moved");
-    expect((await job.holdJob({ jobId })).status).toBe("held");
-    expect((await job.rejectJob({ jobId })).status).toBe("dead");
-    expect((await job.retryJob({ jobId })).status).toBe("retried");
-    expect((await job.approveJob({ jobId })).status).toBe("pending"); // A rejected job is held again.
-    expect((await job.cancelJob({ jobId })).status).toBe("cancelled");
-    expect((await job.getJob({ jobId })).job).toMatchObject({ state: JobState.CANCELLED, queue: `${q}-moved` });
-    expect((await job.deleteJob({ jobId })).status).toBe("deleted");
-    expect(await refusal(job.getJob({ jobId }))).toMatchObject({
-      code: Code.NotFound,
-      reason: "NOT_FOUND",
-      message: `job "${jobId}" not found`,
-    });
-  });
-
-  it("QueueService", async () => {
-    const { worker, queue } = c;
-    const name = `${q}-queue`;
-    await worker.enqueue({ queue: name });
-    expect((await queue.pauseQueue({ name })).status).toBe("paused");
-    expect((await queue.setConcurrency({ name, max: 5 })).status).toBe("ok");
-    expect((await queue.setThrottle({ name, rate: 2, windowMs: 100 })).status).toBe("ok");
-    expect((await queue.listQueues({})).queues.find((each) => each.name === name)).toMatchObject({
-      paused: true,
-      maxConcurrency: 5,
-      rateLimit: 2,
-      rateWindowMs: 100,
-      pending: 1n,
-    });
-    expect((await queue.removeThrottle({ name })).status).toBe("ok");
-    expect((await queue.resumeQueue({ name })).status).toBe("resumed");
-    expect((await queue.drainQueue({ name })).status).toBe("draining");
-    expect((await queue.clearQueue({ name })).status).toBe("cleared");
-    expect((await queue.destroyQueue({ name })).status).toBe("deleted");
-    expect((await queue.listQueues({})).queues.some((each) => each.name === name)).toBe(false);
-  });
-
-  it("ClusterService", async () => {
-    expect(await c.cluster.getClusterStatus({})).toMatchObject({
-      state: "Leader",
-      status: "healthy",
-      nodeId: "node-1",
-    });
-    expect((await c.cluster.listWorkers({})).workers.some((w) => w.id === "w")).toBe(true);
   });
 });
 

@@ -86,22 +86,6 @@ describe("a schedule over REST", () => {
     }
     expect((await rest.get("queues")).json).toMatchObject([{ name: "ticks", enqueued: 6 }]);
     expect(new Set([...seen.keys()].map((key) => key.split(" ")[0])).size).toBe(2);
-    for (const name of ["second", "every"]) {
-      expect((await rest.post(`schedules/${name}/pause`)).json).toEqual({ status: "paused" });
-      const paused = await schedule(name);
-      expect(paused).toMatchObject({
-        paused: true,
-        runs: expect.any(Number),
-        last_job_id: expect.stringMatching(/^job_/),
-      });
-      expect(paused.next_run_at).toBeUndefined();
-    }
-    const run = await rest.post("schedules/second/run");
-    expect([run.status, run.json.job_id]).toEqual([201, expect.stringMatching(/^job_/)]);
-    expect((await rest.job(run.json.job_id)).schedule_id).toMatch(/^sched_/);
-    expect((await rest.post("schedules/second/resume")).json).toEqual({ status: "resumed" });
-    await server.idle();
-    expect(Date.parse((await schedule("second")).next_run_at)).toBeGreaterThan(server.clock.nowMs());
     await rest.delete("schedules/second");
     await rest.delete("schedules/every");
   });

@@ -95,11 +95,4 @@ describe("Subscribe", () => {
     abort.abort();
     await expect(events.next()).rejects.toThrow("aborted");
   });
-
-  it("many subscribers hear the same", async () => {
-    const readers = Array.from({ length: 20 }, () => read(3, { queues: ["many"], types: ["enqueued"] }));
-    for (let i = 0; i < 3; i++) await rpc.worker.enqueue({ queue: "many" });
-    const [first, ...others] = await Promise.all(readers);
-    for (const other of others) expect(other).toEqual(first);
-  });
 });

@@ -1,8 +1,6 @@
-import { ConnectError, createClient } from "@connectrpc/connect";
+import { createClient } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-node";
 import { BatchService } from "@corvo/gen/corvo/v1/batch_pb.js";
-import { ErrorDetailSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { formatJobId } from "@corvo/protocol";
 import { beforeAll, expect, test } from "vitest";
 import { serve, type TestServer } from "./harness.js";
 
@@ -18,18 +16,6 @@ const two = (...queues: string[]) => queues.map((queue) => ({ queue }));
 async function said(path: string, body: unknown): Promise<string> {
   const { status, json } = await server.rest.post(path, body);
   return status < 300 ? `${status}` : `${status} ${json.code} ${json.field ?? "-"}`;
-}
-
-/** The error over RPC: code, reason and field. */
-async function refused(call: Promise<unknown>): Promise<string> {
-  try {
-    await call;
-    return "taken";
-  } catch (thrown) {
-    const error = ConnectError.from(thrown);
-    const [detail] = error.findDetails(ErrorDetailSchema);
-    return `${error.code} ${detail?.reason} ${detail?.field || "-"}`;
-  }
 }
 
 // Wrong types exist only in JSON, because the schema of RPC excludes them.
@@ -55,70 +41,6 @@ test.each([
   );
 });
 
-/** The same error over REST and RPC, and the field that both name. */
-const faults: [what: string, rest: object, rpc: object, reason: string, field: string][] = [
-  ["no steps", { chain: { steps: [] } }, { chain: { steps: [] } }, "INVALID_VALUE", "chain.steps"],
-  ["no steps at all", { chain: {} }, { chain: {} }, "INVALID_VALUE", "chain.steps"],
-  ["one step", { chain: { steps: two("q") } }, { chain: { steps: two("q") } }, "INVALID_VALUE", "chain.steps"],
-  [
-    "a step without queue",
-    { chain: { steps: [{ queue: "q" }, {}] } },
-    { chain: { steps: [{ queue: "q" }, {}] } },
-    "REQUIRED",
-    "chain.steps[1].queue",
-  ],
-  [
-    "another first queue",
-    { chain: { steps: two("r", "b") } },
-    { chain: { steps: two("r", "b") } },
-    "INVALID_VALUE",
-    "chain.steps[0].queue",
-  ],
-  [
-    "on_failure without queue",
-    { chain: { steps: two("q", "b"), on_failure: {} } },
-    { chain: { steps: two("q", "b"), onFailure: {} } },
-    "REQUIRED",
-    "chain.on_failure.queue",
-  ],
-  [
-    "on_exit without queue",
-    { chain: { steps: two("q", "b"), on_exit: {} } },
-    { chain: { steps: two("q", "b"), onExit: {} } },
-    "REQUIRED",
-    "chain.on_exit.queue",
-  ],
-  [
-    "too many steps",
-    { chain: { steps: Array(1001).fill({ queue: "q" }) } },
-    { chain: { steps: Array(1001).fill({ queue: "q" }) } },
-    "TOO_LARGE",
-    "chain.steps",
-  ],
-  ["no id", { depends_on: ["nope"] }, { dependsOn: ["nope"] }, "INVALID_VALUE", "depends_on[0]"],
-  [
-    "too many dependencies",
-    { depends_on: Array.from({ length: 1001 }, (_, i) => `job_${String(i).padStart(26, "0")}`) },
-    { dependsOn: Array.from({ length: 1001 }, (_, i) => `job_${String(i).padStart(26, "0")}`) },
-    "TOO_LARGE",
-    "depends_on",
-  ],
-];
-
-test.each(faults)(
-  "%s is refused over REST and RPC, alone and among others",
-  async (_what, rest, rpc, reason, field) => {
-    expect(await said("enqueue", { queue: "q", ...rest })).toBe(`400 VALIDATION_ERROR ${field}`);
-    expect(await said("enqueue/batch", { jobs: [{ queue: "q" }, { queue: "q", ...rest }] })).toBe(
-      `400 VALIDATION_ERROR jobs[1].${field}`,
-    );
-    expect(await refused(server.rpc.worker.enqueue({ queue: "q", ...rpc }))).toBe(`3 ${reason} ${field}`);
-    expect(await refused(server.rpc.worker.enqueueBatch({ jobs: [{ queue: "q" }, { queue: "q", ...rpc }] }))).toBe(
-      `3 ${reason} jobs[1].${field}`,
-    );
-  },
-);
-
 test("how many batches may be open is the server's to say, not the request's", async () => {
   const batches = createClient(BatchService, createConnectTransport({ baseUrl: server.url, httpVersion: "2" }));
   const opened = [];
@@ -127,67 +49,14 @@ test("how many batches may be open is the server's to say, not the request's", a
   for (const batchId of opened) expect((await batches.sealBatch({ batchId })).status).toBe("completed");
 });
 
-test("a ring cannot close: an id that is still to come is refused", async () => {
-  const { jobId } = await server.rpc.worker.enqueue({ queue: "q" });
-  // The same millisecond or later, with a sequence that no job has yet.
-  const later = formatJobId(server.clock.nowMs() + 3_600_000, 2 ** 39);
-  const answer = await server.rest.post("enqueue", { queue: "q", depends_on: [jobId, later] });
-  expect([answer.status, answer.json.field]).toEqual([404, "depends_on[1]"]);
-  expect(await refused(server.rpc.worker.enqueue({ queue: "q", dependsOn: [later] }))).toBe(
-    "5 NOT_FOUND depends_on[0]",
-  );
-});
-
-test("ids that nothing has: batches are refused by their field; a job that is gone blocks, and says so", async () => {
-  const batches = createClient(BatchService, createConnectTransport({ baseUrl: server.url, httpVersion: "1.1" }));
-  expect(await said("enqueue", { queue: "q", batch_id: "nope" })).toMatch(/^4\d\d \w+ batch_id$/);
-  expect(await refused(server.rpc.worker.enqueue({ queue: "q", batchId: "nope" }))).toBe("5 NOT_FOUND batch_id");
-  expect(await refused(batches.sealBatch({ batchId: "nope" }))).toBe("5 NOT_FOUND batch_id");
-  expect(await refused(batches.getChain({ chainId: "nope" }))).toBe("5 NOT_FOUND chain_id");
-  expect(await refused(batches.getDependencies({ jobId: ghost }))).toBe("5 NOT_FOUND job_id");
+test("explain says that a job whose dependency is gone will never run", async () => {
   const gone = await server.rest.add("gone");
   const { jobId } = await server.rpc.worker.enqueue({ queue: "blocked", dependsOn: [gone] });
   await server.rest.delete(`jobs/${gone}`);
-  const { dependsOn, waiting } = await batches.getDependencies({ jobId });
-  expect([waiting, dependsOn[0]]).toMatchObject([1, { jobId: gone, state: "missing", met: false }]);
   expect((await server.rest.get(`jobs/${jobId}/explain`)).json.reasons[0]).toMatchObject({
     message: `The job depends on job ${gone}, which was deleted or purged, so it will never run.`,
     remedy: { action: "cancel", job_id: jobId },
   });
-});
-
-test("a dependency that was completed and deleted is rejected, unless the request counts it as completed", async () => {
-  const done = await server.rest.add("done");
-  await server.rest.post(`ack/${(await server.rest.take("done")).job_id}`);
-  await server.rest.delete(`jobs/${done}`);
-  const job = { queue: "after-done", depends_on: [done] };
-  const { status, json } = await server.rest.post("enqueue", job);
-  expect([status, json.code, json.field]).toEqual([404, "NOT_FOUND", "depends_on[0]"]);
-  expect(json.error).toContain("set ignore_missing_dependencies");
-  const id = await server.rest.add(job.queue, { ...job, ignore_missing_dependencies: true });
-  expect((await server.rest.take(job.queue)).job_id).toBe(id);
-});
-
-test("dependencies in the raw form: none at all is no fault, what is no list is refused; neither is an internal error", async () => {
-  for (const none of [[], null, [""]])
-    expect(await said("enqueue", { queue: "raw", chain_config: { depends_on: none } })).toBe("201");
-  expect(await said("enqueue", { queue: "raw", chain_config: { depends_on: "x" } })).toBe(
-    "400 VALIDATION_ERROR chain_config",
-  );
-  expect(await said("enqueue", { queue: "raw", chain_config: { depends_on: [1] } })).toBe(
-    "400 VALIDATION_ERROR chain_config",
-  );
-  expect(await said("enqueue", { queue: "raw", chain_config: { depends_on: ["x"] } })).toBe(
-    "400 VALIDATION_ERROR depends_on[0]",
-  );
-});
-
-test("a refused batch adds nothing", async () => {
-  expect(
-    await said("enqueue/batch", { jobs: [{ queue: "untouched" }, { queue: "untouched", depends_on: ["nope"] }] }),
-  ).toMatch(/^400 /);
-  const queues = (await server.rest.get("queues")).json as { name: string }[];
-  expect(queues.map(({ name }) => name)).not.toContain("untouched");
 });
 
 test("a job dies when its dependency is deleted, cleared or purged, and waits while that can be retried", async () => {

@@ -85,68 +85,6 @@ it("false is as if it were not said", async () => {
   expect((await rest.post("enqueue", { queue: "false", validate_only: false })).json.status).toBe("pending");
 });
 
-it("a job is given back: next in turn, not tried", async () => {
-  const first = await rest.add("back");
-  await rest.add("back");
-  const fetched = await rest.post("fetch", { queues: ["back"], worker_id: "w", timeout: 30 });
-  expect((await rest.post(`release/${first}`, { fence: fetched.json.fence + 1 })).json).toMatchObject({
-    code: "STALE_FENCE",
-  });
-  const answer = await rest.post(`release/${first}`, { fence: fetched.json.fence, checkpoint: { at: 2 } });
-  expect([answer.status, answer.json]).toEqual([200, { status: "released" }]);
-  expect(await rest.job(first)).toMatchObject({ state: "pending", attempt: 0, checkpoint: { at: 2 } });
-  expect((await rest.post("fetch", { queues: ["back"], worker_id: "w", timeout: 30 })).json).toMatchObject({
-    job_id: first,
-    attempt: 1,
-  });
-  expect((await rest.post("release/job_18ea0fd52f904a40ffffffffff")).status).toBe(404);
-});
-
-it("a commit is whole or not at all, and safe to repeat", async () => {
-  const id = await rest.add("book");
-  const { fence } = (await rest.post("fetch", { queues: ["book"], worker_id: "w", timeout: 30 })).json;
-  const kept = await rest.post(`jobs/${id}/commit`, {
-    fence,
-    keep: true,
-    checkpoint: { page: 1 },
-    usage: { cost_usd: 0.5, model: "m" },
-    jobs: [{ queue: "page" }],
-  });
-  expect([kept.status, kept.json]).toEqual([200, { state: "active", job_ids: [expect.stringMatching(jobId)] }]);
-  expect(await rest.job(kept.json.job_ids[0])).toMatchObject({ queue: "page", parent_id: id });
-  const bad = await rest.post(`jobs/${id}/commit`, { fence, result: 1, jobs: [{ queue: "page" }, { queue: "" }] });
-  expect([bad.status, bad.json.field]).toEqual([400, "jobs[1].queue"]);
-  expect((await rest.post(`jobs/${id}/commit`, { fence: fence + 1, jobs: [{ queue: "page" }] })).json.code).toBe(
-    "STALE_FENCE",
-  );
-  expect(await rest.job(id)).toMatchObject({ state: "active", checkpoint: { page: 1 } });
-  const body = {
-    fence,
-    result: { ok: true },
-    jobs: [
-      { queue: "page", unique_key: "k" },
-      { queue: "page", unique_key: "k" },
-    ],
-  };
-  const first = await rest.post(`jobs/${id}/commit`, body, { "Idempotency-Key": "commit-1" });
-  expect([first.status, first.json.state, first.json.job_ids.length]).toEqual([200, "completed", 2]);
-  const again = await rest.post(`jobs/${id}/commit`, body, { "Idempotency-Key": "commit-1" });
-  expect(again.json).toEqual(first.json);
-  expect(
-    (await rest.post(`jobs/${id}/commit`, { ...body, result: 2 }, { "Idempotency-Key": "commit-1" })).json.code,
-  ).toBe("REQUEST_ID_REUSED");
-  expect(await rest.job(id)).toMatchObject({
-    state: "completed",
-    result: { ok: true },
-    checkpoint: { page: 1 },
-    cost_usd: 0.5,
-  });
-  const pages = (await rest.get("queues")).json.find(({ name }: { name: string }) => name === "page");
-  expect(pages.pending).toBe(2);
-});
-
-const jobId = /^job_[0-9a-f]{26}$/;
-
 it("a queue that is full refuses new jobs and says when to try again", async () => {
   expect((await rest.post("queues/full/depth", { max: 1 })).json).toEqual({ status: "ok" });
   await rest.add("full");

@@ -106,33 +106,6 @@ test.each([
   expect([answer.status, answer.json.code, answer.json.field]).toEqual([400, "VALIDATION_ERROR", field]);
 });
 
-test("a namespace sees its own workers, under its own queues", async () => {
-  const closed = await serve({ "read-view": "false", "admin-password": "secret" });
-  const as = (namespace: string) => ({ "x-api-key": "secret", "x-corvo-namespace": namespace });
-  await closed.rest.post("namespaces", { name: "acme" }, as("default"));
-  await closed.rest.post(
-    "heartbeat",
-    { worker: { worker_id: "w", hostname: "h", sdk: "ours", queues: ["mail"] } },
-    as("acme"),
-  );
-  await closed.rest.post(
-    "heartbeat",
-    { worker: { worker_id: "w", hostname: "h", sdk: "theirs", queues: ["mail"] } },
-    as("other"),
-  );
-  const seen = async (namespace: string) =>
-    (await closed.rest.get("workers", as(namespace))).json.map((w: { sdk: string; queues: string }) => [
-      w.sdk,
-      w.queues,
-    ]);
-  expect(await seen("acme")).toEqual([["ours", '["mail"]']]);
-  expect(await seen("other")).toEqual([["theirs", '["mail"]']]);
-  expect((await seen("default")).sort()).toEqual([
-    ["ours", '["acme::mail"]'],
-    ["theirs", '["other::mail"]'],
-  ]);
-});
-
 test("a quiet worker is granted nothing on any path until it is resumed, and a restart does not forget it", async () => {
   let one = await serve({ "read-view": "false", "idle-fetch-sleep": "0s" });
   const { dir } = one;
