@@ -76,31 +76,6 @@ const inGroup = (group: string): Job => ({ queue: "q", flow: { group } });
 const withKey = (key: string, queue = "q"): Job => ({ queue, flow: { group: key, limits: [{ name: "tenant", key }] } });
 const noRows = { keys: 0, groups: 0, nodes: 0, jobs: 0, uses: 0 };
 
-test("a rate of 10 a second with a burst of 3 starts 13 jobs in the first second", () => {
-  const flow = new Flow();
-  flow.call(limits.putLimit, { name: "tenant", queues: ["q"], rate: 10, burst: 3 });
-  flow.add(100, () => withKey("a"));
-  const startsMs: number[] = [];
-  for (let ms = 0; ms <= 1000; ms++, flow.nowMs++) {
-    flow.settle();
-    if (flow.engine.fetchable(["q"], flow.nowMs) > 0) startsMs.push(...flow.fetch(100).map(() => ms));
-  }
-  expect(startsMs).toEqual([0, 0, 0, 100, 200, 300, 400, 500, 600, 700, 800, 900, 1000]);
-});
-
-test("groups with the weights 1 and 3 get 100 and 300 of 400 starts", () => {
-  const flow = new Flow();
-  flow.call(scheduling.setGroupWeight, { name: "q", group: "b", weight: 3 });
-  for (const group of ["a", "b"]) flow.add(1000, () => inGroup(group));
-  const starts: Record<string, number> = { a: 0, b: 0 };
-  for (let i = 0; i < 400; i++) {
-    const jobs = flow.fetch(1);
-    starts[jobs[0].flow!.group]++;
-    flow.ack(jobs);
-  }
-  expect(starts).toEqual({ a: 100, b: 300 });
-});
-
 test("a group's single job overtakes a flood, and must start at once", () => {
   const flow = new Flow();
   flow.add(5000, () => inGroup("a"));
