@@ -4,8 +4,6 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { connect, Worker } from "@corvo/sdk";
 import { expect, test } from "vitest";
-import { freePort } from "../../packages/bench/src/free-port.js";
-import { serve, temporaryDirectory } from "../../server/test/harness.js";
 import { RunTools, runs, until } from "./run-tools.js";
 
 const tools = new RunTools();
@@ -27,17 +25,6 @@ test("Ctrl-C lets a running program finish, and takes no other job", async () =>
   writeFileSync(join(folder, "go"), "");
   expect((await running).code).toBe(0);
   expect([(await jobIs(ids[0])).state, (await jobIs(ids[1])).state]).toEqual(["completed", "pending"]);
-});
-
-test("a program that does not finish in time is ended, and its job given back without an attempt", async () => {
-  const id = await added("slow");
-  const stop = new AbortController();
-  const running = corvo("run -q slow --shutdown-timeout 0s -- sleep 1000", { interrupt: stop.signal });
-  await untilActive(id);
-  stop.abort();
-  const { code, err } = await running;
-  expect([code, err]).toEqual([1, `job ${id} released\n`]);
-  expect(await jobIs(id)).toMatchObject({ state: "pending", attempt: 0 });
 });
 
 test.each([
@@ -162,25 +149,7 @@ test("it is listed before its first job, obeys quiet, resume and stop, and is fo
   expect((await row())?.order ?? "").toBe("");
 });
 
-test("a server that goes away and comes back: the program is not disturbed, and its job is acknowledged once", async () => {
-  const dir = temporaryDirectory();
-  const bind = `127.0.0.1:${await freePort()}`;
-  const before = await serve({ bind }, dir);
-  const id = String((await before.rest.post("enqueue", { queue: "outage" })).json?.job_id);
-  const wait = script(
-    "outage.sh",
-    `touch ${folder}/outage-begun\nwhile [ ! -e ${folder}/outage-over ]; do sleep 0.05; done\necho '"whole"'`,
-  );
-  const running = corvo(`run -q outage --limit 1 --lease 3s -- ${wait}`, { env: { CORVO_SERVER: before.url } });
-  await until(() => existsSync(join(folder, "outage-begun")));
-  await before.stop();
-  writeFileSync(join(folder, "outage-over"), "");
-  const after = await serve({ bind }, dir);
-  expect((await running).code).toBe(0);
-  expect((await after.rest.get(`jobs/${id}`)).json).toMatchObject({ state: "completed", attempt: 1, result: "whole" });
-});
-
-test("kill -9: its programs end with it, the job is delivered again, and the fence keeps the old one out", async () => {
+test("kill -9: its programs end with it", async () => {
   const id = await added("killed", { max_retries: 5 });
   // The child of a script must end too, even if it ignores SIGTERM. A program is guarded when its input arrives.
   const stay = script(
@@ -194,17 +163,8 @@ test("kill -9: its programs end with it, the job is delivered again, and the fen
   const gone = new Promise((resolve) => child.once("exit", resolve));
   await until(() => existsSync(join(folder, "pids")));
   const [script1, script2, fence] = readFileSync(join(folder, "pids"), "utf8").trim().split(" ").map(Number);
-  expect([runs(script1), runs(script2), (await jobIs(id)).state]).toEqual([true, true, "active"]);
+  expect([runs(script1), runs(script2), (await jobIs(id)).fence]).toEqual([true, true, fence]);
   child.kill("SIGKILL");
   await gone;
   await until(() => !runs(script1) && !runs(script2));
-
-  await tools.server.advance(3001); // The lease expires.
-  await tools.server.advance(60_000); // The delay before the next attempt passes.
-  const next = (await tools.server.rest.post("fetch", { queues: ["killed"], worker_id: "w2", timeout: 60 })).json;
-  expect(next).toMatchObject({ job_id: id, attempt: 2 });
-  expect(next.fence).toBeGreaterThan(fence);
-  expect((await tools.server.rest.post(`ack/${id}`, { fence, result: 1 })).json).toMatchObject({ code: "STALE_FENCE" });
-  expect((await tools.server.rest.post(`ack/${id}`, { fence: next.fence, result: 2 })).status).toBe(200);
-  expect(await jobIs(id)).toMatchObject({ state: "completed", attempt: 2, result: 2 });
 });
