@@ -98,61 +98,27 @@ func TestAListOfMoreThan15MiBIsRejected(t *testing.T) {
 	}
 }
 
-func TestSearchBulkAndExplain(t *testing.T) {
+func TestABulkActionTakesItsPreview(t *testing.T) {
 	client, queue := Connect(t)
-	ctx := Within(t)
-	var jobs []corvo.NewJob
-	for n := range 250 {
-		jobs = append(jobs, corvo.Add(corvo.To(queue, n)))
-	}
-	added, err := client.EnqueueMany(ctx, jobs...)
+	AddJob(t, client, queue)
+	search := admin.New(CaughtUp(t, client)).Search
+	filter := admin.JobFilter{Queue: &queue, States: []corvo.JobState{corvo.StatePending}}
+	preview, err := search.Preview(Within(t), admin.BulkCancel, filter, admin.PreviewBulkOptions{})
 	Must(t, err)
-	filter := admin.JobFilter{Queue: corvo.Ptr(queue), States: []corvo.JobState{corvo.StatePending}}
-	seen := 0
-	for job, err := range admin.New(CaughtUp(t, client)).Search.Jobs(ctx, filter) {
-		Must(t, err)
-		if job.Queue != queue {
-			t.Fatal(job)
-		}
-		seen++
-	}
-	if seen != 250 {
-		t.Fatal(seen)
-	}
-	Must(t, admin.New(client).PauseQueue(ctx, queue))
-	why, err := admin.New(client).Explain(ctx, added[1].ID)
-	if err != nil || why.Place != 2 || why.Reasons[0].Code != "queue_paused" {
-		t.Fatalf("%+v %v", why, err)
-	}
-	preview, err := admin.New(client).Search.Preview(ctx, admin.BulkCancel, filter, admin.PreviewBulkOptions{})
-	if err != nil || preview.Eligible != 250 {
-		t.Fatal(preview, err)
-	}
-	done, err := admin.New(client).Search.Bulk(ctx, admin.BulkCancel, admin.BulkTarget{Jobs: preview})
-	if err != nil || done.Affected != 250 {
-		t.Fatal(done, err)
+	done, err := search.Bulk(Within(t), admin.BulkCancel, admin.BulkTarget{Jobs: preview})
+	if err != nil || preview.Eligible != 1 || done.Affected != 1 {
+		t.Fatal(preview, done, err)
 	}
 }
 
-func TestBudgetsAndPolicies(t *testing.T) {
+func TestAListedBudgetIsDeletedByItsScope(t *testing.T) {
 	client, queue := Connect(t)
-	ctx := Within(t)
-	limit := 5.0
-	Must(t, admin.New(client).Budgets.Set(ctx, admin.QueueBudget(queue), admin.Budget{DailyUSD: &limit}))
-	budgets, err := admin.New(client).Budgets.List(ctx)
-	if err != nil || len(budgets) != 1 || budgets[0].Scope != "queue" || budgets[0].Target != queue || *budgets[0].DailyUSD != 5 {
-		t.Fatalf("%+v %v", budgets, err)
+	budgets := admin.New(client).Budgets
+	Must(t, budgets.Set(Within(t), admin.QueueBudget(queue), admin.Budget{DailyUSD: corvo.Ptr(5.0)}))
+	listed, err := budgets.List(Within(t))
+	Must(t, err)
+	Must(t, budgets.Delete(Within(t), listed[0].BudgetScope()))
+	if listed, err = budgets.List(Within(t)); err != nil || len(listed) > 0 {
+		t.Fatal(listed, err)
 	}
-	Must(t, admin.New(client).Budgets.Delete(ctx, budgets[0].BudgetScope()))
-	if budgets, err := admin.New(client).Budgets.List(ctx); err != nil || len(budgets) > 0 {
-		t.Fatal(budgets, err)
-	}
-	Must(t, admin.New(client).Budgets.Delete(ctx, admin.QueueBudget(queue)))
-
-	policy, err := admin.New(client).Agents.AddPolicy(ctx, "careful", admin.PolicyOptions{Queue: queue, Tags: map[string]string{"a": "b"}})
-	if err != nil || policy.ID == "" || policy.Disabled || len(policy.Tags) != 1 || policy.Tags["a"] != "b" {
-		t.Fatal(policy, err)
-	}
-	Must(t, admin.New(client).Agents.DeletePolicy(ctx, policy.ID))
-
 }

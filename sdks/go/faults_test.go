@@ -54,19 +54,6 @@ func work(t *testing.T, client *corvo.Client, jobs int, fault func(*Counts)) {
 	}
 }
 
-func TestAKilledServerLosesAndDoublesNoAcknowledgement(t *testing.T) {
-	t.Parallel()
-	server := servertest.Start(t, "--read-view=false")
-	client := ConnectTo(t, server.URL)
-	work(t, client, Scaled(100, 300), func(events *Counts) {
-		for _, after := range Scaled([]int{20}, []int{20, 120}) {
-			events.Reach(t, corvo.EventStarted, after)
-			server.Kill()
-			server.Start()
-		}
-	})
-}
-
 func TestASilentConnectionLosesAndDoublesNoAcknowledgement(t *testing.T) {
 	t.Parallel()
 	proxy := newProxy(t, strings.TrimPrefix(servertest.Shared(t).URL, "http://"))

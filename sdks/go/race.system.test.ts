@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { root, run } from "../../conformance/deploy/programs.js";
 import { smallFilesEnv } from "../../server/test/small-files.js";
-import { longProof } from "../../tools/scale.js";
 
 test.each(["sdks/go", "sdks/go/corvootel"])(
   "%s passes its tests without a data race",
@@ -14,7 +13,6 @@ test.each(["sdks/go", "sdks/go/corvootel"])(
       ...smallFilesEnv,
       CGO_ENABLED: "1",
       CORVO_BIN: join(root, "bin/corvo"),
-      CORVO_PROVE_SECONDS: longProof ? "1" : "0",
     };
     const args = ["test", "-race", "-vet=off", "-count=1", "-timeout=20m", "./..."];
     const { stdout } = await run("go", args, { cwd: join(root, module), env }).catch((error) =>

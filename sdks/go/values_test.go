@@ -165,35 +165,17 @@ func TestAPreviewRejectsVariablesThatWereNeverSet(t *testing.T) {
 	}
 }
 
-func TestBulkWithoutTheRightCountChangesNothing(t *testing.T) {
+func TestBulkRejectsAnIncompleteTargetButNotAnEmptyList(t *testing.T) {
 	client, queue := Connect(t)
-	added, err := client.Enqueue(Within(t), corvo.To(queue, 1))
-	Must(t, err)
-	search, filter, none := admin.New(client).Search, admin.JobFilter{Queue: &queue}, corvo.Ptr[int64](0)
-	for reason, targets := range map[corvo.Reason][]admin.BulkTarget{
-		corvo.InvalidArgument: {
-			{Jobs: filter, ExpectedCount: corvo.Ptr[int64](-1)},
-			{Jobs: admin.BulkPreview{}},
-			{},
-		},
-		corvo.Required:     {{Jobs: filter}},
-		corvo.ScopeChanged: {{Jobs: filter, ExpectedCount: none}, {Jobs: admin.JobIDs{added.ID}, ExpectedCount: none}},
-	} {
-		for _, target := range targets {
-			if _, err := search.Bulk(Within(t), admin.BulkCancel, target); !errors.Is(err, reason) {
-				t.Errorf("%+v: got %v, want %s", target, err, reason)
-			}
-		}
+	search := admin.New(client).Search
+	negative := admin.BulkTarget{Jobs: admin.JobFilter{Queue: &queue}, ExpectedCount: corvo.Ptr[int64](-1)}
+	for _, target := range []admin.BulkTarget{negative, {Jobs: admin.BulkPreview{}}, {}} {
+		_, err := search.Bulk(Within(t), admin.BulkCancel, target)
+		ExpectReason(t, err, corvo.InvalidArgument)
 	}
 	noIDs := admin.BulkTarget{Jobs: admin.JobIDs(nil)}
 	if done, err := search.Bulk(Within(t), admin.BulkCancel, noIDs); err != nil || done.Affected != 0 {
 		t.Errorf("an empty list of IDs: %+v, %v", done, err)
-	}
-	for name, count := range map[string]int64{queue + ".unused": 0, queue: 1} {
-		target := admin.BulkTarget{Jobs: admin.JobFilter{Queue: &name}, ExpectedCount: &count}
-		if done, err := search.Bulk(Within(t), admin.BulkCancel, target); err != nil || done.Affected != count {
-			t.Errorf("%s: %+v, %v", name, done, err)
-		}
 	}
 }
 

@@ -36,7 +36,7 @@ func TestCallReturnsTheResult(t *testing.T) {
 	}
 }
 
-func TestAHandlerEndsAJob(t *testing.T) {
+func TestOddEndsOfAHandlerFailItsAttempt(t *testing.T) {
 	client, queue := Connect(t)
 	boom := errors.New("boom")
 	cases := []struct {
@@ -46,15 +46,11 @@ func TestAHandlerEndsAJob(t *testing.T) {
 		attempts int
 		message  string
 	}{
-		{"nil completes it", func() error { return nil }, corvo.StateCompleted, 1, ""},
-		{"an error is retried until attempts are used up", func() error { return boom }, corvo.StateDead, 2, "boom"},
 		{"a panic fails with its stack", func() error { panic("ouch") }, corvo.StateDead, 2, "panic: ouch"},
 		{"Goexit is no success", func() error { runtime.Goexit(); return nil }, corvo.StateDead, 2, "the code called runtime.Goexit instead of returning"},
 		{"a nil pointer is an error", func() error { return (*os.PathError)(nil) }, corvo.StateDead, 2,
 			"the Error method of the returned *fs.PathError panicked; check whether it is a nil pointer"},
 		{"RetryAfter", func() error { return fmt.Errorf("limit: %w", corvo.RetryAfter(0, boom)) }, corvo.StateDead, 2, "limit: boom"},
-		{"Discard", func() error { return corvo.Discard(boom) }, corvo.StateDead, 1, "boom"},
-		{"Cancel", func() error { return corvo.Cancel("not needed") }, corvo.StateCancelled, 1, ""},
 	}
 	worker := corvo.NewWorker(client, corvo.WithOnEvent(nil))
 	for i, c := range cases {

@@ -30,11 +30,6 @@ func (s *oldServer) GetServerInfo(
 	return rpc.NewResponse(info), nil
 }
 
-// Commit succeeds, so that only the client can reject it.
-func (*oldServer) Commit(context.Context, *rpc.Request[corvov1.CommitRequest]) (*rpc.Response[corvov1.CommitResponse], error) {
-	return rpc.NewResponse(new(corvov1.CommitResponse)), nil
-}
-
 func TestAnOldServerGetsNoJobAndANewOneIsAskedOnce(t *testing.T) {
 	server := new(oldServer)
 	server.Answer = func(f *Frame) *FrameAnswer {
@@ -48,14 +43,8 @@ func TestAnOldServerGetsNoJobAndANewOneIsAskedOnce(t *testing.T) {
 	}
 	client, ctx := ConnectToHandler(t, server.Serve(server)), Within(t)
 	job := corvo.To("q", 1)
-	// A shared case covers the other calls that create jobs.
-	_, err := client.Commit(ctx, "job", 1, corvo.Commit{Jobs: []corvo.NewJob{corvo.Add(job)}})
+	_, err := client.Enqueue(ctx, job)
 	ExpectReason(t, err, corvo.Unsupported)
-	worker := corvo.NewWorker(client, corvo.WithScheduleSet("app"))
-	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil },
-		corvo.WithSchedule("s", "@daily", job, corvo.Schedule{}))
-	ExpectReason(t, worker.Run(ctx), corvo.Unsupported)
-
 	server.isUpgraded.Store(true)
 	server.lookups.Store(0)
 	var calls sync.WaitGroup

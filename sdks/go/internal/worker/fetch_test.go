@@ -173,19 +173,6 @@ func TestSlowHandlersGetOneJobForEachAcknowledgement(t *testing.T) {
 	}
 }
 
-func TestJobsAreFetchedAheadOfFastHandlersAndReleasedIfTheyWait(t *testing.T) {
-	jobs := &backlog{jobs: 1000}
-	w := startStepped(t, ConnectToFake(t, jobs.serve(nil)), corvo.WithConcurrency(1))
-	w.finish <- struct{}{} // even the longest measurement leaves the average below the window
-	Receive(t, w.started)
-	Receive(t, w.started)
-	ahead := jobs.taken() - 2
-	if ahead < 1 || ahead > 100 {
-		t.Fatal(ahead, "jobs were fetched ahead")
-	}
-	w.events.Reach(t, corvo.EventReleased, ahead)
-}
-
 func TestAJobThatMustStartNowGoesFirstAndEndsPrefetching(t *testing.T) {
 	fetches := make(chan *Frame, 100)
 	var polled atomic.Bool

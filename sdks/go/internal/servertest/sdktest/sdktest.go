@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"reflect"
 	"strings"
 	"sync"
@@ -17,14 +16,6 @@ import (
 	"corvo.dev/corvo/internal/core"
 	"corvo.dev/corvo/internal/servertest"
 )
-
-// Scaled chooses between the value for an ordinary run and the value for npm run prove, as tools/scale.ts does.
-func Scaled[T any](inTest, inProof T) T {
-	if seconds := os.Getenv("CORVO_PROVE_SECONDS"); seconds != "" && seconds != "0" {
-		return inProof
-	}
-	return inTest
-}
 
 // Connect returns a client of the shared server, and a queue of the test's own.
 func Connect(t *testing.T, options ...corvo.ClientOption) (*corvo.Client, string) {
