@@ -2,7 +2,7 @@
 // neither. An empty directory needs an empty prefix or `--restore-if-empty`, and any other must belong to the owner.
 import { positionFloorAt } from "@corvo/engine";
 import { repeat, sleepOrAbort } from "@corvo/protocol";
-import { Conflict } from "../../cluster/conflict.js";
+import { Conflict, chooseOne } from "../../cluster/conflict.js";
 import { hasData } from "../../cluster/data-files.js";
 import { askNeighbor } from "../../cluster/identity.js";
 import { clusterOf } from "../../cluster/other-clusters.js";
@@ -22,11 +22,13 @@ import { newestRestorable, noBackup, readTimelines, type Timeline } from "./time
 
 const pollMs = 2000;
 
+/** How long a node with data waits at startup for a slow bucket. It then serves, and keeps asking. */
+export const startMsMax = 60_000;
 /**
- * How long a node with data waits at startup for a slow bucket, in milliseconds. It then serves, and keeps asking. A
- * cluster's node hardly waits, because the others may need its vote.
+ * A cluster's node waits only this long for the owner's name, because it cannot vote until then. That is enough to load
+ * the S3 libraries, get credentials and send two requests.
  */
-export const startMsMax = { alone: 60_000, withPeers: 1000 };
+const withoutVoteMsMax = 3000;
 
 /** `unanswered` means that the bucket could not be read in time. An empty directory gets the number of its timeline. */
 export type StartCheck = "passed" | "unanswered" | number;
@@ -55,12 +57,16 @@ export async function checkBucketBeforeJoin(url: string, starting: Starting): Pr
   const { options, backup, signal } = starting;
   const clusterId = (await askNeighbor(url, options, signal).catch(() => undefined))?.clusterId;
   if (!clusterId) return;
-  const owner = await withBucket(starting, (bucket) => ownerWithin(startMsMax.alone, bucket, clusterId, starting));
+  const owner = await withBucket(starting, (bucket) => ownerWithin(startMsMax, bucket, clusterId, starting));
   if (owner === "unanswered" || owner === undefined || owner.clusterId === clusterId) return;
   if (!hasData(options.dataDir)) await forgetShards(options);
   throw new Conflict(
     `${backup.url} belongs to cluster ${owner.clusterId}, but this node was about to join cluster ${clusterId} at ${url}`,
-    `to join cluster ${owner.clusterId}, give --join the URL of one of its nodes; or, to join cluster ${clusterId}, use the backup settings of its nodes, and leave out --backup-url if they have none`,
+    chooseOne(
+      `To join cluster ${owner.clusterId}, give --join the URL of one of its nodes.`,
+      `To join cluster ${clusterId}, use the backup settings of its nodes, and leave out --backup-url if they have none.`,
+      `If all nodes of cluster ${owner.clusterId} are lost, stop the node at ${url} and move its data directory aside. Then run \`${restoreCommand(backup, options.dataDir)}\` on this node only, and let the others join it.`,
+    ),
   );
 }
 
@@ -80,8 +86,7 @@ async function checkOwner(bucket: Bucket, starting: Starting): Promise<StartChec
   const { options, backup } = starting;
   const { dataDir } = options;
   const { clusterId, hasPeers } = (await clusterOf(dataDir)) ?? {};
-  const waitMs = startMsMax[hasPeers ? "withPeers" : "alone"];
-  const owner = await ownerWithin(waitMs, bucket, clusterId, starting);
+  const owner = await ownerWithin(hasPeers ? withoutVoteMsMax : startMsMax, bucket, clusterId, starting);
   if (owner === "unanswered") return owner;
   if (owner === undefined || clusterId === undefined || owner.clusterId === clusterId) return "passed";
   throw otherOwner(backup, owner, { dataDir, clusterId, jobs: await countJobs(dataDir) });
@@ -97,7 +102,11 @@ async function prepareEmptyDirectory(bucket: Bucket, starting: Starting): Promis
   if (owner !== undefined && !backup.restoresIfEmpty)
     throw new Conflict(
       `the data directory is empty, but ${bucket.url} contains a backup of cluster ${owner.clusterId}`,
-      `if this server replaces that cluster, run \`${restoreCommand(backup, options.dataDir)}\` on one node; or, to start without its jobs, give --backup-url a new prefix`,
+      chooseOne(
+        "If other nodes of that cluster still have their data, give --join the URL of one of them.",
+        "To start without its jobs, give --backup-url a new prefix.",
+        `If this server replaces that cluster, run \`${restoreCommand(backup, options.dataDir)}\` on one node.`,
+      ),
     );
   if (restorable !== undefined && restorable.shards !== options.shards)
     throw new Conflict(
