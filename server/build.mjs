@@ -1,6 +1,6 @@
 // Bundles the server into one file that starts fast: dist/server.mjs. Loading about 500 modules one by one takes twice
-// as long. The threads of the search index and of the backup have their own bundles, because each thread
-// loads its modules again.
+// as long. The threads of the search index, of the backup and for long messages have their own bundles, because each
+// thread loads its modules again.
 import { readFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -41,6 +41,13 @@ async function buildServer() {
     ...options,
     entryPoints: [`${outdir}/backup/continuous/upload-worker.js`],
     outfile: `${outdir}/upload-worker.mjs`,
+    plugins: [onlyUsedExports],
+  });
+  const transport = fileURLToPath(new URL("../packages/transport/dist", import.meta.url));
+  await build({
+    ...options,
+    entryPoints: [`${transport}/thread-main.js`],
+    outfile: `${transport}/thread.mjs`,
     plugins: [onlyUsedExports],
   });
   const view = fileURLToPath(new URL("../packages/view/dist", import.meta.url));

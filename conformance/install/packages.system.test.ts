@@ -365,6 +365,10 @@ describe.runIf(isLinuxX64)("the packages", () => {
       await cli("run", "-q", "emails", "--limit", "1", "--", "/bin/cat");
       await expect.poll(() => cli("search", "--state", "completed")).toContain("ada");
       await expect.poll(() => received).toContain("/hook");
+      // A long body is converted in a thread.
+      const body = JSON.stringify({ queue: "long", payload: "x".repeat(100_000) });
+      const headers = { "content-type": "application/json" };
+      expect((await fetch(`${server.url}/api/v1/enqueue`, { method: "POST", headers, body })).status).toBe(201);
       await cli("bench", "--queue", "bench", "--jobs", "20", "--concurrency", "2");
       const postgres = await run([corvo, "outbox", "status", "postgres://127.0.0.1:1/app"]);
       expect(postgres.stderr).toContain("ECONNREFUSED");

@@ -4,7 +4,7 @@ import { commandRule, Verb } from "@corvo/protocol";
 import type { Replica } from "@corvo/replica";
 import type { Call } from "@corvo/transport";
 import { expect, it } from "vitest";
-import { convertInTurns } from "../../packages/transport/src/json/conversion-queue.js";
+import { queueConversion } from "../../packages/transport/src/json/conversion-queue.js";
 import type { NativeDeps } from "../src/api/native/deps.js";
 import { fetchHandler } from "../src/api/native/fetch.js";
 import { WorkerCommands } from "../src/features/workers/worker-commands.js";
@@ -90,7 +90,7 @@ it("a fetch does not wait for jobs if its worker was told to be quiet while it w
 });
 
 it("a fetch is refused before it leases anything while many responses of its caller wait to become JSON", async () => {
-  const convert = () => convertInTurns([].values(), 40 * 1024 * 1024, undefined, () => true);
+  const convert = () => queueConversion(40 * 1024 * 1024, undefined, () => new Promise(setImmediate));
   const conversions = [convert(), convert()];
   const { wait, answer } = startFetch();
   await expect(answer).rejects.toMatchObject({ reason: "OVERLOADED" });

@@ -3,7 +3,7 @@ import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { ManualClock, refuse } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { expect, test } from "vitest";
-import { convertInTurns } from "../../packages/transport/src/json/conversion-queue.js";
+import { queueConversion } from "../../packages/transport/src/json/conversion-queue.js";
 import type { NativeDeps } from "../src/api/native/deps.js";
 import { lifecycleHandler } from "../src/api/native/lifecycle.js";
 import { Identity } from "../src/auth/principal.js";
@@ -18,7 +18,8 @@ const principal = new CodeqCaller({ identity, namespace: "default" }, rights);
 const call = { method, principal, header() {}, onAbort() {} } as unknown as Call;
 
 /** Until it resolves, too many responses of the caller wait to become JSON. */
-const fallBehind = () => Promise.all([1, 2].map(() => convertInTurns([].values(), 40 << 20, principal, () => true)));
+const fallBehind = () =>
+  Promise.all([1, 2].map(() => queueConversion(40 << 20, principal, () => new Promise(setImmediate))));
 
 test("a frame that fetches is not executed while many responses of its caller wait; other frames are", async () => {
   const deps = {

@@ -42,6 +42,7 @@ async function addCorvo(stage) {
     "packages/cli/dist/chunks",
     "server/dist/server.mjs",
     "server/dist/upload-worker.mjs",
+    "packages/transport/dist/thread.mjs",
     "packages/view/dist/worker.mjs",
     "packages/raft/core.wasm",
     "packages/dashboard/dist/ui",

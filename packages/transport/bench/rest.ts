@@ -7,27 +7,11 @@ import {
   EnqueueResponseSchema,
   FetchResponseSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { JsonToProto, type ScanJson } from "../src/rest/decode.js";
+import { JsonToProto } from "../src/rest/decode.js";
 import { ProtoToJson } from "../src/rest/encode.js";
 import { type MessagePlan, planOf } from "../src/rest/plan.js";
 
-/** Skips values without a full check. The server's scanner costs about as much. */
-const scan: ScanJson = (buf, start, end) => {
-  let depth = 0;
-  for (let i = start; i < end; i++) {
-    const c = buf[i];
-    if (c === 0x22) {
-      for (i++; i < end && buf[i] !== 0x22; i++) if (buf[i] === 0x5c) i++;
-      if (depth === 0) return i + 1;
-    } else if (c === 0x7b || c === 0x5b) depth++;
-    else if (c === 0x7d || c === 0x5d) {
-      if (--depth === 0) return i + 1;
-      if (depth < 0) return i;
-    } else if (depth === 0 && c === 0x2c) return i;
-  }
-  return -1;
-};
-const decoder = new JsonToProto(scan);
+const decoder = new JsonToProto();
 const encoder = new ProtoToJson();
 
 function measure(name: string, bytes: number, once: () => void): void {

@@ -297,7 +297,7 @@ function contextOf(options: ListenerOptions): ServerContext {
     observe: options.observe ?? {},
     placement: options.placement,
     registry: options.registry,
-    codecs: new Codecs(options.registry, limits.jsonValueBytesMax, options.strict ?? false),
+    codecs: new Codecs(options.registry, options.strict ?? false),
     compression: options.compression ?? false,
     budget: options.budget ?? new Budget(limits.bufferedBytesMax),
     turns: new SharedTurns(),

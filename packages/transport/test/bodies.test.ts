@@ -20,7 +20,6 @@ const refusal = /unauthenticated|UNAUTHENTICATED|grpc-status\W*16|missing%20API%
 async function serveAll(hot: boolean, limits = {}): Promise<void> {
   const rest = createRestHandler({
     routes: routes(hot),
-    scanJson: (_bytes, _start, end) => end,
     authenticate,
   });
   served = await serve({ hot, authenticate, limits, http: (req, res) => void rest.handle(req, res) });

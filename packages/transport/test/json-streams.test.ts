@@ -1,8 +1,9 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { LifecycleStreamResponseSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { type Call, hasRoomForResponse, type MessageSink, rejected } from "../src/index.js";
-import { convertInTurns } from "../src/json/conversion-queue.js";
+import { queueConversion } from "../src/json/conversion-queue.js";
 import { DATA, END_HEADERS, END_STREAM, envelope, frame, HEADERS, post, RawHttp2 } from "./frames.js";
 import { serve } from "./harness.js";
 
@@ -18,7 +19,7 @@ function send(out: MessageSink, requestId: number, bytes: number): void {
 
 /** Keeps the line of a namespace busy for now, with as much as may wait for its client. */
 const fillLine = (principal: unknown) =>
-  Promise.all([4, 32].map((size) => convertInTurns([].values(), size * mib, principal, () => true)));
+  Promise.all([4, 32].map((size) => queueConversion(size * mib, principal, nextTurn)));
 
 /** The messages of a stream in JSON whose handler does this with its only request, and the end of the stream. */
 async function messagesOf(hot: boolean, run: (out: MessageSink, call: Call) => void) {

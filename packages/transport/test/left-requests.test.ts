@@ -2,7 +2,6 @@ import { EventEmitter, once } from "node:events";
 import { connect, constants } from "node:http2";
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { scanJsonValue } from "@corvo/protocol";
 import { expect, it, onTestFinished } from "vitest";
 import { Budget, type Call, createRestHandler, type MessageSink, type Route } from "../src/index.js";
 import { serve } from "./harness.js";
@@ -35,7 +34,7 @@ async function sendAndLeave(hot: boolean, path: string, type: string, body: Buff
     },
   ];
   const budget = new Budget(10_000_000);
-  const rest = createRestHandler({ routes, scanJson: scanJsonValue, budget });
+  const rest = createRestHandler({ routes, budget });
   const { url, listener } = await serve({ routes, budget, http: (req, res) => void rest.handle(req, res) });
   const session = connect(url).on("error", () => {});
   onTestFinished(async () => {

@@ -19,7 +19,6 @@ async function serveAll(hot: boolean): Promise<void> {
   // A value ends where its object does.
   const rest = createRestHandler({
     routes: routes(hot),
-    scanJson: (_bytes, _start, end) => end - 1,
     onError,
   });
   const http: NonNullable<Parameters<typeof serve>[0]>["http"] = (req, res) => {

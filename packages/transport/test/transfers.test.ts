@@ -34,7 +34,6 @@ async function serveAll(hot: boolean): Promise<void> {
   const clock = new ManualClock();
   const rest = createRestHandler({
     routes: routes(hot),
-    scanJson: (_bytes, _start, end) => end,
     limits,
     clock,
   });

@@ -15,7 +15,6 @@ async function serveAll(hot: boolean, limits = {}): Promise<void> {
   const clock = new ManualClock();
   const rest = createRestHandler({
     routes: routes(hot),
-    scanJson: (_bytes, _start, end) => end,
     limits: all,
     budget,
     clock,

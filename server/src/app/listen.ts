@@ -4,7 +4,7 @@
 import type { AddressInfo } from "node:net";
 import type { DescMethod } from "@bufbuild/protobuf";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
-import { repeat, scanJsonValue } from "@corvo/protocol";
+import { repeat } from "@corvo/protocol";
 import {
   type Authenticate,
   accessOf,
@@ -117,7 +117,7 @@ export async function listen(
 
   const requests = new RequestObserver(observers.metrics, rpc);
   const shared: Shared = {
-    limits: { connectionsMax: options.connectionsMax, jsonValueBytesMax: valueBytesMax(options.payloadBytesMax) },
+    limits: { connectionsMax: options.connectionsMax },
     clock: node.clock,
     authenticate: placingNamespaces(node, published, codeq.codeq.before(requests.authenticate)),
     observe: requests.observer,
@@ -229,7 +229,6 @@ function restHandler(wiring: Wiring, routes: readonly Route[], shared: Shared): 
     routes,
     lists: enqueueLists,
     redundant: redundantFields,
-    scanJson: scanJsonValue,
     strict: options.strictRequests,
     valueBytesMax: valueBytesMax(options.payloadBytesMax),
     payloadBytesMax: options.payloadBytesMax,
@@ -238,7 +237,7 @@ function restHandler(wiring: Wiring, routes: readonly Route[], shared: Shared): 
 }
 
 /**
- * Returns the maximum size, in bytes, of one JSON value in a request. The limit is larger than the payload limit,
+ * Returns the maximum size, in bytes, of one JSON value in a REST request. The limit is larger than the payload limit,
  * because a value can be a whole job, with a payload and other fields. If payloads are unlimited, the maximum message
  * size applies.
  */

@@ -6,7 +6,7 @@ import {
   type HeartbeatJobUpdateSchema,
   HeartbeatRequestSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { limits, scanJsonValue } from "@corvo/protocol";
+import { limits } from "@corvo/protocol";
 import { createRestHandler, type Route } from "@corvo/transport";
 import { expect, test } from "vitest";
 import { accesses } from "../../test/all-methods.js";
@@ -15,7 +15,7 @@ import { ForwardRules } from "./forward-rules.js";
 const routes = accesses.map(({ method }): Route => {
   return { method, hot: false, handler: { kind: "unary", handle: () => new Uint8Array() } };
 });
-const { table } = createRestHandler({ routes, scanJson: scanJsonValue });
+const { table } = createRestHandler({ routes });
 const rules = new ForwardRules(routes, table);
 const rpc = (name: string) => `/corvo.v1.${name}`;
 

@@ -89,7 +89,7 @@ export function commandHandler(deps: RpcDeps, rule: CommandRule, respond: Respon
     handle(call, request) {
       // If memory or disk space is short, new jobs are rejected before any time is spent on validating them.
       if (rule.addsJobs) acceptNewJobs(deps, call, { verb: rule.verb, body: request });
-      const json = checkedJson(call, request);
+      const json = checkedJson(call, request, rule.verb);
       return json instanceof Promise
         ? json.then((checked) => {
             // A large request is validated over several event loop iterations, during which the caller may have lost

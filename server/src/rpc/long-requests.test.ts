@@ -1,8 +1,8 @@
-// Tests how long requests are processed in steps.
+// Tests how long requests are checked in the thread.
 
 import { create, toBinary } from "@bufbuild/protobuf";
 import { EnqueueBatchRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { type CheckedJson, defaultOptions, validateEnqueueBatch } from "@corvo/protocol";
+import { type CheckedJson, defaultOptions, Verb, validateEnqueueBatch } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { expect, test } from "vitest";
 import { checkedJson } from "./long-requests.js";
@@ -13,36 +13,33 @@ const request = toBinary(
     jobs: Array.from({ length: 60 }, () => ({ queue: "q", payloadJson: JSON.stringify("x".repeat(200_000)) })),
   }),
 );
-const call = (more: Partial<Call>): Call => ({ method: WorkerService.method.enqueueBatch, ...more }) as Call;
+const check = (more: Partial<Call>, bytes: Uint8Array) =>
+  checkedJson({ method: WorkerService.method.enqueueBatch, ...more } as Call, bytes, Verb.ENQUEUE_BATCH);
 
-test("a long request is checked while other work runs", async () => {
-  let turns = 0;
-  const turn = setInterval(() => turns++, 0);
-  const checked = (await checkedJson(call({ aborted: false }), request)) as CheckedJson;
-  clearInterval(turn);
+test("a long request is checked in the thread", async () => {
+  const checked = (await check({}, request)) as CheckedJson;
   expect(checked.request).toBe(request);
   expect(checked.texts).toHaveProperty("size", 60);
-  expect(turns).toBeGreaterThan(1);
 });
 
 test("the check ends when the caller has left", async () => {
-  await expect(checkedJson(call({ aborted: true }), request)).rejects.toMatchObject({ code: "canceled" });
+  await expect(check({ aborted: true }, request)).rejects.toMatchObject({ code: "canceled" });
 });
 
-test("only the bytes that the transport has checked are known to be valid", () => {
+test("only the bytes that the transport has checked are known to be valid", async () => {
   const copy = request.slice();
-  expect(checkedJson(call({ checkedRequest: request }), request)).toHaveProperty("texts", "valid");
-  expect(checkedJson(call({ checkedRequest: request, aborted: false }), copy)).toBeInstanceOf(Promise);
-  expect(checkedJson(call({}), request.subarray(0, 100))).toBeUndefined();
+  expect(check({ checkedRequest: request }, request)).toHaveProperty("texts", "valid");
+  expect(await check({ checkedRequest: request }, copy)).toHaveProperty("texts.size", 60);
+  expect(check({}, request.subarray(0, 100))).toBeUndefined();
 });
 
-test("chains as JSON text are converted while other work runs", async () => {
+test("chains as JSON text are converted in the thread", async () => {
   const payload = `[${"1,".repeat(1000)}1]`;
   const chain = `{"steps":[${Array(100).fill(`{"queue":"q","payload":${payload}}`).join(",")}]}`;
   const jobs = Array.from({ length: 3 }, () => ({ queue: "q", chainConfigJson: chain }));
   const chains = toBinary(EnqueueBatchRequestSchema, create(EnqueueBatchRequestSchema, { jobs }));
   for (const checkedRequest of [undefined, chains]) {
-    const checked = (await checkedJson(call({ aborted: false, checkedRequest }), chains)) as CheckedJson;
+    const checked = (await check({ aborted: false, checkedRequest }, chains)) as CheckedJson;
     expect(checked.texts).toHaveProperty("size", 300);
     // Nothing is left for the validation to convert.
     const { body } = validateEnqueueBatch(checked.request, { ...defaultOptions, checkedJson: checked }) as {

@@ -1,9 +1,8 @@
-// Processes large requests in small steps, so that one request cannot block the event loop for all other clients.
+// Keeps large requests from blocking the event loop for all other clients.
 
-import type { DescMessage } from "@bufbuild/protobuf";
-import { type CheckedJson, checkJsonTexts, convertedRefusal, hasRawRelations, relationsInSteps } from "@corvo/protocol";
-import { type Call, inTurns, RpcError } from "@corvo/transport";
-import { toRpcError } from "../util/messages.js";
+import { type CheckedJson, type ClientVerb, hasRawRelations } from "@corvo/protocol";
+import { type Call, checkRequestTask, inThread, inTurns, RpcError } from "@corvo/transport";
+import { principalOf } from "../auth/principal.js";
 
 /**
  * A request of up to this many bytes is processed without yielding to the event loop, which takes less than a
@@ -21,24 +20,31 @@ export async function whileWanted<T extends object>(call: Call, steps: Iterator<
   return result;
 }
 
+/** Scanning this much JSON takes a few milliseconds at worst, and usually less than passing it to a thread. */
+const scannedBytesMax = 1024 * 1024;
+
 /**
- * Checks the JSON syntax in a large request's fields in small steps, so that validation does not block the event loop.
- * The caller must then use the `request` from the result. The promise rejects if the client disconnects.
+ * Checks the JSON in a large request's fields in a thread, so that validation does not block the event loop. `verb` is
+ * undefined for a frame. The caller must then use the `request` from the result. The promise rejects if the client
+ * disconnects.
  *
  * A REST request is reported as valid, because it was checked when it was parsed. For a small RPC request, this returns
  * undefined, and the normal validation checks the JSON.
  */
-export function checkedJson(call: Call, request: Uint8Array): CheckedJson | undefined | Promise<CheckedJson> {
-  const { input } = call.method;
+export function checkedJson(
+  call: Call,
+  request: Uint8Array,
+  verb?: ClientVerb,
+): CheckedJson | undefined | Promise<CheckedJson> {
   const isLong = request.length > shortRequestBytesMax;
-  if (isLong && hasRawRelations(input, request)) return whileWanted(call, withRelations(input, request));
+  if (isLong && hasRawRelations(call.method.input, request)) return checkInThread(call, request, verb);
   if (call.checkedRequest === request) return { request, texts: "valid" };
-  return isLong ? whileWanted(call, checkJsonTexts(input, request)) : undefined;
+  return request.length > scannedBytesMax ? checkInThread(call, request, verb) : undefined;
 }
 
-function* withRelations(input: DescMessage, request: Uint8Array): Generator<void, CheckedJson> {
-  const converted = yield* relationsInSteps(input, request);
-  const refusal = convertedRefusal(input, converted);
-  if (refusal !== undefined) throw toRpcError(refusal);
-  return yield* checkJsonTexts(input, converted);
+async function checkInThread(call: Call, request: Uint8Array, verb: ClientVerb | undefined): Promise<CheckedJson> {
+  const identity = principalOf(call)?.identity;
+  const settings = { verb, rest: call.protocol === "rest", sender: identity && { callerId: identity.callerId } };
+  const { bytes = request, texts } = await inThread(checkRequestTask, call, call.method, request, settings);
+  return { request: bytes, texts };
 }

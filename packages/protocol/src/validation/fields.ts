@@ -7,14 +7,13 @@ import { Format, Names } from "@corvo/gen/corvo/options/v1/options_pb.js";
 import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
 import { asciiWord } from "../ascii.js";
 import { durationMs } from "../duration.js";
-import { checkJson, jsonFaultText } from "../json.js";
+import { checkJson, type JsonFault, jsonFaultText } from "../json.js";
 import { isBlank, isJsonObject } from "../json-fields.js";
 import { limits } from "../limits.js";
 import { namespacePattern } from "../namespace-name.js";
 import { quoted } from "../refusal.js";
 import { isUtf8Range, textOf } from "../utf8.js";
-import { jsonFault } from "./checked-json.js";
-import { isCheckedJson, type ValidationOptions } from "./validate-request.js";
+import { type CheckedJson, isCheckedJson, type ValidationOptions } from "./validate-request.js";
 import {
   aboutField,
   invalid,
@@ -134,6 +133,19 @@ function jsonViolation(
   const depthMax = rules.payload ? options.payloadDepthMax : undefined;
   if (depthMax !== undefined && checkJson(buf, start, end, depthMax) === undefined) return undefined;
   return aboutField("INVALID_JSON", field, `must contain valid JSON: ${jsonFaultText(fault)}.`);
+}
+
+/** Scanning a shorter text again is as fast as passing its result from one thread to another. */
+const rememberedBytesMin = 256;
+
+/** Works like `checkJson`, but uses an earlier result if there is one. */
+function jsonFault(buf: Uint8Array, start: number, end: number, checked?: CheckedJson): JsonFault | undefined {
+  if (checked?.request !== buf) return checkJson(buf, start, end);
+  const { texts } = checked;
+  if (texts === "valid") return undefined;
+  if (end - start < rememberedBytesMin) return checkJson(buf, start, end);
+  if (!texts.has(start)) texts.set(start, checkJson(buf, start, end));
+  return texts.get(start);
 }
 
 export function payloadTooLarge(field: string, bytes: number, max: number): Violation {

@@ -14,12 +14,12 @@ import { WireError } from "@corvo/gen/corvo/fast/runtime.js";
 import type { Rules } from "@corvo/gen/corvo/field-rules.js";
 import { type FieldRules, field as fieldOption } from "@corvo/gen/corvo/options/v1/options_pb.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import type { JsonFault } from "../json.js";
 import { limits } from "../limits.js";
 import { malformedText, partsRefusal } from "../message-guard.js";
 import { isRefusal, type Refusal, refuse } from "../refusal.js";
 import { requestHash } from "../request-id.js";
 import { textOf } from "../utf8.js";
-import type { CheckedJson } from "./checked-json.js";
 import { unknownFieldRefusal } from "./unknown-fields.js";
 import { notCanonical, refusalOf, type Violation } from "./violation.js";
 
@@ -38,6 +38,16 @@ export interface ValidationOptions {
   readonly checkHost?: ((host: string) => string | undefined) | undefined;
   /** The JSON texts of the request that have already been checked. */
   readonly checkedJson?: CheckedJson | undefined;
+}
+
+/** The results of checking a request's JSON fields. They apply only to this exact buffer, not to a copy of it. */
+export interface CheckedJson {
+  readonly request: Uint8Array;
+  /**
+   * The result for each long text by its offset, where undefined means valid. Validation adds those that it finds.
+   * `"valid"` means that all texts are valid.
+   */
+  readonly texts: Map<number, JsonFault | undefined> | "valid";
 }
 
 export const defaultOptions: ValidationOptions = { payloadBytesMax: limits.payloadBytesMax, rest: false };

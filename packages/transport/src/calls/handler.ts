@@ -121,7 +121,7 @@ export interface BidiStream {
 export interface MessageSink {
   /**
    * Sends a copy of the message. It returns a promise only if the handler should wait, because the client reads too
-   * slowly or the message is being converted to JSON in steps. It does nothing after the stream has ended.
+   * slowly or the message is being converted to JSON in the thread. It does nothing after the stream has ended.
    */
   send(message: Uint8Array): void | Promise<void>;
   /**

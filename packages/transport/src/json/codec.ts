@@ -1,6 +1,5 @@
 // Converts the messages of Connect and gRPC calls between the client's format and the binary protobuf that handlers
-// use. Short JSON is converted at once, and long JSON in steps that let other work run. REST has its own converters, in
-// `rest/`.
+// use. Short JSON is converted at once, and long JSON in a thread. REST has its own converters, in `rest/`.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import {
@@ -13,17 +12,14 @@ import {
   toJsonString,
 } from "@bufbuild/protobuf";
 import { limits, manyPartsRefusal } from "@corvo/protocol";
-import { type Call, canceled, RpcError, rejected, warningHeader } from "../calls/handler.js";
+import { type Call, RpcError, rejected, warningHeader } from "../calls/handler.js";
 import { checksUnknownFields, isStrictMethod } from "../descriptors/access.js";
 import { extensions } from "../descriptors/extensions.js";
 import { uncountedBytesMax } from "../limits/memory-budget.js";
-import { Turn } from "../limits/turn.js";
-import { convertInTurns } from "./conversion-queue.js";
-import { type DecodePart, decodeInParts, shortJsonBytesMax } from "./decode-in-parts.js";
-import { jsonSteps } from "./encode-in-steps.js";
+import { queueConversion } from "./conversion-queue.js";
 import { checkJson, messageCheck } from "./known-fields.js";
-import { ListCounter } from "./list-counter.js";
 import {
+  checkDigits,
   type JsonExcess,
   jsonDepthMax,
   jsonExcess,
@@ -31,6 +27,7 @@ import {
   jsonNameBytesMax,
   jsonValuesMax,
 } from "./size-limits.js";
+import { type Caller, inThread, type Task } from "./thread.js";
 
 const excessText: Record<JsonExcess, string> = {
   depth: `The JSON is nested more than ${jsonDepthMax} levels deep. Flatten it.`,
@@ -40,17 +37,16 @@ const excessText: Record<JsonExcess, string> = {
   name: `A JSON field name is longer than ${jsonNameBytesMax} bytes. Use a shorter name.`,
 };
 
+const excessReason = (excess: JsonExcess): string => (excess === "depth" || excess === "name" ? "" : "TOO_LARGE");
+
 /** Converts between the format on the wire and the binary protobuf of the handlers. */
 export interface MessageCodec {
-  /** Decodes a request. Returns a promise for a long JSON text, which is decoded in parts. */
-  request(
-    wire: Uint8Array,
-    call?: Pick<Call, "aborted" | "principal"> & Partial<Pick<Call, "addHeader">>,
-  ): Uint8Array | Promise<Uint8Array>;
+  /** Decodes a request. Returns a promise for a long JSON text. */
+  request(wire: Uint8Array, call: Caller & Partial<Pick<Call, "addHeader">>): Uint8Array | Promise<Uint8Array>;
   /** Encodes one response of a stream. The caller may reuse `binary` as soon as this returns. */
-  streamResponse(binary: Uint8Array, call: Pick<Call, "aborted" | "principal">): Uint8Array | Promise<Uint8Array>;
-  /** Encodes a call's only response. Returns a promise for a long message, which is converted in steps. */
-  unaryResponse(binary: Uint8Array, call: Pick<Call, "aborted" | "principal">): Uint8Array | Promise<Uint8Array>;
+  streamResponse(binary: Uint8Array, call: Caller): Uint8Array | Promise<Uint8Array>;
+  /** Encodes a call's only response. Returns a promise for a long message. */
+  unaryResponse(binary: Uint8Array, call: Caller): Uint8Array | Promise<Uint8Array>;
 }
 
 /** The codec for binary protobuf, which needs no conversion. */
@@ -60,8 +56,8 @@ const binaryCodec: MessageCodec = {
   unaryResponse: (binary) => binary,
 };
 
-/** Messages up to this size are converted to JSON in about a millisecond. */
-const shortResponseBytesMax = 64 * 1024;
+/** Messages up to this size are converted in about a millisecond. */
+const shortBytesMax = 64 * 1024;
 /**
  * One log entry can complete thousands of calls, so only this many bytes are converted directly in each turn of the
  * event loop.
@@ -70,11 +66,11 @@ const turnBytesMax = 1024 * 1024;
 let turnBytes = 0;
 
 /**
- * Reports whether a response may be converted right now, and counts it if so. Otherwise it has to wait for its turn.
+ * Reports whether a response may be converted right now, and counts it if so. Otherwise it goes to the thread.
  */
 function fitsTurn(bytes: number): boolean {
   if (bytes <= uncountedBytesMax) return true;
-  if (bytes > shortResponseBytesMax || turnBytes + bytes > turnBytesMax) return false;
+  if (bytes > shortBytesMax || turnBytes + bytes > turnBytesMax) return false;
   if (turnBytes === 0) void nextTurn().then(() => (turnBytes = 0));
   turnBytes += bytes;
   return true;
@@ -82,26 +78,56 @@ function fitsTurn(bytes: number): boolean {
 
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 
+/** Returns the codec for protobuf's JSON mapping. It accepts both spellings of a name, and writes lowerCamelCase. */
+export function jsonCodec(method: DescMethod, registry: Registry | undefined, isStrictServer = false): MessageCodec {
+  const decode = jsonDecoder(method, registry, isStrictServer);
+  const longResponse = async (binary: Uint8Array, call: Caller): Promise<Uint8Array> => {
+    const convert = () => inThread(encodeTask, call, method, binary, undefined);
+    return (await queueConversion(binary.length, call.principal, convert)).bytes;
+  };
+  return {
+    request(wire, call) {
+      const report = ({ bytes, warning }: Decoded): Uint8Array => {
+        if (warning !== undefined) call.addHeader?.(warningHeader, warning);
+        return bytes;
+      };
+      if (wire.length <= shortBytesMax) return report(decode(wire));
+      return inThread(decodeTask, call, method, wire, isStrictServer).then(report);
+    },
+    streamResponse: (binary, call) =>
+      fitsTurn(binary.length) ? encode(method, binary, registry) : longResponse(new Uint8Array(binary), call),
+    unaryResponse: (binary, call) =>
+      fitsTurn(binary.length) ? encode(method, binary, registry) : longResponse(binary, call),
+  };
+}
+
+export const decodeTask: Task<boolean, Decoded> = {
+  name: "decode JSON",
+  run: (method, wire, isStrictServer) => jsonDecoder(method, undefined, isStrictServer)(wire),
+};
+
+export const encodeTask: Task<undefined, { bytes: Uint8Array }> = {
+  name: "encode JSON",
+  run: (method, binary) => ({ bytes: encode(method, binary, undefined) }),
+};
+
+function encode({ output }: DescMethod, binary: Uint8Array, registry: Registry | undefined): Uint8Array {
+  return Buffer.from(toJsonString(output, fromBinary(output, binary), { registry }), "utf8");
+}
+
+interface Decoded {
+  bytes: Uint8Array;
+  /** Says what has been ignored. */
+  warning: string | undefined;
+}
+
 /**
- * Returns the codec for protobuf's JSON mapping. It accepts both spellings of a name, and writes lowerCamelCase.
+ * Returns the function that decodes a method's requests.
  *
  * As in REST, unknown fields and enum values get a `Corvo-Warning`, because clients of Corvo 0.3 may send some. They are
  * an error on a strict server, in the places that known-fields.ts checks, and on a stream, whose headers may be gone.
  */
-export function jsonCodec(
-  method: DescMethod,
-  registry: Registry | undefined,
-  valueBytesMax?: number,
-  isStrictServer = false,
-): MessageCodec {
-  const toJsonBytes = (binary: Uint8Array): Uint8Array =>
-    Buffer.from(toJsonString(method.output, fromBinary(method.output, binary), { registry }), "utf8");
-  const longResponse = async (binary: Uint8Array, call: Pick<Call, "aborted" | "principal">): Promise<Uint8Array> => {
-    const steps = jsonSteps(method.output, binary, registry);
-    const json = await convertInTurns(steps, binary.length, call.principal, () => !call.aborted);
-    if (json === undefined) throw canceled();
-    return json;
-  };
+function jsonDecoder(method: DescMethod, registry: Registry | undefined, isStrictServer: boolean) {
   const isChecked = checksUnknownFields(method, extensions);
   const isStream = method.methodKind === "client_streaming" || method.methodKind === "bidi_streaming";
   const isStrict = isStrictMethod(method, extensions) || (isChecked && (isStrictServer || isStream));
@@ -118,36 +144,19 @@ export function jsonCodec(
       return message;
     }
   };
-  const decode = (wire: Uint8Array, firstItem: number, warn: (text: string) => void, lists?: ListCounter) => {
+  return (wire: Uint8Array): Decoded => {
     const excess = jsonExcess(wire);
-    if (excess !== undefined) throw new RpcError("invalid_argument", "", excessText[excess]);
+    if (excess !== undefined) throw new RpcError("invalid_argument", excessReason(excess), excessText[excess]);
     try {
       const json = JSON.parse(utf8.decode(wire)) as JsonValue;
-      lists?.count(method.input, json);
-      if (check !== undefined) checkJson(check, json, "", firstItem);
-      return toBinary(method.input, toMessage(json, warn));
+      if (wire.length > shortBytesMax) checkDigits(method.input, json);
+      if (check !== undefined) checkJson(check, json);
+      let warning: string | undefined;
+      const message = toMessage(json, (text) => (warning = text));
+      return { bytes: toBinary(method.input, message), warning };
     } catch (cause) {
       throw unreadable(cause);
     }
-  };
-  return {
-    request(wire, call) {
-      let hasWarned = false;
-      const warn = (text: string): void => {
-        if (!hasWarned) call?.addHeader?.(warningHeader, text);
-        hasWarned = true;
-      };
-      if (wire.length <= shortJsonBytesMax) return decode(wire, 0, warn);
-      const turn = new Turn(call?.principal, () => {
-        if (call?.aborted) throw canceled();
-      });
-      const lists = new ListCounter();
-      const decodePart: DecodePart = (part, firstItem) => decode(part, firstItem, warn, lists);
-      return decodeInParts(method.input, wire, decodePart, turn, valueBytesMax);
-    },
-    streamResponse: (binary, call) =>
-      fitsTurn(binary.length) ? toJsonBytes(binary) : longResponse(new Uint8Array(binary), call),
-    unaryResponse: (binary, call) => (fitsTurn(binary.length) ? toJsonBytes(binary) : longResponse(binary, call)),
   };
 }
 
@@ -189,7 +198,6 @@ export class Codecs {
   readonly #binary = new Map<DescMethod, MessageCodec>();
   constructor(
     private readonly registry: Registry | undefined,
-    private readonly valueBytesMax: number,
     private readonly isStrict: boolean,
   ) {}
 
@@ -207,10 +215,7 @@ export class Codecs {
     if (!json) return binaryCodec;
     let codec = this.#json.get(method);
     if (codec === undefined)
-      this.#json.set(
-        method,
-        (codec = withFewParts(method, jsonCodec(method, this.registry, this.valueBytesMax, this.isStrict))),
-      );
+      this.#json.set(method, (codec = withFewParts(method, jsonCodec(method, this.registry, this.isStrict))));
     return codec;
   }
 }

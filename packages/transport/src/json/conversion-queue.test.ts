@@ -1,33 +1,26 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { scanJsonValue, systemClock } from "@corvo/protocol";
-import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { beforeEach, expect, onTestFinished, test } from "vitest";
 import { serve } from "../../test/rest-server.js";
-import { LongProtoToJson } from "../rest/encode-long.js";
 import { createRestHandler } from "../rest/handler.js";
 import { jsonCodec } from "./codec.js";
-import { checkRoomForResponse, convertInTurns } from "./conversion-queue.js";
+import { checkRoomForResponse, hasRoomForResponse, queueConversion } from "./conversion-queue.js";
 
 const mib = 1024 * 1024;
 let order = "";
 
 beforeEach(() => {
   order = "";
-  // Each step uses up its turn.
-  let nowMs = 0;
-  vi.spyOn(systemClock, "monotonicMs").mockImplementation(() => (nowMs += 3));
 });
-afterEach(() => vi.restoreAllMocks());
 
-function* steps(name: string): Generator<void, string> {
-  order += name;
-  yield;
-  if (name === "!") throw new Error("broken");
-  order += name;
-  return name;
-}
-const convert = (name: string, bytes: number, client = "one", wanted = true) =>
-  convertInTurns(steps(name), bytes, { client, namespace: client.split(" ")[0] }, () => wanted);
+const convert = (name: string, bytes: number, client = "one") =>
+  queueConversion(bytes, { client, namespace: client.split(" ")[0] }, async () => {
+    order += name;
+    await new Promise(setImmediate);
+    if (name === "!") throw new Error("broken");
+    order += name;
+    return name;
+  });
 
 test("long responses of a client are converted one after another, in their order", async () => {
   const all = [convert("a", 3 * mib), convert("b", 16 * mib), convert("c", 1)];
@@ -41,9 +34,9 @@ test("shorter ones, and those of other namespaces, do not wait", async () => {
   await Promise.all(all);
 });
 
-test("one that fails or is given up makes room", async () => {
-  const all = [convert("!", 5 * mib), convert("b", 5 * mib, "one", false), convert("c", 5 * mib)];
-  expect(await Promise.allSettled(all)).toMatchObject([{ status: "rejected" }, { value: undefined }, { value: "c" }]);
+test("one that fails makes room", async () => {
+  const all = [convert("!", 5 * mib), convert("c", 5 * mib)];
+  expect(await Promise.allSettled(all)).toMatchObject([{ status: "rejected" }, { value: "c" }]);
   expect(order).toBe("!cc");
 });
 
@@ -80,35 +73,30 @@ const fetched = (count: number): Uint8Array => {
   return toBinary(fetchBatch.output, create(fetchBatch.output, { jobs }));
 };
 
-test("Connect converts its responses so", async () => {
-  const codec = jsonCodec(fetchBatch, undefined);
-  const call = { aborted: false, principal: undefined };
-  await Promise.all(
-    [16, 2].map(async (count) => {
-      await codec.unaryResponse(fetched(count), call);
-      order += `${count} `;
-    }),
-  );
-  expect(order).toBe("16 2 ");
+/** Makes the responses of callers without a principal wait. Returns the function that lets them go on. */
+function holdQueue(): () => void {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  // With these two, as much waits as may wait for a client.
+  for (const size of [4, 32]) void queueConversion(size * mib, undefined, () => promise);
+  expect(hasRoomForResponse(undefined)).toBe(true);
+  return resolve;
+}
+
+test("the responses of Connect wait in this queue", async () => {
+  const release = holdQueue();
+  const json = jsonCodec(fetchBatch, undefined).unaryResponse(fetched(1), { aborted: false, principal: undefined });
+  expect(hasRoomForResponse(undefined)).toBe(false);
+  release();
+  await json;
 });
 
-test("REST converts its responses so", async () => {
-  vi.spyOn(LongProtoToJson.prototype, "steps").mockImplementation(function* () {
-    order += "(";
-    yield* Array<undefined>(5);
-    order += ")";
-    return Buffer.from("{}");
-  });
-  const response = fetched(16);
-  const waiting: ((response: Uint8Array) => void)[] = [];
-  const handle = () =>
-    new Promise<Uint8Array>((resolve) => {
-      if (waiting.push(resolve) === 2) for (const one of waiting) one(response);
-    });
-  const routes = [{ method: fetchBatch, hot: false, handler: { kind: "unary" as const, handle } }];
-  const server = await serve(createRestHandler({ routes, scanJson: scanJsonValue }));
+test("the responses of REST wait in this queue", async () => {
+  const routes = [{ method: fetchBatch, hot: false, handler: { kind: "unary" as const, handle: () => fetched(1) } }];
+  const server = await serve(createRestHandler({ routes }));
   onTestFinished(() => server.close());
-  const ask = () => server.ask(2, "POST", "/api/v1/fetch/batch", { body: '{"queues":["q"],"worker_id":"w"}' });
-  expect(await Promise.all([ask(), ask()])).toMatchObject([{ status: 200 }, { status: 200 }]);
-  expect(order).toBe("()()");
+  const release = holdQueue();
+  const answer = server.ask(2, "POST", "/api/v1/fetch/batch", { body: '{"queues":["q"],"worker_id":"w"}' });
+  await expect.poll(() => hasRoomForResponse(undefined)).toBe(false);
+  release();
+  expect(await answer).toMatchObject({ status: 200 });
 });

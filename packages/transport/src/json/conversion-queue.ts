@@ -5,7 +5,6 @@ import { rejected } from "../calls/handler.js";
 import { noRoomForResponse } from "../limits/memory-budget.js";
 import { SharedLimit } from "../limits/shared-limit.js";
 import { clientNameOf } from "../limits/shared-turns.js";
-import { inTurns, Turn } from "../limits/turn.js";
 
 /** A namespace's responses are converted concurrently as long as their binary sizes add up to at most this. */
 const concurrentBytesMax = 4 * 1024 * 1024;
@@ -81,27 +80,18 @@ export function checkRoomForResponse(principal: unknown): void {
 }
 
 /**
- * Converts a response of `bytes` bytes (more than 0) to JSON, in turns like `inTurns`. The JSON can be six times as
- * long, and only counts as unread once it is written, so a namespace's responses wait for each other in binary form. A
+ * Calls `convert` for a response of `bytes` bytes (more than 0) when it is its turn. The JSON can be six times as long,
+ * and only counts as unread once it is written, so a namespace's responses wait for each other in binary form. A
  * response that has no room to wait fails with OUTCOME_UNKNOWN, because its call may already have leased jobs.
  */
-export async function convertInTurns<T>(
-  steps: Iterator<void, T>,
-  bytes: number,
-  principal: unknown,
-  wanted: () => boolean,
-): Promise<T | undefined> {
+export async function queueConversion<T>(bytes: number, principal: unknown, convert: () => Promise<T>): Promise<T> {
   const name = queueName(principal);
   const queue = queues.get(name) ?? new ConversionQueue(name);
   queues.set(name, queue);
   const waiting = queue.enter(clientNameOf(principal), bytes);
   try {
-    if (waiting !== undefined) {
-      await waiting;
-      if (!wanted()) return undefined;
-      await new Turn(principal).next(); // The previous conversion has used up this turn.
-    }
-    return await inTurns(steps, principal, wanted);
+    if (waiting !== undefined) await waiting;
+    return await convert();
   } finally {
     queue.leave(bytes);
     if (queue.isEmpty) queues.delete(name);

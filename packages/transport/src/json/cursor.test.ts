@@ -20,7 +20,7 @@ it.each(["", "]", ",", '"a', "[", '{"a":', '["\\"]'])("refuses %s", async (text)
 it.each(['{"a" 1}', '{"a":1,}', "{1:2}", '{"a":1 "b":2}', "[]", '{"a":1'])("has no members in %s", (text) => {
   const at = cursor(text);
   expect(() => {
-    for (const _ of at.fields()) at.value(() => at.at + 1, 10);
+    for (const _ of at.fields()) at.value(10);
   }).toThrow("invalid JSON");
 });
 

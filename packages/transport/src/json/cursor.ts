@@ -1,6 +1,7 @@
 // Walks through a JSON text that is too long to parse in one step, so that its fields and list items can be handled one
 // by one.
 
+import { scanJsonValue } from "@corvo/protocol";
 import { type RpcError, rejected } from "../calls/handler.js";
 import type { Turn } from "../limits/turn.js";
 
@@ -99,10 +100,10 @@ export class JsonCursor {
   }
 
   /** Validates the value at the cursor and returns its text, or undefined if it is longer than `bytesMax`. */
-  value(scan: ScanJson, bytesMax: number): Buffer | undefined {
+  value(bytesMax: number): Buffer | undefined {
     const { text, at } = this;
     const most = Math.min(text.length, at + bytesMax);
-    const end = scan(text, at, most);
+    const end = scanJsonValue(text, at, most);
     if (end < 0) {
       if (-1 - end >= most && most < text.length) return undefined;
       throw invalidJson();
@@ -176,10 +177,3 @@ for (const [kind, bytes] of [
 export function invalidJson(): RpcError {
   return rejected("INVALID_MESSAGE", "invalid JSON");
 }
-
-/**
- * Finds the end of one JSON value. `start`: its first byte, without white space before it. Returns the offset after the
- * value. For invalid or too deeply nested JSON, returns -1 minus the offset of the error. Must accept exactly the
- * grammar of RFC 8259; bytes from 0x80 inside strings are checked separately.
- */
-export type ScanJson = (bytes: Uint8Array, start: number, end: number) => number;

@@ -57,7 +57,7 @@ export function messageCheck(
 }
 
 /** Throws if a message has an unknown field or an empty value where that is not allowed. */
-export function checkJson({ knownOnly, fields }: MessageCheck, json: unknown, path = "", firstItem = 0): void {
+export function checkJson({ knownOnly, fields }: MessageCheck, json: unknown, path = ""): void {
   if (!isObject(json) || Array.isArray(json)) return; // The decoder reports a value that is not a message.
   for (const key in json) {
     const check = fields.get(key);
@@ -75,8 +75,7 @@ export function checkJson({ knownOnly, fields }: MessageCheck, json: unknown, pa
       if (other) throw rejected("INVALID_VALUE", emptyListText(field, other.name), { field });
     }
     if (inner === undefined || !isObject(value)) continue;
-    if (Array.isArray(value))
-      for (const [i, one] of value.entries()) checkJson(inner, one, `${field}[${firstItem + i}].`);
+    if (Array.isArray(value)) for (const [i, one] of value.entries()) checkJson(inner, one, `${field}[${i}].`);
     else if (desc.fieldKind === "map")
       for (const name in value) checkJson(inner, value[name], `${field}.${name.slice(0, 100)}.`);
     else checkJson(inner, value, `${field}.`);

@@ -8,7 +8,7 @@ export interface JsonDestination extends Pick<MessageSink, "send" | "end"> {
   fail(thrown: unknown): void;
 }
 
-/** Converts the responses of a stream to JSON, and keeps their order while long ones are converted in turns. */
+/** Converts the responses of a stream to JSON, and keeps their order while long ones are converted in the thread. */
 export class JsonSink implements MessageSink {
   /** The size of the JSON that waits for an earlier message. */
   waitingBytes = 0;

@@ -1,7 +1,9 @@
 // Checks the shape of a JSON text before it is parsed. Sixteen million brackets would keep `JSON.parse` busy for
-// seconds and block all other requests. The check reads only the structure, and leaves the syntax to the parser.
+// seconds and take gigabytes of memory. The check reads only the structure, and leaves the syntax to the parser.
 
+import { type DescMessage, ScalarType } from "@bufbuild/protobuf";
 import { keyBytesMax, limits } from "@corvo/protocol";
+import { rejected } from "../calls/handler.js";
 import { backslash, closeBrace, closeBracket, colon, comma, openBrace, openBracket, quote } from "./cursor.js";
 
 /** The deepest allowed nesting. */
@@ -60,4 +62,27 @@ export function jsonExcess(text: Uint8Array): JsonExcess | undefined {
     }
   }
   return undefined;
+}
+
+/** Reading a longer text as a BigInt takes more than linear time: 0.2 s for a million digits. */
+const integerCharsMax = 100;
+const { INT64, UINT64, SINT64, FIXED64, SFIXED64 } = ScalarType;
+const longIntegers = new Set<ScalarType | undefined>([INT64, UINT64, SINT64, FIXED64, SFIXED64]);
+
+/** Throws if an integer in parsed JSON has too many digits. Values of the wrong type are left to the decoder. */
+export function checkDigits(type: DescMessage, json: unknown): void {
+  if (typeof json !== "object" || json === null) return;
+  for (const [name, value] of Object.entries(json)) {
+    const field = type.fields.find((one) => one.name === name || one.jsonName === name);
+    if (field === undefined) continue;
+    const isMany = field.fieldKind === "list" || field.fieldKind === "map";
+    for (const one of isMany && typeof value === "object" ? Object.values(value ?? {}) : [value]) {
+      if (field.message !== undefined) checkDigits(field.message, one);
+      else if (longIntegers.has(field.scalar) && typeof one === "string" && one.length > integerCharsMax)
+        throw rejected(
+          "INVALID_MESSAGE",
+          `Cannot parse the request: ${field.name} has too many digits for a whole number.`,
+        );
+    }
+  }
 }

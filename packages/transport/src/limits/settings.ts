@@ -51,11 +51,6 @@ export interface TransportLimits {
   /** The most messages in an unauthenticated stream. Reflecting all services needs far fewer than the default. */
   anonymousMessagesMax: number;
   /**
-   * The size of one value, such as a job or a payload, in a long JSON message of Connect or gRPC. A value is decoded in
-   * one step.
-   */
-  jsonValueBytesMax: number;
-  /**
    * The total size of all unfinished messages. Clients share it (see SharedLimit), and unauthenticated callers get an
    * eighth. Beyond it, calls fail with `resource_exhausted`. Unread responses may take the same amount again; beyond
    * that, the responses of the client with the most are aborted.
@@ -144,7 +139,6 @@ export const transportLimits: TransportLimits = {
   messageBytesMax: 16 * 1024 * 1024,
   anonymousMessageBytesMax: 64 * 1024,
   anonymousMessagesMax: 1000,
-  jsonValueBytesMax: 4 * 1024 * 1024,
   bufferedBytesMax: 256 * 1024 * 1024,
   sendBufferBytes: 256 * 1024,
   streamWindowBytes: 128 * 1024,

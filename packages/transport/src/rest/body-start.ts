@@ -1,7 +1,7 @@
 // Looks at the start of a REST body without decoding it, to choose its route or to see whether it is empty.
 
 import { RpcError } from "../calls/handler.js";
-import { JsonCursor, openBracket, type ScanJson } from "../json/cursor.js";
+import { JsonCursor, openBracket } from "../json/cursor.js";
 
 /** `hasList` finds a field only if it starts within this many bytes. */
 const startBytesMax = 256 * 1024;
@@ -10,7 +10,7 @@ const startBytesMax = 256 * 1024;
  * Reports whether a body has a list with this name. It reads only the start of the body. For an invalid body it returns
  * false, and the decoder reports the error later.
  */
-export function hasList(body: Uint8Array, name: string, scanJson: ScanJson): boolean {
+export function hasList(body: Uint8Array, name: string): boolean {
   const length = Math.min(body.length, startBytesMax);
   if (!hasQuoted(body, length, name)) return false;
   const start = Buffer.from(body.buffer, body.byteOffset, length);
@@ -18,7 +18,7 @@ export function hasList(body: Uint8Array, name: string, scanJson: ScanJson): boo
   try {
     for (const field of cursor.fields()) {
       if (field === name) return start[cursor.at] === openBracket;
-      cursor.value(scanJson, start.length);
+      cursor.value(start.length);
     }
   } catch (e) {
     if (!(e instanceof RpcError)) throw e;

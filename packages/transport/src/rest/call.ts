@@ -2,20 +2,19 @@
 
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import type { DescMethod } from "@bufbuild/protobuf";
 import { type Call, RpcError, warningHeader } from "../calls/handler.js";
 import { requestIdHeader, sendContinue } from "../calls/http.js";
 import { OpenCall } from "../calls/open-calls.js";
 import { closeAfterEndStream, drain } from "../http/drain.js";
 import { BufferedRequest, type BufferedResponse } from "../http1/buffered-messages.js";
-import { convertInTurns } from "../json/conversion-queue.js";
+import { queueConversion } from "../json/conversion-queue.js";
+import { inThread } from "../json/thread.js";
 import { messageBytesMaxOf, noteCaller, peerOf } from "../limits/connection-guard.js";
 import { type BudgetPart, conversionBytes, noRoomForResponse, outOfBudget } from "../limits/memory-budget.js";
 import { noteResponse } from "../limits/unread-responses.js";
 import { hasList } from "./body-start.js";
 import type { ProtoToJson } from "./encode.js";
-import { LongProtoToJson } from "./encode-long.js";
 import { errorText, plainErrorText, restError } from "./errors.js";
 import type { RestContext } from "./handler.js";
 import { dryRunHeader, logIndexHeader, serverTiming } from "./headers.js";
@@ -23,6 +22,7 @@ import type { IgnoredInput } from "./ignored-input.js";
 import { announcedBytes, BodyReceiver } from "./receive-body.js";
 import { longRequestMessage, type RequestHead, requestMessage, shortBodyBytesMax } from "./request-message.js";
 import type { RestRoute } from "./routes.js";
+import { encodeRestTask } from "./thread-tasks.js";
 
 /** A request of either HTTP version. For HTTP/2, requests and responses are Node's compatibility objects. */
 export type Request = IncomingMessage | Http2ServerRequest;
@@ -171,7 +171,7 @@ export class RestCall extends OpenCall implements Call {
   private run(bytes: Uint8Array): void | Promise<void> {
     const { context } = this;
     const { list } = this.route;
-    if (list !== undefined && hasList(bytes, list.listField, context.scanJson)) {
+    if (list !== undefined && hasList(bytes, list.listField)) {
       this.route = list.route;
       this.method = list.route.route.method;
     }
@@ -186,9 +186,9 @@ export class RestCall extends OpenCall implements Call {
     if (bytes.length <= shortBodyBytesMax) return this.handle(requestMessage(context, head, bytes), head);
     // Reserve memory for the message too, which is about as long as the body.
     if (this.memory?.set(bytes.length * 2) === false) throw outOfBudget();
-    const converted = longRequestMessage(context, head, bytes, this.principal, () => !this.over);
+    const converted = longRequestMessage(context, head, bytes, this);
     this.memory?.keepDuring(converted);
-    return converted.then((request) => request && this.handle(request, head));
+    return converted.then((request) => this.handle(request, head));
   }
 
   private handle(request: Uint8Array, { ignored }: RequestHead): void | Promise<void> {
@@ -227,7 +227,6 @@ export class RestCall extends OpenCall implements Call {
     if (bytes.length === 0 && route.emptyUnless === undefined && this.extra?.includes(dryRunHeader))
       return this.send(route.successStatus, "{}\n", "ok");
     if (route.fixedResponse !== undefined) return this.send(route.successStatus, route.fixedResponse, "ok");
-    if (bytes.length > shortResponseBytesMax) return this.longResponse(bytes);
     const { encoder } = this.context;
     let status: number;
     let body: string | Buffer;
@@ -235,6 +234,7 @@ export class RestCall extends OpenCall implements Call {
       encoder.open(route.output, bytes);
       status = statusOf(route, encoder);
       if (status === 204) return this.send(204, "", "ok");
+      if (bytes.length > shortResponseBytesMax) return this.longResponse(status, bytes);
       encoder.write(route.output, route.responseBody);
       body = encoder.length <= textBytesMax ? encoder.takeText() : encoder.takeBytes();
     } catch (e) {
@@ -243,23 +243,16 @@ export class RestCall extends OpenCall implements Call {
     this.send(status, body, "ok");
   }
 
-  /** Converts a long response in steps. It starts in a new turn, because the engine may have used much of this one. */
-  private async longResponse(bytes: Uint8Array): Promise<void> {
+  private async longResponse(status: number, bytes: Uint8Array): Promise<void> {
     const memory = this.context.budget.part(this.principal, this.peer);
     if (!memory.set(conversionBytes(this.method, bytes.length))) return this.fail(noRoomForResponse());
-    await this.convert(bytes).finally(() => memory.set(0));
-  }
-
-  private async convert(bytes: Uint8Array): Promise<void> {
-    const { route } = this;
-    await nextTurn();
-    const encoder = new LongProtoToJson();
-    encoder.open(route.output, bytes);
-    const status = statusOf(route, encoder);
-    if (status === 204) return this.send(204, "", "ok");
-    const steps = encoder.steps(route.output, route.responseBody);
-    const body = await convertInTurns(steps, bytes.length, this.principal, () => !this.over);
-    if (body !== undefined && !this.over) this.send(status, body, "ok");
+    const convert = () => inThread(encodeRestTask, this, this.method, bytes, this.route.responseBody?.index);
+    try {
+      const json = await queueConversion(bytes.length, this.principal, convert);
+      if (!this.over) this.send(status, json.bytes, "ok");
+    } finally {
+      memory.set(0);
+    }
   }
 
   private fail(thrown: unknown): void {
@@ -278,7 +271,7 @@ export class RestCall extends OpenCall implements Call {
     this.discard();
   }
 
-  private send(status: number, body: string | Buffer, code: string): void {
+  private send(status: number, body: string | Uint8Array, code: string): void {
     const { context, res } = this;
     const durationMs = context.clock.monotonicMs() - this.startedMs;
     const text = typeof body === "string" ? body : undefined;
@@ -379,7 +372,7 @@ function statusOf(route: RestRoute, encoder: ProtoToJson): number {
 
 const nothing = new Uint8Array(0);
 
-/** Longer responses are converted in steps. */
+/** Longer responses are converted in the thread. */
 const shortResponseBytesMax = 65_536;
 
 /** Responses up to this size are sent as one string with their header, longer ones as bytes. */

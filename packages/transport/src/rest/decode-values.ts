@@ -1,7 +1,7 @@
 // The part of the REST decoder (`decode.ts`) that converts strings, numbers, times and embedded JSON.
 
 import { isUtf8 } from "node:buffer";
-import { limits, parseDuration } from "@corvo/protocol";
+import { limits, parseDuration, scanJsonValue } from "@corvo/protocol";
 import { base64Pattern } from "../descriptors/rest-rules.js";
 import { BodyError } from "./errors.js";
 import { JsonReader } from "./json-reader.js";
@@ -36,7 +36,7 @@ export abstract class JsonValues extends JsonReader {
   private jsonInText(field: FieldPlan, tag: number): void {
     const bytes = Buffer.from(this.plainString().trim());
     if (bytes.length === 0) return;
-    if (this.scanJson(bytes, 0, bytes.length) !== bytes.length) this.wrong("must be JSON");
+    if (scanJsonValue(bytes, 0, bytes.length) !== bytes.length) this.wrong("must be JSON");
     if (field.objectOnly && bytes[0] !== 0x7b) this.wrong("must be an object");
     this.out.tag(tag);
     this.out.varint(bytes.length);
@@ -51,7 +51,7 @@ export abstract class JsonValues extends JsonReader {
     const text = this.plainString();
     if (text.trim() === "") return;
     const given = Buffer.from(text.trim());
-    const isObject = given[0] === 0x7b && this.scanJson(given, 0, given.length) === given.length;
+    const isObject = given[0] === 0x7b && scanJsonValue(given, 0, given.length) === given.length;
     const bytes = isObject ? given : Buffer.from(JSON.stringify({ text }));
     this.out.tag(tag);
     this.out.varint(bytes.length);

@@ -7,13 +7,12 @@ import {
   FetchRequestSchema,
   HeartbeatRequestSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { scanJsonValue } from "@corvo/protocol";
 import { describe, expect, test } from "vitest";
 import { JsonToProto } from "./decode.js";
 import { BodyError } from "./errors.js";
 import { planOf } from "./plan.js";
 
-const decoder = new JsonToProto(scanJsonValue);
+const decoder = new JsonToProto({ valueBytesMax: 16 * 1024 * 1024, payloadBytesMax: 0 });
 
 type Schema =
   | typeof EnqueueRequestSchema

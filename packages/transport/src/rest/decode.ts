@@ -1,7 +1,7 @@
 // Decodes REST requests. This file handles objects, lists and maps; its base classes in `decode-values.ts` and
 // `json-reader.ts` handle scalar values and tokens. It runs once per job, so it works on bytes.
 
-import { limits } from "@corvo/protocol";
+import { limits, scanJsonValue } from "@corvo/protocol";
 import { emptyFieldText, emptyListText } from "../json/known-fields.js";
 import { JsonValues } from "./decode-values.js";
 import { BodyError } from "./errors.js";
@@ -12,6 +12,15 @@ import { type FieldPlan, Kind, type MessagePlan } from "./plan.js";
 const invalidInUrl = "in the URL has a value that is not valid for this parameter";
 
 const empty = new Uint8Array(0);
+
+export interface BodyLimits {
+  /** The size of one of the body's fields. For a list or a map, it applies to each item instead. */
+  readonly valueBytesMax: number;
+  /** The server's payload limit, for error messages, or 0 if there is none. */
+  readonly payloadBytesMax: number;
+}
+
+export const defaultBodyLimits: BodyLimits = { valueBytesMax: 1024 * 1024, payloadBytesMax: 0 };
 
 /**
  * Converts JSON directly to a protobuf message, without objects or `JSON.parse`. Names match without regard to case and
@@ -24,7 +33,7 @@ export class JsonToProto extends JsonValues {
    * written.
    */
   private seen = new Int32Array(512);
-  protected seenTop = 0;
+  private seenTop = 0;
   /** How many bytes may still be moved because of repeated names. This keeps the cost of a hostile body linear. */
   private movesLeft = 0;
   /** How many more items all lists and maps together may have. */
@@ -33,6 +42,10 @@ export class JsonToProto extends JsonValues {
   private listKey: Uint8Array = empty;
   /** The unknown fields and values of the current request, if it has any. */
   ignored: IgnoredInput | undefined;
+
+  constructor(private readonly limits = defaultBodyLimits) {
+    super();
+  }
 
   /** Starts a message. */
   begin(): void {
@@ -44,6 +57,13 @@ export class JsonToProto extends JsonValues {
     this.listKey = empty;
   }
 
+  /** Continues a message that another decoder has begun. */
+  resume(message: Uint8Array, ignored: IgnoredInput | undefined): void {
+    this.begin();
+    this.out.put(message, 0, message.length);
+    this.ignored = ignored;
+  }
+
   /** Returns the message. The caller owns its bytes. */
   take(): Uint8Array {
     return this.out.take();
@@ -51,12 +71,13 @@ export class JsonToProto extends JsonValues {
 
   /** Adds the fields of a JSON body. Throws a BodyError. */
   body(plan: MessagePlan, bytes: Uint8Array): void {
+    this.out.ensure(bytes.length); // A message is hardly ever longer than its JSON.
     if (this.openBody(plan, bytes)) this.message(plan);
     this.closeBody(plan);
   }
 
   /** Starts reading a body. Returns false if the body is `null`, which has no fields. */
-  protected openBody(plan: MessagePlan, bytes: Uint8Array): boolean {
+  private openBody(plan: MessagePlan, bytes: Uint8Array): boolean {
     this.buf = bytes;
     this.pos = 0;
     this.end = bytes.length;
@@ -75,12 +96,12 @@ export class JsonToProto extends JsonValues {
     }
     // For a long text it does not matter whether the rest is valid JSON.
     const scannedEnd = Math.min(this.end, this.pos + 65_536);
-    const stop = this.scanJson(bytes, this.pos, scannedEnd);
+    const stop = scanJsonValue(bytes, this.pos, scannedEnd);
     if (stop < 0 && (-1 - stop < scannedEnd || scannedEnd === this.end)) this.syntax(undefined, -1 - stop);
     throw new BodyError("invalid JSON: the body must be a JSON object", undefined);
   }
 
-  protected closeBody(plan: MessagePlan): void {
+  private closeBody(plan: MessagePlan): void {
     this.mustBeUtf8(this.pos);
     this.buf = empty;
     for (const list of plan.checkedLists) this.checkList(plan, list);
@@ -144,6 +165,7 @@ export class JsonToProto extends JsonValues {
     const base = this.open(plan);
     if (this.enter(0x7d)) {
       do {
+        if (this.depth === 0) this.limitValue();
         const field = this.readKey(plan, knownOnly);
         if (field === undefined) this.skip();
         else this.field(plan, field, base);
@@ -153,7 +175,7 @@ export class JsonToProto extends JsonValues {
   }
 
   /** Reserves positions for the fields of a message. */
-  protected open(plan: MessagePlan): number {
+  private open(plan: MessagePlan): number {
     const base = this.seenTop;
     const slots = plan.fields.length * 2;
     if (base + slots > this.seen.length) {
@@ -170,7 +192,7 @@ export class JsonToProto extends JsonValues {
   }
 
   /** Reads a field's name and moves to its value. Returns undefined if the name is unknown. */
-  protected readKey(plan: MessagePlan, knownOnly = false): FieldPlan | undefined {
+  private readKey(plan: MessagePlan, knownOnly = false): FieldPlan | undefined {
     const start = this.pos;
     const field = this.key(plan);
     if (field === undefined) this.unknown(plan, start, knownOnly);
@@ -179,29 +201,19 @@ export class JsonToProto extends JsonValues {
   }
 
   /** Reads one value of the open message and stores its position. Removes an earlier value. */
-  protected field(plan: MessagePlan, field: FieldPlan, base: number): void {
-    const start = this.openField(plan, field, base);
+  private field(plan: MessagePlan, field: FieldPlan, base: number): void {
+    const slot = base + field.index * 2;
+    if (this.seen[slot] >= 0) this.cut(plan, base, slot);
+    this.trail[this.depth++] = field;
+    const start = this.out.pos;
     const isAbsent = this.buf[this.pos] === 0x6e && !field.keepNull;
     if (isAbsent) this.word("null");
     else if (field.repeated || field.kind === Kind.map) this.items(field);
     else this.single(field, field.tag, field.explicit);
-    this.closeField(field, base, start);
-    if (isAbsent) this.seen[base + field.index * 2] = -1;
-  }
-
-  protected openField(plan: MessagePlan, field: FieldPlan, base: number): number {
-    const slot = base + field.index * 2;
-    if (this.seen[slot] >= 0) this.cut(plan, base, slot);
-    this.trail[this.depth++] = field;
-    return this.out.pos;
-  }
-
-  protected closeField(field: FieldPlan, base: number, start: number): void {
-    const slot = base + field.index * 2;
     // An empty value writes no bytes, so this is the last place where it differs from an absent one.
     if (this.out.pos === start && this.needsValue(field)) this.rejectEmpty();
     this.depth--;
-    this.seen[slot] = start;
+    this.seen[slot] = isAbsent ? -1 : start;
     this.seen[slot + 1] = this.out.pos;
   }
 
@@ -311,7 +323,7 @@ export class JsonToProto extends JsonValues {
     });
   }
 
-  protected colon(): void {
+  private colon(): void {
     this.space();
     if (this.buf[this.pos] !== 0x3a) this.syntax();
     this.pos++;
@@ -334,7 +346,7 @@ export class JsonToProto extends JsonValues {
   }
 
   /** Returns the closing character of the list or map at `pos`. Throws if it is another value. */
-  protected closing(field: FieldPlan): number {
+  private closing(field: FieldPlan): number {
     const c = this.buf[this.pos];
     if (field.repeated) {
       if (c !== 0x5b) this.mistyped("must be an array");
@@ -342,13 +354,14 @@ export class JsonToProto extends JsonValues {
     return c + 2;
   }
 
-  protected item(field: FieldPlan, close: number, at: number, index: number): void {
+  private item(field: FieldPlan, close: number, at: number, index: number): void {
     if (--this.itemsLeft < 0)
       throw new BodyError(
         `The request has more than ${limits.valuesMax} values. Split it into several requests.`,
         undefined,
         { reason: "TOO_LARGE" },
       );
+    if (at === 1) this.limitItem(field, index);
     if (field.repeated) {
       this.trail[at] = index;
       this.element(field, field.packed ? 0 : field.tag);
@@ -434,6 +447,32 @@ export class JsonToProto extends JsonValues {
     this.single(key, key.tag, true);
     if (this.pos !== this.end) this.wrong("has an invalid key");
     Object.assign(this, { buf, pos, end });
+  }
+
+  // Limits
+
+  /** Limits the size of the value that starts here. */
+  private limitValue(): void {
+    this.end = Math.min(this.buf.length, this.pos + this.limits.valueBytesMax);
+  }
+
+  /** Limits an item of one of the body's own lists and maps. A list may have more strings than objects. */
+  private limitItem({ name: field, kind, value }: FieldPlan, index: number): void {
+    if (index === limits.itemsMax && (value?.kind ?? kind) === Kind.message)
+      throw new BodyError(`${field} has more than ${limits.itemsMax} items. Send fewer items.`, undefined, { field });
+    this.limitValue();
+  }
+
+  protected tooLong(): never {
+    const { valueBytesMax, payloadBytesMax } = this.limits;
+    const field = this.path() || undefined; // An unknown field has no path.
+    const last = this.trail[this.depth - 1];
+    const isPayload = typeof last === "object" && last.desc.name.endsWith("payload_json");
+    const message =
+      isPayload && payloadBytesMax > 0 && this.end - this.pos > payloadBytesMax
+        ? `${field} too large: the limit is ${payloadBytesMax} bytes (--max-payload-size)`
+        : `${field ?? "an unknown field"} too large: the limit is ${valueBytesMax} bytes`;
+    throw new BodyError(message, undefined, { field, reason: "PAYLOAD_TOO_LARGE" });
   }
 
   // Values

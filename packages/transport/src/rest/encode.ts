@@ -5,11 +5,11 @@ import { ProtoValues } from "./encode-values.js";
 import { type FieldPlan, Kind, type MessagePlan } from "./plan.js";
 
 /** How many numbers `ProtoToJson.slots` has for each field. The four constants below are their positions. */
-export const slotsPerField = 4;
-export const COUNT = 0;
-export const START = 1;
-export const END = 2;
-export const FIRST = 3;
+const slotsPerField = 4;
+const COUNT = 0;
+const START = 1;
+const END = 2;
+const FIRST = 3;
 
 /**
  * Converts a protobuf response to JSON: fields in the order of the proto with their REST names, without zero values
@@ -21,10 +21,10 @@ export class ProtoToJson extends ProtoValues {
    * For each field of the open messages: the number of its values, the start and end of the last value, and the offset
    * of its first tag.
    */
-  protected slots = new Int32Array(1024);
-  protected top = 0;
+  private slots = new Int32Array(1024);
+  private top = 0;
   /** The start of the value that ends at `pos`. */
-  protected from = 0;
+  private from = 0;
 
   /** Reads the structure of a message. Call `flag` or `write` afterwards. */
   open(plan: MessagePlan, bytes: Uint8Array): void {
@@ -82,7 +82,7 @@ export class ProtoToJson extends ProtoValues {
    * Reads the fields of a message into slots. Returns the index of its first slot. The caller frees the slots by
    * setting `top` to it.
    */
-  protected scan(plan: MessagePlan, start: number, end: number): number {
+  private scan(plan: MessagePlan, start: number, end: number): number {
     const base = this.top;
     const top = base + plan.fields.length * slotsPerField;
     if (top > this.slots.length) {
@@ -133,7 +133,7 @@ export class ProtoToJson extends ProtoValues {
   }
 
   /** Ends an object whose output begins at `start`. */
-  protected closeObject(start: number): void {
+  private closeObject(start: number): void {
     const { out } = this;
     out.ensure(2);
     if (out.pos === start) out.pos += 2;
@@ -144,7 +144,7 @@ export class ProtoToJson extends ProtoValues {
   }
 
   /** Writes a field's key if the field is shown. Returns true if the caller must write its value. */
-  protected key(field: FieldPlan, base: number): boolean {
+  private key(field: FieldPlan, base: number): boolean {
     const { out, slots } = this;
     const slot = base + field.index * slotsPerField;
     if (slots[slot + COUNT] === 0) {
@@ -158,7 +158,7 @@ export class ProtoToJson extends ProtoValues {
     return true;
   }
 
-  protected value(field: FieldPlan, slot: number, end: number): void {
+  private value(field: FieldPlan, slot: number, end: number): void {
     const { slots } = this;
     const count = slots[slot + COUNT];
     if (field.repeated) this.list(field, slots[slot + FIRST], end, count);
@@ -168,7 +168,7 @@ export class ProtoToJson extends ProtoValues {
   }
 
   /** Writes the JSON of an absent value. */
-  protected absent(field: FieldPlan): void {
+  private absent(field: FieldPlan): void {
     if (field.kind === Kind.message && !field.repeated && field.message !== undefined) this.nested(field.message, 0, 0);
     else this.out.put(field.zeroOut, 0, field.zeroOut.length);
   }
@@ -207,7 +207,7 @@ export class ProtoToJson extends ProtoValues {
   }
 
   /** Moves `from` and `pos` to start and end of the next value of a field. Returns its wire type. */
-  protected next(field: FieldPlan, end: number): number {
+  private next(field: FieldPlan, end: number): number {
     for (;;) {
       const tag = this.varint(end);
       const wire = tag & 7;
@@ -264,7 +264,7 @@ export class ProtoToJson extends ProtoValues {
   }
 
   /** Writes one entry of a map. */
-  protected entry(field: FieldPlan, from: number, to: number): void {
+  private entry(field: FieldPlan, from: number, to: number): void {
     const { out } = this;
     const key = field.key as FieldPlan;
     const value = field.value as FieldPlan;

@@ -4,7 +4,6 @@ import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { JobSchema, JobService, RetryJobResponseSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { FetchResponseSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { scanJsonValue } from "@corvo/protocol";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { cases } from "../../test/rest-cases.js";
 import { serve } from "../../test/rest-server.js";
@@ -42,7 +41,6 @@ const routes: Route[] = services.flatMap((service) =>
 );
 const rest = createRestHandler({
   routes,
-  scanJson: scanJsonValue,
   limits: { messageBytesMax: 300_000, bufferedBytesMax: 1_000_000 },
   payloadBytesMax: 100_000,
   authenticate: (header) =>

@@ -1,17 +1,16 @@
 // The entry point of REST. It finds a request's route and starts a `RestCall` for it.
 
 import { isUtf8 } from "node:buffer";
-import { type Clock, systemClock } from "@corvo/protocol";
+import { type Clock, scanJsonValue, systemClock } from "@corvo/protocol";
 import type { Authenticate, OnError, Route } from "../calls/handler.js";
 import type { Observer } from "../calls/observer.js";
 import { OpenCalls } from "../calls/open-calls.js";
 import type { BufferedRequest, BufferedResponse } from "../http1/buffered-messages.js";
 import type { BufferedHandler } from "../http1/buffered-server.js";
-import type { ScanJson } from "../json/cursor.js";
 import { Budget } from "../limits/memory-budget.js";
 import { resolveLimits, type TransportLimits } from "../limits/settings.js";
 import { type Request, type Response, RestCall, writeHead } from "./call.js";
-import { JsonToProto } from "./decode.js";
+import { type BodyLimits, defaultBodyLimits, JsonToProto } from "./decode.js";
 import { ProtoToJson } from "./encode.js";
 import { serverTiming } from "./headers.js";
 import { type RestMatch, RestTable } from "./routes.js";
@@ -19,8 +18,6 @@ import { type RestMatch, RestTable } from "./routes.js";
 export interface RestOptions {
   /** Methods without an HTTP rule are ignored. */
   routes: readonly Route[];
-  /** Finds the end of a JSON value. It must reject values that are nested too deeply. */
-  scanJson: ScanJson;
   /** Measures a body's timeout and the duration in `Server-Timing`. The default is the system's clock. */
   clock?: Clock;
   /**
@@ -33,8 +30,8 @@ export interface RestOptions {
   /** `messageBytesMax` limits a JSON body. `drainBytesMax` and `drainMs` limit what is read after an early error. */
   limits?: Partial<TransportLimits>;
   /**
-   * The size of the largest value in a long JSON body, such as a payload or one of many jobs. A value is read in one
-   * step. The default is 1 MiB, four times the largest payload.
+   * The size of the largest value in a JSON body, such as a payload or one of many jobs. The default is 1 MiB, four
+   * times the largest payload.
    */
   valueBytesMax?: number;
   /**
@@ -73,12 +70,10 @@ export interface RestHandler {
 
 /** The settings and state that all REST requests share. */
 export interface RestContext {
-  readonly scanJson: ScanJson;
-  readonly valueBytesMax: number;
+  readonly bodyLimits: BodyLimits;
   readonly decoder: JsonToProto;
   readonly encoder: ProtoToJson;
   readonly limits: TransportLimits;
-  readonly payloadBytesMax: number;
   readonly rawBodyBytesMax: number;
   readonly strict: boolean;
   readonly clock: Clock;
@@ -110,15 +105,14 @@ export function createRestHandler(options: RestOptions): RestHandler {
   for (const { template, field } of options.redundant ?? [])
     for (const endpoint of table.endpoints) if (endpoint.binding.template === template) endpoint.redundant.push(field);
   const limits = resolveLimits(options.limits);
-  const { scanJson, clock = systemClock } = options;
+  const { clock = systemClock, valueBytesMax = defaultBodyLimits.valueBytesMax, payloadBytesMax = 0 } = options;
+  const bodyLimits = { valueBytesMax, payloadBytesMax };
   const context: RestContext = {
-    scanJson,
-    valueBytesMax: options.valueBytesMax ?? 1024 * 1024,
-    decoder: new JsonToProto(scanJson),
+    bodyLimits,
+    decoder: new JsonToProto(bodyLimits),
     encoder: new ProtoToJson(),
     limits,
-    payloadBytesMax: options.payloadBytesMax ?? 0,
-    rawBodyBytesMax: options.payloadBytesMax || 4 * 1024 * 1024,
+    rawBodyBytesMax: payloadBytesMax || 4 * 1024 * 1024,
     strict: options.strict ?? false,
     clock,
     authenticate: options.authenticate,
@@ -127,7 +121,7 @@ export function createRestHandler(options: RestOptions): RestHandler {
     onError: options.onError ?? (() => {}),
     budget: options.budget ?? new Budget(limits.bufferedBytesMax),
     open: new OpenCalls(),
-    rawText: (body) => rawText(body, scanJson),
+    rawText,
   };
   const plain = (res: Response, status: number, ...more: string[]): void => {
     writeHead(res, status, ["Server-Timing", serverTiming(0), "Content-Length", "0", ...more]);
@@ -164,14 +158,14 @@ export function createRestHandler(options: RestOptions): RestHandler {
 
 const emptyObject = Buffer.from("{}");
 
-function rawText(body: Uint8Array, scanJson: ScanJson): Uint8Array {
+function rawText(body: Uint8Array): Uint8Array {
   let start = 0;
   let end = body.length;
   while (start < end && isSpace(body[start])) start++;
   while (end > start && isSpace(body[end - 1])) end--;
   if (start === end) return emptyObject;
   const bytes = Buffer.from(body.buffer, body.byteOffset, body.byteLength);
-  if (scanJson(body, start, end) === end && isUtf8(body)) return body.subarray(start, end);
+  if (scanJsonValue(body, start, end) === end && isUtf8(body)) return body.subarray(start, end);
   return Buffer.from(JSON.stringify(bytes.toString("utf8")));
 }
 

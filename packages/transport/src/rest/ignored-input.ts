@@ -19,6 +19,11 @@ export class IgnoredInput {
   /** Whether a field or query parameter is unknown, as opposed to only the value of a known one. */
   hasUnknownName = false;
 
+  /** Restores an instance that has come from another thread, where it has lost its methods. */
+  static revive(copy: IgnoredInput | undefined): IgnoredInput | undefined {
+    return copy && Object.assign(new IgnoredInput(), copy);
+  }
+
   /** `describe` is called only for the first few, because it costs more than reading the field. */
   add(unknown: "name" | "value", describe: () => Ignored): void {
     this.hasUnknownName ||= unknown === "name";

@@ -1,6 +1,6 @@
 // The part of the REST decoder (`decode.ts`) that reads tokens and builds error messages.
 
-import type { ScanJson } from "../json/cursor.js";
+import { scanJsonValue } from "@corvo/protocol";
 import { BodyError } from "./errors.js";
 import type { FieldPlan } from "./plan.js";
 
@@ -24,8 +24,6 @@ export abstract class JsonReader {
   protected depth = 0;
   /** The prefix of the error message for a value that does not match its field. */
   protected preface = "";
-
-  constructor(protected readonly scanJson: ScanJson) {}
 
   /** Reads a JSON number. Integers of up to 15 digits are computed directly. */
   protected number(what: string): number {
@@ -69,7 +67,7 @@ export abstract class JsonReader {
 
   /** Skips any value. Returns the offset after it. */
   protected skip(): number {
-    const stop = this.scanJson(this.buf, this.pos, this.end);
+    const stop = scanJsonValue(this.buf, this.pos, this.end);
     if (stop < 0) this.syntax(undefined, -1 - stop);
     this.pos = stop;
     return stop;
@@ -118,9 +116,7 @@ export abstract class JsonReader {
   }
 
   /** Throws the error for a value that exceeds its part of the text. */
-  protected tooLong(): never {
-    this.wrong("is too long");
-  }
+  protected abstract tooLong(): never;
 
   /** Throws the error for valid JSON that is not a valid value for this field. */
   protected wrong(what: string): never {
@@ -129,7 +125,7 @@ export abstract class JsonReader {
 
   /** Throws the error for a value of the wrong type, or a syntax error if the value in a body is not even JSON. */
   protected mistyped(what: string): never {
-    const stop = this.preface === "" ? 0 : this.scanJson(this.buf, this.pos, this.end);
+    const stop = this.preface === "" ? 0 : scanJsonValue(this.buf, this.pos, this.end);
     if (stop < 0) this.syntax(undefined, -1 - stop);
     throw this.fault(what);
   }

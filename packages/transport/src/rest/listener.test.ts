@@ -4,7 +4,6 @@ import { createConnectTransport, createGrpcTransport } from "@connectrpc/connect
 import { EnqueueResponseSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { ServerReflection } from "@corvo/gen/grpc/reflection/v1/reflection_pb.js";
 import { Health, HealthCheckResponse_ServingStatus as Status } from "@corvo/gen/health/v1/health_pb.js";
-import { scanJsonValue } from "@corvo/protocol";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Route } from "../calls/handler.js";
 import { Listener } from "../listener.js";
@@ -29,7 +28,7 @@ beforeAll(async () => {
     },
   };
   const routes = [enqueue, ...health.routes, ...reflectionRoutes([WorkerService, Health])];
-  const rest = createRestHandler({ routes, scanJson: scanJsonValue });
+  const rest = createRestHandler({ routes });
   listener = new Listener({
     routes,
     http: (req, res) => {

@@ -1,10 +1,11 @@
+import { Worker } from "node:worker_threads";
 import { fromBinary } from "@bufbuild/protobuf";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { scanJsonValue, systemClock } from "@corvo/protocol";
-import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { serve } from "../../test/rest-server.js";
 import type { Call } from "../calls/handler.js";
 import { Budget } from "../limits/memory-budget.js";
+import { JsonToProto } from "./decode.js";
 import { createRestHandler } from "./handler.js";
 
 const { enqueueBatch } = WorkerService.method;
@@ -16,8 +17,6 @@ const body = JSON.stringify({
 const budget = new Budget(64 * 1024 * 1024);
 const handled: { call: Call; request: Uint8Array; used: number }[] = [];
 const ended: string[] = [];
-/** Called for each JSON value that is read. */
-let onValue: () => void = () => {};
 let server: Awaited<ReturnType<typeof serve>>;
 
 beforeAll(async () => {
@@ -35,10 +34,6 @@ beforeAll(async () => {
         },
       },
     ],
-    scanJson(bytes, start, end) {
-      onValue();
-      return scanJsonValue(bytes, start, end);
-    },
     budget,
     observe: { call: (_route, _protocol, code) => void ended.push(code) },
   });
@@ -46,20 +41,27 @@ beforeAll(async () => {
 });
 afterAll(() => server.close());
 afterEach(() => {
-  onValue = () => {};
+  vi.restoreAllMocks();
   handled.length = ended.length = 0;
 });
 
-async function until(done: () => boolean): Promise<void> {
-  while (!done()) await new Promise((resolve) => setImmediate(resolve));
+/** Calls `run` when a body is passed to the thread. */
+function onConversion(run: (thread: Worker, post: () => void) => void): void {
+  const { postMessage } = Worker.prototype;
+  vi.spyOn(Worker.prototype, "postMessage").mockImplementationOnce(function (this: Worker, ...args) {
+    run(this, () => postMessage.apply(this, args));
+  });
 }
 
 test.each([1, 2] as const)("the memory of a long HTTP/%i request counts until its response", async (version) => {
   let read = 0;
-  onValue = () => {
-    read = Math.max(read, budget.used);
-  };
+  onConversion((_thread, post) => {
+    read = budget.used;
+    post();
+  });
+  const onMainThread = vi.spyOn(JsonToProto.prototype, "body");
   expect((await server.ask(version, "POST", path, { body })).status).toBe(201);
+  expect(onMainThread).not.toHaveBeenCalled();
   const [{ call, request, used }] = handled;
   expect(fromBinary(enqueueBatch.input, request).jobs).toHaveLength(4000);
   // The handler can rely on the JSON in exactly these bytes.
@@ -69,23 +71,33 @@ test.each([1, 2] as const)("the memory of a long HTTP/%i request counts until it
 });
 
 test.each([1, 2] as const)("a long HTTP/%i request ends when its caller leaves while it is read", async (version) => {
-  let values = 0;
-  let leave = (): void => {};
-  // Each value seems to take a millisecond, however fast the machine is.
-  const startMs = systemClock.monotonicMs();
-  const clock = vi.spyOn(systemClock, "monotonicMs").mockImplementation(() => startMs + values);
-  onTestFinished(() => clock.mockRestore());
-  onValue = () => {
-    if (++values === 1) leave();
-  };
-  leave = server.open(version, "POST", path, body);
-  await until(() => ended.length > 0);
-  const valuesThen = values;
-  for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
-  expect(ended).toEqual(["canceled"]);
+  const converting = new Promise<() => void>((resolve) => onConversion((_thread, post) => resolve(post)));
+  const leave = server.open(version, "POST", path, body);
+  const post = await converting;
+  leave();
+  await expect.poll(() => ended).toEqual(["canceled"]);
+  post();
+  await expect.poll(() => budget.used).toBe(0);
   expect(handled).toEqual([]);
+});
+
+test("a crash of the thread fails its request, and the next one succeeds", async () => {
+  onConversion((thread) => void thread.terminate());
+  expect((await server.ask(2, "POST", path, { body })).status).toBe(500);
   expect(budget.used).toBe(0);
-  // The rest is not read any more, apart from the step that was running.
-  expect(values).toBe(valuesThen);
-  expect(values).toBeLessThan(4000);
+  expect((await server.ask(2, "POST", path, { body })).status).toBe(201);
+});
+
+test.each([
+  '{"jobs":[{"queue":"a","paylod":1}],"request_id":"own"}',
+  '{"jobs":[{"queue":"a"}]}',
+  '{"jobs":[{"queue":"a"}],"dry_run":true}',
+  '{"jobs":[{"queue":"a"},{"queue":1}]}',
+  '{"jobs":[{"queue":"a"}}',
+])("%s has the same outcome in a long body as in a short one", async (text) => {
+  const outcomeOf = async (body: string) => {
+    const answer = await server.ask(2, "POST", `${path}?typo=1`, { body, headers: { "idempotency-key": "key" } });
+    return [answer.status, answer.text, answer.headers["corvo-warning"], handled.pop()?.request];
+  };
+  expect(await outcomeOf(text.padEnd(100_000))).toEqual(await outcomeOf(text));
 });

@@ -1,16 +1,18 @@
 // Builds the protobuf message of a REST request from its path, query, `Idempotency-Key` header and body.
 
+import { canceled } from "../calls/handler.js";
 import { validateOnlyField } from "../descriptors/rest-rules.js";
-import { inTurns, Turn } from "../limits/turn.js";
+import { type Caller, inThread } from "../json/thread.js";
+import { Turn } from "../limits/turn.js";
 import { isBlank } from "./body-start.js";
 import type { JsonToProto } from "./decode.js";
-import { LongJsonToProto } from "./decode-long.js";
 import { BodyError } from "./errors.js";
 import type { RestContext } from "./handler.js";
-import type { IgnoredInput } from "./ignored-input.js";
+import { IgnoredInput } from "./ignored-input.js";
 import type { RestRoute } from "./routes.js";
+import { decodeRestTask } from "./thread-tasks.js";
 
-/** Bodies up to this size are read in one step, in less than a millisecond. */
+/** Bodies up to this size are read on the main thread, in less than a millisecond. */
 export const shortBodyBytesMax = 64 * 1024;
 const queryPairsMax = 1000;
 
@@ -37,26 +39,26 @@ export function requestMessage(context: RestContext, head: RequestHead, body: Ui
   return decoder.take();
 }
 
-/**
- * Converts a request with a long body to protobuf, in steps. Resolves to undefined if `wanted` returns false in the
- * meantime, because the client has disconnected.
- */
+/** Converts a request with a long body to protobuf, in the thread. Rejects with a BodyError. */
 export async function longRequestMessage(
   context: RestContext,
   head: RequestHead,
   body: Uint8Array,
-  principal: unknown,
-  wanted: () => boolean,
-): Promise<Uint8Array | undefined> {
-  if (head.route.body === "raw") {
-    await new Turn(principal).next(); // A raw body is one value, so it takes one step.
-    return wanted() ? requestMessage(context, head, body) : undefined;
+  caller: Caller,
+): Promise<Uint8Array> {
+  const { decoder, bodyLimits: limits } = context;
+  const { route } = head;
+  if (route.body === "raw") {
+    await new Turn(caller.principal).next(); // A raw body is only as long as one payload.
+    if (caller.aborted) throw canceled();
+    return requestMessage(context, head, body);
   }
-  const decoder = new LongJsonToProto(context.scanJson, context.valueBytesMax, context.payloadBytesMax);
   addHead(decoder, head);
-  const message = await inTurns(decoder.steps(head.route.input, body), principal, wanted);
-  head.ignored = decoder.ignored;
-  return message;
+  const settings = { limits, omitted: route.omitted, head: new Uint8Array(decoder.take()), ignored: decoder.ignored };
+  const { bytes, ignored, error } = await inThread(decodeRestTask, caller, route.route.method, body, settings);
+  if (error !== undefined) throw new BodyError(...error);
+  head.ignored = IgnoredInput.revive(ignored);
+  return bytes!;
 }
 
 /** Starts the message with what path, headers and query say. A request ID in the body wins, because it comes later. */

@@ -17,19 +17,17 @@ import {
   FetchBatchResponseSchema,
   HeartbeatRequestSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { scanJsonValue } from "@corvo/protocol";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { scaled, seedOr } from "../../../../tools/scale.js";
 import { JsonToProto } from "./decode.js";
 import { ProtoToJson } from "./encode.js";
-import { LongProtoToJson } from "./encode-long.js";
 import { planOf } from "./plan.js";
 
 // Random messages: protobuf-es writes them, REST converts them to JSON and back, protobuf-es reads them again. REST
 // also reads the JSON of protobuf-es.
 
-const decoder = new JsonToProto(scanJsonValue);
+const decoder = new JsonToProto();
 const encoder = new ProtoToJson();
 const seed = seedOr(1);
 const numRuns = scaled(10, 2000);
@@ -211,17 +209,6 @@ function anyValue(f: DescField, depth: number): fc.Arbitrary<unknown> {
   return one(f.scalar, f.message);
 }
 
-/** JSON of a message, written in steps. */
-function inSteps(desc: DescMessage, bytes: Uint8Array): Buffer {
-  const long = new LongProtoToJson();
-  long.open(planOf(desc), bytes);
-  const steps = long.steps(planOf(desc), undefined);
-  for (;;) {
-    const step = steps.next();
-    if (step.done) return step.value;
-  }
-}
-
 const every = everyKind();
 const schemas: DescMessage[] = [
   every,
@@ -251,24 +238,9 @@ describe(`seed ${seed}: CORVO_SEED=${seed} npx vitest run packages/transport/src
         encoder.open(planOf(desc), toBinary(desc, again));
         encoder.write(planOf(desc), undefined);
         expect(encoder.takeText()).toBe(json.toString("latin1"));
-        expect(inSteps(desc, toBinary(desc, message)).toString()).toBe(json.toString());
       }),
       { seed, numRuns },
     );
-  });
-
-  test("a long message is written in steps, and is the same", () => {
-    const inner = { text: "x".repeat(70_000), deeper: { text: "<y>" } };
-    const long = {
-      oneMessageTInner: inner,
-      listMessageTInner: [inner, {}, inner],
-      listInt32: [1, 2],
-      listString: ["a"],
-    };
-    const bytes = toBinary(every, create(every, long as never));
-    encoder.open(planOf(every), bytes);
-    encoder.write(planOf(every), undefined);
-    expect(inSteps(every, bytes).equals(encoder.takeBytes())).toBe(true);
   });
 
   test("protobuf-es's own JSON is read too", () => {

@@ -27,6 +27,8 @@ export interface RestRoute {
   readonly bodyOptional: boolean;
   /** The request fields that the JSON body and the query can set, which excludes those in the path and a raw body. */
   readonly input: MessagePlan;
+  /** The names that `input` leaves out. */
+  readonly omitted: ReadonlySet<string>;
   /** The fields in the path, in order. */
   readonly pathFields: readonly FieldPlan[];
   readonly rawBody: FieldPlan | undefined;
@@ -197,6 +199,7 @@ function restRoute({ route, binding, list, redundant }: RestEndpoint): RestRoute
     body: binding.body,
     bodyOptional: binding.bodyOptional,
     input: held.size === 0 ? input : input.without(held),
+    omitted: held,
     pathFields: binding.segments.filter((s) => typeof s !== "string").map((f) => planned(input, f.name)),
     rawBody: binding.rawBody && planned(input, binding.rawBody.name),
     requestId,

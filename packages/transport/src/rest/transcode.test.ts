@@ -1,12 +1,11 @@
 import { create, fromBinary, toBinary, toJson } from "@bufbuild/protobuf";
 import { EnqueueRequestSchema, FetchResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { scanJsonValue } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { JsonToProto } from "./decode.js";
 import { ProtoToJson } from "./encode.js";
 import { planOf } from "./plan.js";
 
-const decoder = new JsonToProto(scanJsonValue);
+const decoder = new JsonToProto();
 const encoder = new ProtoToJson();
 
 test("in", () => {
