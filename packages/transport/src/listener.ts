@@ -66,7 +66,7 @@ export interface ListenerOptions {
   budget?: Budget;
   /** Whether unknown fields in JSON are an error. By default they are only named in the `Corvo-Warning` header. */
   strict?: boolean;
-  /** The message types that `google.protobuf.Any` may contain in JSON. */
+  /** The message types that `google.protobuf.Any` may contain in JSON. The thread for long messages has none. */
   registry?: Registry;
 }
 

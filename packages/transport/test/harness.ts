@@ -33,7 +33,7 @@ export function routes(hot: boolean, started: (name: string) => void = () => {},
               field: "fence",
               retryAfterMs: 7,
             });
-          if (request.payloadJson === "crash") throw new Error("secret of the house");
+          if (["crash", '"crash"'].includes(request.payloadJson)) throw new Error("secret of the house");
           if (request.payloadJson === "wait") await new Promise<void>((resolve) => call.onAbort(resolve));
           if (request.payloadJson === "hold") await released;
           if (request.payloadJson.startsWith("sleep "))

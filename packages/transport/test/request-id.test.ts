@@ -16,11 +16,7 @@ async function serveAll(hot: boolean): Promise<void> {
   answered = [];
   causes = [];
   const onError = (_cause: unknown, _where: string, id?: string): void => void causes.push(id);
-  // A value ends where its object does.
-  const rest = createRestHandler({
-    routes: routes(hot),
-    onError,
-  });
+  const rest = createRestHandler({ routes: routes(hot), onError });
   const http: NonNullable<Parameters<typeof serve>[0]>["http"] = (req, res) => {
     if (rest.handle(req, res)) return;
     res.statusCode = 404;
@@ -43,7 +39,7 @@ const requests: Record<string, Asked> = {
     "POST",
     "/api/v1/enqueue",
     "application/json",
-    Buffer.from('{"queue":"mail","payload":crash}'),
+    Buffer.from('{"queue":"mail","payload":"crash"}'),
     500,
   ],
   "REST that is refused": ["POST", "/api/v1/enqueue", "application/json", Buffer.from("{"), 400],
