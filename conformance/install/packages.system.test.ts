@@ -366,7 +366,7 @@ describe.runIf(isLinuxX64)("the packages", () => {
       await expect.poll(() => cli("search", "--state", "completed")).toContain("ada");
       await expect.poll(() => received).toContain("/hook");
       // A long body is converted in a thread.
-      const body = JSON.stringify({ queue: "long", payload: "x".repeat(100_000) });
+      const body = JSON.stringify({ queue: "long", payload: "x".repeat(200_000) });
       const headers = { "content-type": "application/json" };
       expect((await fetch(`${server.url}/api/v1/enqueue`, { method: "POST", headers, body })).status).toBe(201);
       await cli("bench", "--queue", "bench", "--jobs", "20", "--concurrency", "2");

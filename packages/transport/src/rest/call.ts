@@ -373,7 +373,7 @@ function statusOf(route: RestRoute, encoder: ProtoToJson): number {
 const nothing = new Uint8Array(0);
 
 /** Longer responses are converted in the thread. */
-const shortResponseBytesMax = 65_536;
+const shortResponseBytesMax = 128 * 1024;
 
 /** Responses up to this size are sent as one string with their header, longer ones as bytes. */
 const textBytesMax = 16_384;

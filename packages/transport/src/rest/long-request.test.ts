@@ -99,5 +99,5 @@ test.each([
     const answer = await server.ask(2, "POST", `${path}?typo=1`, { body, headers: { "idempotency-key": "key" } });
     return [answer.status, answer.text, answer.headers["corvo-warning"], handled.pop()?.request];
   };
-  expect(await outcomeOf(text.padEnd(100_000))).toEqual(await outcomeOf(text));
+  expect(await outcomeOf(text.padEnd(200_000))).toEqual(await outcomeOf(text));
 });

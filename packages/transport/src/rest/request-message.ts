@@ -12,8 +12,8 @@ import { IgnoredInput } from "./ignored-input.js";
 import type { RestRoute } from "./routes.js";
 import { decodeRestTask } from "./thread-tasks.js";
 
-/** Bodies up to this size are read on the main thread, in less than a millisecond. */
-export const shortBodyBytesMax = 64 * 1024;
+/** Bodies up to this size are read on the main thread, which is faster than passing them to another. */
+export const shortBodyBytesMax = 128 * 1024;
 const queryPairsMax = 1000;
 
 /** A request without its body. */
