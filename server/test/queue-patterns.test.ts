@@ -114,6 +114,26 @@ it("keeps a strict order among jobs that arrive together", async () => {
   expect(await fetched).toEqual(["urgent"]);
 });
 
+const setOf = (...queues: string[]) => ({ selectors: queues.map((queue) => ({ queue })) });
+
+it("keeps a strict order of a few queues when the frame's own ack makes room in the first", async () => {
+  const server = await serve(withoutSearch);
+  const stream = streamTo(server);
+  await fill(server, ["urgent", "urgent", "later"]);
+  await server.rest.post("queues/urgent/concurrency", { max: 1 });
+  const frame = { ...byPattern, queueSet: { ...setOf("urgent", "later"), strict: true } };
+  const [{ jobId }] = (await stream.ask(frame)).jobs;
+  expect(await queuesIn(stream, { ...frame, acks: [{ jobId }] })).toEqual(["urgent"]);
+});
+
+it("lists a worker that has restarted with a few other queues only under those", async () => {
+  const server = await serve(withoutSearch);
+  await fill(server, ["a", "c"]);
+  await streamTo(server).ask({ ...byPattern, queueSet: setOf("a", "b") });
+  await streamTo(server).ask({ ...byPattern, queueSet: setOf("c", "d") });
+  expect((await server.rest.get("workers")).json).toMatchObject([{ queues: '["c","d"]' }]);
+});
+
 it("after a restart, repeats a lost response, asks for the set again and keeps a pause", async () => {
   const before = await serve(withoutSearch);
   await fill(before, ["t.a", "t.a", "t.a"]);

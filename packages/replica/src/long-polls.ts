@@ -85,8 +85,10 @@ export class LongPolls {
     const untilMs = this.clock.monotonicMs() + waitMs;
     const own = { ...command, body: command.body.slice() };
     const key = requestKeyOf(own);
-    const isSelection = "choose" in wanted;
-    const watched = (): readonly string[] => (isSelection ? wanted.backlogged() : wanted);
+    // A selection that has a list only decides the order. The fetch waits like any other that lists its queues.
+    const awaited = "choose" in wanted ? (wanted.list ?? wanted) : wanted;
+    const isSelection = "choose" in awaited;
+    const watched = (): readonly string[] => (isSelection ? awaited.backlogged() : awaited);
     // Submits the fetch if it is likely to get jobs, and otherwise lets it wait. `last` means that it may not wait
     // again. `share` and `place` are described at `Wake`.
     const attempt = (last: boolean, share?: number, place?: number, mayBeRepeated = false): void => {
@@ -133,7 +135,7 @@ export class LongPolls {
       const refusal = this.host.notServing();
       if (refusal !== undefined) return reply.reject(refusal);
       this.waker.watchThrottles(watched());
-      const wait = (wake: Wake) => this.waiters.sleep(wanted, leftMs, wake, reply.beforeWake, freeSlotsOf(own), place);
+      const wait = (wake: Wake) => this.waiters.sleep(awaited, leftMs, wake, reply.beforeWake, freeSlotsOf(own), place);
       const copyEnded = (hasLeased: boolean) => (hasLeased ? attempt(false, undefined, undefined, true) : reply.none());
       const { cancel } = key === undefined ? wait(attempt) : this.waitAsCopy(key, wait, attempt, copyEnded);
       onSleep({ cancel, end: () => void (cancel() && endWithoutJobs()) });

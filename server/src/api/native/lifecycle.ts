@@ -329,8 +329,9 @@ class LifecycleStream implements BidiStream {
     if (!report.fetches) return { command, queues: [], wanted: [], workerId: "", hostname: "" };
     const { workerId, hostname } = report;
     const set = this.queueSetOf(report);
-    const wanted = set?.firstQueue ?? report.queues.map((queue) => fullName(principalOf(this.call), queue));
-    if (set?.id) this.context.workers.selects(this.namespace, { workerId, hostname, queues: wanted }, set.selection);
+    const wanted = set?.queues ?? report.queues.map((queue) => fullName(principalOf(this.call), queue));
+    if (set && !set.selection.list)
+      this.context.workers.selects(this.namespace, { workerId, hostname, queues: wanted }, set.selection);
     const found = this.context.workerCommands.allowed(command, wanted, workerId);
     if (found.command !== command && !report.fetchOnly) found.command = { ...command, body: report.withoutFetch() };
     return { ...found, wanted, workerId, hostname, set, mayFetch: found.command === command };

@@ -19,10 +19,10 @@ export interface KnownQueueSet {
   readonly id: string;
   readonly selection: QueueSelection;
   /**
-   * A list with only the first queue name in the set, or an empty list. For a worker with admin credentials, this queue
-   * determines the worker's namespace.
+   * The selection's `list`, or else the first queue name in the set, if any. For a worker with admin credentials, the
+   * first queue determines the worker's namespace.
    */
-  readonly firstQueue: readonly string[];
+  readonly queues: readonly string[];
 }
 
 interface Entry extends KnownQueueSet {
@@ -41,6 +41,8 @@ const allBytesMax = 256 * 1024 * 1024;
  * cached lists, which matters because each new job must be matched against them.
  */
 const setBytes = 64 * 1024;
+/** A set whose selection has a `list` needs no such cap, because its fetches wait for each queue by name. */
+const listBytes = 4 * 1024;
 const queueBytes = 128;
 
 /** Caches queue sets by a hash of their content, and evicts the least recently used ones when memory is short. */
@@ -64,14 +66,7 @@ export class QueueSets {
     const text = JSON.stringify(set);
     const id = hash("sha256", text, "base64url").slice(0, 22);
     const key = keyOf(caller, id);
-    const entry = this.entries.get(key) ?? {
-      id,
-      selection: this.select(caller, set),
-      firstQueue: set.selectors.flatMap(({ queue }) => queue || []).slice(0, 1),
-      namespace: caller.namespace,
-      textBytes: 2 * text.length,
-      chargedBytes: 0,
-    };
+    const entry = this.entries.get(key) ?? this.newEntry(caller, set, id, 2 * text.length);
     if (this.keep(key, entry)) return entry;
     throw rejected(
       "OVERLOADED",
@@ -83,7 +78,13 @@ export class QueueSets {
     const key = keyOf(caller, id);
     const entry = this.entries.get(key);
     if (entry !== undefined && this.keep(key, entry)) return entry;
-    return { id: "", selection: this.select(caller, { selectors: [], strict: false }), firstQueue: [] };
+    return { id: "", selection: this.select(caller, { selectors: [], strict: false }), queues: [] };
+  }
+
+  private newEntry(caller: Caller, set: QueueSetSpec, id: string, textBytes: number): Entry {
+    const selection = this.select(caller, set);
+    const queues = selection.list ?? set.selectors.flatMap(({ queue }) => queue || []).slice(0, 1);
+    return { id, selection, queues, namespace: caller.namespace, textBytes, chargedBytes: 0 };
   }
 
   private select(caller: Caller, set: QueueSetSpec): QueueSelection {
@@ -98,7 +99,7 @@ export class QueueSets {
    */
   private keep(key: string, entry: Entry): boolean {
     this.remove(key, entry);
-    const bytes = setBytes + entry.textBytes + queueBytes * entry.selection.size;
+    const bytes = (entry.selection.list ? listBytes : setBytes) + entry.textBytes + queueBytes * entry.selection.size;
     const others = this.entries.entries();
     while (!this.memory.add([entry.namespace], bytes)) {
       const { done, value } = others.next();

@@ -1,5 +1,5 @@
-// Chooses the queues for the fetches of workers that have patterns or many queues. This happens on the leader before a
-// fetch is logged, so the log gets an ordinary fetch that names only a few queues with jobs. Nothing here is replicated.
+// Chooses the queues for the fetches of workers that have patterns or several queues. This happens on the leader before a
+// fetch is logged, so the log gets an ordinary fetch that names only a few queues. Nothing here is replicated.
 //
 // The queues share the workers by start-time fair queuing. Each job moves its queue's virtual time forward by the inverse
 // of the queue's weight, and the queue with the earliest time goes first.
@@ -50,9 +50,22 @@ interface Member extends Rule {
   claimed: number;
 }
 
+/** One of the queues that a fetch names. */
+interface Claim {
+  readonly member: Member;
+  /** The jobs that the fetch is expected to get from it. */
+  readonly jobs: number;
+  /** The queue's time when it was chosen. Concurrent fetches move it on, which must cost the other queues nothing. */
+  readonly virtualTime: number;
+}
+
 /** A fetch names this many more queues than it seems to need, because other workers may take jobs first. */
 const spareQueues = 4;
 const askedEveryMs = 1000;
+/** The most queues for which a selection has a `list`. */
+const listedQueuesMax = 16;
+
+const byTurn = (a: Member, b: Member): number => a.rank - b.rank || a.virtualTime - b.virtualTime;
 
 export function selectQueues(s: State, tenant: Tenant, set: QueueSetSpec): QueueSelection | Refusal {
   for (const { pattern } of set.selectors) {
@@ -64,6 +77,12 @@ export function selectQueues(s: State, tenant: Tenant, set: QueueSetSpec): Queue
 
 /** The queues of one queue set, by their full names. Workers with the same set and the same access share a selection. */
 export class QueueSelection {
+  /**
+   * All queues of a set that has only a few names and no pattern. Each fetch names them all, so it also gets the jobs
+   * that become available while it is on its way to the log. Apart from its order, it is a fetch with a list of queues.
+   */
+  readonly list: readonly string[] | undefined;
+  private readonly listed: readonly Member[] | undefined;
   private readonly byName = new Map<string, Rule>();
   /** The longest pattern comes first. */
   private readonly byPattern: (Rule & { pattern: string; matches(name: string): boolean })[] = [];
@@ -72,7 +91,7 @@ export class QueueSelection {
   private queues: Queue[] = [];
   private readonly members = new WeakMap<Queue, Member>();
   private lastSerial = 0;
-  /** For each rank, the virtual time at which its latest fetch started. */
+  /** For each rank, the latest virtual time at which a queue was chosen and delivered jobs. */
   private readonly virtualNow: number[] = [];
   private askedMs = Number.NEGATIVE_INFINITY;
 
@@ -90,7 +109,11 @@ export class QueueSelection {
       else if (!this.byName.has(queue)) this.byName.set(queue, rule);
     }
     this.byPattern.sort((a, b) => [...b.pattern].length - [...a.pattern].length);
-    this.addNewQueues();
+    const named = [...this.byName.keys()].filter((name) => this.includes(name));
+    if (named.length <= listedQueuesMax && this.patterns.length === 0) {
+      this.list = named;
+      this.listed = named.map((name) => this.newMember(name));
+    } else this.addNewQueues();
   }
 
   get patterns(): string[] {
@@ -122,6 +145,18 @@ export class QueueSelection {
 
   /** Chooses queues for a fetch of `count` jobs. `arriving` counts the jobs that the fetch's own log entry will add. */
   choose(count: number, clockMs: number, arriving?: ReadonlyMap<string, number>): QueueChoice {
+    const claims =
+      this.listed?.toSorted(byTurn).map((member) => ({ member, jobs: 0, virtualTime: member.virtualTime })) ??
+      this.claim(count, clockMs, arriving);
+    return {
+      queues: claims.map(({ member }) => member.name),
+      jobDefaults: claims.map(({ member }) => member.jobDefaults),
+      finish: (leased) => this.charge(claims, leased),
+    };
+  }
+
+  /** Finds the first queues in line that have jobs, and reserves `count` of those jobs until the fetch has ended. */
+  private claim(count: number, clockMs: number, arriving?: ReadonlyMap<string, number>): Claim[] {
     const { s } = this;
     const nowMs = Math.max(clockMs, s.logTimeMs);
     const jobs = new Map<Member, number>();
@@ -140,34 +175,30 @@ export class QueueSelection {
     this.markAsked(nowMs);
 
     const line = [...jobs].map(([member, all]) => ({ member, free: Math.max(0, all - member.claimed) }));
-    line.sort(({ member: a }, { member: b }) => a.rank - b.rank || a.virtualTime - b.virtualTime);
+    line.sort((a, b) => byTurn(a.member, b.member));
     // The fetches in flight will probably empty some queues, so only the first few of those are worth naming.
-    const claims = new Map<Member, number>();
+    const claims: Claim[] = [];
     let [left, spares] = [count, spareQueues];
     for (const { member, free } of line) {
       const claim = Math.min(left, free);
       if (claim === 0 && spares-- <= 0) continue;
       member.claimed += claim;
       left -= claim;
-      if (claims.set(member, claim).size === limits.fetchQueuesMax) break;
+      if (claims.push({ member, jobs: claim, virtualTime: member.virtualTime }) === limits.fetchQueuesMax) break;
     }
-    return {
-      queues: Array.from(claims.keys(), ({ name }) => name),
-      jobDefaults: Array.from(claims.keys(), ({ jobDefaults }) => jobDefaults),
-      finish: (leased) => this.charge(claims, leased),
-    };
+    return claims;
   }
 
-  private charge(claims: ReadonlyMap<Member, number>, leased: ReadonlyMap<string, number>): void {
-    let lastRank = -1;
-    for (const [member, claim] of claims) {
-      member.claimed -= claim;
+  private charge(claims: readonly Claim[], leased: ReadonlyMap<string, number>): void {
+    const { virtualNow } = this;
+    // The fetch has passed over or emptied all queues before the last one that delivered. They start from that one's
+    // time, so that they cannot save up their share.
+    for (const { member, jobs: claimed, virtualTime } of claims.toReversed()) {
+      member.claimed -= claimed;
       const jobs = leased.get(member.name.slice(this.prefix.length));
       if (jobs === undefined) continue;
-      // A queue that was empty starts from the present, so that it cannot save up its share.
-      const start = Math.max(member.virtualTime, this.virtualNow[member.rank]);
-      if (member.rank !== lastRank) this.virtualNow[(lastRank = member.rank)] = start;
-      member.virtualTime = start + jobs / member.weight;
+      virtualNow[member.rank] = Math.max(virtualNow[member.rank], virtualTime);
+      member.virtualTime = Math.max(member.virtualTime, virtualNow[member.rank]) + jobs / member.weight;
     }
   }
 
