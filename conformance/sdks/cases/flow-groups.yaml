@@ -38,6 +38,13 @@
     - fetch: { queues: [=q], count: 3 }
       gives: { jobs: [{ payload: early }, { payload: normal }, { payload: late }] }
 
+- name: two busy queues share a worker equally although its first queue is empty
+  steps:
+    - enqueueMany: { jobs: [{ $times: 30, queue: =a, payload: {} }, { $times: 30, queue: =b, payload: {} }] }
+    - work: { worker: =w, options: { concurrency: 1, prefetch: 0 }, handlers: [{ queue: =q, echo: true }, { queue: =a, echo: true }, { queue: =b, echo: true }] }
+    - starts: 30
+      gives: { queues: { =a: 14..16 } }
+
 - name: a worker shares its slots between its queues by their weights
   steps:
     - enqueueMany: { jobs: [{ $times: 20, queue: =a, payload: {} }, { $times: 20, queue: =b, payload: {} }] }

@@ -41,13 +41,16 @@
     - starts: 20
       gives: { queues: { =a: $starts } }
 
-- name: a worker sends its patterns again to a new leader
+- name: a worker sends its {what} again to a new leader
+  each:
+    - { what: patterns, handlers: [{ pattern: =q.* }], value: =q.* }
+    - { what: queues, handlers: [{ queue: =q.before, echo: true }, { queue: =q.after, echo: true }], value: {} }
   steps:
-    - work: { worker: =w, handlers: [{ pattern: =q.* }] }
+    - work: { worker: =w, handlers: $handlers }
     - call: { queue: =q.before, payload: {} }
     - killLeader: {}
     - call: { queue: =q.after, payload: {} }
-      gives: { value: =q.* }
+      gives: { value: $value }
 
 - name: a limit with a pattern applies to jobs that do not name it
   tags: [sdk]

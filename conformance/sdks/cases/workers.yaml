@@ -551,15 +551,15 @@
 
 - name: "a worker's definition fills in what the producer has left unset, {how}"
   each:
-    - { how: in a list of queues, other: { queue: =other } }
-    - { how: in a queue set, other: { pattern: "nobody.*" } }
+    - how: on its own
+      handlers:
+        - &definition
+          queue: =q
+          defined: { maxAttempts: 1, backoff: fixed, backoffBaseMs: 7000, backoffMaxMs: 8000, timeLimitMs: 60000 }
+    - { how: beside another queue, handlers: [{ queue: =other }, *definition] }
+    - { how: beside a pattern, handlers: [{ pattern: "nobody.*" }, *definition] }
   steps:
-    - work:
-        worker: =w
-        handlers:
-          - $other
-          - queue: =q
-            defined: { maxAttempts: 1, backoff: fixed, backoffBaseMs: 7000, backoffMaxMs: 8000, timeLimitMs: 60000 }
+    - work: { worker: =w, handlers: $handlers }
     - enqueue: { queue: =q, payload: {} }
       as: job
     - event: { event: started, worker: =w }

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import json
 import urllib.request
-from collections import Counter
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
@@ -18,7 +17,6 @@ from watching import until
 
 import corvo
 from corvo import Collect, Flow, Sequence, Use
-from corvo._worker.queue_order import QueueOrder
 from corvo.testing import recorder, work
 from corvo.v1 import worker_pb2 as pb
 
@@ -185,19 +183,3 @@ async def test_work_shows_charges_and_pauses() -> None:
         assert str(failed.error).startswith(caller)
         assert str(failed.error).endswith("which the job does not use; its limits are: tenant, tokens")
     assert (await work(handle, Doc("other"), flow=Flow(limits={"other": Use()}))).outcome == "rate_limited"
-
-
-def test_queues_share_a_worker_by_weight_and_save_up_no_credit() -> None:
-    order = QueueOrder("fair", [corvo.job("a", weight=3)(lambda: None), corvo.job("b")(lambda: None)])
-
-    def serve(fetches: int, busy: str) -> Counter[str]:
-        served: Counter[str] = Counter()
-        for _ in range(fetches):
-            queue = next(name for name in order.next() if name in busy)
-            order.count([pb.FetchBatchJob(queue=queue)])
-            served[queue] += 1
-        return served
-
-    assert serve(400, "ab") == {"a": 300, "b": 100}
-    serve(1000, "a")
-    assert serve(40, "ab")["b"] in (10, 11)

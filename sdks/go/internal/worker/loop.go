@@ -281,8 +281,7 @@ func (w *Worker) take(f *transport.Frame, response *transport.FrameResponse) {
 			w.gatherUntil = now.Add(gatherTime)
 		}
 	}
-	w.queues.count(jobs)
-	w.queues.recordSetID(f, response.GetQueueSetId())
+	w.queues.recordID(f, response.GetQueueSetId())
 	urgent := 0
 	for _, job := range jobs {
 		j := w.newJob(job, now)

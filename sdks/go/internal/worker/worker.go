@@ -3,7 +3,7 @@
 //
 //   - worker.go has a worker's life from Run to its shutdown
 //   - loop.go fetches jobs and acknowledges them
-//   - queue_order.go decides which queue a fetch tries first
+//   - queue_set.go tells the server which queues to fetch from
 //   - prefetch.go decides how many jobs are fetched ahead
 //   - slots.go runs handlers
 //   - output.go sends what handlers write to their job's output
@@ -68,7 +68,7 @@ type Worker struct {
 
 	mu       sync.Mutex
 	handlers map[string]Accept // by queue or pattern
-	queues   queueOrder
+	queues   queueSet
 	hasRun   bool
 	isClosed bool   // no more tasks can start
 	failure  error  // is what Run returns
@@ -92,7 +92,7 @@ func New(client *transport.Client, o Options, unhandled Accept, emit func(Event)
 	w := &Worker{
 		client: client, o: o, emit: emit, unhandled: unhandled, handlers: make(map[string]Accept), held: make(map[string]*Job),
 		wake: core.NewNotifier(), drained: core.NewNotifier(), fetched: core.NewNotifier(), leasesChanged: core.NewNotifier(), health: newHealth(),
-		ended: make(chan struct{}), prefetch: newPrefetcher(o), queues: newQueueOrder(o.Strict),
+		ended: make(chan struct{}), prefetch: newPrefetcher(o), queues: queueSet{isStrict: o.Strict},
 	}
 	w.Stopping, w.stop = context.WithCancel(context.Background())
 	w.Over = context.Background() // corvotest runs handlers without Run

@@ -8,10 +8,6 @@ import { recorder, work } from "../fakes/without-server.js";
 import { connect, defineJob, type FlowOptions, type JobContext, outbox, outcome, Worker } from "../index.js";
 import { during, gate } from "../testing/events.js";
 import { leased, make, serving } from "../testing/fake-worker.js";
-import type { FrameRequest, FrameResponse } from "../transport/frames.js";
-import { Handlers } from "../worker/handlers.js";
-import type { Handling } from "../worker/job-context.js";
-import { QueueOrder } from "../worker/queue-order.js";
 
 const summarize = defineJob<{ org: string; tokens: number }>("summarize", {
   flow: ({ org, tokens }) => ({ group: org, limits: { tenant: { key: org }, tokens: { cost: tokens } } }),
@@ -159,22 +155,4 @@ test("at the job's time limit the signal is aborted, and the handler's result st
   await during(worker, () => events.until("acked"));
   expect(events.of("asked_to_stop")).toMatchObject([{ error: { reason: "TIMEOUT" } }]);
   expect(events.aboutJobs).toEqual(["started", "asked_to_stop", "acked"]);
-});
-
-test.each([1, 7, 100])("queues share fetches of %i jobs by weight, and an empty queue saves up nothing", (count) => {
-  const handlings = new Handlers();
-  handlings.add("a", {} as Handling);
-  handlings.add("b", { weight: 3 } as Handling);
-  const order = new QueueOrder(handlings, "fair");
-  const fetchesOfA = (fetches: number, full: string[]) =>
-    Array.from({ length: fetches }, () => {
-      const request: FrameRequest = { requestId: 1 };
-      order.fill(request);
-      const queue = (request.queues as string[]).find((name) => full.includes(name))!;
-      order.record(request, { jobs: Array.from({ length: count }, () => ({ queue })) } as FrameResponse);
-      return queue;
-    }).filter((queue) => queue === "a").length;
-  expect(fetchesOfA(400, ["a", "b"])).toBe(100);
-  fetchesOfA(1000, ["b"]);
-  expect(fetchesOfA(40, ["a", "b"])).toBeOneOf([10, 11]);
 });

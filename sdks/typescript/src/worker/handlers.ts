@@ -13,7 +13,7 @@ export interface QueuePattern {
   readonly pattern: string;
 }
 
-/** A worker with more queues than this sends them once as a queue set, instead of naming them in every request. */
+/** The most queues that a heartbeat names. */
 const listedQueuesMax = 16;
 
 export const isPattern = (key: string): boolean => key.includes("*");
@@ -42,11 +42,8 @@ export class Handlers {
   readonly patterns: string[] = [];
   /** The first few queues, which heartbeats report. The server knows the others from the queue set. */
   readonly listed: string[] = [];
-  /** Whether any handler has `jobDefaults`. */
-  hasDefaults = false;
 
   add(key: string, handling: Handling): void {
-    this.hasDefaults ||= handling.jobDefaults !== undefined;
     this.all.set(key, handling);
     if (isPattern(key)) {
       this.patterns.push(key);

@@ -15,7 +15,7 @@ import { errorOf, Frame, type FrameResponse } from "../transport/frames.js";
 import { Deliveries, type WorkerParts } from "./deliveries.js";
 import type { Delivery } from "./delivery.js";
 import { watchLeases } from "./lease-watch.js";
-import { QueueOrder } from "./queue-order.js";
+import { QueueSet } from "./queue-set.js";
 
 const acksPerFrame = 2_000;
 /** In UTF-16 units. Even at three bytes each, a frame stays below the 1 MiB that nginx accepts by default. */
@@ -66,7 +66,7 @@ export class WorkLoop {
   /** Whether the last fetch has filled the free slots, which suggests that more jobs are available. */
   private hasBacklog = true;
   private fetchFailures = 0;
-  private readonly queues: QueueOrder;
+  private readonly queues: QueueSet;
   private isScheduled = false;
   /** Every frame in flight, with the promise of its exchange. */
   private readonly frames = new InFlight<Frame, Promise<unknown>>();
@@ -74,7 +74,7 @@ export class WorkLoop {
   private readonly ended = new AbortController();
 
   constructor(private readonly worker: WorkerParts) {
-    this.queues = new QueueOrder(worker.handlings, worker.options.order);
+    this.queues = new QueueSet(worker.handlings, worker.options.order);
     this.deliveries = new Deliveries(worker, {
       acknowledge: (delivery, fields) => this.addAck(delivery, fields),
       wake: this.wake,
@@ -227,7 +227,7 @@ export class WorkLoop {
         if (mayBeShort || (failures > 0 && ageMs > leaseMs / 3)) jobs = await keeper.confirmed(jobs, signal);
         if (frame.isCancelled) break;
         if (freeSlots !== undefined) this.hasBacklog = jobs.length >= freeSlots && !response.fetchError;
-        this.queues.record(frame.request, response);
+        this.queues.recordId(frame.request, response);
         this.deliveries.take(jobs);
         this.settle(acks, response);
         if (response.fetchError) return acks.length === 0 ? errorOf(response.fetchError) : undefined;

@@ -36,7 +36,7 @@ from .exits import contain_exits
 from .frames import FrameLoop
 from .heartbeats import Held
 from .prefetch import WAIT_MAX_S, Prefetch
-from .queue_order import QueueOrder
+from .queue_set import QueueSet
 from .reports import Unstarted, report
 from .worker_options import IN_POOL, WorkerEvent, WorkerOptions
 
@@ -89,7 +89,7 @@ class Handling:
     """
 
     definitions: Mapping[str, JobDefinition[Any, Any]]
-    queues: QueueOrder
+    queues: QueueSet
     middleware: Sequence[Middleware]
     on_error: OnError | None
     state: Any
@@ -170,7 +170,7 @@ class Deliveries:
         for definition in definitions.values():
             self._pool.add(definition)
         self._has_other_queues = len(self._pooled) < len(self._handling.definitions)
-        self.frames.use_queues(QueueOrder(self._options.order, self._handling.definitions.values(), self._pooled))
+        self.frames.use_queues(QueueSet(self._options.order, self._handling.definitions.values(), self._pooled))
         self._frame_loops = [self._pool_frames, self.frames]
 
     @property

@@ -26,7 +26,7 @@ from .._jobs.requests import new_request_id
 from .._transport.connection import Connection
 from .._transport.servers import Servers
 from .._transport.wire import Cancellable
-from .queue_order import QueueOrder
+from .queue_set import QueueSet
 from .worker_options import WorkerEvent, WorkerOptions
 
 _ACKS_MAX = 2_000
@@ -70,12 +70,11 @@ class Jobs(Protocol):
 
 @dataclass(slots=True, eq=False)
 class _Exchange:
-    """A frame that is in flight, with the jobs that it has fetched and the responses to its acknowledgements."""
+    """A frame that is in flight, with the responses to its acknowledgements."""
 
-    queues: QueueOrder
+    queues: QueueSet
     frame: pb.LifecycleStreamRequest
     wire: Cancellable
-    jobs: Sequence[pb.FetchBatchJob] = ()
     queue_set_id: str = ""
     settled: list[tuple[pb.AckBatchItem, pb.AckOutcome, CorvoError | None]] = field(default_factory=list)
 
@@ -91,7 +90,7 @@ class FrameLoop:
         connection: Connection,
         servers: Servers,
         options: WorkerOptions,
-        queues: QueueOrder,
+        queues: QueueSet,
         jobs: Jobs,
         demand: Callable[[], tuple[int, int]],
     ) -> None:
@@ -143,7 +142,7 @@ class FrameLoop:
         self._fetch = None
         self.wake()
 
-    def use_queues(self, queues: QueueOrder) -> None:
+    def use_queues(self, queues: QueueSet) -> None:
         """Makes later fetches ask for other queues."""
         self._queues = queues
 
@@ -212,8 +211,7 @@ class FrameLoop:
 
     def _delivered(self, exchange: _Exchange, _: None, error: BaseException | None) -> None:
         self._exchanges.discard(exchange)
-        exchange.queues.count(exchange.jobs)
-        exchange.queues.record_set_id(exchange.frame, exchange.queue_set_id)
+        exchange.queues.record_id(exchange.frame, exchange.queue_set_id)
         if self._fetch is exchange:
             self._fetch = None
         if self._acking is exchange:
@@ -245,7 +243,6 @@ class FrameLoop:
             return
         exchange.queue_set_id = answer.queue_set_id
         if answer.jobs:
-            exchange.jobs = answer.jobs
             self._jobs.granted(answer.jobs)
         errors = map(frame_error, answer.ack_errors)
         for ack, outcome in zip(acks, answer.outcomes, strict=True):

@@ -19,7 +19,7 @@ from .deliveries import Deliveries, Handling
 from .health import Health
 from .heartbeats import Heartbeats
 from .process import by_queue
-from .queue_order import QueueOrder
+from .queue_set import QueueSet
 from .schedule_set import ScheduleSet
 from .signals import stopping_signals
 from .worker_options import WorkerEvent, log_event, reject_async, worker_options
@@ -138,7 +138,7 @@ class Worker:
             concurrency, processes, process_max_jobs, process_max_memory, in_process, setup_timeout, kill_grace
         )
         self._definitions = by_queue(jobs, around_job, on_error, in_process)
-        self._queues = QueueOrder(order, self._definitions.values())
+        self._queues = QueueSet(order, self._definitions.values())
         self._around_job = around_job
         self._schedules = ScheduleSet(schedule_set)
         for job in self._definitions.values():
