@@ -95,7 +95,9 @@ test("by default an agent can find out why a job failed, and can change nothing"
   expect(tools.map(({ name }) => name).join(" ")).toBe(
     "overview list_queues search_jobs count_jobs get_job explain_job error_groups",
   );
-  expect(await json("overview")).toMatchObject({ jobs: { dead: 1 }, needs_attention: [{ name: "mail" }] });
+  const { jobs, needs_attention } = await json("overview");
+  expect(jobs.dead).toBe(1);
+  expect(needs_attention).toContainEqual(expect.objectContaining({ kind: "dying", subject: "mail" }));
   expect(await json("list_queues")).toMatchObject([{ name: "mail" }]);
   expect(await json("search_jobs", { state: ["dead"], hold_kind: ["question"] })).toMatchObject({ jobs: [] });
   expect(await json("count_jobs", { filter: { state: ["dead"] }, by: ["queue"] })).toMatchObject({
@@ -133,10 +135,13 @@ test("with the flags, an agent operates jobs and queues, and gets a job's result
   const result = call(client, "research", { topic: "crows" });
   await rest.post(`ack/${(await rest.take("research")).job_id}`, { result: "x".repeat(40_000) });
   expect(await result).toMatch(/^x{32768}\n\[Truncated/);
+  const ofDeleted = call(client, "research", { topic: "ravens" });
+  await rest.delete(`jobs/${(await rest.take("research")).job_id}`);
+  expect(await ofDeleted).toMatch(/^error: .*was deleted/);
 });
 
 test("a client that cannot wait any longer gets the job's ID", async () => {
-  const result = await waitForResult(new InMemoryTaskStore(), "job_1", AbortSignal.abort());
+  const result = await waitForResult({} as never, new InMemoryTaskStore(), "job_1", AbortSignal.abort());
   expect(result.content).toMatchObject([{ text: expect.stringMatching(/job_1 has not finished.*get_job/) }]);
 });
 

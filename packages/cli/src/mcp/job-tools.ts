@@ -61,8 +61,15 @@ export async function readJobTools(io: Io, path: string): Promise<JobTool[]> {
 
 /** How long a client without the tasks extension waits for a result. Many clients time out after 30 or 60 seconds. */
 const inlineWaitMs = 25_000;
+/** How long to pause while the server is unreachable. */
+const retryMs = 500;
 
-export function registerJobTools(server: McpServer, tasks: TasksExtension, tools: readonly JobTool[]): void {
+export function registerJobTools(
+  server: McpServer,
+  client: Client,
+  tasks: TasksExtension,
+  tools: readonly JobTool[],
+): void {
   for (const { name, description, queue, inputSchema } of tools)
     server.registerTool(name, { description, inputSchema }, async (payload, call) => {
       const rejection = inexactNumberResult(payload);
@@ -72,6 +79,7 @@ export function registerJobTools(server: McpServer, tasks: TasksExtension, tools
         if (declaresTasksExtension(call)) return await tasks.create(call, { context });
         const { taskId } = await tasks.store.create({ context, ttlMs: null });
         return await waitForResult(
+          client,
           tasks.store,
           taskId,
           AbortSignal.any([call.mcpReq.signal, AbortSignal.timeout(inlineWaitMs)]),
@@ -83,14 +91,26 @@ export function registerJobTools(server: McpServer, tasks: TasksExtension, tools
 }
 
 /** Returns the task's result, or its ID if `giveUp` is aborted first. */
-export async function waitForResult(store: TaskStore, id: string, giveUp: AbortSignal): Promise<CallToolResult> {
-  for (let delayMs = 20; !giveUp.aborted; delayMs = Math.min(500, 2 * delayMs)) {
-    // An error would hide the ID of a job that is running, and the agent would start it again.
-    const task = await store.get(id).catch(ignoring(exitCodes.unreachable));
-    if (task?.status === "completed") return task.result as CallToolResult;
-    if (task?.status === "cancelled") return errorResult(`The job ${id} was cancelled.`);
-    await sleep(delayMs);
-  }
+export async function waitForResult(
+  client: Client,
+  store: TaskStore,
+  id: string,
+  giveUp: AbortSignal,
+): Promise<CallToolResult> {
+  const request = { job_ids: [id], timeout_ms: inlineWaitMs };
+  while (!giveUp.aborted)
+    try {
+      await client.call("awaitJobs", request, { serverWaitMs: inlineWaitMs, signal: giveUp });
+      const task = await store.get(id);
+      if (task === undefined) return errorResult(`The job ${id} was deleted or moved to another queue.`);
+      if (task.status === "completed") return task.result as CallToolResult;
+      if (task.status === "cancelled") return errorResult(`The job ${id} was cancelled.`);
+    } catch (error) {
+      // An error would hide the ID of a job that is running, and the agent would start it again.
+      if (giveUp.aborted) break;
+      ignoring(exitCodes.unreachable)(error);
+      await sleep(retryMs);
+    }
   return textResult(
     `The job ${id} has not finished yet. Do not call this tool again. Call get_job with this ID to get the result.`,
   );

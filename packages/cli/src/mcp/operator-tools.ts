@@ -2,9 +2,11 @@
 // take the types and descriptions of their arguments from that method's proto.
 
 import { methods } from "@corvo/gen/corvo/cli.js";
+import type { Condition } from "@corvo/gen/corvo/rest-types.js";
 import type { McpServer } from "@modelcontextprotocol/server";
 import * as z from "zod";
 import type { ApiRequest, Client, MethodName } from "../core/client.js";
+import { exitCodes, Failure } from "../core/failure.js";
 import { readOutput, readSteps } from "../core/job-history.js";
 import type { Field } from "../input/request-flags.js";
 import { elements, encodeObject, objectFields, RawJson, rawFields } from "../text/json.js";
@@ -53,7 +55,7 @@ const tools: Record<string, Tool> = {
   overview: {
     ...apiTool(
       "listQueues",
-      "Counts the jobs in each state, and lists the queues that may need attention. Start here.",
+      "Counts the jobs in each state, and lists the problems that need attention. Start here.",
       [],
     ),
     run: overview,
@@ -148,18 +150,20 @@ async function overview(client: Client): Promise<string> {
   return JSON.stringify({
     queues: queues.length,
     jobs: Object.fromEntries(states.map((state) => [state, queues.reduce((sum, queue) => sum + queue[state], 0)])),
-    needs_attention: queues
-      .filter(({ paused, dead, held, parked, why }) => paused || dead + held + parked > 0 || why)
-      .map(({ name, paused, pending, held, parked, dead, why }) => ({
-        name,
-        paused,
-        pending,
-        held,
-        parked,
-        dead,
-        why: why?.message,
-      })),
+    needs_attention: await problems(client),
   });
+}
+
+/** Returns the server's conditions, or the reason why the caller may not see them. */
+async function problems(client: Client): Promise<Condition[] | string> {
+  try {
+    const { body } = await client.call("poll", { topics: ["overview"] });
+    const all = [...(body.server_conditions ?? []), ...(body.conditions ?? [])];
+    return all.filter(({ severity }) => severity !== "notice");
+  } catch (error) {
+    if (error instanceof Failure && error.exitCode === exitCodes.notAllowed) return `unknown: ${error.message}`;
+    throw error;
+  }
 }
 
 const latestItemsMax = 20;

@@ -32,7 +32,7 @@ export async function serveMcp(session: Session, { allowWrites, toolsFile, addre
     const tasks = new TasksExtension(new JobTaskStore(client, jobTools));
     const server = new McpServer({ name: "corvo", version: built.version }, { instructions, extensions: [tasks] });
     registerOperatorTools(server, client, allowWrites);
-    registerJobTools(server, tasks, jobTools);
+    registerJobTools(server, client, tasks, jobTools);
     return server;
   };
   if (address !== undefined) return await serveHttp(session, address, serverFor);
