@@ -4,14 +4,13 @@ import { type Queue, QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import { useDeferredValue } from "react";
 import { call } from "../../api/call.js";
-import { useNow } from "../../api/server-status.js";
 import { useSession } from "../../api/session.js";
 import { corvo } from "../../api/shell.js";
 import { Chart } from "../../components/chart.js";
 import { ConditionList } from "../../components/condition-list.js";
 import { PageHead } from "../../components/page-head.js";
 import { Failed, Loading, LoadingLive } from "../../components/panel-state.js";
-import { paceText, queueStatus } from "../../components/queue-texts.js";
+import { paceText } from "../../components/queue-texts.js";
 import { RangeMenu, useRange } from "../../components/range.js";
 import { Stat } from "../../components/stat.js";
 import { usePolled } from "../../live/use-polled.js";
@@ -29,7 +28,6 @@ export default function OverviewPage() {
   const attention = usePolled("conditions");
   const ofServer = usePolled("serverConditions") ?? [];
   const held = Number(totals?.held ?? 0);
-  const now = useNow();
   // The numbers are painted first.
   const showsLowerPanels = useDeferredValue(queues !== undefined && attention !== undefined, false);
   if (queues === undefined || attention === undefined)
@@ -40,7 +38,6 @@ export default function OverviewPage() {
       </>
     );
   const alerts = [...ofServer, ...attention].filter(needsAttention).sort((a, b) => b.severity - a.severity);
-  const healthy = queues.filter((queue) => queueStatus(queue, now, attention).rank === 0).length;
   return (
     <>
       <PageHead
@@ -49,8 +46,6 @@ export default function OverviewPage() {
         summary={
           <>
             <b>{problemsText(alerts.length)}</b>{" "}
-            {queues.length > 0 &&
-              `${healthy} of ${count(queues.length, "queue")} ${healthy === 1 ? "is" : "are"} healthy. `}
             {held > 0 && `${count(held, "job is", "jobs are")} waiting for approval.`}
           </>
         }

@@ -241,7 +241,7 @@ function Numbers({ queue, stats, workers, slots }: NumbersProps) {
         title="Running"
         value={exact(queue.active)}
         unit={queue.maxConcurrency > 0 ? `of ${exact(queue.maxConcurrency)}` : undefined}
-        note={`${workers} ${workers === 1 ? "worker" : "workers"}${slots > 0 ? ` with ${slots} slots` : ""}`}
+        note={`${count(workers, "worker")}${slots > 0 ? ` with ${count(slots, "slot")}` : ""}`}
       />
       <Stat title="Enqueued" value={rate(queue.inPerSecond)} unit="/s" note="new jobs" />
       <Stat title="Started" value={rate(queue.outPerSecond)} unit="/s" note="including retries" />

@@ -278,23 +278,16 @@ function Sums({ rows }: { rows: readonly Row[] }) {
   );
 }
 
-/** Says in one sentence whether all queues are healthy, and otherwise which ones need attention. */
+/** Says in one sentence for which queues the server has a condition. */
 function QueuesSummary({ rows }: { rows: readonly { queue: Queue; status: QueueStatus }[] }) {
   const bad = rows.filter(({ status }) => status.needsAttention);
-  const healthy = rows.filter(({ status }) => status.rank === 0).length;
   if (rows.length === 0) return null;
-  const rest = `${healthy} of ${count(rows.length, "queue")} ${healthy === 1 ? "is" : "are"} healthy.`;
-  if (bad.length === 0)
-    return (
-      <>
-        <b>No queue needs attention.</b> {rest}
-      </>
-    );
+  if (bad.length === 0) return <b>No queue needs attention.</b>;
   const worst = bad.slice(0, 3).map(({ queue }) => queue.name);
   return (
     <>
       <b>{count(bad.length, "queue needs", "queues need")} attention:</b> {worst.join(", ")}
-      {bad.length > worst.length ? " and others" : ""}. {rest}
+      {bad.length > worst.length ? " and others" : ""}.
     </>
   );
 }
