@@ -134,19 +134,26 @@ it("draws rows of the live tail below the window only while it is paused", async
 it("shows a request of any shape as it is, and only while it holds the job", async () => {
   const { url, rest, rpc } = await serveInRealTime();
   const payload = `a${"\u0301\u0316".repeat(60_000)}`;
-  const id = await rest.add("asks", { payload, tags: { a: { b: 1 } }, agent: { max_iterations: 9 } });
+  const id = await rest.add("asks", {
+    payload,
+    tags: { a: { b: 1 }, task_id: "0".repeat(36) },
+    agent: { max_iterations: 9 },
+  });
   const { fence } = await rpc.worker.fetch({ queues: ["asks"], workerId: "w" });
-  const request = { tool: "pay", times: { valueOf: 0, toString: 0 }, args: { to: "\u202emoc.knab@ada" } };
+  const request = { tool: "pay", amount: 1_000_000, args: { to: "\u202emoc.knab@ada" } };
   await rpc.worker.ack({ jobId: id, fence, agentStatus: "hold", resultJson: JSON.stringify(request) });
   const { page, faults } = await open(`${url}/ui/jobs/${id}`);
   await page.locator(".chip", { hasText: "a{…}" }).waitFor();
+  const tags = page.getByRole("definition").filter({ hasText: "task_id" });
+  expect.soft(await tags.evaluate((list) => list.scrollWidth - list.clientWidth), "hidden tags").toBe(0);
   await page.getByRole("link", { name: /^Inbox/ }).click();
   await page.getByText("\\u202emoc.knab@ada").waitFor();
+  expect(await page.locator("main").textContent()).toContain("1000000");
   expect(await page.locator("main").textContent()).not.toMatch(/\u202e|\p{M}{5}/u);
   await rest.post(`jobs/${id}/reject`, { revise: true, note: "no", payload: { do: "drop", what: "all" } });
   await rest.post(`jobs/${id}/hold`);
   await page.getByRole("button", { name: "Review the new hold" }).click();
   await page.locator(".decision .json").getByText('"drop"').waitFor();
-  await page.getByRole("heading", { name: "Why this job is held" }).waitFor();
+  expect(await page.locator("main").textContent()).not.toContain("1000000");
   expect(faults).toEqual([]);
 });

@@ -1,5 +1,7 @@
 // Summarizes what a held job is asking for.
+import type { Iteration } from "@corvo/gen/corvo/v1/agent_pb.js";
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
+import { msOf } from "./time.js";
 import { shown } from "./untrusted.js";
 import { limitReached, payloadText } from "./why.js";
 
@@ -9,6 +11,12 @@ export function approvalRequestText(job: JobSummary): string {
   const limit = limitReached(job);
   if (limit !== undefined) return `Continue ${limit}`;
   return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
+/** Returns the result of the ack that holds a job now. It is empty if something else holds the job. */
+export function holdingResult({ heldAt }: JobSummary, steps: readonly Iteration[]): string {
+  const last = steps.at(-1);
+  return last?.status === "hold" && msOf(last.createdAt) === msOf(heldAt) ? last.resultJson : "";
 }
 
 const summaryCharsMax = 300;

@@ -5,23 +5,19 @@ import { AgentService, type Iteration } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { type Job, JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
 import type { StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
-import { useMemo } from "react";
 import { useNow } from "../../api/server-status.js";
 import { Age, Ago, Bar, StateMark } from "../../components/data.js";
 import { Icon } from "../../components/icon.js";
 import { JsonView } from "../../components/json-view.js";
-import { LongText } from "../../components/long-text.js";
 import { Loaded, Loading } from "../../components/panel-state.js";
 import { Stat } from "../../components/stat.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
 import { approvalDeadlineText } from "../../words/approval-deadline.js";
-import { approvalRequestText } from "../../words/approval-request.js";
+import { approvalRequestText, holdingResult } from "../../words/approval-request.js";
 import { holdText, isQuestion } from "../../words/holds.js";
 import { money } from "../../words/numbers.js";
 import { msOf } from "../../words/time.js";
-import { holdingResult, type ToolRequest, toolRequestOf } from "../../words/tool-request.js";
-import { shown } from "../../words/untrusted.js";
 import { StepsPanel } from "../steps/steps-panel.js";
 import { noSteps, useSteps } from "../steps/use-steps.js";
 import { DecisionBar } from "./decision-bar.js";
@@ -50,9 +46,6 @@ export function Decision({ job: summary, place, total, dueMs, onDecided }: Decis
   const recorded = useSteps(jobId, 2000);
   const records = (recorded.data ?? noSteps).steps;
   const steps = iterations.data?.iterations ?? [];
-  const result = holdingResult(summary, steps);
-  const request = useMemo(() => toolRequestOf(result), [result]);
-  const title = request && summary.holdReason === "" ? toolRequestTitle(request) : approvalRequestText(summary);
   if (!iterations.isFetchedAfterMount || !recorded.isFetched)
     return (
       <article className="decision">
@@ -68,7 +61,7 @@ export function Decision({ job: summary, place, total, dueMs, onDecided }: Decis
             Inbox, {place} of {total}
           </Link>
           <h2 id="ask" className="title question">
-            {isQuestion(hold) ? hold.reason : title}
+            {isQuestion(hold) ? hold.reason : approvalRequestText(summary)}
           </h2>
           <p className="answer">
             <StateMark state="held" chip />
@@ -102,7 +95,7 @@ export function Decision({ job: summary, place, total, dueMs, onDecided }: Decis
           ) : (
             <Content
               job={{ ...found, payloadJson, holds }}
-              request={request}
+              result={holdingResult(summary, steps)}
               steps={steps}
               records={records}
               dueMs={dueMs}
@@ -115,23 +108,16 @@ export function Decision({ job: summary, place, total, dueMs, onDecided }: Decis
   );
 }
 
-/** Turns a tool request into a title. For example, `send_email` with 42 becomes `Send email, 42 times`. */
-function toolRequestTitle({ tool, times }: ToolRequest): string {
-  const words = shown(tool.replaceAll(/[_-]+/g, " ").trim(), 200);
-  return `${capital(words)}${times > 1 ? `, ${times} times` : ""}`;
-}
-
-const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
-
 interface ContentProps {
   job: Job;
-  request: ToolRequest | undefined;
+  /** The result with which the agent has asked for approval, if any. */
+  result: string;
   steps: readonly Iteration[];
   records: readonly StepRecord[];
   dueMs: number | undefined;
 }
 
-function Content({ job, request, steps, records, dueMs }: ContentProps) {
+function Content({ job, result, steps, records, dueMs }: ContentProps) {
   const { agent, costUsd, holds } = job;
   const lastCost = steps.findLast((step) => step.costUsd > 0)?.costUsd;
   return (
@@ -164,17 +150,18 @@ function Content({ job, request, steps, records, dueMs }: ContentProps) {
       )}
       <section className="ask">
         <div className="cap">
-          <h3>{request ? "Requested action" : "Why this job is held"}</h3>
-          {request && (
-            <span className="mono muted">
-              {request.tool}
-              {request.times > 1 && ` × ${request.times}`}
-            </span>
-          )}
+          <h3>Why this job is held</h3>
         </div>
         <p className="question">{holdText(holds[0])}</p>
-        {request && <ApprovalRequest request={request} />}
       </section>
+      {result !== "" && (
+        <section className="ask">
+          <div className="cap">
+            <h3>Result of the last iteration</h3>
+          </div>
+          <JsonView text={result} name="result" />
+        </section>
+      )}
       <section className="ask">
         <div className="cap">
           <h3>Payload</h3>
@@ -182,35 +169,6 @@ function Content({ job, request, steps, records, dueMs }: ContentProps) {
         <JsonView text={job.payloadJson} name={job.id} />
       </section>
       {steps.length + records.length > 0 && <StepsPanel job={job} steps={records} iterations={steps} />}
-    </>
-  );
-}
-
-function ApprovalRequest({ request }: { request: ToolRequest }) {
-  return (
-    <>
-      <dl className="facts">
-        {request.facts.map(([name, value], place) => (
-          // biome-ignore lint/suspicious/noArrayIndexKey: JSON can have a name twice
-          <div key={place}>
-            <dt>{name}</dt>
-            <dd>
-              <LongText text={value} />
-            </dd>
-          </div>
-        ))}
-      </dl>
-      {request.text !== "" && (
-        <blockquote>
-          <LongText text={request.text} />
-        </blockquote>
-      )}
-      {request.whole !== undefined && (
-        <>
-          <p className="tone s-held">Some arguments are not listed above. This is the full request:</p>
-          <JsonView text={request.whole} name="request" />
-        </>
-      )}
     </>
   );
 }

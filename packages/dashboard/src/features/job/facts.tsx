@@ -112,12 +112,12 @@ function Tags({ json }: { json: string }) {
   if (object === undefined) return <span className="mono">{shown(json, 200)}</span>;
   const tags = Object.entries(object);
   return (
-    <>
+    <span className="tags">
       {tags.slice(0, tagsShown).map(([name, value]) => (
         <Tag key={name} name={name} value={value} />
       ))}
       {tags.length > tagsShown && ` and ${exact(tags.length - tagsShown)} more`}
-    </>
+    </span>
   );
 }
 

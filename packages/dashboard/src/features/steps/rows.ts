@@ -17,7 +17,6 @@ import {
 import { msOf } from "../../words/time.js";
 import type { Span } from "../../words/time-scale.js";
 import type { Segment } from "../../words/timeline.js";
-import { objectOf } from "../../words/untrusted.js";
 import type { ChildSteps } from "./use-steps.js";
 
 /** A row shows a step, a group of steps, or an iteration. */
@@ -105,8 +104,7 @@ export function iterationRows(jobId: string, iterations: readonly Iteration[], s
 }
 
 function iterationText({ status, holdReason, resultJson, checkpointJson }: Iteration): string {
-  if (status === "hold")
-    return typeof objectOf(resultJson)?.tool === "string" ? "requested approval" : `held: ${holdReason}`;
+  if (status === "hold") return holdReason === "" ? "held" : `held: ${holdReason}`;
   // Agents often describe their work in the result or the checkpoint.
   return summaryOf(resultJson) || summaryOf(checkpointJson) || (status === "done" ? "finished" : "continued");
 }
