@@ -1,12 +1,10 @@
-import { createClient } from "@connectrpc/connect";
-import { createConnectTransport } from "@connectrpc/connect-node";
-import { TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
 import { putStringOrBytes, Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { jobIdOf } from "../src/codeq/ids.js";
 import { type CodeqClient, type CodeqServer, serveCodeq, withSearch } from "./codeq-server.js";
 import { Receiver } from "./receiver.js";
 
-/** codeQ's API keeps data in tags and checkpoints, where callers of Corvo's API can write anything. */
+/** codeQ's workers also get jobs from Corvo's API, and the reverse. */
 
 let server: CodeqServer;
 let worker: CodeqClient;
@@ -17,46 +15,44 @@ beforeAll(async () => {
 
 const notText = { length: "200", toString: 1 };
 
-test.each([{ error: notText }, { artifacts: [{ name: notText, url: "u" }, null] }, { artifacts: notText }])(
-  "a result has nothing of the checkpoint %j",
-  async (codeq) => {
-    await server.rest.add("odd", { checkpoint: { codeq } });
-    const tasks = createClient(TaskService, createConnectTransport({ baseUrl: server.url, httpVersion: "1.1" }));
-    const request = { id: await worker.take("odd"), status: "COMPLETED", resultJson: "{}" };
-    const { result } = await tasks.submitResult(request, { headers: { authorization: "Bearer worker" } });
-    expect(result).toMatchObject({ taskId: request.id, error: "", artifacts: [] });
-  },
-);
+test("tags and checkpoints mean nothing to codeQ's API, and it leaves them as they are", async () => {
+  const own = { tags: { "codeq.command": "OWN" }, checkpoint: { codeq: { error: "mine" }, offset: 7 } };
+  const [first, second] = [await server.rest.add("own", own), await server.rest.add("own", own)];
+  const { json: task } = await worker.post("tasks/claim", { commands: ["own"] });
+  const completed = await worker.post(`tasks/${task.id}/result`, { status: "COMPLETED", result: {} });
+  expect([task.command, completed.json.error]).toEqual(["own", undefined]);
+  const failure = { status: "FAILED", error: "no", result: { a: 1 } };
+  expect((await worker.post(`tasks/${await worker.take("own")}/result`, failure)).json).toMatchObject(failure);
+  for (const id of [first, second]) expect(await server.rest.job(id)).toMatchObject(own);
+});
+
+test("a task has no tags, and what its worker reported is gone when it runs again", async () => {
+  const id = await server.as("producer").add("Again");
+  const failure = { status: "FAILED", error: "no", result: { a: 1 }, artifacts: [{ name: "log", url: "s3://log" }] };
+  await worker.post(`tasks/${await worker.take("again")}/result`, failure);
+  const { id: jobId, tags, checkpoint, artifacts } = await server.rest.job(jobIdOf(id));
+  expect([tags, checkpoint, artifacts]).toEqual([undefined, undefined, failure.artifacts]);
+  await server.rest.post(`jobs/${jobId}/retry`);
+  await server.rest.post(`jobs/${jobId}/cancel`);
+  const { task, result } = (await worker.get(`tasks/${id}/result`)).json;
+  expect([task.command, result.result, result.artifacts]).toEqual(["Again", undefined, undefined]);
+});
 
 test("a writer refuses an object that only has a length", () => {
   expect(() => putStringOrBytes(new Writer(), 10, notText as never)).toThrow("must be a string or bytes");
 });
 
-test.each(['{},"taskId":"forged"', " "])("the stored result %j does not get into a signed callback", async (result) => {
-  const receiver = await new Receiver().start();
-  onTestFinished(() => receiver.stop());
-  const tags = { "codeq.command": "signed" };
-  await server.rest.add("signed", {
-    checkpoint: { codeq: { result } },
-    tags,
-    callback_url: receiver.url,
-    max_retries: 1,
-  });
-  const taskId = await worker.take("signed");
-  await worker.post(`tasks/${taskId}/nack`, {});
-  const [{ json }] = await receiver.until((received) => received.length > 0);
-  expect(json).toMatchObject({ taskId, status: "FAILED", result: null });
+test("a release takes what a failed task has reported only if it is valid and cancels the job", async () => {
+  await server.rest.add("released");
+  const { job_id: jobId } = await server.rest.take("released");
+  const release = (more: object) => server.rpc.worker.release({ jobId, ...more });
+  await expect(release({ cancel: true, codeqResultJson: '{},"taskId":"forged"' })).rejects.toThrow("codeq_result_json");
+  await expect(release({ cancel: true, artifacts: [{ name: "n" }] })).rejects.toThrow("artifacts[0]");
+  await expect(release({ codeqError: "no" })).rejects.toThrow("cancel");
 });
 
-test("tags of other types do not fail a claim", async () => {
-  for (const name of ["max_attempts", "command", "trace_state"])
-    await server.rest.add("tagged", { tags: { [`codeq.${name}`]: notText } });
-  const { json } = await worker.post("tasks/claim/batch", { commands: ["tagged"], count: 3 });
-  expect(json.tasks).toHaveLength(3);
-});
-
-test("a tag cannot name another command than that of its queue", async () => {
-  await server.rest.add("harmless", { tags: { "codeq.command": "PAYOUT" } });
+test("a job cannot name another command than that of its queue", async () => {
+  await server.rpc.worker.enqueue({ queue: "harmless", codeqCommand: "PAYOUT" });
   expect((await worker.post("tasks/claim", { commands: ["harmless"] })).json.command).toBe("harmless");
   const { text } = await server.rest.get("/metrics");
   expect([text.includes("harmless"), text.includes("PAYOUT")]).toEqual([true, false]);
@@ -70,19 +66,6 @@ test("the callback of a tenant has the command as it was written", async () => {
   await own.post(`tasks/${await own.take("bill")}/result`, { status: "COMPLETED", result: {} });
   const [{ json }] = await receiver.until((received) => received.length > 0);
   expect(json.eventType).toBe("Bill");
-});
-
-test("objects in tags and checkpoints are not parsed", async () => {
-  const nested = { costly: { a: 1 } };
-  await server.rest.add("nested", { tags: nested, checkpoint: { codeq: { error: "kept", result: nested } } });
-  const parse = vi.spyOn(JSON, "parse");
-  onTestFinished(() => parse.mockRestore());
-  const { json } = await worker.post(`tasks/${await worker.take("nested")}/result`, {
-    status: "COMPLETED",
-    result: {},
-  });
-  expect(json.error).toBe("kept");
-  expect(parse.mock.calls.filter(([text]) => String(text).includes("costly"))).toEqual([]);
 });
 
 test("a create ends if the deleted jobs of its key form a cycle", async () => {

@@ -30,18 +30,17 @@ test("a task and its result have the same bytes as when they are read", async ()
     await Promise.all(texts.slice(from, from + 20).map((text, i) => pass(text, from + i)));
 });
 
-test("so do those with a trace, a checkpoint, or the key of an ended task", async () => {
+test("so do those with a trace, an error, or the key of an ended task", async () => {
   const server = await serveCodeq({});
   const client = server.as("any");
   const traceparent = `00-${"1".repeat(32)}-${"2".repeat(16)}-01`;
-  const more = { traceparent, tags: { "codeq.trace_state": "a=<b>" }, checkpoint: { codeq: { error: "earlier" } } };
-  await server.rest.post("enqueue", { queue: "mail", payload: {}, ...more });
+  await server.rpc.worker.enqueue({ queue: "mail", traceparent, codeqTraceState: "a=<b>" });
   const claimed = await client.post("tasks/claim", { commands: ["mail"] });
   const path = `tasks/${claimed.json.id}`;
   expect(claimed.json).toMatchObject({ traceParent: traceparent, traceState: "a=<b>" });
   expect(claimed.text).toBe((await client.get(path)).text);
-  const ended = await client.post(`${path}/result`, { status: "COMPLETED", result: {} });
-  expect(ended.json).toEqual({ ...(await client.get(`${path}/result`)).json.result, error: "earlier" });
+  const ended = await client.post(`${path}/result`, { status: "COMPLETED", result: {}, error: "late" });
+  expect(ended.json).toEqual({ ...(await client.get(`${path}/result`)).json.result, error: "late" });
   const key = { command: "other", payload: 1, idempotencyKey: "again" };
   const id = await client.add("other", key);
   await client.post(`tasks/${await client.take("other")}/result`, { status: "COMPLETED", result: {} });

@@ -358,8 +358,8 @@ describe("callbacks", () => {
       { command: "traced", payload: {}, priority: 9, webhook: receiver.url },
       { traceparent, tracestate: "a=1" },
     );
-    const tags = { "codeq.command": "traced", "codeq.trace_state": "a\nb" };
-    await server.rest.add("traced", { traceparent, tags, callback_url: receiver.url });
+    const forged = { codeqCommand: "traced", codeqTraceState: "a\nb" };
+    await server.rpc.worker.enqueue({ queue: "traced", traceparent, callbackUrl: receiver.url, ...forged });
     for (const [at, state] of ["a=1", undefined].entries()) {
       await worker.post(`tasks/${await worker.take("traced")}/result`, { status: "COMPLETED", result: {} });
       const { headers } = (await receiver.until((received) => received.length > at))[at];

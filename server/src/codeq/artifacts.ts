@@ -6,7 +6,6 @@ import { dirname, join, relative, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import { limits } from "@corvo/protocol";
 import { type Call, RpcError, rejected } from "@corvo/transport";
-import type { StoredArtifact } from "../features/artifacts/stored-outcome.js";
 import { type ArtifactSpace, folderOf } from "./artifact-space.js";
 import { codeqCaller } from "./caller.js";
 import { invalidRequest } from "./create.js";
@@ -43,7 +42,7 @@ export function artifactStorageOf({ artifactSpace, membership, options }: CodeqD
 
 /**
  * A codeQ task's artifacts (output files) can be stored inside its job instead of as separate files, up to this total
- * size in Base64 bytes. For a failed task, they go into the job's `checkpoint` field together with the error.
+ * size in Base64 bytes.
  */
 const withJobBytesMax = 176 * 1024;
 /**
@@ -68,6 +67,11 @@ interface ArtifactFile {
   name: string;
   path: string;
   content: Buffer;
+}
+
+export interface StoredArtifact {
+  name: string;
+  url: string;
 }
 
 export interface StoredArtifacts {

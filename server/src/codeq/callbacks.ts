@@ -9,7 +9,7 @@ import { plainQueue } from "../features/webhooks/sign.js";
 import { signedHeaders } from "../features/webhooks/sign-codeq.js";
 import { isTraceparent } from "../tracing/context.js";
 import type { CodeqDeps } from "./deps.js";
-import { commandOf, commandTag, isTraceState, resultOf, tagsOf, traceStateTag } from "./task.js";
+import { commandOf, isTraceState, resultOf } from "./task.js";
 
 /**
  * Builds the webhook request that reports a finished codeQ task. Returns undefined if the job is not a codeQ task or
@@ -22,14 +22,16 @@ export async function taskCallback(
 ): Promise<Message | number | undefined> {
   const record = event.place && (await deps.archive.read(event.place).catch(ignoreErased));
   const job = record ? deps.replica.engine.readEnded(record) : await endedJob(deps, event.jobId);
-  // Only codeQ tasks get this callback, and they are recognized by their tag. Child jobs are excluded, because they
-  // inherit the tag from their parent without being codeQ tasks themselves.
-  const result = job?.parentId === "" && tagsOf(job)[commandTag] !== undefined ? resultOf(job) : undefined;
+  // Only codeQ tasks get this callback.
+  const result = job?.codeqCommand ? resultOf(job) : undefined;
   if (job === undefined || result === undefined) return undefined;
   const waitMs = deps.codeq.buckets.webhook.waitMs(event.url, "task_result");
   if (waitMs > 0) return waitMs;
   const { codeq } = deps.options;
-  const command = commandOf({ tags: job.tags, queue: plainQueue({ namespace: namespaceIn(job.queue) }, job.queue) });
+  const command = commandOf({
+    codeqCommand: job.codeqCommand,
+    queue: plainQueue({ namespace: namespaceIn(job.queue) }, job.queue),
+  });
   const json = result.resultJson || "null";
   const { taskId, status, error = "", artifacts = null, completedAt } = result;
   const text = JSON.stringify({ taskId, eventType: command, status, result: 0, error, artifacts, completedAt });
@@ -65,7 +67,7 @@ function ignoreLost(cause: unknown): undefined {
 /** Returns the headers that continue the producer's trace. */
 function traceHeaders(job: JobRecord): Record<string, string> {
   if (!isTraceparent(job.traceparent)) return {};
-  const state = tagsOf(job)[traceStateTag];
+  const state = job.codeqTraceState;
   return { traceparent: job.traceparent, ...(isTraceState(state) && { tracestate: state }) };
 }
 

@@ -204,8 +204,9 @@ async function lease(
 }
 
 /** Returns an upper bound for the size of a task on the wire. */
-export function taskBytes({ payload, tags, queue, workerId, callbackUrl }: JobBrief): number {
-  return 256 + payload.length + tags.length + 3 * (queue.length + workerId.length + callbackUrl.length);
+export function taskBytes({ payload, queue, workerId, callbackUrl, codeqCommand, codeqTraceState }: JobBrief): number {
+  const chars = queue.length + workerId.length + callbackUrl.length + codeqCommand.length + codeqTraceState.length;
+  return 256 + payload.length + 3 * chars;
 }
 
 /**

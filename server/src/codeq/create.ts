@@ -20,7 +20,7 @@ import { executeBatch } from "./batch.js";
 import type { CodeqDeps } from "./deps.js";
 import { findBrief, findLikelyLive } from "./find-task.js";
 import { shortCharsMax } from "./short-fields.js";
-import { commandTag, convertPriority, maxAttemptsTag, queueOf, traceStateTag } from "./task.js";
+import { convertPriority, queueOf } from "./task.js";
 import { written } from "./written.js";
 
 /** A task to create, whether it came over REST, RPC or a stream. */
@@ -180,14 +180,8 @@ function requestOf(task: NewTask, idempotencyKey: string, settings: CodeqSetting
   const { command, webhook, priority, maxAttempts, traceParent = "", traceState = "" } = task;
   const queue = queueOf(command);
   if (!isCommand(command)) throw invalidRequest("invalid command");
-  let tags: Record<string, string> | undefined;
-  // `commandTag` stores the codeQ task type if it differs from the queue name. The tag is also set whenever there is a
-  // webhook, because it makes the webhook use codeQ's payload format.
-  if (command !== queue || webhook !== "") (tags ??= {})[commandTag] = command;
-  if (traceState !== "") (tags ??= {})[traceStateTag] = traceState.slice(0, 512);
   const most = Math.min(maxAttempts > 0 ? maxAttempts : settings.maxAttemptsDefault, limits.attemptsMax);
   const countsTwice = settings.attemptCounting === "codeq";
-  if (countsTwice) (tags ??= {})[maxAttemptsTag] = String(most);
   const { scheduledAt, delayMs } = timesOf(task, nowMs);
   const { retryBackoff, retryBaseDelayMs, retryMaxDelayMs } = retriesOf(settings);
   return {
@@ -204,7 +198,10 @@ function requestOf(task: NewTask, idempotencyKey: string, settings: CodeqSetting
     retryBaseDelayMs,
     retryMaxDelayMs,
     traceparent: traceParent !== "" && /^[0-9a-f-]{55}$/.test(traceParent) ? traceParent : "",
-    tagsJson: tags === undefined ? "" : JSON.stringify(tags),
+    // A webhook needs the field, because it selects codeQ's format.
+    codeqCommand: command !== queue || webhook !== "" ? command : "",
+    codeqTraceState: traceState.slice(0, 512),
+    codeqMaxAttempts: countsTwice ? most : 0,
   };
 }
 

@@ -18,19 +18,18 @@ import { type ClientVerb, parseJobId, Verb } from "@corvo/protocol";
 import { accessOf, type Call, RpcError, rejected, restExtensions } from "@corvo/transport";
 import { denied } from "../auth/permissions.js";
 import type { CodeqSettings } from "../config/codeq/settings.js";
-import type { Outcome, StoredArtifact } from "../features/artifacts/stored-outcome.js";
 import { executeOwn } from "../rpc/commands.js";
 import { readsOf } from "../rpc/context.js";
 import { findJob } from "../rpc/find-job.js";
 import { encode } from "../util/messages.js";
-import { type ArtifactToStore, artifactStorageOf, storeArtifacts } from "./artifacts.js";
+import { type ArtifactToStore, artifactStorageOf, type StoredArtifact, storeArtifacts } from "./artifacts.js";
 import { executeBatch } from "./batch.js";
 import { codeqCaller, type WorkerRights } from "./caller.js";
 import { invalidRequest } from "./create.js";
 import type { CodeqDeps } from "./deps.js";
 import { findBrief, findLikelyLive } from "./find-task.js";
 import { jobIdOf, taskIdOf } from "./ids.js";
-import { attemptsOf, commandOf, queueOf, resultOf, tagsOf } from "./task.js";
+import { attemptsOf, commandOf, queueOf, resultOf } from "./task.js";
 import { written } from "./written.js";
 
 /** The result with which a worker finishes a task. */
@@ -84,7 +83,7 @@ export class TaskHolder {
   async nack(call: Call, id: string, delaySeconds: number, reason: string): Promise<number | undefined> {
     const job = await this.held(call, id, "not-owner");
     const { codeq } = this.deps.options;
-    const { attempts } = attemptsOf(job, tagsOf(job));
+    const { attempts } = attemptsOf(job);
     const isLast = job.attempt >= job.maxRetries;
     const seconds = delaySeconds > 0 ? Math.min(delaySeconds, codeq.backoffMaxSeconds) : backoffOf(codeq, attempts);
     const request = {
@@ -173,18 +172,19 @@ export class TaskHolder {
 
   private async end(call: Call, job: JobBrief, ending: TaskResult, artifacts: StoredArtifact[]): Promise<string> {
     const { status, result, error } = ending;
-    const outcome: Outcome = {
-      ...(status === "FAILED" && { status }),
-      ...(status === "FAILED" && result !== "" && { result }),
-      ...(error !== "" && { error }),
-      ...(status === "FAILED" && artifacts.length > 0 && { artifacts }),
-    };
-    const checkpointJson = Object.keys(outcome).length === 0 ? "" : JSON.stringify({ codeq: outcome });
+    const report = { artifacts, codeqError: error };
     const { id: jobId, fence } = job;
     const isCompleted = status === "COMPLETED";
     const request = isCompleted
-      ? written(encodeAckRequest, { jobId, fence, checkpointJson, resultJson: result, artifacts })
-      : encode(ReleaseRequestSchema, { jobId, fence: BigInt(fence), checkpointJson, cancel: true, reason: error });
+      ? written(encodeAckRequest, { jobId, fence, resultJson: result, ...report })
+      : encode(ReleaseRequestSchema, {
+          jobId,
+          fence: BigInt(fence),
+          cancel: true,
+          reason: error,
+          codeqResultJson: result,
+          ...report,
+        });
     await this.run(call, isCompleted ? Verb.ACK : Verb.RELEASE, request, "not-in-progress");
     this.count(job, isCompleted ? "COMPLETED" : "FAILED");
     return jobId;

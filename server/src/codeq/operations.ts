@@ -95,7 +95,7 @@ export const operationService = (deps: CodeqDeps): ServiceImpl<typeof OperationS
       const found = await jobs.deadLetters(context, command, limit);
       const tasks = [];
       let chars = 0;
-      // A job's checkpoint and error can be large, and the search above does not limit their size. We therefore load
+      // A job's payload and error can be large, and the search above does not limit their size. We therefore load
       // the jobs one at a time, and stop when the response is full.
       for (const { id } of found) {
         const job = await findWholeJob(deps, call, id);

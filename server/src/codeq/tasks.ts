@@ -5,7 +5,6 @@ import type { JobBrief, JobRecord } from "@corvo/engine";
 import { type CreateTaskRequest, TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
 import { parseJobId } from "@corvo/protocol";
 import { type Call, type Route, RpcError, rejected } from "@corvo/transport";
-import { isEnded } from "../features/artifacts/stored-outcome.js";
 import { findWholeJob } from "../rpc/find-job.js";
 import { decode, encode } from "../util/messages.js";
 import { codeqCaller } from "./caller.js";
@@ -16,7 +15,7 @@ import { TaskHolder } from "./end.js";
 import { jobIdOf } from "./ids.js";
 import { checkOutcomes } from "./outcomes.js";
 import { limitTexts } from "./short-fields.js";
-import { resultOf, taskMessage } from "./task.js";
+import { isEnded, resultOf, taskMessage } from "./task.js";
 
 const batchMax = 100;
 const claimMax = 10;

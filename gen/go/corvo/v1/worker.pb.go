@@ -844,6 +844,12 @@ type EnqueueRequest struct {
 	// The stable key of a job that Corvo creates or imports. Only the server sets this field, and it rejects requests that
 	// contain it.
 	StableKey string `protobuf:"bytes,178,opt,name=stable_key,json=stableKey,proto3" json:"stable_key,omitempty"`
+	// A codeQ task's command, as its producer spelled it. It also gives the job's callback codeQ's format.
+	CodeqCommand string `protobuf:"bytes,179,opt,name=codeq_command,json=codeqCommand,proto3" json:"codeq_command,omitempty"`
+	// A codeQ task's `tracestate` header.
+	CodeqTraceState string `protobuf:"bytes,180,opt,name=codeq_trace_state,json=codeqTraceState,proto3" json:"codeq_trace_state,omitempty"`
+	// A codeQ task's `maxAttempts`, if it counts each failure as a further attempt.
+	CodeqMaxAttempts uint32 `protobuf:"varint,181,opt,name=codeq_max_attempts,json=codeqMaxAttempts,proto3" json:"codeq_max_attempts,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
@@ -1081,6 +1087,27 @@ func (x *EnqueueRequest) GetStableKey() string {
 		return x.StableKey
 	}
 	return ""
+}
+
+func (x *EnqueueRequest) GetCodeqCommand() string {
+	if x != nil {
+		return x.CodeqCommand
+	}
+	return ""
+}
+
+func (x *EnqueueRequest) GetCodeqTraceState() string {
+	if x != nil {
+		return x.CodeqTraceState
+	}
+	return ""
+}
+
+func (x *EnqueueRequest) GetCodeqMaxAttempts() uint32 {
+	if x != nil {
+		return x.CodeqMaxAttempts
+	}
+	return 0
 }
 
 func (x *EnqueueRequest) GetValidateOnly() bool {
@@ -2826,7 +2853,9 @@ type AckRequest struct {
 	Limits []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
 	// Why the handler's result cannot be stored. Send it in place of the result. The job completes, and only callers that
 	// ask for its result get an error. Text beyond 4 KiB is truncated.
-	ResultError   string `protobuf:"bytes,151,opt,name=result_error,json=resultError,proto3" json:"result_error,omitempty"`
+	ResultError string `protobuf:"bytes,151,opt,name=result_error,json=resultError,proto3" json:"result_error,omitempty"`
+	// The error that a codeQ worker has reported together with its result.
+	CodeqError    string `protobuf:"bytes,152,opt,name=codeq_error,json=codeqError,proto3" json:"codeq_error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2983,6 +3012,13 @@ func (x *AckRequest) GetLimits() []*LimitReport {
 func (x *AckRequest) GetResultError() string {
 	if x != nil {
 		return x.ResultError
+	}
+	return ""
+}
+
+func (x *AckRequest) GetCodeqError() string {
+	if x != nil {
+		return x.CodeqError
 	}
 	return ""
 }
@@ -3903,6 +3939,12 @@ type LifecycleEnqueueItem struct {
 	// The stable key of a job that Corvo creates or imports. Only the server sets this field, and it rejects requests that
 	// contain it.
 	StableKey string `protobuf:"bytes,178,opt,name=stable_key,json=stableKey,proto3" json:"stable_key,omitempty"`
+	// A codeQ task's command, as its producer spelled it. It also gives the job's callback codeQ's format.
+	CodeqCommand string `protobuf:"bytes,179,opt,name=codeq_command,json=codeqCommand,proto3" json:"codeq_command,omitempty"`
+	// A codeQ task's `tracestate` header.
+	CodeqTraceState string `protobuf:"bytes,180,opt,name=codeq_trace_state,json=codeqTraceState,proto3" json:"codeq_trace_state,omitempty"`
+	// A codeQ task's `maxAttempts`, if it counts each failure as a further attempt.
+	CodeqMaxAttempts uint32 `protobuf:"varint,181,opt,name=codeq_max_attempts,json=codeqMaxAttempts,proto3" json:"codeq_max_attempts,omitempty"`
 	// Do not set this field, because `StreamLifecycle` does not support dry runs. The server rejects a job that sets this
 	// field.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
@@ -4164,6 +4206,27 @@ func (x *LifecycleEnqueueItem) GetStableKey() string {
 		return x.StableKey
 	}
 	return ""
+}
+
+func (x *LifecycleEnqueueItem) GetCodeqCommand() string {
+	if x != nil {
+		return x.CodeqCommand
+	}
+	return ""
+}
+
+func (x *LifecycleEnqueueItem) GetCodeqTraceState() string {
+	if x != nil {
+		return x.CodeqTraceState
+	}
+	return ""
+}
+
+func (x *LifecycleEnqueueItem) GetCodeqMaxAttempts() uint32 {
+	if x != nil {
+		return x.CodeqMaxAttempts
+	}
+	return 0
 }
 
 func (x *LifecycleEnqueueItem) GetValidateOnly() bool {
@@ -5187,9 +5250,15 @@ type ReleaseRequest struct {
 	// Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
 	// It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
 	// 429.
-	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Limits []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
+	// The artifacts of a codeQ task that has failed. It requires `cancel`.
+	Artifacts []*JobArtifact `protobuf:"bytes,150,rep,name=artifacts,proto3" json:"artifacts,omitempty"`
+	// The whole error of a codeQ task that has failed. It requires `cancel`.
+	CodeqError string `protobuf:"bytes,152,opt,name=codeq_error,json=codeqError,proto3" json:"codeq_error,omitempty"`
+	// The result of a codeQ task that has failed. It requires `cancel`.
+	CodeqResultJson string `protobuf:"bytes,153,opt,name=codeq_result_json,json=codeqResultJson,proto3" json:"codeq_result_json,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ReleaseRequest) Reset() {
@@ -5311,6 +5380,27 @@ func (x *ReleaseRequest) GetLimits() []*LimitReport {
 		return x.Limits
 	}
 	return nil
+}
+
+func (x *ReleaseRequest) GetArtifacts() []*JobArtifact {
+	if x != nil {
+		return x.Artifacts
+	}
+	return nil
+}
+
+func (x *ReleaseRequest) GetCodeqError() string {
+	if x != nil {
+		return x.CodeqError
+	}
+	return ""
+}
+
+func (x *ReleaseRequest) GetCodeqResultJson() string {
+	if x != nil {
+		return x.CodeqResultJson
+	}
+	return ""
 }
 
 // The result of `Release`.
@@ -6432,7 +6522,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x06\x8a\xb5\x18\x02P\x01R\x04flow\x12L\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B'\x8a\xb5\x18#2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
 	"time_limitR\vtimeLimitMsB\x0e\n" +
-	"\f_max_retries\"\xca\x10\n" +
+	"\f_max_retries\"\xea\x11\n" +
 	"\x0eEnqueueRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12.\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\vpayloadJson\x12+\n" +
@@ -6461,7 +6551,10 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"callbackOf\x124\n" +
 	"\x11idempotency_fixed\x18\xb1\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x10idempotencyFixed\x12&\n" +
 	"\n" +
-	"stable_key\x18\xb2\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\tstableKey\x12$\n" +
+	"stable_key\x18\xb2\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\tstableKey\x12/\n" +
+	"\rcodeq_command\x18\xb3\x01 \x01(\tB\t\x8a\xb5\x18\x05 \x01`\x80\bR\fcodeqCommand\x126\n" +
+	"\x11codeq_trace_state\x18\xb4\x01 \x01(\tB\t\x8a\xb5\x18\x05 \x01`\x80\bR\x0fcodeqTraceState\x125\n" +
+	"\x12codeq_max_attempts\x18\xb5\x01 \x01(\rB\x06\x8a\xb5\x18\x02 \x01R\x10codeqMaxAttempts\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x124\n" +
 	"\x0fcheckpoint_json\x18o \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\x0echeckpointJson\x12%\n" +
 	"\tparent_id\x18p \x01(\tB\b\x8a\xb5\x18\x04@\b`@R\bparentId\x129\n" +
@@ -6633,7 +6726,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x11cache_read_tokens\x18\x04 \x01(\x03R\x0fcacheReadTokens\x12!\n" +
 	"\x05model\x18\x05 \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80\bR\x05model\x12'\n" +
 	"\bprovider\x18\x06 \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80\bR\bprovider\x12(\n" +
-	"\bcost_usd\x18\a \x01(\x01B\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x80\x84.AR\acostUsd\"\xb1\x06\n" +
+	"\bcost_usd\x18\a \x01(\x01B\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x80\x84.AR\acostUsd\"\xe0\x06\n" +
 	"\n" +
 	"AckRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12,\n" +
@@ -6660,7 +6753,9 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"exitReason\x12A\n" +
 	"\tartifacts\x18\x96\x01 \x03(\v2\x15.corvo.v1.JobArtifactB\v\x8a\xb5\x18\ahd\xc0\x01\x80\x80\x10R\tartifacts\x128\n" +
 	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits\x12/\n" +
-	"\fresult_error\x18\x97\x01 \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80 R\vresultError:\x06\x9a\xb5\x18\x02\b\x01\"M\n" +
+	"\fresult_error\x18\x97\x01 \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80 R\vresultError\x12-\n" +
+	"\vcodeq_error\x18\x98\x01 \x01(\tB\v\x8a\xb5\x18\a \x01\xc0\x01\x80\x80\x10R\n" +
+	"codeqError:\x06\x9a\xb5\x18\x02\b\x01\"M\n" +
 	"\vJobArtifact\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12\x1a\n" +
 	"\x03url\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01X\x01R\x03url:\x06\x9a\xb5\x18\x02\b\x01\"\x82\x01\n" +
@@ -6736,7 +6831,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x0fretry_max_delay\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\rretryMaxDelay\x12K\n" +
 	"\rtime_limit_ms\x18\x05 \x01(\x03B'\x8a\xb5\x18#2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
 	"time_limitR\vtimeLimitMs:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
-	"\f_max_retries\"\xe0\r\n" +
+	"\f_max_retries\"\xfa\x0e\n" +
 	"\x14LifecycleEnqueueItem\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson\x12+\n" +
@@ -6770,7 +6865,10 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"callbackOf\x124\n" +
 	"\x11idempotency_fixed\x18\xb1\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x10idempotencyFixed\x12&\n" +
 	"\n" +
-	"stable_key\x18\xb2\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\tstableKey\x12$\n" +
+	"stable_key\x18\xb2\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\tstableKey\x12,\n" +
+	"\rcodeq_command\x18\xb3\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\fcodeqCommand\x123\n" +
+	"\x11codeq_trace_state\x18\xb4\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\x0fcodeqTraceState\x125\n" +
+	"\x12codeq_max_attempts\x18\xb5\x01 \x01(\rB\x06\x8a\xb5\x18\x02 \x01R\x10codeqMaxAttempts\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12%\n" +
 	"\x05chain\x18t \x01(\v2\x0f.corvo.v1.ChainR\x05chain\x12!\n" +
 	"\bchain_id\x18u \x01(\tB\x06\x8a\xb5\x18\x02@\aR\achainId\x12\"\n" +
@@ -6878,7 +6976,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"holdReason\x12\x1c\n" +
 	"\titeration\x18\x04 \x01(\x05R\titeration\x12<\n" +
 	"\boutcomes\x18e \x03(\x0e2\x18.corvo.v1.EnqueueOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\x80\x04\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\xb0\x05\n" +
 	"\x0eReleaseRequest\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04@\x03X\x01R\x05jobId\x124\n" +
 	"\x0fcheckpoint_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\x0echeckpointJson\x12\x14\n" +
@@ -6893,7 +6991,11 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x06reason\x18z \x01(\tB\a\x8a\xb5\x18\x03\xb8\x01\x01R\x06reason\x12#\n" +
 	"\rcount_attempt\x18{ \x01(\bR\fcountAttempt\x12\x1c\n" +
 	"\tunstarted\x18| \x01(\bR\tunstarted\x128\n" +
-	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits:\x06\x9a\xb5\x18\x02\b\x01\"1\n" +
+	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits\x12C\n" +
+	"\tartifacts\x18\x96\x01 \x03(\v2\x15.corvo.v1.JobArtifactB\r\x8a\xb5\x18\t \x01hd\xc0\x01\x80\x80\x10R\tartifacts\x12-\n" +
+	"\vcodeq_error\x18\x98\x01 \x01(\tB\v\x8a\xb5\x18\a \x01\xc0\x01\x80\x80\x10R\n" +
+	"codeqError\x12:\n" +
+	"\x11codeq_result_json\x18\x99\x01 \x01(\tB\r\x8a\xb5\x18\t\b\x01 \x01\xc0\x01\x80\x80\x10R\x0fcodeqResultJson:\x06\x9a\xb5\x18\x02\b\x01\"1\n" +
 	"\x0fReleaseResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xe7\x02\n" +
 	"\x12HeartbeatJobUpdate\x122\n" +
@@ -7182,49 +7284,50 @@ var file_corvo_v1_worker_proto_depIdxs = []int32{
 	59, // 60: corvo.v1.CommitRequest.limits:type_name -> corvo.v1.LimitReport
 	0,  // 61: corvo.v1.CommitResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
 	59, // 62: corvo.v1.ReleaseRequest.limits:type_name -> corvo.v1.LimitReport
-	22, // 63: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
-	55, // 64: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
-	44, // 65: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
-	58, // 66: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	3,  // 67: corvo.v1.HeartbeatJobResponse.stop:type_name -> corvo.v1.StopCause
-	56, // 68: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
-	58, // 69: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	54, // 70: corvo.v1.JobBatch.counts:type_name -> corvo.v1.BatchCounts
-	43, // 71: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
-	46, // 72: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
-	9,  // 73: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
-	11, // 74: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
-	15, // 75: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
-	17, // 76: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
-	19, // 77: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
-	23, // 78: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
-	27, // 79: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
-	37, // 80: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
-	39, // 81: corvo.v1.WorkerService.Commit:input_type -> corvo.v1.CommitRequest
-	41, // 82: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
-	45, // 83: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
-	29, // 84: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
-	48, // 85: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
-	50, // 86: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
-	10, // 87: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
-	13, // 88: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
-	16, // 89: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
-	18, // 90: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
-	21, // 91: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
-	25, // 92: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
-	28, // 93: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
-	38, // 94: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
-	40, // 95: corvo.v1.WorkerService.Commit:output_type -> corvo.v1.CommitResponse
-	42, // 96: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
-	47, // 97: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
-	34, // 98: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
-	49, // 99: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
-	51, // 100: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
-	87, // [87:101] is the sub-list for method output_type
-	73, // [73:87] is the sub-list for method input_type
-	73, // [73:73] is the sub-list for extension type_name
-	73, // [73:73] is the sub-list for extension extendee
-	0,  // [0:73] is the sub-list for field type_name
+	24, // 63: corvo.v1.ReleaseRequest.artifacts:type_name -> corvo.v1.JobArtifact
+	22, // 64: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
+	55, // 65: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
+	44, // 66: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
+	58, // 67: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	3,  // 68: corvo.v1.HeartbeatJobResponse.stop:type_name -> corvo.v1.StopCause
+	56, // 69: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
+	58, // 70: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	54, // 71: corvo.v1.JobBatch.counts:type_name -> corvo.v1.BatchCounts
+	43, // 72: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
+	46, // 73: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
+	9,  // 74: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
+	11, // 75: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
+	15, // 76: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
+	17, // 77: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
+	19, // 78: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
+	23, // 79: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
+	27, // 80: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
+	37, // 81: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
+	39, // 82: corvo.v1.WorkerService.Commit:input_type -> corvo.v1.CommitRequest
+	41, // 83: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
+	45, // 84: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
+	29, // 85: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
+	48, // 86: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
+	50, // 87: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
+	10, // 88: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
+	13, // 89: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
+	16, // 90: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
+	18, // 91: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
+	21, // 92: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
+	25, // 93: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
+	28, // 94: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
+	38, // 95: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
+	40, // 96: corvo.v1.WorkerService.Commit:output_type -> corvo.v1.CommitResponse
+	42, // 97: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
+	47, // 98: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
+	34, // 99: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
+	49, // 100: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
+	51, // 101: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
+	88, // [88:102] is the sub-list for method output_type
+	74, // [74:88] is the sub-list for method input_type
+	74, // [74:74] is the sub-list for extension type_name
+	74, // [74:74] is the sub-list for extension extendee
+	0,  // [0:74] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_worker_proto_init() }

@@ -180,6 +180,9 @@ class EnqueueRequest(_message.Message):
     CALLBACK_OF_FIELD_NUMBER: _ClassVar[int]
     IDEMPOTENCY_FIXED_FIELD_NUMBER: _ClassVar[int]
     STABLE_KEY_FIELD_NUMBER: _ClassVar[int]
+    CODEQ_COMMAND_FIELD_NUMBER: _ClassVar[int]
+    CODEQ_TRACE_STATE_FIELD_NUMBER: _ClassVar[int]
+    CODEQ_MAX_ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     CHECKPOINT_JSON_FIELD_NUMBER: _ClassVar[int]
     PARENT_ID_FIELD_NUMBER: _ClassVar[int]
@@ -220,6 +223,9 @@ class EnqueueRequest(_message.Message):
     callback_of: JobBatch
     idempotency_fixed: bool
     stable_key: str
+    codeq_command: str
+    codeq_trace_state: str
+    codeq_max_attempts: int
     validate_only: bool
     checkpoint_json: str
     parent_id: str
@@ -239,7 +245,7 @@ class EnqueueRequest(_message.Message):
     ignore_missing_dependencies: bool
     flow: _flow_pb2.Flow
     time_limit_ms: int
-    def __init__(self, queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., agent: _Optional[_Union[AgentConfig, _Mapping]] = ..., priority: _Optional[str] = ..., unique_key: _Optional[str] = ..., unique_period: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay: _Optional[str] = ..., retry_max_delay: _Optional[str] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[str] = ..., tags_json: _Optional[str] = ..., request_id: _Optional[str] = ..., traceparent: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_ms: _Optional[int] = ..., imported_hold: _Optional[str] = ..., callback_of: _Optional[_Union[JobBatch, _Mapping]] = ..., idempotency_fixed: _Optional[bool] = ..., stable_key: _Optional[str] = ..., validate_only: _Optional[bool] = ..., checkpoint_json: _Optional[str] = ..., parent_id: _Optional[str] = ..., expire_after_ms: _Optional[int] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., chain: _Optional[_Union[Chain, _Mapping]] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., depends_on: _Optional[_Iterable[str]] = ..., batch_id: _Optional[str] = ..., delay_ms: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., callback_url: _Optional[str] = ..., creator: _Optional[str] = ..., ignore_missing_dependencies: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., agent: _Optional[_Union[AgentConfig, _Mapping]] = ..., priority: _Optional[str] = ..., unique_key: _Optional[str] = ..., unique_period: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay: _Optional[str] = ..., retry_max_delay: _Optional[str] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[str] = ..., tags_json: _Optional[str] = ..., request_id: _Optional[str] = ..., traceparent: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_ms: _Optional[int] = ..., imported_hold: _Optional[str] = ..., callback_of: _Optional[_Union[JobBatch, _Mapping]] = ..., idempotency_fixed: _Optional[bool] = ..., stable_key: _Optional[str] = ..., codeq_command: _Optional[str] = ..., codeq_trace_state: _Optional[str] = ..., codeq_max_attempts: _Optional[int] = ..., validate_only: _Optional[bool] = ..., checkpoint_json: _Optional[str] = ..., parent_id: _Optional[str] = ..., expire_after_ms: _Optional[int] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., chain: _Optional[_Union[Chain, _Mapping]] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., depends_on: _Optional[_Iterable[str]] = ..., batch_id: _Optional[str] = ..., delay_ms: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., callback_url: _Optional[str] = ..., creator: _Optional[str] = ..., ignore_missing_dependencies: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ...) -> None: ...
 
 class EnqueueResponse(_message.Message):
     __slots__ = ()
@@ -539,6 +545,7 @@ class AckRequest(_message.Message):
     ARTIFACTS_FIELD_NUMBER: _ClassVar[int]
     LIMITS_FIELD_NUMBER: _ClassVar[int]
     RESULT_ERROR_FIELD_NUMBER: _ClassVar[int]
+    CODEQ_ERROR_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     result_json: str
     usage: UsageReport
@@ -557,7 +564,8 @@ class AckRequest(_message.Message):
     artifacts: _containers.RepeatedCompositeFieldContainer[JobArtifact]
     limits: _containers.RepeatedCompositeFieldContainer[_flow_pb2.LimitReport]
     result_error: str
-    def __init__(self, job_id: _Optional[str] = ..., result_json: _Optional[str] = ..., usage: _Optional[_Union[UsageReport, _Mapping]] = ..., checkpoint_json: _Optional[str] = ..., agent_status: _Optional[str] = ..., hold_reason: _Optional[str] = ..., trace_json: _Optional[str] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., ack_status: _Optional[str] = ..., step_status: _Optional[str] = ..., exit_reason: _Optional[str] = ..., artifacts: _Optional[_Iterable[_Union[JobArtifact, _Mapping]]] = ..., limits: _Optional[_Iterable[_Union[_flow_pb2.LimitReport, _Mapping]]] = ..., result_error: _Optional[str] = ...) -> None: ...
+    codeq_error: str
+    def __init__(self, job_id: _Optional[str] = ..., result_json: _Optional[str] = ..., usage: _Optional[_Union[UsageReport, _Mapping]] = ..., checkpoint_json: _Optional[str] = ..., agent_status: _Optional[str] = ..., hold_reason: _Optional[str] = ..., trace_json: _Optional[str] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., ack_status: _Optional[str] = ..., step_status: _Optional[str] = ..., exit_reason: _Optional[str] = ..., artifacts: _Optional[_Iterable[_Union[JobArtifact, _Mapping]]] = ..., limits: _Optional[_Iterable[_Union[_flow_pb2.LimitReport, _Mapping]]] = ..., result_error: _Optional[str] = ..., codeq_error: _Optional[str] = ...) -> None: ...
 
 class JobArtifact(_message.Message):
     __slots__ = ()
@@ -727,6 +735,9 @@ class LifecycleEnqueueItem(_message.Message):
     CALLBACK_OF_FIELD_NUMBER: _ClassVar[int]
     IDEMPOTENCY_FIXED_FIELD_NUMBER: _ClassVar[int]
     STABLE_KEY_FIELD_NUMBER: _ClassVar[int]
+    CODEQ_COMMAND_FIELD_NUMBER: _ClassVar[int]
+    CODEQ_TRACE_STATE_FIELD_NUMBER: _ClassVar[int]
+    CODEQ_MAX_ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     CHAIN_FIELD_NUMBER: _ClassVar[int]
     CHAIN_ID_FIELD_NUMBER: _ClassVar[int]
@@ -767,6 +778,9 @@ class LifecycleEnqueueItem(_message.Message):
     callback_of: JobBatch
     idempotency_fixed: bool
     stable_key: str
+    codeq_command: str
+    codeq_trace_state: str
+    codeq_max_attempts: int
     validate_only: bool
     chain: Chain
     chain_id: str
@@ -781,7 +795,7 @@ class LifecycleEnqueueItem(_message.Message):
     ignore_missing_dependencies: bool
     flow: _flow_pb2.Flow
     time_limit_ms: int
-    def __init__(self, queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., agent: _Optional[_Union[AgentConfig, _Mapping]] = ..., priority: _Optional[str] = ..., unique_key: _Optional[str] = ..., unique_period: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay: _Optional[str] = ..., retry_max_delay: _Optional[str] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[str] = ..., tags_json: _Optional[str] = ..., request_id: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., parent_id: _Optional[str] = ..., expire_after_ms: _Optional[int] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., traceparent: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_ms: _Optional[int] = ..., imported_hold: _Optional[str] = ..., callback_of: _Optional[_Union[JobBatch, _Mapping]] = ..., idempotency_fixed: _Optional[bool] = ..., stable_key: _Optional[str] = ..., validate_only: _Optional[bool] = ..., chain: _Optional[_Union[Chain, _Mapping]] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., depends_on: _Optional[_Iterable[str]] = ..., batch_id: _Optional[str] = ..., delay_ms: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., callback_url: _Optional[str] = ..., creator: _Optional[str] = ..., ignore_missing_dependencies: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., agent: _Optional[_Union[AgentConfig, _Mapping]] = ..., priority: _Optional[str] = ..., unique_key: _Optional[str] = ..., unique_period: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay: _Optional[str] = ..., retry_max_delay: _Optional[str] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[str] = ..., tags_json: _Optional[str] = ..., request_id: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., parent_id: _Optional[str] = ..., expire_after_ms: _Optional[int] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., traceparent: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_ms: _Optional[int] = ..., imported_hold: _Optional[str] = ..., callback_of: _Optional[_Union[JobBatch, _Mapping]] = ..., idempotency_fixed: _Optional[bool] = ..., stable_key: _Optional[str] = ..., codeq_command: _Optional[str] = ..., codeq_trace_state: _Optional[str] = ..., codeq_max_attempts: _Optional[int] = ..., validate_only: _Optional[bool] = ..., chain: _Optional[_Union[Chain, _Mapping]] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., depends_on: _Optional[_Iterable[str]] = ..., batch_id: _Optional[str] = ..., delay_ms: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., callback_url: _Optional[str] = ..., creator: _Optional[str] = ..., ignore_missing_dependencies: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ...) -> None: ...
 
 class LifecycleStreamResponse(_message.Message):
     __slots__ = ()
@@ -956,6 +970,9 @@ class ReleaseRequest(_message.Message):
     COUNT_ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     UNSTARTED_FIELD_NUMBER: _ClassVar[int]
     LIMITS_FIELD_NUMBER: _ClassVar[int]
+    ARTIFACTS_FIELD_NUMBER: _ClassVar[int]
+    CODEQ_ERROR_FIELD_NUMBER: _ClassVar[int]
+    CODEQ_RESULT_JSON_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     checkpoint_json: str
     fence: int
@@ -969,7 +986,10 @@ class ReleaseRequest(_message.Message):
     count_attempt: bool
     unstarted: bool
     limits: _containers.RepeatedCompositeFieldContainer[_flow_pb2.LimitReport]
-    def __init__(self, job_id: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., delay_ms: _Optional[int] = ..., cancel: _Optional[bool] = ..., reason: _Optional[str] = ..., count_attempt: _Optional[bool] = ..., unstarted: _Optional[bool] = ..., limits: _Optional[_Iterable[_Union[_flow_pb2.LimitReport, _Mapping]]] = ...) -> None: ...
+    artifacts: _containers.RepeatedCompositeFieldContainer[JobArtifact]
+    codeq_error: str
+    codeq_result_json: str
+    def __init__(self, job_id: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., delay_ms: _Optional[int] = ..., cancel: _Optional[bool] = ..., reason: _Optional[str] = ..., count_attempt: _Optional[bool] = ..., unstarted: _Optional[bool] = ..., limits: _Optional[_Iterable[_Union[_flow_pb2.LimitReport, _Mapping]]] = ..., artifacts: _Optional[_Iterable[_Union[JobArtifact, _Mapping]]] = ..., codeq_error: _Optional[str] = ..., codeq_result_json: _Optional[str] = ...) -> None: ...
 
 class ReleaseResponse(_message.Message):
     __slots__ = ()

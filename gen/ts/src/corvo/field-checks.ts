@@ -42,6 +42,8 @@ export function checkEnqueueRequest<O, V>(r: EnqueueRequestReader, c: FieldCheck
   if (r.importedHoldEnd > r.importedHoldStart && (v = c.text(buf, r.importedHoldStart, r.importedHoldEnd, "imported_hold", noRules, o)) !== undefined) return v;
   if (r.hasCallbackOf && (v = checkJobBatch(sharedJobBatch.read(buf, r.callbackOfStart, r.callbackOfEnd), c, o)) !== undefined) return c.within("callback_of", v);
   if (r.stableKeyEnd > r.stableKeyStart && (v = c.text(buf, r.stableKeyStart, r.stableKeyEnd, "stable_key", noRules, o)) !== undefined) return v;
+  if (r.codeqCommandEnd > r.codeqCommandStart && (v = c.text(buf, r.codeqCommandStart, r.codeqCommandEnd, "codeq_command", EnqueueRequestRules.codeqCommand, o)) !== undefined) return v;
+  if (r.codeqTraceStateEnd > r.codeqTraceStateStart && (v = c.text(buf, r.codeqTraceStateStart, r.codeqTraceStateEnd, "codeq_trace_state", EnqueueRequestRules.codeqTraceState, o)) !== undefined) return v;
   if (r.checkpointJsonEnd > r.checkpointJsonStart && (v = c.text(buf, r.checkpointJsonStart, r.checkpointJsonEnd, "checkpoint_json", EnqueueRequestRules.checkpointJson, o)) !== undefined) return v;
   if (r.parentIdEnd > r.parentIdStart && (v = c.text(buf, r.parentIdStart, r.parentIdEnd, "parent_id", EnqueueRequestRules.parentId, o)) !== undefined) return v;
   if (r.expireAfterMs !== 0 && (v = c.number(r.expireAfterMs, "expire_after_ms", EnqueueRequestRules.expireAfterMs)) !== undefined) return v;
@@ -129,6 +131,7 @@ export function checkAckRequest<O, V>(r: AckRequestReader, c: FieldChecker<O, V>
   if (r.artifactsCount > 0 && (v = c.list(r.artifactsCount, artifactsBytes, "artifacts", AckRequestRules.artifacts)) !== undefined) return v;
   if (r.limitsCount > 0 && (v = c.list(r.limitsCount, 0, "limits", AckRequestRules.limits)) !== undefined) return v;
   if (r.resultErrorEnd > r.resultErrorStart && (v = c.text(buf, r.resultErrorStart, r.resultErrorEnd, "result_error", AckRequestRules.resultError, o)) !== undefined) return v;
+  if (r.codeqErrorEnd > r.codeqErrorStart && (v = c.text(buf, r.codeqErrorStart, r.codeqErrorEnd, "codeq_error", AckRequestRules.codeqError, o)) !== undefined) return v;
   return undefined;
 }
 
@@ -190,6 +193,11 @@ export function checkReleaseRequest<O, V>(r: ReleaseRequestReader, c: FieldCheck
   if (r.delayMs !== 0 && (v = c.number(r.delayMs, "delay_ms", ReleaseRequestRules.delayMs)) !== undefined) return v;
   if (r.reasonEnd > r.reasonStart && (v = c.text(buf, r.reasonStart, r.reasonEnd, "reason", noRules, o)) !== undefined) return v;
   if (r.limitsCount > 0 && (v = c.list(r.limitsCount, 0, "limits", ReleaseRequestRules.limits)) !== undefined) return v;
+  let artifactsBytes = 0;
+  for (let i = 0; i < r.artifactsCount; i++) artifactsBytes += r.artifactsEnd[i] - r.artifactsStart[i];
+  if (r.artifactsCount > 0 && (v = c.list(r.artifactsCount, artifactsBytes, "artifacts", ReleaseRequestRules.artifacts)) !== undefined) return v;
+  if (r.codeqErrorEnd > r.codeqErrorStart && (v = c.text(buf, r.codeqErrorStart, r.codeqErrorEnd, "codeq_error", ReleaseRequestRules.codeqError, o)) !== undefined) return v;
+  if (r.codeqResultJsonEnd > r.codeqResultJsonStart && (v = c.text(buf, r.codeqResultJsonStart, r.codeqResultJsonEnd, "codeq_result_json", ReleaseRequestRules.codeqResultJson, o)) !== undefined) return v;
   return undefined;
 }
 
@@ -368,6 +376,8 @@ export function checkLifecycleEnqueueItem<O, V>(r: LifecycleEnqueueItemReader, c
   if (r.importedHoldEnd > r.importedHoldStart && (v = c.text(buf, r.importedHoldStart, r.importedHoldEnd, "imported_hold", noRules, o)) !== undefined) return v;
   if (r.hasCallbackOf && (v = checkJobBatch(sharedJobBatch.read(buf, r.callbackOfStart, r.callbackOfEnd), c, o)) !== undefined) return c.within("callback_of", v);
   if (r.stableKeyEnd > r.stableKeyStart && (v = c.text(buf, r.stableKeyStart, r.stableKeyEnd, "stable_key", noRules, o)) !== undefined) return v;
+  if (r.codeqCommandEnd > r.codeqCommandStart && (v = c.text(buf, r.codeqCommandStart, r.codeqCommandEnd, "codeq_command", noRules, o)) !== undefined) return v;
+  if (r.codeqTraceStateEnd > r.codeqTraceStateStart && (v = c.text(buf, r.codeqTraceStateStart, r.codeqTraceStateEnd, "codeq_trace_state", noRules, o)) !== undefined) return v;
   if (r.hasChain && (v = checkChain(sharedChain.read(buf, r.chainStart, r.chainEnd), c, o)) !== undefined) return c.within("chain", v);
   if (r.chainIdEnd > r.chainIdStart && (v = c.text(buf, r.chainIdStart, r.chainIdEnd, "chain_id", LifecycleEnqueueItemRules.chainId, o)) !== undefined) return v;
   if (r.chainConfigJsonEnd > r.chainConfigJsonStart && (v = c.text(buf, r.chainConfigJsonStart, r.chainConfigJsonEnd, "chain_config_json", LifecycleEnqueueItemRules.chainConfigJson, o)) !== undefined) return v;

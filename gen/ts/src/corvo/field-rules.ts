@@ -243,6 +243,8 @@ export const EnqueueRequestRules = /*@__PURE__*/ (() => ({
   tagsJson: { ...noRules, maxBytes: 16384, jsonText: true },
   requestId: { ...noRules, maxLength: 128 },
   traceparent: { ...noRules, maxLength: 64 },
+  codeqCommand: { ...noRules, maxLength: 1024 },
+  codeqTraceState: { ...noRules, maxLength: 1024 },
   checkpointJson: { ...noRules, maxBytes: 262144, jsonText: true },
   parentId: { ...noRules, maxLength: 64, names: 8 },
   expireAfterMs: { ...noRules, max: 31622400000 },
@@ -307,6 +309,7 @@ export const AckRequestRules = /*@__PURE__*/ (() => ({
   artifacts: { ...noRules, maxBytes: 262144, maxItems: 100 },
   limits: { ...noRules, maxItems: 4 },
   resultError: { ...noRules, truncateBytes: 4096 },
+  codeqError: { ...noRules, maxBytes: 262144 },
 }))();
 
 export const AckBatchRequestRules = /*@__PURE__*/ (() => ({
@@ -345,6 +348,9 @@ export const ReleaseRequestRules = /*@__PURE__*/ (() => ({
   requestId: { ...noRules, maxLength: 128 },
   delayMs: { ...noRules, min: 0, max: 31622400000 },
   limits: { ...noRules, maxItems: 4 },
+  artifacts: { ...noRules, maxBytes: 262144, maxItems: 100 },
+  codeqError: { ...noRules, maxBytes: 262144 },
+  codeqResultJson: { ...noRules, maxBytes: 262144, jsonText: true },
 }))();
 
 export const HeartbeatRequestRules = /*@__PURE__*/ (() => ({

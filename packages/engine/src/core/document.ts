@@ -106,11 +106,15 @@ const reader = new JobDocumentReader();
 const failure = new JobFailureReader();
 const scratch = new Writer(4096);
 
-/** The byte ranges of the artifacts in a request. */
-export interface ArtifactRanges {
+/** The byte ranges of what a request reports only about a finished job: its artifacts, and codeQ's error and result. */
+export interface FinalReport {
   artifactsCount: number;
   artifactsStart: ArrayLike<number>;
   artifactsEnd: ArrayLike<number>;
+  codeqErrorStart?: number;
+  codeqErrorEnd?: number;
+  codeqResultJsonStart?: number;
+  codeqResultJsonEnd?: number;
 }
 
 /**
@@ -132,8 +136,8 @@ export class DocumentEdit {
   dropsCheckpoint = false;
   /** Whether to set the result to `{}`. */
   resultObject = false;
-  /** Set the artifacts only for a job that is finishing. If the job runs again, its next edit drops them. */
-  artifacts: ArtifactRanges | undefined;
+  /** Set this only for a job that is finishing. If the job runs again, its next edit drops the report. */
+  report: FinalReport | undefined;
   /** New facts for the job. If they are undefined, the stored facts are kept. */
   facts: JobFacts | undefined;
   /** The ack that causes this edit, if any. It is not stored, but passed on to the hook `jobEnded`. */
@@ -170,7 +174,7 @@ export class DocumentEdit {
     this.kind = FailureKind.HANDLER;
     this.failuresKeptMax = limits.failuresKeptMax;
     this.storedCheckpoint = this.storedResult = undefined;
-    this.facts = this.artifacts = this.ack = undefined;
+    this.facts = this.report = this.ack = undefined;
     return this;
   }
 
@@ -178,7 +182,7 @@ export class DocumentEdit {
   get any(): boolean {
     const texts = this.checkpointEnd !== 0 || this.progressEnd !== 0 || this.resultEnd !== 0 || this.resultObject;
     const drops = this.dropsCheckpoint || this.dropsFailure;
-    return texts || drops || this.failure || this.facts !== undefined || this.artifacts !== undefined;
+    return texts || drops || this.failure || this.facts !== undefined || this.report !== undefined;
   }
 }
 
@@ -220,7 +224,7 @@ function writeNew(w: Writer, s: State, row: number, change: DocumentEdit, to: De
     writeFailure(w, s, row, change, to);
     putUint32(w, JobDocumentTag.failuresTotal, 1);
   }
-  if (change.artifacts !== undefined) writeArtifacts(w, source, change.artifacts);
+  if (change.report !== undefined) writeReport(w, source, change.report);
   if (change.facts !== undefined) encodeJobDocument(w, change.facts);
 }
 
@@ -250,7 +254,7 @@ export function writeEdited(
   if (change.failure) writeFailure(w, s, row, change, to);
   const total = d.failuresTotal + Number(change.failure) - Number(change.dropsFailure);
   if (total > 0) putUint32(w, JobDocumentTag.failuresTotal, total);
-  if (change.artifacts !== undefined) writeArtifacts(w, source, change.artifacts);
+  if (change.report !== undefined) writeReport(w, source, change.report);
   encodeJobDocument(w, change.facts ?? factsIn(d));
 }
 
@@ -323,9 +327,12 @@ function writeResult(w: Writer, s: State, row: number, change: DocumentEdit, to:
   else if (change.resultObject) putBytes(w, JobDocumentTag.resultJson, emptyObject);
 }
 
-function writeArtifacts(w: Writer, source: Uint8Array, r: ArtifactRanges): void {
+function writeReport(w: Writer, source: Uint8Array, r: FinalReport): void {
   for (let i = 0; i < r.artifactsCount; i++)
     putRange(w, JobDocumentTag.artifacts, source, r.artifactsStart[i], r.artifactsEnd[i]);
+  if (r.codeqErrorEnd) putRange(w, JobDocumentTag.codeqError, source, r.codeqErrorStart!, r.codeqErrorEnd);
+  if (r.codeqResultJsonEnd)
+    putRange(w, JobDocumentTag.codeqResultJson, source, r.codeqResultJsonStart!, r.codeqResultJsonEnd);
 }
 
 function writeFailure(w: Writer, s: State, row: number, change: DocumentEdit, to: Destination): void {

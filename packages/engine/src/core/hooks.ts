@@ -12,7 +12,7 @@ import type { Hold } from "@corvo/gen/corvo/v1/hold_pb.js";
 import type { CancelCause, FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import type { Refusal } from "@corvo/protocol";
-import type { ArtifactRanges, DocumentEdit } from "./document.js";
+import type { DocumentEdit, FinalReport } from "./document.js";
 import type { ExplainSubject, Reason } from "./reasons.js";
 import type { State } from "./state.js";
 import type { AnyRow } from "./table.js";
@@ -37,7 +37,7 @@ export interface Reports {
 }
 
 /** The fields of an ack that `AckRequest`, `AckBatchItem` and `CommitRequest` have in common. */
-export interface Acknowledgement extends Reports, Partial<ArtifactRanges> {
+export interface Acknowledgement extends Reports, Partial<FinalReport> {
   jobIdStart: number;
   jobIdEnd: number;
   resultJsonStart: number;

@@ -10,7 +10,7 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, isRefusal, limits, type Refusal, refuse, rejectAsInvalid } from "@corvo/protocol";
 import { type Command, isWorkSpent, listTooLong } from "../core/command.js";
-import { type ArtifactRanges, type DocumentEdit, edit, updateFacts } from "../core/document.js";
+import { type DocumentEdit, edit, type FinalReport, updateFacts } from "../core/document.js";
 import { type Acknowledged, type Acknowledgement, always } from "../core/hooks.js";
 import { noteBytesMax } from "../core/limits.js";
 import { findClaimedJob, notFound } from "../core/resolve.js";
@@ -161,6 +161,6 @@ export function documentEdit(r: Acknowledgement, flags: number): DocumentEdit {
     change.checkpointStart = r.checkpointJsonStart;
     change.checkpointEnd = r.checkpointJsonEnd;
   }
-  if (r.artifactsCount) change.artifacts = r as ArtifactRanges;
+  if (r.artifactsCount || r.codeqErrorEnd) change.report = r as FinalReport;
   return change;
 }

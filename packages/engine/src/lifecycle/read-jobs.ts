@@ -147,8 +147,15 @@ export interface JobRecord {
   /** Why a worker last released or cancelled the job. */
   releaseReason: string;
   cancelCause: CancelCause;
-  /** The artifacts of the ack that completed the job. */
+  /** The artifacts of the request that finished the job. */
   artifacts?: { name: string; url: string }[];
+  /** The options that only codeQ's API sets. The protos explain them. */
+  codeqCommand: string;
+  codeqTraceState: string;
+  codeqMaxAttempts: number;
+  /** What a codeQ worker reported when it finished the job. It has a result here only if it failed the job. */
+  codeqError?: string;
+  codeqResultJson?: string;
   /** The total cost that workers have reported, in US dollars. */
   costUsd: number;
   /** The ID of the schedule that added the job. */
@@ -285,6 +292,9 @@ function recordOf(shown: Shown, seq: number, createdMs: number, state: number, s
     stableKey: textOf(source, r.stableKeyStart, r.stableKeyEnd) || id,
     callbackUrl: textOf(source, r.callbackUrlStart, r.callbackUrlEnd),
     traceparent: textOf(source, r.traceparentStart, r.traceparentEnd),
+    codeqCommand: textOf(source, r.codeqCommandStart, r.codeqCommandEnd),
+    codeqTraceState: textOf(source, r.codeqTraceStateStart, r.codeqTraceStateEnd),
+    codeqMaxAttempts: r.codeqMaxAttempts,
     workerId: "",
     hostname: "",
     hasWorker: false,
@@ -423,6 +433,9 @@ function addDocument(s: State, record: JobRecord, source: Uint8Array, values: La
     record.artifacts ??= [];
     record.artifacts.push({ name: textOf(source, a.nameStart, a.nameEnd), url: textOf(source, a.urlStart, a.urlEnd) });
   }
+  if (d.codeqErrorEnd > d.codeqErrorStart) record.codeqError = textOf(source, d.codeqErrorStart, d.codeqErrorEnd);
+  if (d.codeqResultJsonEnd > d.codeqResultJsonStart)
+    record.codeqResultJson = textOf(source, d.codeqResultJsonStart, d.codeqResultJsonEnd);
   record.failuresTotal = d.failuresTotal;
   for (let i = 0; i < d.failuresCount; i++) {
     const f = failure.read(source, d.failuresStart[i], d.failuresEnd[i]);
@@ -442,44 +455,32 @@ function addDocument(s: State, record: JobRecord, source: Uint8Array, values: La
   }
 }
 
-/** The facts about an active job that the response to a fetch does not contain. */
-export type LeaseRecord = Pick<
-  JobRecord,
-  "priority" | "callbackUrl" | "startedMs" | "failedMs" | "leaseExpiresMs" | "failuresTotal"
->;
-
 /**
  * The part of a job that producers and workers need. Its bytes can share a buffer with other data, so do not keep it
  * for long. A large payload is read when you first use it, as in `JobRecord`.
  */
-export type JobBrief = LeaseRecord &
-  Pick<
-    JobRecord,
-    | "id"
-    | "queue"
-    | "state"
-    | "payload"
-    | "tags"
-    | "traceparent"
-    | "attempt"
-    | "maxRetries"
-    | "workerId"
-    | "fence"
-    | "createdMs"
-  >;
-
-export function leaseRecord(s: State, row: number): LeaseRecord {
-  const { jobs } = s;
-  const r = jobs.flags(row) === 0 ? undefined : s.readRequest(row, request); // A job with a callback URL has a flag.
-  return {
-    priority: jobs.priority(row),
-    callbackUrl: r === undefined ? "" : textOf(r.buf, r.callbackUrlStart, r.callbackUrlEnd),
-    startedMs: jobs.startedMs(row),
-    failedMs: jobs.failedMs(row),
-    leaseExpiresMs: jobs.dueMs(row) + s.pausedMs,
-    failuresTotal: readDocument(s, row).failuresTotal,
-  };
-}
+export type JobBrief = Pick<
+  JobRecord,
+  | "id"
+  | "queue"
+  | "state"
+  | "payload"
+  | "codeqCommand"
+  | "codeqTraceState"
+  | "codeqMaxAttempts"
+  | "traceparent"
+  | "attempt"
+  | "maxRetries"
+  | "workerId"
+  | "fence"
+  | "createdMs"
+  | "priority"
+  | "callbackUrl"
+  | "startedMs"
+  | "failedMs"
+  | "leaseExpiresMs"
+  | "failuresTotal"
+>;
 
 export function jobBrief(s: State, tenant: Tenant, row: number): JobBrief {
   const { jobs } = s;
@@ -491,7 +492,9 @@ export function jobBrief(s: State, tenant: Tenant, row: number): JobBrief {
     queue: nameFor(tenant, s.queues.of(jobs.queue(row))),
     state,
     payload: copyOf(r.buf, r.payloadJsonStart, r.payloadJsonEnd) ?? emptyObject,
-    tags: copyOf(r.buf, r.tagsJsonStart, r.tagsJsonEnd) ?? noBytes,
+    codeqCommand: textOf(r.buf, r.codeqCommandStart, r.codeqCommandEnd),
+    codeqTraceState: textOf(r.buf, r.codeqTraceStateStart, r.codeqTraceStateEnd),
+    codeqMaxAttempts: r.codeqMaxAttempts,
     priority: jobs.priority(row),
     callbackUrl: textOf(r.buf, r.callbackUrlStart, r.callbackUrlEnd),
     traceparent: textOf(r.buf, r.traceparentStart, r.traceparentEnd),

@@ -63,8 +63,6 @@ import {
   type JobBrief,
   type JobRecord,
   jobBrief,
-  type LeaseRecord,
-  leaseRecord,
   liveRecord,
   traceparentOf,
 } from "./read-jobs.js";
@@ -704,10 +702,11 @@ export class JobReads {
     return row < 0 ? undefined : jobBrief(this.state, this.tenant, row);
   }
 
-  /** Returns the lease of a job without reading the whole job, or undefined if the job is not active. */
-  leaseOfLive(id: ParsedId): LeaseRecord | undefined {
+  /** Returns when the lease of a job expires, or 0 if the job is not active. */
+  leaseExpiresMs(id: ParsedId): number {
     const row = this.rowOf(id);
-    return row < 0 || this.state.jobs.state(row) !== JobState.active ? undefined : leaseRecord(this.state, row);
+    const { jobs, pausedMs } = this.state;
+    return row < 0 || jobs.state(row) !== JobState.active ? 0 : jobs.dueMs(row) + pausedMs;
   }
 
   /** Returns a queue's statistics for a time range. An empty name selects all of the tenant's queues together. */

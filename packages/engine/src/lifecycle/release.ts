@@ -66,6 +66,7 @@ function changeOf(s: State, row: number, r: ReleaseRequestReader): DocumentEdit 
   const change = edit.clear(r.buf);
   change.checkpointStart = r.checkpointJsonStart;
   change.checkpointEnd = r.checkpointJsonEnd;
+  if (r.cancel) change.report = r;
   const facts = (change.facts = readFacts(s, row));
   if (r.cancel) facts.cancelCause ||= CancelCause.HANDLER;
   else if (!r.unstarted && !s.hooks.excusesAttempt.first(s.jobs.flags(row), s, row, true)) facts.releases++;

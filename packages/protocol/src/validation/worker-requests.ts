@@ -132,12 +132,16 @@ function resultViolation(r: readers.AckRequestReader | readers.AckBatchItemReade
   return hasBoth ? conflict("result_error", "result_json") : undefined;
 }
 
-function artifactsViolation(r: readers.AckRequestReader | readers.AckBatchItemReader, options: ValidationOptions) {
+function artifactsViolation(
+  r: readers.AckRequestReader | readers.AckBatchItemReader | readers.ReleaseRequestReader,
+  options: ValidationOptions,
+) {
   const { buf } = r;
   for (let i = 0; i < r.artifactsCount; i++) {
     const found = checks.checkJobArtifact(artifact.read(buf, r.artifactsStart[i], r.artifactsEnd[i]), checker, options);
     if (found !== undefined) return within(`artifacts[${i}]`, found);
   }
+  if ("cancel" in r) return undefined;
   const alias = "ackStatusStart" in r ? textOf(buf, r.ackStatusStart, r.ackStatusEnd) : "";
   const status = asciiWord(textOf(buf, r.agentStatusStart, r.agentStatusEnd) || alias);
   if (status !== "continue" && status !== "hold") return undefined;
@@ -162,7 +166,11 @@ export const validateRelease = hotValidator(
   (r, options) =>
     checks.checkReleaseRequest(r, checker, options) ??
     reportsViolation(r, options) ??
-    (r.cancel && r.delayMs > 0 ? conflict("delay_ms", "cancel") : undefined),
+    artifactsViolation(r, options) ??
+    (r.cancel && r.delayMs > 0 ? conflict("delay_ms", "cancel") : undefined) ??
+    (!r.cancel && (r.artifactsCount || r.codeqErrorEnd || r.codeqResultJsonEnd)
+      ? aboutField("REQUIRED", "cancel", "must be set if the request reports how a codeQ task has ended.")
+      : undefined),
 );
 
 export const validateCommit = hotValidator(

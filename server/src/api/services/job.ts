@@ -16,7 +16,6 @@ import { type JobSummary, JobSummarySchema } from "@corvo/gen/corvo/v1/search_pb
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { errorCause, errorWords, firstLine, isRefusal, limits, parseJobId, quoted, toMessage } from "@corvo/protocol";
 import { type Call, RpcError, rejected } from "@corvo/transport";
-import { artifactsOf } from "../../features/artifacts/stored-outcome.js";
 import { readsOf } from "../../rpc/context.js";
 import { findWholeJob, isDataLost, jobNotFound, warnOfDamage } from "../../rpc/find-job.js";
 import { applied, setLogIndex } from "../../rpc/index-waits.js";
@@ -137,7 +136,7 @@ async function jobsWithIds(deps: ServiceDeps, call: Call, jobIds: readonly strin
 function textBytes(r: JobRecord): number {
   const documents = [r.payload, r.tags, r.progress, r.checkpoint, r.result, r.chainConfig];
   const errors = r.failures.flatMap(({ error, backtrace }) => [error, backtrace]);
-  const artifacts = artifactsOf(r).flatMap(({ name, url }) => [name, url]);
+  const artifacts = (r.artifacts ?? []).flatMap(({ name, url }) => [name, url]);
   return [...documents, ...errors, ...artifacts].reduce((sum, text) => sum + text.length, 0);
 }
 
@@ -163,7 +162,7 @@ async function fullJob(deps: ServiceDeps, call: Call, record: JobRecord): Promis
       toMessage(JobErrorSchema, { ...one, id: firstErrorId + i, jobId, createdMs: one.atMs }),
     ),
     waitingFor: waits > 0 ? (await dependencies(deps, call, record)).filter(({ met }) => !met) : [],
-    artifacts: artifactsOf(record),
+    artifacts: record.artifacts,
   });
 }
 

@@ -130,7 +130,7 @@ async function countJobs(deps: ServiceDeps, call: Call, request: CountJobsReques
 function withLive(engine: Engine, page: SearchJobsResponse): SearchJobsResponse {
   for (const job of page.jobs) {
     const id = job.state === JobState.ACTIVE ? parseJobId(job.id) : undefined;
-    if (id !== undefined) job.leaseExpiresAt = timestamp(engine.leaseOfLive(id)?.leaseExpiresMs ?? 0);
+    if (id !== undefined) job.leaseExpiresAt = timestamp(engine.leaseExpiresMs(id));
   }
   return page;
 }

@@ -25,7 +25,7 @@ import { TaskHolder } from "../end.js";
 import { jobIdOf, taskIdOf } from "../ids.js";
 import { memoryOfEvent } from "../memory.js";
 import { checkOutcomes } from "../outcomes.js";
-import { attemptsOf, commandOf, convertPriority, tagsOf } from "../task.js";
+import { attemptsOf, commandOf, convertPriority } from "../task.js";
 import { batchMax, refusalText, Session } from "./session.js";
 import type { Move, OpenSession } from "./tenant-streams.js";
 
@@ -254,17 +254,16 @@ interface Acknowledged {
 }
 
 function streamTask(job: JobBrief, tenantId: string): MessageInitShape<typeof TaskSchema> {
-  const tags = tagsOf(job);
   return {
     id: taskIdOf(job.id),
-    command: commandOf(job, tags),
+    command: commandOf(job),
     payload: job.payload,
     priority: convertPriority(job.priority),
     webhook: job.callbackUrl,
     status: "IN_PROGRESS",
     workerId: job.workerId,
     leaseUntil: wholeSeconds(job.leaseExpiresMs),
-    ...attemptsOf(job, tags),
+    ...attemptsOf(job),
     tenantId,
     createdAt: timestamp(job.createdMs),
     updatedAt: timestamp(job.startedMs),

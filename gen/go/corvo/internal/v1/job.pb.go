@@ -38,8 +38,12 @@ type JobDocument struct {
 	Failures []*JobFailure `protobuf:"bytes,5,rep,name=failures,proto3" json:"failures,omitempty"`
 	// Total number of failures, including those no longer stored.
 	FailuresTotal uint32 `protobuf:"varint,6,opt,name=failures_total,json=failuresTotal,proto3" json:"failures_total,omitempty"`
-	// Of the ack that completed the job, each a corvo.v1.JobArtifact. Live jobs have none.
+	// Of the request that finished the job, each a corvo.v1.JobArtifact. Live jobs have none.
 	Artifacts [][]byte `protobuf:"bytes,7,rep,name=artifacts,proto3" json:"artifacts,omitempty"`
+	// The error that a codeQ worker reported when it finished the job.
+	CodeqError []byte `protobuf:"bytes,8,opt,name=codeq_error,json=codeqError,proto3" json:"codeq_error,omitempty"`
+	// The result that a codeQ worker reported when it failed the job.
+	CodeqResultJson []byte `protobuf:"bytes,9,opt,name=codeq_result_json,json=codeqResultJson,proto3" json:"codeq_result_json,omitempty"`
 	// Agent jobs: the current iteration. 0: the first.
 	Iteration uint32 `protobuf:"varint,20,opt,name=iteration,proto3" json:"iteration,omitempty"`
 	// Agent jobs: cost reported by acks, in billionths of a dollar.
@@ -174,6 +178,20 @@ func (x *JobDocument) GetFailuresTotal() uint32 {
 func (x *JobDocument) GetArtifacts() [][]byte {
 	if x != nil {
 		return x.Artifacts
+	}
+	return nil
+}
+
+func (x *JobDocument) GetCodeqError() []byte {
+	if x != nil {
+		return x.CodeqError
+	}
+	return nil
+}
+
+func (x *JobDocument) GetCodeqResultJson() []byte {
+	if x != nil {
+		return x.CodeqResultJson
 	}
 	return nil
 }
@@ -1611,7 +1629,7 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\x9f\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\xec\n" +
 	"\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
@@ -1620,7 +1638,10 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"resultJson\x129\n" +
 	"\bfailures\x18\x05 \x03(\v2\x1d.corvo.internal.v1.JobFailureR\bfailures\x12%\n" +
 	"\x0efailures_total\x18\x06 \x01(\rR\rfailuresTotal\x12\x1c\n" +
-	"\tartifacts\x18\a \x03(\fR\tartifacts\x12\x1c\n" +
+	"\tartifacts\x18\a \x03(\fR\tartifacts\x12\x1f\n" +
+	"\vcodeq_error\x18\b \x01(\fR\n" +
+	"codeqError\x12*\n" +
+	"\x11codeq_result_json\x18\t \x01(\fR\x0fcodeqResultJson\x12\x1c\n" +
 	"\titeration\x18\x14 \x01(\rR\titeration\x12(\n" +
 	"\x10agent_cost_nanos\x18\x15 \x01(\x04R\x0eagentCostNanos\x12\x1d\n" +
 	"\n" +

@@ -16,6 +16,8 @@ class JobDocument(_message.Message):
     FAILURES_FIELD_NUMBER: _ClassVar[int]
     FAILURES_TOTAL_FIELD_NUMBER: _ClassVar[int]
     ARTIFACTS_FIELD_NUMBER: _ClassVar[int]
+    CODEQ_ERROR_FIELD_NUMBER: _ClassVar[int]
+    CODEQ_RESULT_JSON_FIELD_NUMBER: _ClassVar[int]
     ITERATION_FIELD_NUMBER: _ClassVar[int]
     AGENT_COST_NANOS_FIELD_NUMBER: _ClassVar[int]
     COST_NANOS_FIELD_NUMBER: _ClassVar[int]
@@ -53,6 +55,8 @@ class JobDocument(_message.Message):
     failures: _containers.RepeatedCompositeFieldContainer[JobFailure]
     failures_total: int
     artifacts: _containers.RepeatedScalarFieldContainer[bytes]
+    codeq_error: bytes
+    codeq_result_json: bytes
     iteration: int
     agent_cost_nanos: int
     cost_nanos: int
@@ -84,7 +88,7 @@ class JobDocument(_message.Message):
     undoing: bytes
     retried_as: bytes
     jobs_committed: int
-    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., cancel_cause: _Optional[int] = ..., result_error: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., detached: _Optional[int] = ..., holds: _Optional[bytes] = ..., holds_total: _Optional[int] = ..., holds_index: _Optional[int] = ..., approved_step: _Optional[bytes] = ..., approved_nanos: _Optional[int] = ..., lineage: _Optional[bytes] = ..., exceeded_limits: _Optional[bytes] = ..., totals: _Optional[bytes] = ..., ending: _Optional[int] = ..., undo_count: _Optional[int] = ..., undone_count: _Optional[int] = ..., point_of_no_return: _Optional[bytes] = ..., undoing: _Optional[bytes] = ..., retried_as: _Optional[bytes] = ..., jobs_committed: _Optional[int] = ...) -> None: ...
+    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., codeq_error: _Optional[bytes] = ..., codeq_result_json: _Optional[bytes] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., cancel_cause: _Optional[int] = ..., result_error: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., detached: _Optional[int] = ..., holds: _Optional[bytes] = ..., holds_total: _Optional[int] = ..., holds_index: _Optional[int] = ..., approved_step: _Optional[bytes] = ..., approved_nanos: _Optional[int] = ..., lineage: _Optional[bytes] = ..., exceeded_limits: _Optional[bytes] = ..., totals: _Optional[bytes] = ..., ending: _Optional[int] = ..., undo_count: _Optional[int] = ..., undone_count: _Optional[int] = ..., point_of_no_return: _Optional[bytes] = ..., undoing: _Optional[bytes] = ..., retried_as: _Optional[bytes] = ..., jobs_committed: _Optional[int] = ...) -> None: ...
 
 class WorkflowFacts(_message.Message):
     __slots__ = ()

@@ -1031,6 +1031,11 @@ export class EnqueueRequestReader extends Reader {
   idempotencyFixed = false;
   stableKeyStart = 0;
   stableKeyEnd = 0;
+  codeqCommandStart = 0;
+  codeqCommandEnd = 0;
+  codeqTraceStateStart = 0;
+  codeqTraceStateEnd = 0;
+  codeqMaxAttempts = -0;
   validateOnly = false;
   checkpointJsonStart = 0;
   checkpointJsonEnd = 0;
@@ -1127,6 +1132,11 @@ export class EnqueueRequestReader extends Reader {
     this.idempotencyFixed = false;
     this.stableKeyStart = 0;
     this.stableKeyEnd = 0;
+    this.codeqCommandStart = 0;
+    this.codeqCommandEnd = 0;
+    this.codeqTraceStateStart = 0;
+    this.codeqTraceStateEnd = 0;
+    this.codeqMaxAttempts = 0;
     this.validateOnly = false;
     this.checkpointJsonStart = 0;
     this.checkpointJsonEnd = 0;
@@ -1482,8 +1492,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 113: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 32) !== 0) this.hasUnknown = true;
-          seen |= 32;
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -1501,8 +1511,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 114: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 64) !== 0) this.hasUnknown = true;
-          seen |= 64;
+          if ((seen & 128) !== 0) this.hasUnknown = true;
+          seen |= 128;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -1520,8 +1530,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 115: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 128) !== 0) this.hasUnknown = true;
-          seen |= 128;
+          if ((seen & 256) !== 0) this.hasUnknown = true;
+          seen |= 256;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -1576,8 +1586,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 118: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 256) !== 0) this.hasUnknown = true;
-          seen |= 256;
+          if ((seen & 512) !== 0) this.hasUnknown = true;
+          seen |= 512;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1650,8 +1660,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 122: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 512) !== 0) this.hasUnknown = true;
-          seen |= 512;
+          if ((seen & 1024) !== 0) this.hasUnknown = true;
+          seen |= 1024;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -1779,8 +1789,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 135: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2048) !== 0) this.hasUnknown = true;
-          seen |= 2048;
+          if ((seen & 4096) !== 0) this.hasUnknown = true;
+          seen |= 4096;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -1798,8 +1808,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 137: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1024) !== 0) this.hasUnknown = true;
-          seen |= 1024;
+          if ((seen & 2048) !== 0) this.hasUnknown = true;
+          seen |= 2048;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1901,10 +1911,61 @@ export class EnqueueRequestReader extends Reader {
           this.stableKeyEnd = pos += n;
           break;
         }
-        case 190: {
+        case 179: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.codeqCommandEnd !== 0) this.hasUnknown = true;
+          this.codeqCommandStart = pos;
+          this.codeqCommandEnd = pos += n;
+          break;
+        }
+        case 180: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.codeqTraceStateEnd !== 0) this.hasUnknown = true;
+          this.codeqTraceStateStart = pos;
+          this.codeqTraceStateEnd = pos += n;
+          break;
+        }
+        case 181: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 16) !== 0) this.hasUnknown = true;
           seen |= 16;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.codeqMaxAttempts = b;
+          } else {
+            this.pos = pos;
+            this.codeqMaxAttempts = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 190: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1949,6 +2010,9 @@ export const EnqueueRequestTag = {
   callbackOf: 1410,
   idempotencyFixed: 1416,
   stableKey: 1426,
+  codeqCommand: 1434,
+  codeqTraceState: 1442,
+  codeqMaxAttempts: 1448,
   validateOnly: 1520,
   checkpointJson: 890,
   parentId: 898,
@@ -1993,6 +2057,9 @@ export interface EnqueueRequestInit {
   callbackOf?: JobBatchInit;
   idempotencyFixed?: boolean;
   stableKey?: string | Uint8Array;
+  codeqCommand?: string | Uint8Array;
+  codeqTraceState?: string | Uint8Array;
+  codeqMaxAttempts?: number;
   validateOnly?: boolean;
   checkpointJson?: string | Uint8Array;
   parentId?: string | Uint8Array;
@@ -2080,6 +2147,9 @@ export function encodeEnqueueRequest(w: Writer, init: EnqueueRequestInit): void 
   }
   if (init.idempotencyFixed !== undefined && init.idempotencyFixed) putBool(w, 1416, init.idempotencyFixed);
   if (init.stableKey !== undefined && init.stableKey.length > 0) putStringOrBytes(w, 1426, init.stableKey);
+  if (init.codeqCommand !== undefined && init.codeqCommand.length > 0) putStringOrBytes(w, 1434, init.codeqCommand);
+  if (init.codeqTraceState !== undefined && init.codeqTraceState.length > 0) putStringOrBytes(w, 1442, init.codeqTraceState);
+  if (init.codeqMaxAttempts !== undefined && init.codeqMaxAttempts !== 0) putUint32(w, 1448, init.codeqMaxAttempts);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -5260,6 +5330,8 @@ export class AckRequestReader extends Reader {
   limitsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   resultErrorStart = 0;
   resultErrorEnd = 0;
+  codeqErrorStart = 0;
+  codeqErrorEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -5300,6 +5372,8 @@ export class AckRequestReader extends Reader {
     this.limitsCount = 0;
     this.resultErrorStart = 0;
     this.resultErrorEnd = 0;
+    this.codeqErrorStart = 0;
+    this.codeqErrorEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -5635,6 +5709,24 @@ export class AckRequestReader extends Reader {
           this.resultErrorEnd = pos += n;
           break;
         }
+        case 152: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.codeqErrorEnd !== 0) this.hasUnknown = true;
+          this.codeqErrorStart = pos;
+          this.codeqErrorEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
@@ -5680,6 +5772,7 @@ export const AckRequestTag = {
   artifacts: 1202,
   limits: 1122,
   resultError: 1210,
+  codeqError: 1218,
 } as const;
 
 /** What `encodeAckRequest` writes. What is absent or zero is not written. */
@@ -5702,6 +5795,7 @@ export interface AckRequestInit {
   artifacts?: readonly JobArtifactInit[];
   limits?: readonly LimitReportInit[];
   resultError?: string | Uint8Array;
+  codeqError?: string | Uint8Array;
 }
 
 let usageOfAckRequest = 0;
@@ -5742,6 +5836,7 @@ export function encodeAckRequest(w: Writer, init: AckRequestInit): void {
     }
   }
   if (init.resultError !== undefined && init.resultError.length > 0) putStringOrBytes(w, 1210, init.resultError);
+  if (init.codeqError !== undefined && init.codeqError.length > 0) putStringOrBytes(w, 1218, init.codeqError);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -7623,6 +7718,11 @@ export class LifecycleEnqueueItemReader extends Reader {
   idempotencyFixed = false;
   stableKeyStart = 0;
   stableKeyEnd = 0;
+  codeqCommandStart = 0;
+  codeqCommandEnd = 0;
+  codeqTraceStateStart = 0;
+  codeqTraceStateEnd = 0;
+  codeqMaxAttempts = -0;
   validateOnly = false;
   chainStart = 0;
   chainEnd = 0;
@@ -7719,6 +7819,11 @@ export class LifecycleEnqueueItemReader extends Reader {
     this.idempotencyFixed = false;
     this.stableKeyStart = 0;
     this.stableKeyEnd = 0;
+    this.codeqCommandStart = 0;
+    this.codeqCommandEnd = 0;
+    this.codeqTraceStateStart = 0;
+    this.codeqTraceStateEnd = 0;
+    this.codeqMaxAttempts = 0;
     this.validateOnly = false;
     this.chainStart = 0;
     this.chainEnd = 0;
@@ -8155,8 +8260,8 @@ export class LifecycleEnqueueItemReader extends Reader {
         }
         case 118: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 256) !== 0) this.hasUnknown = true;
-          seen |= 256;
+          if ((seen & 512) !== 0) this.hasUnknown = true;
+          seen |= 512;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -8229,8 +8334,8 @@ export class LifecycleEnqueueItemReader extends Reader {
         }
         case 122: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 512) !== 0) this.hasUnknown = true;
-          seen |= 512;
+          if ((seen & 1024) !== 0) this.hasUnknown = true;
+          seen |= 1024;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -8358,8 +8463,8 @@ export class LifecycleEnqueueItemReader extends Reader {
         }
         case 135: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2048) !== 0) this.hasUnknown = true;
-          seen |= 2048;
+          if ((seen & 4096) !== 0) this.hasUnknown = true;
+          seen |= 4096;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -8377,8 +8482,8 @@ export class LifecycleEnqueueItemReader extends Reader {
         }
         case 137: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1024) !== 0) this.hasUnknown = true;
-          seen |= 1024;
+          if ((seen & 2048) !== 0) this.hasUnknown = true;
+          seen |= 2048;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -8480,10 +8585,61 @@ export class LifecycleEnqueueItemReader extends Reader {
           this.stableKeyEnd = pos += n;
           break;
         }
-        case 190: {
+        case 179: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.codeqCommandEnd !== 0) this.hasUnknown = true;
+          this.codeqCommandStart = pos;
+          this.codeqCommandEnd = pos += n;
+          break;
+        }
+        case 180: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.codeqTraceStateEnd !== 0) this.hasUnknown = true;
+          this.codeqTraceStateStart = pos;
+          this.codeqTraceStateEnd = pos += n;
+          break;
+        }
+        case 181: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 128) !== 0) this.hasUnknown = true;
           seen |= 128;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.codeqMaxAttempts = b;
+          } else {
+            this.pos = pos;
+            this.codeqMaxAttempts = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 190: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 256) !== 0) this.hasUnknown = true;
+          seen |= 256;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -8533,6 +8689,9 @@ export const LifecycleEnqueueItemTag = {
   callbackOf: 1410,
   idempotencyFixed: 1416,
   stableKey: 1426,
+  codeqCommand: 1434,
+  codeqTraceState: 1442,
+  codeqMaxAttempts: 1448,
   validateOnly: 1520,
   chain: 930,
   chainId: 938,
@@ -8577,6 +8736,9 @@ export interface LifecycleEnqueueItemInit {
   callbackOf?: JobBatchInit;
   idempotencyFixed?: boolean;
   stableKey?: string | Uint8Array;
+  codeqCommand?: string | Uint8Array;
+  codeqTraceState?: string | Uint8Array;
+  codeqMaxAttempts?: number;
   validateOnly?: boolean;
   chain?: ChainInit;
   chainId?: string | Uint8Array;
@@ -8659,6 +8821,9 @@ export function encodeLifecycleEnqueueItem(w: Writer, init: LifecycleEnqueueItem
   }
   if (init.idempotencyFixed !== undefined && init.idempotencyFixed) putBool(w, 1416, init.idempotencyFixed);
   if (init.stableKey !== undefined && init.stableKey.length > 0) putStringOrBytes(w, 1426, init.stableKey);
+  if (init.codeqCommand !== undefined && init.codeqCommand.length > 0) putStringOrBytes(w, 1434, init.codeqCommand);
+  if (init.codeqTraceState !== undefined && init.codeqTraceState.length > 0) putStringOrBytes(w, 1442, init.codeqTraceState);
+  if (init.codeqMaxAttempts !== undefined && init.codeqMaxAttempts !== 0) putUint32(w, 1448, init.codeqMaxAttempts);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -10808,6 +10973,13 @@ export class ReleaseRequestReader extends Reader {
   limitsCount = 0;
   limitsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   limitsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  artifactsCount = 0;
+  artifactsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  artifactsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  codeqErrorStart = 0;
+  codeqErrorEnd = 0;
+  codeqResultJsonStart = 0;
+  codeqResultJsonEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -10836,6 +11008,11 @@ export class ReleaseRequestReader extends Reader {
     this.countAttempt = false;
     this.unstarted = false;
     this.limitsCount = 0;
+    this.artifactsCount = 0;
+    this.codeqErrorStart = 0;
+    this.codeqErrorEnd = 0;
+    this.codeqResultJsonStart = 0;
+    this.codeqResultJsonEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -11071,6 +11248,64 @@ export class ReleaseRequestReader extends Reader {
           this.limitsEnd[i] = pos += n;
           break;
         }
+        case 150: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.artifactsCount++;
+          if (i === this.artifactsStart.length) {
+            this.artifactsStart = grown(this.artifactsStart);
+            this.artifactsEnd = grown(this.artifactsEnd);
+          }
+          this.artifactsStart[i] = pos;
+          this.artifactsEnd[i] = pos += n;
+          break;
+        }
+        case 152: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.codeqErrorEnd !== 0) this.hasUnknown = true;
+          this.codeqErrorStart = pos;
+          this.codeqErrorEnd = pos += n;
+          break;
+        }
+        case 153: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.codeqResultJsonEnd !== 0) this.hasUnknown = true;
+          this.codeqResultJsonStart = pos;
+          this.codeqResultJsonEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
@@ -11111,6 +11346,9 @@ export const ReleaseRequestTag = {
   countAttempt: 984,
   unstarted: 992,
   limits: 1122,
+  artifacts: 1202,
+  codeqError: 1218,
+  codeqResultJson: 1226,
 } as const;
 
 /** What `encodeReleaseRequest` writes. What is absent or zero is not written. */
@@ -11128,9 +11366,13 @@ export interface ReleaseRequestInit {
   countAttempt?: boolean;
   unstarted?: boolean;
   limits?: readonly LimitReportInit[];
+  artifacts?: readonly JobArtifactInit[];
+  codeqError?: string | Uint8Array;
+  codeqResultJson?: string | Uint8Array;
 }
 
 let limitsOfReleaseRequest = 0;
+let artifactsOfReleaseRequest = 0;
 /** Writes the fields of corvo.v1.ReleaseRequest, without a length before them. */
 export function encodeReleaseRequest(w: Writer, init: ReleaseRequestInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
@@ -11151,6 +11393,15 @@ export function encodeReleaseRequest(w: Writer, init: ReleaseRequestInit): void 
       limitsOfReleaseRequest = endMessage(w, at);
     }
   }
+  if (init.artifacts !== undefined) {
+    for (const one of init.artifacts) {
+      const at = beginMessage(w, 1202, artifactsOfReleaseRequest);
+      encodeJobArtifact(w, one);
+      artifactsOfReleaseRequest = endMessage(w, at);
+    }
+  }
+  if (init.codeqError !== undefined && init.codeqError.length > 0) putStringOrBytes(w, 1218, init.codeqError);
+  if (init.codeqResultJson !== undefined && init.codeqResultJson.length > 0) putStringOrBytes(w, 1226, init.codeqResultJson);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

@@ -260,7 +260,7 @@ function endIteration(s: State, row: number, ack: Acknowledgement, change: Docum
   }
   change.resultObject = false;
   facts.resultError = noBytes;
-  change.artifacts = undefined;
+  change.report = undefined;
   const worker = s.workers.byNumber[jobs.worker(row)];
   changeDocument(s, row, change);
   assign(s, row, 0);

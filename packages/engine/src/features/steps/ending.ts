@@ -59,6 +59,7 @@ export function deferEnd(s: State, row: number, { state, change, failedSteps = [
   const isEnding = endingOf(run) !== 0;
   if (state === JobState.completed && !isEnding && run.journal.children === 0) return undefined;
   if (state === JobState.completed) keepAck(run, change, isEnding);
+  change.report = undefined;
   if (change.failure) shortenFailure(s, row, change);
   s.jobs.touch(row);
   changeDocument(s, row, change);
@@ -81,11 +82,11 @@ function keepAck(run: Run, change: DocumentEdit, isCancelled: boolean): void {
   const w = new Writer(256);
   putRange(w, AckRequestTag.resultJson, ack.buf, ack.resultJsonStart, ack.resultJsonEnd);
   putRange(w, AckRequestTag.stepStatus, ack.buf, ack.stepStatusStart ?? 0, ack.stepStatusEnd ?? 0);
+  if (ack.codeqErrorEnd) putRange(w, AckRequestTag.codeqError, ack.buf, ack.codeqErrorStart!, ack.codeqErrorEnd);
   for (let i = 0; i < (ack.artifactsCount ?? 0); i++)
     putRange(w, AckRequestTag.artifacts, ack.buf, ack.artifactsStart![i], ack.artifactsEnd![i]);
   if (isCancelled) Object.assign(change, { resultEnd: 0, resultObject: false });
   else updateWorkflow(run, { ack: w.view() });
-  change.artifacts = undefined;
 }
 
 /** Accepts or rejects the cancellation of a workflow. With `force`, the caller finishes the job at once. */

@@ -23,6 +23,10 @@ export class JobDocumentReader extends Reader {
   artifactsCount = 0;
   artifactsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   artifactsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  codeqErrorStart = 0;
+  codeqErrorEnd = 0;
+  codeqResultJsonStart = 0;
+  codeqResultJsonEnd = 0;
   iteration = -0;
   agentCostNanos = -0;
   agentCostNanosLo = -0;
@@ -89,6 +93,10 @@ export class JobDocumentReader extends Reader {
     this.failuresCount = 0;
     this.failuresTotal = 0;
     this.artifactsCount = 0;
+    this.codeqErrorStart = 0;
+    this.codeqErrorEnd = 0;
+    this.codeqResultJsonStart = 0;
+    this.codeqResultJsonEnd = 0;
     this.iteration = 0;
     this.agentCostNanos = 0;
     this.agentCostNanosLo = 0;
@@ -268,6 +276,42 @@ export class JobDocumentReader extends Reader {
           }
           this.artifactsStart[i] = pos;
           this.artifactsEnd[i] = pos += n;
+          break;
+        }
+        case 8: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.codeqErrorEnd !== 0) this.hasUnknown = true;
+          this.codeqErrorStart = pos;
+          this.codeqErrorEnd = pos += n;
+          break;
+        }
+        case 9: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.codeqResultJsonEnd !== 0) this.hasUnknown = true;
+          this.codeqResultJsonStart = pos;
+          this.codeqResultJsonEnd = pos += n;
           break;
         }
         default:
@@ -809,6 +853,8 @@ export const JobDocumentTag = {
   failures: 42,
   failuresTotal: 48,
   artifacts: 58,
+  codeqError: 66,
+  codeqResultJson: 74,
   iteration: 160,
   agentCostNanos: 168,
   costNanos: 176,
@@ -850,6 +896,8 @@ export interface JobDocumentInit {
   failures?: readonly JobFailureInit[];
   failuresTotal?: number;
   artifacts?: readonly (string | Uint8Array)[];
+  codeqError?: string | Uint8Array;
+  codeqResultJson?: string | Uint8Array;
   iteration?: number;
   agentCostNanos?: number | bigint;
   costNanos?: number | bigint;
@@ -898,6 +946,8 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   }
   if (init.failuresTotal !== undefined && init.failuresTotal !== 0) putUint32(w, 48, init.failuresTotal);
   if (init.artifacts !== undefined) for (const one of init.artifacts) putStringOrBytes(w, 58, one);
+  if (init.codeqError !== undefined && init.codeqError.length > 0) putStringOrBytes(w, 66, init.codeqError);
+  if (init.codeqResultJson !== undefined && init.codeqResultJson.length > 0) putStringOrBytes(w, 74, init.codeqResultJson);
   if (init.iteration !== undefined && init.iteration !== 0) putUint32(w, 160, init.iteration);
   if (init.agentCostNanos !== undefined && init.agentCostNanos != 0) putInt64OrBigInt(w, 168, init.agentCostNanos);
   if (init.costNanos !== undefined && init.costNanos != 0) putInt64OrBigInt(w, 176, init.costNanos);
