@@ -39,6 +39,8 @@ const fates: Record<keyof JobRecord, "same" | "related" | "history"> = {
   lineage: "history",
   ...{ stepCount: "same", parentStep: "same", awaited: "same", ending: "history", retriedAs: "history" },
   ...{ cancelCause: "history", resultError: "history" },
+  ...{ codeqCommand: "same", codeqTraceState: "same", codeqMaxAttempts: "same" },
+  ...{ codeqError: "history", codeqResultJson: "history" },
   ...{ undoCount: "history", undoneCount: "history", pointOfNoReturn: "history", undoing: "history" },
   ...{ queue: "same", state: "same", payload: "same", priority: "same", tags: "same", checkpoint: "same" },
   ...{ maxRetries: "same", retryBackoff: "same", retryBaseDelayMs: "same", retryMaxDelayMs: "same", agent: "same" },
