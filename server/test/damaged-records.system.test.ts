@@ -84,6 +84,8 @@ test("requests for several jobs serve the intact ones, and name the others", asy
     jobs: [{ id: kept }],
     errors: [{ job_id: lost, reason: "DATA_LOST" }],
   });
+  const partial = await rest.post("jobs/bulk-get", { job_ids: [large, lost, kept], partial: true });
+  expect(partial.json).toMatchObject({ jobs: [{ id: kept }] });
   const damaged_job_ids = [large, lost];
   const filter = { payload_contains: "secret", state: ["cancelled", "pending"] };
   for (const [path, body, expected] of [

@@ -150,6 +150,14 @@ describe.each(layouts)("$name", (layout) => {
   });
 
   describe("rate limits", () => {
+    it("count each job of a combined read", async () => {
+      await call("POST", "/namespaces", { name: "polls" }, admin);
+      await call("PUT", "/namespaces/polls/rate-limit", { read_rps: 0.001, read_burst: 5 }, admin);
+      const key = await newKey({ name: "polls", role: "app", namespace: "polls" });
+      const read = async (...job_ids: string[]) => (await call("POST", "/jobs/bulk-get", { job_ids }, as(key))).status;
+      expect([await read("a", "b", "c"), await read("a", "b", "c"), await read("a", "b")]).toEqual([200, 429, 200]);
+    });
+
     it("hold per key and kind, with Corvo's answer over REST and retry information over RPC", async () => {
       await call("POST", "/namespaces", { name: "slow" }, admin);
       await call(

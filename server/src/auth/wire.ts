@@ -4,7 +4,12 @@
 import type { DescField, DescMessage, MessageShape } from "@bufbuild/protobuf";
 import * as codeq from "@corvo/gen/codeq/v1/task_pb.js";
 import { WireError } from "@corvo/gen/corvo/fast/runtime.js";
-import { CancelJobRequestSchema, RejectJobRequestSchema, RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import {
+  BulkGetJobsRequestSchema,
+  CancelJobRequestSchema,
+  RejectJobRequestSchema,
+  RetryJobRequestSchema,
+} from "@corvo/gen/corvo/v1/job_pb.js";
 import { DeclareSchedulesRequestSchema } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { WriteStepsRequestReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { WriteStepsRequestSchema } from "@corvo/gen/corvo/v1/step_pb.js";
@@ -54,6 +59,7 @@ const counters = new Map<DescField, Count>([
   [pb.FetchBatchRequestSchema.field.count, counter(fast.FetchBatchRequestReader, (r) => r.count)],
   [pb.AckBatchRequestSchema.field.items, counter(fast.AckBatchRequestReader, (r) => r.itemsCount)],
   [pb.CommitRequestSchema.field.jobs, counter(fast.CommitRequestReader, (r) => r.jobsCount)],
+  [BulkGetJobsRequestSchema.field.jobIds, decoding(BulkGetJobsRequestSchema, (r) => r.jobIds.length)],
   [RejectJobRequestSchema.field.revise, decoding(RejectJobRequestSchema, (r) => Number(r.revise))],
   [RetryJobRequestSchema.field.asNew, decoding(RetryJobRequestSchema, (r) => Number(r.asNew))],
   [RetryJobRequestSchema.field.skipUndo, decoding(RetryJobRequestSchema, (r) => Number(r.skipUndo))],

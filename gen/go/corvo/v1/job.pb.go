@@ -1327,6 +1327,9 @@ type BulkGetJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The IDs of the jobs to return.
 	JobIds []string `protobuf:"bytes,1,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
+	// Returns only the jobs that can be read now and that fit into about 2 MiB, and never waits behind long reads. Call
+	// `GetJob` for each job that is left out. The SDKs use this to combine concurrent reads.
+	Partial bool `protobuf:"varint,100,opt,name=partial,proto3" json:"partial,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
 	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
 	// with `BEHIND`.
@@ -1370,6 +1373,13 @@ func (x *BulkGetJobsRequest) GetJobIds() []string {
 		return x.JobIds
 	}
 	return nil
+}
+
+func (x *BulkGetJobsRequest) GetPartial() bool {
+	if x != nil {
+		return x.Partial
+	}
+	return false
 }
 
 func (x *BulkGetJobsRequest) GetMinIndex() uint64 {
@@ -3042,9 +3052,10 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"`\n" +
 	"\x0fFindJobResponse\x12'\n" +
 	"\x03job\x18\x01 \x01(\v2\r.corvo.v1.JobB\x06\x8a\xb5\x18\x02\x18\x01R\x03job\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"V\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"p\n" +
 	"\x12BulkGetJobsRequest\x12\"\n" +
-	"\ajob_ids\x18\x01 \x03(\tB\t\x8a\xb5\x18\x05X\x01h\xe8\aR\x06jobIds\x12\x1c\n" +
+	"\ajob_ids\x18\x01 \x03(\tB\t\x8a\xb5\x18\x05X\x01h\xe8\aR\x06jobIds\x12\x18\n" +
+	"\apartial\x18d \x01(\bR\apartial\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x96\x01\n" +
 	"\x13BulkGetJobsResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\r.corvo.v1.JobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12$\n" +
@@ -3192,15 +3203,15 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x15CANCEL_CAUSE_REPLACED\x10\x03\x12\x17\n" +
 	"\x13CANCEL_CAUSE_BUDGET\x10\x04\x12\x17\n" +
 	"\x13CANCEL_CAUSE_PARENT\x10\x05\x12\x19\n" +
-	"\x15CANCEL_CAUSE_DEADLOCK\x10\x062\xbb\x10\n" +
+	"\x15CANCEL_CAUSE_DEADLOCK\x10\x062\xc2\x10\n" +
 	"\n" +
 	"JobService\x12v\n" +
 	"\x06GetJob\x12\x17.corvo.v1.GetJobRequest\x1a\x18.corvo.v1.GetJobResponse\"9\xa2\xb5\x18\x10\n" +
 	"\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02\x1cb\x03job\x12\x15/api/v1/jobs/{job_id}\x90\x02\x01\x12x\n" +
 	"\aFindJob\x12\x18.corvo.v1.FindJobRequest\x1a\x19.corvo.v1.FindJobResponse\"8\xa2\xb5\x18\x10\n" +
-	"\x04jobs\x12\x04read\x18\x04 \x02\x82\xd3\xe4\x93\x02\x1b:\x01*b\x03job\"\x11/api/v1/jobs/find\x90\x02\x01\x12\x9b\x01\n" +
-	"\vBulkGetJobs\x12\x1c.corvo.v1.BulkGetJobsRequest\x1a\x1d.corvo.v1.BulkGetJobsResponse\"O\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x12\n" +
-	"\x04jobs\x12\x04read\x18\x03 \x03@\x01\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/api/v1/jobs/bulk-get\x90\x02\x01\x12\x90\x01\n" +
+	"\x04jobs\x12\x04read\x18\x04 \x02\x82\xd3\xe4\x93\x02\x1b:\x01*b\x03job\"\x11/api/v1/jobs/find\x90\x02\x01\x12\xa2\x01\n" +
+	"\vBulkGetJobs\x12\x1c.corvo.v1.BulkGetJobsRequest\x1a\x1d.corvo.v1.BulkGetJobsResponse\"V\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x19\n" +
+	"\x04jobs\x12\x04read\x18\x04 \x03*\ajob_ids\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/api/v1/jobs/bulk-get\x90\x02\x01\x12\x90\x01\n" +
 	"\tAwaitJobs\x12\x1a.corvo.v1.AwaitJobsRequest\x1a\x1b.corvo.v1.AwaitJobsResponse\"J\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x10\n" +
 	"\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02\x17:\x01*\"\x12/api/v1/jobs/await\x90\x02\x01\x12\xa4\x01\n" +
 	"\bRetryJob\x12\x19.corvo.v1.RetryJobRequest\x1a\x1a.corvo.v1.RetryJobResponse\"a\x92\xb5\x18\x112\vRETRY_ERROR@\x01P\x01\xa2\xb5\x18\x13\n" +

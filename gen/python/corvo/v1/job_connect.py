@@ -60,7 +60,7 @@ class JobService(Protocol):
     async def bulk_get_jobs(self, request: BulkGetJobsRequest, ctx: RequestContext[BulkGetJobsRequest, BulkGetJobsResponse], /) -> BulkGetJobsResponse:
         """
         Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
-        MiB, the request fails with `TOO_LARGE`.
+        MiB, the request fails with `TOO_LARGE`. Each ID counts as one read towards the rate limit.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -405,7 +405,7 @@ class JobServiceClient(ConnectClient):
     ) -> BulkGetJobsResponse:
         """
         Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
-        MiB, the request fails with `TOO_LARGE`.
+        MiB, the request fails with `TOO_LARGE`. Each ID counts as one read towards the rate limit.
         """
         return await self.execute_unary(
             request=request,
@@ -696,7 +696,7 @@ class JobServiceSync(Protocol):
     def bulk_get_jobs(self, request: BulkGetJobsRequest, ctx: RequestContext[BulkGetJobsRequest, BulkGetJobsResponse], /) -> BulkGetJobsResponse:
         """
         Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
-        MiB, the request fails with `TOO_LARGE`.
+        MiB, the request fails with `TOO_LARGE`. Each ID counts as one read towards the rate limit.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1039,7 +1039,7 @@ class JobServiceClientSync(ConnectClientSync):
     ) -> BulkGetJobsResponse:
         """
         Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
-        MiB, the request fails with `TOO_LARGE`.
+        MiB, the request fails with `TOO_LARGE`. Each ID counts as one read towards the rate limit.
         """
         return self.execute_unary(
             request=request,

@@ -288,10 +288,12 @@ class FindJobResponse(_message.Message):
 class BulkGetJobsRequest(_message.Message):
     __slots__ = ()
     JOB_IDS_FIELD_NUMBER: _ClassVar[int]
+    PARTIAL_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     job_ids: _containers.RepeatedScalarFieldContainer[str]
+    partial: bool
     min_index: int
-    def __init__(self, job_ids: _Optional[_Iterable[str]] = ..., min_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, job_ids: _Optional[_Iterable[str]] = ..., partial: _Optional[bool] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class BulkGetJobsResponse(_message.Message):
     __slots__ = ()

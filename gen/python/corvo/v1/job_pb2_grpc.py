@@ -128,7 +128,7 @@ class JobServiceServicer:
 
     def BulkGetJobs(self, request, context):
         """Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
-        MiB, the request fails with `TOO_LARGE`.
+        MiB, the request fails with `TOO_LARGE`. Each ID counts as one read towards the rate limit.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

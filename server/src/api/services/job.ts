@@ -1,10 +1,8 @@
 // Looks up jobs by ID or by key, both unfinished jobs in memory and finished jobs in the archive. RPCs that change a job go
 // directly to the engine, so they have no handlers in this file.
 
-import type { MessageInitShape } from "@bufbuild/protobuf";
 import { copiedOptions, type JobRecord, readOptions } from "@corvo/engine";
 import {
-  type AwaitErrorSchema,
   type FindJobRequest,
   type Job,
   JobErrorSchema,
@@ -20,6 +18,7 @@ import { artifactsOf } from "../../features/artifacts/stored-outcome.js";
 import { readsOf } from "../../rpc/context.js";
 import { findWholeJob, isDataLost, jobNotFound, warnOfDamage } from "../../rpc/find-job.js";
 import { applied, setLogIndex } from "../../rpc/index-waits.js";
+import { LongRead } from "../../rpc/read-turns.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
 import { serverStopping, toRpcError } from "../../util/messages.js";
@@ -43,8 +42,9 @@ export const jobService = (deps: ServiceDeps): Handlers<typeof JobService> => ({
     const message = `No job was found for the key ${quoted(request.idempotencyKey || request.uniqueKey)}. Corvo remembers the key of a finished job only for a limited time, so search for an older job.`;
     throw rejected("NOT_FOUND", message, { field: request.idempotencyKey ? "idempotency_key" : "unique_key" });
   },
-  async bulkGetJobs({ jobIds }, context) {
+  async bulkGetJobs({ jobIds, partial }, context) {
     const call = callOf(context);
+    if (partial) return { jobs: (await readJobs(deps, call, jobIds, partialBytesMax)).jobs };
     return warnOfDamage(call, await longRead(deps, call, () => jobsWithIds(deps, call, jobIds)));
   },
   async awaitJobs({ jobIds, states, timeoutMs = awaitMsDefault, waitId, minIndex }, context) {
@@ -66,34 +66,50 @@ export const jobService = (deps: ServiceDeps): Handlers<typeof JobService> => ({
 });
 
 const awaitMsDefault = 30_000;
-/** This leaves room below the 4 MiB that gRPC clients accept by default. */
-const awaitedBytesMax = 2 * 1024 * 1024;
+/** The size of a response that may leave jobs out. This leaves room below the 4 MiB that gRPC clients accept by default. */
+const partialBytesMax = 2 * 1024 * 1024;
 
-/** Reads as many of the jobs that have ended a wait as fit into a response. */
-async function awaitedJobs(deps: ServiceDeps, call: Call, jobIds: readonly string[], states: readonly JobState[]) {
+/** Reads as many of the jobs as fit into `bytesMax`, and at least one. A job that cannot be read fails alone. */
+async function readJobs(
+  deps: ServiceDeps,
+  call: Call,
+  jobIds: readonly string[],
+  bytesMax: number,
+  isWanted: (record: JobRecord) => boolean = () => true,
+) {
   const jobs: Job[] = [];
-  const errors: MessageInitShape<typeof AwaitErrorSchema>[] = [];
-  let temporary: RpcError | undefined;
+  const failures: { jobId: string; error: RpcError }[] = [];
+  const steps = new LongRead(deps.readTurns, call);
   let bytes = 0;
   for (const jobId of jobIds) {
-    await deps.readTurns.next(call);
+    await steps.end();
     if (call.aborted) break;
     try {
       const record = await findWholeJob(deps, call, jobId);
       if (record === undefined) throw jobNotFound(jobId);
-      // The job may have been retried, or have moved on, since it ended the wait.
-      if (!finishedStates.includes(record.state) && !states.includes(record.state)) continue;
+      if (!isWanted(record)) continue;
       bytes += textBytes(record);
-      if (bytes > awaitedBytesMax && jobs.length > 0) break;
+      if (bytes > bytesMax && jobs.length > 0) break;
       jobs.push(await fullJob(deps, call, record));
-    } catch (cause) {
-      if (!(cause instanceof RpcError)) throw cause;
-      if (cause.more.retryAfterMs !== undefined) temporary = cause;
-      else errors.push({ jobId, code: cause.code, reason: cause.reason, message: cause.message });
+    } catch (error) {
+      if (!(error instanceof RpcError)) throw error;
+      failures.push({ jobId, error });
     }
   }
+  return { jobs, failures, isTooLarge: bytes > bytesMax };
+}
+
+/** Reads as many of the jobs that have ended a wait as fit into a response. */
+async function awaitedJobs(deps: ServiceDeps, call: Call, jobIds: readonly string[], states: readonly JobState[]) {
+  // A job may have been retried, or have moved on, since it ended the wait.
+  const isWanted = ({ state }: JobRecord) => finishedStates.includes(state) || states.includes(state);
+  await deps.readTurns.next(call);
+  const { jobs, failures } = await readJobs(deps, call, jobIds, partialBytesMax, isWanted);
+  const errors = failures
+    .filter(({ error }) => error.more.retryAfterMs === undefined)
+    .map(({ jobId, error: { code, reason, message } }) => ({ jobId, code, reason, message }));
   // A job whose record is being repaired is left out. An empty response would make the caller ask again without a pause.
-  if (temporary !== undefined && jobs.length + errors.length === 0) throw temporary;
+  if (failures.length > 0 && jobs.length + errors.length === 0) throw failures[0].error;
   return { jobs, errors };
 }
 
@@ -107,31 +123,13 @@ function keyOf({ idempotencyKey, queue, uniqueKey }: FindJobRequest) {
   throw rejected("INVALID_VALUE", message, { field: idempotencyKey ? (queue ? "queue" : "unique_key") : missing });
 }
 
+/** Reads all of the jobs, except for those that are missing or lost. */
 async function jobsWithIds(deps: ServiceDeps, call: Call, jobIds: readonly string[]) {
-  const jobs: Job[] = [];
-  const damagedJobIds: string[] = [];
-  let bytes = 0;
-  for (const id of jobIds) {
-    try {
-      const record = await findWholeJob(deps, call, id);
-      if (record === undefined) continue;
-      bytes += textBytes(record);
-      if (bytes > limits.messageBytesMax)
-        throw rejected(
-          "TOO_LARGE",
-          "The requested jobs are larger than 16 MiB in total. Request fewer jobs at a time.",
-          {
-            field: "job_ids",
-          },
-        );
-      jobs.push(await fullJob(deps, call, record));
-    } catch (cause) {
-      if (!isDataLost(cause)) throw cause;
-      damagedJobIds.push(id);
-    }
-    await deps.readTurns.next(call);
-  }
-  return { jobs, damagedJobIds };
+  const { jobs, failures, isTooLarge } = await readJobs(deps, call, jobIds, limits.messageBytesMax);
+  const message = "The requested jobs are larger than 16 MiB in total. Request fewer jobs at a time.";
+  if (isTooLarge) throw rejected("TOO_LARGE", message, { field: "job_ids" });
+  for (const { error } of failures) if (error.reason !== "NOT_FOUND" && !isDataLost(error)) throw error;
+  return { jobs, damagedJobIds: failures.filter(({ error }) => isDataLost(error)).map(({ jobId }) => jobId) };
 }
 
 function textBytes(r: JobRecord): number {

@@ -73,7 +73,7 @@ type JobServiceClient interface {
 	// a day if its job has completed, and for at most a week otherwise.
 	FindJob(context.Context, *connect.Request[v1.FindJobRequest]) (*connect.Response[v1.FindJobResponse], error)
 	// Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
-	// MiB, the request fails with `TOO_LARGE`.
+	// MiB, the request fails with `TOO_LARGE`. Each ID counts as one read towards the rate limit.
 	BulkGetJobs(context.Context, *connect.Request[v1.BulkGetJobsRequest]) (*connect.Response[v1.BulkGetJobsResponse], error)
 	// Waits until at least one of several jobs has finished, and returns the finished jobs with their results. A job that
 	// does not exist or cannot be read also ends the wait, and is listed in `errors`. The response is empty if the time is
@@ -303,7 +303,7 @@ type JobServiceHandler interface {
 	// a day if its job has completed, and for at most a week otherwise.
 	FindJob(context.Context, *connect.Request[v1.FindJobRequest]) (*connect.Response[v1.FindJobResponse], error)
 	// Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
-	// MiB, the request fails with `TOO_LARGE`.
+	// MiB, the request fails with `TOO_LARGE`. Each ID counts as one read towards the rate limit.
 	BulkGetJobs(context.Context, *connect.Request[v1.BulkGetJobsRequest]) (*connect.Response[v1.BulkGetJobsResponse], error)
 	// Waits until at least one of several jobs has finished, and returns the finished jobs with their results. A job that
 	// does not exist or cannot be read also ends the wait, and is listed in `errors`. The response is empty if the time is
