@@ -127,6 +127,7 @@ export class Bed {
     role: string;
     enabled?: boolean;
     expires_at?: string;
+    queue_scope?: string;
     namespace?: string;
   }): Promise<void> {
     const response = await this.running.call("POST", "auth/keys", { namespace: this.namespace, ...key });

@@ -139,7 +139,7 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   metric: async ({ bed }, { name }) => ({ value: await bed.metric(String(name)) }),
   /** Begins to count what the servers receive. */
   count: async (player) => void (player.countedFrom = await traffic(player.bed)),
-  /** Returns how many `frames` and HTTP `requests` the servers have received since `count`. */
+  /** Returns the `frames`, HTTP `requests`, `singleReads` and `combinedReads` that the servers have received since `count`. */
   counted: ({ bed, countedFrom }) => traffic(bed, countedFrom),
   /** `{ path, body }`: a REST call that bypasses the SDK. It returns the response as `text` and as `json`. */
   async rest({ bed }, { path, body }) {
@@ -211,14 +211,15 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
     const forwarded = (await player.bed.bytesSentToFollower()) > followerBytes;
     return { ...(await traffic(player.bed, before)), forwarded };
   },
-  /** `{ role, is }`: an API key that is `valid`, `disabled`, `expired`, `unknown` or `missing`. */
-  async key({ bed }, { role, is = "valid" }) {
+  /** `{ role, is, queues }`: an API key that is `valid`, `disabled`, `expired`, `unknown` or `missing`, with a queue scope. */
+  async key({ bed }, { role, is = "valid", queues }) {
     if (is === "missing") return null;
     // The same text in each case: the server blocks an address that sends many different wrong keys.
-    const key = `conformance-${role}-${is}`;
+    const key = `conformance-${role}-${queues ?? is}`;
+    const queue_scope = queues as string | undefined;
     const expires_at = is === "expired" ? "2001-01-01T00:00:00Z" : undefined;
     if (is !== "unknown")
-      await bed.setKey({ name: key, key, role: String(role), enabled: is !== "disabled", expires_at });
+      await bed.setKey({ name: key, key, role: String(role), enabled: is !== "disabled", expires_at, queue_scope });
     return key;
   },
   /** Sends a request and goes on without its answer. A later step `answer` waits for that. */
@@ -244,14 +245,16 @@ function tally(jobs: readonly Made[]): Record<"queues" | "groups", Record<string
   };
 }
 
-type Traffic = Record<"frames" | "requests", number>;
+type Traffic = Record<"frames" | "requests" | "singleReads" | "combinedReads", number>;
 
 /** Returns what the servers have received since an earlier result. Only finished RPCs count as requests. */
-async function traffic(bed: Bed, since: Traffic = { frames: 0, requests: 0 }): Promise<Traffic> {
+async function traffic(bed: Bed, since?: Traffic): Promise<Traffic> {
   const sum = await bed.metrics();
   return {
-    frames: sum("corvo_lifecycle_frames_total") - since.frames,
-    requests: sum("corvo_http_requests_total", "/corvo.v1.") - since.requests,
+    frames: sum("corvo_lifecycle_frames_total") - (since?.frames ?? 0),
+    requests: sum("corvo_http_requests_total", "/corvo.v1.") - (since?.requests ?? 0),
+    singleReads: sum("corvo_http_requests_total", '/GetJob"') - (since?.singleReads ?? 0),
+    combinedReads: sum("corvo_http_requests_total", "/BulkGetJobs") - (since?.combinedReads ?? 0),
   };
 }
 

@@ -86,7 +86,7 @@ func WithAPIKey(key string) ClientOption { return func(o *clientOptions) { o.API
 
 // WithBearerToken sets a function that returns the bearer token of each call, for example a cached token of an identity
 // provider. If it fails, the call fails with the reason [Unavailable] after the usual retries. Because the token can
-// depend on the caller's context, such a client sends each [Client.Enqueue] as a request of its own. Default: no token.
+// depend on the caller's context, concurrent enqueues and reads cannot share a request. Default: no token.
 func WithBearerToken(token func(context.Context) (string, error)) ClientOption {
 	return func(o *clientOptions) { o.Bearer = token }
 }

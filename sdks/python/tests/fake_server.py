@@ -13,7 +13,7 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
-from corvo.v1 import auth_pb2 as auth, worker_pb2 as pb
+from corvo.v1 import auth_pb2 as auth, job_pb2 as jobs, worker_pb2 as pb
 
 INFO = pb.GetServerInfoResponse(features=["flow"])
 _REQUESTS = {
@@ -24,6 +24,8 @@ _REQUESTS = {
     "Release": pb.ReleaseRequest,
     "GetServerInfo": pb.GetServerInfoRequest,
     "WhoAmI": auth.WhoAmIRequest,
+    "GetJob": jobs.GetJobRequest,
+    "BulkGetJobs": jobs.BulkGetJobsRequest,
 }
 
 

@@ -98,8 +98,37 @@ func nothing(do func(ctx context.Context, c *corvo.Client, a args) error) client
 	return func(ctx context.Context, c *corvo.Client, a args) (any, error) { return object{}, do(ctx, c, a) }
 }
 
-// enqueueOne returns the outcome of one job of enqueueEach.
-func enqueueOne(ctx context.Context, c *corvo.Client, job newJob, options []corvo.EnqueueOption) any {
+// listedJob is a job of enqueueEach or jobEach.
+type listedJob struct {
+	newJob
+	ID               string
+	RequestTimeoutMs float64
+	AbortAfterMs     *float64
+}
+
+type oneCall func(context.Context) (any, error)
+
+// each makes one call for each job, all at once.
+func each(ctx context.Context, a args, prepare func(listedJob) oneCall) (any, error) {
+	var list []listedJob
+	if err := json.Unmarshal(a.Jobs, &list); err != nil {
+		return nil, err
+	}
+	outcomes := make([]any, len(list))
+	var calls sync.WaitGroup
+	calls.Add(len(list))
+	for i, job := range list {
+		call := prepare(job)
+		go func() {
+			defer calls.Done()
+			outcomes[i] = callOutcome(ctx, job, call)
+		}()
+	}
+	calls.Wait()
+	return object{"outcomes": outcomes}, nil
+}
+
+func callOutcome(ctx context.Context, job listedJob, call oneCall) any {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if job.AbortAfterMs != nil {
@@ -109,11 +138,11 @@ func enqueueOne(ctx context.Context, c *corvo.Client, job newJob, options []corv
 		ctx, cancel = context.WithTimeout(ctx, ms(job.RequestTimeoutMs))
 		defer cancel()
 	}
-	added, err := c.Enqueue(ctx, payload(job.Queue, job.Payload), options...)
+	result, err := call(ctx)
 	if err != nil {
 		return object{"error": errorOf(err)}
 	}
-	return encoded(added)
+	return encoded(result)
 }
 
 var clientVerbs = map[string]clientVerb{
@@ -123,22 +152,17 @@ var clientVerbs = map[string]clientVerb{
 		return encoded(added), err
 	},
 	"enqueueEach": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
-		var list []newJob
-		if err := json.Unmarshal(a.Jobs, &list); err != nil {
-			return nil, err
-		}
-		outcomes := make([]any, len(list))
-		var calls sync.WaitGroup
-		calls.Add(len(list))
-		for i, job := range list {
+		return each(ctx, a, func(job listedJob) oneCall {
 			options := job.Options.list()
-			go func() {
-				defer calls.Done()
-				outcomes[i] = enqueueOne(ctx, c, job, options)
-			}()
-		}
-		calls.Wait()
-		return object{"outcomes": outcomes}, nil
+			return func(ctx context.Context) (any, error) {
+				return c.Enqueue(ctx, payload(job.Queue, job.Payload), options...)
+			}
+		})
+	},
+	"jobEach": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		return each(ctx, a, func(job listedJob) oneCall {
+			return func(ctx context.Context) (any, error) { return c.Job(ctx, job.ID) }
+		})
 	},
 	"validate": nothing(func(ctx context.Context, c *corvo.Client, a args) error {
 		_, err := c.ValidateOnly().Enqueue(ctx, payload(a.Queue, a.Payload), a.Options.list()...)

@@ -56,9 +56,6 @@ type newJob struct {
 	// Defined and Collect have the options of the job's definition.
 	Defined jobOptions
 	Collect *corvo.Collect
-	// RequestTimeoutMs and AbortAfterMs are for the jobs of enqueueEach.
-	RequestTimeoutMs float64
-	AbortAfterMs     *float64
 }
 
 // flowOptions is the option flow, which the SDK splits into several options.

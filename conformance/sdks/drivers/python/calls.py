@@ -59,16 +59,30 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
     async def enqueue(args: Args) -> Args:
         return added(await client(args).enqueue(definition(args), args.get("payload"), **options(args.get("options"))))
 
-    async def enqueue_each(args: Args) -> Args:
+    async def each(args: Args, call: Callable[[corvo.Client, Args], Awaitable[Args]]) -> Args:
+        """Makes one call for each job, all at once."""
+
         async def outcome(job: Args) -> Args:
             own = client(args).with_options(**given(job, "requestTimeoutMs"))
             try:
                 async with asyncio.timeout(given(job, "abortAfterMs").get("abort_after")) as abort:
-                    return added(await own.enqueue(job["queue"], job.get("payload"), **options(job.get("options"))))
+                    return await call(own, job)
             except Exception as error:  # noqa: BLE001 - each call has its own outcome
                 return {"error": {"reason": "ABORTED"} if abort.expired() else error_words(error)}
 
         return {"outcomes": await asyncio.gather(*map(outcome, args["jobs"]))}
+
+    async def enqueue_each(args: Args) -> Args:
+        async def one(own: corvo.Client, job: Args) -> Args:
+            return added(await own.enqueue(job["queue"], job.get("payload"), **options(job.get("options"))))
+
+        return await each(args, one)
+
+    async def job_each(args: Args) -> Args:
+        async def one(own: corvo.Client, job: Args) -> Args:
+            return view(await own.job(job["id"]))
+
+        return await each(args, one)
 
     async def validate(args: Args) -> None:
         checking = client(args).validate_only()
@@ -195,6 +209,7 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
         "subscribe": subscribe,
         "finished": finished,
         "job": job,
+        "jobEach": job_each,
         "revise": revise,
         "invoke": invoke,
     }

@@ -1,4 +1,5 @@
 import {
+  type CallOptions,
   type CorvoClient,
   CorvoError,
   connect,
@@ -38,14 +39,19 @@ function later(one: Args | undefined): FollowUp | undefined {
 export const newJob = ({ queue, payload, options }: Args) => ({ job: queue, payload, options: optionsOf(options) });
 const lease = ({ fence, ...others }: Args) => ({ ...others, ...(fence && { fence: Number(fence) }) });
 
-async function enqueueAlone(client: CorvoClient, { queue, payload, options, requestTimeoutMs, abortAfterMs }: Args) {
+async function outcomeOf({ requestTimeoutMs, abortAfterMs }: Args, call: (options: CallOptions) => Promise<unknown>) {
   const signal = abortAfterMs === undefined ? undefined : AbortSignal.timeout(abortAfterMs);
   try {
-    return await client.enqueue(queue, payload, { ...optionsOf(options), requestTimeoutMs, signal });
+    return await call({ requestTimeoutMs, signal });
   } catch (thrown) {
     const isAborted = signal?.aborted && (thrown as Error).cause === signal.reason;
     return { error: isAborted ? { reason: "ABORTED" } : described(thrown) };
   }
+}
+
+/** Makes one call for each job, all at once. */
+async function each(jobs: Args[], call: (job: Args, options: CallOptions) => Promise<unknown>) {
+  return { outcomes: await Promise.all(jobs.map((job) => outcomeOf(job, (options) => call(job, options)))) };
 }
 
 export function described(thrown: unknown): object {
@@ -88,7 +94,8 @@ const verbs: Record<string, Verb> = {
       payload,
       optionsOf(options),
     ),
-  enqueueEach: async (c, { jobs }) => ({ outcomes: await Promise.all(jobs.map((job: Args) => enqueueAlone(c, job))) }),
+  enqueueEach: (c, { jobs }) =>
+    each(jobs, ({ queue, payload, options }, own) => c.enqueue(queue, payload, { ...optionsOf(options), ...own })),
   validate: async (c, { queue, payload, options }) =>
     void (await c.validateOnly().enqueue(queue, payload, optionsOf(options))),
   enqueueMany: async (c, { jobs, requestId }) => ({ jobs: await c.enqueueMany(jobs.map(newJob), { requestId }) }),
@@ -98,6 +105,7 @@ const verbs: Record<string, Verb> = {
   }),
   finished: (c, { id }) => c.finished(id),
   job: (c, { id }) => c.job(id),
+  jobEach: (c, { jobs }) => each(jobs, ({ id }, own) => c.job(id, own)),
   fetch: async (c, { queues, ...options }) => ({ jobs: (await c.fetch(queues, options)).map(delivery) }),
   ack: (c, { id, ...options }) => c.ack(id, lease(options)),
   fail: (c, { id, error, ...options }) => c.fail(id, error, lease(options)),

@@ -52,6 +52,7 @@ type Client struct {
 	frames    *connect.Client[Frame, FrameResponse]
 	connector *connector
 	servers   *servers
+	reads     jobReads
 	end       context.CancelCauseFunc
 	// isQuiet is true once a server has responded, or the client has warned that none does.
 	isQuiet atomic.Bool
@@ -71,7 +72,7 @@ func New(o Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{Options: o, servers: servers}
+	c := &Client{Options: o, servers: servers, reads: jobReads{open: make(chan struct{}, openReadsMax)}}
 	c.Life, c.end = context.WithCancelCause(context.Background())
 	if c.connector, err = newConnector(c.Life, &c.Options); err != nil {
 		return nil, err

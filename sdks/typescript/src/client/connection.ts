@@ -129,7 +129,7 @@ export class Connection {
 
   protected repeat<T>(
     { signal, requestTimeoutMs }: CallOptions,
-    call: (options: WireOptions) => Promise<T>,
+    call: (options: WireOptions & { timeoutMs: number }) => Promise<T>,
   ): Promise<T> {
     if (this.life.signal.aborted) return Promise.reject(cancelled(this.life.signal.reason));
     const policy = {

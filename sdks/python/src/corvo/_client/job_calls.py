@@ -27,7 +27,10 @@ class JobCalls(ClientBase):
     _connection: Connection
 
     async def job(self, job_id: str) -> JobInfo:
-        """Returns a job with its state, payload, result and errors. Raises `NotFoundError` if it does not exist."""
+        """Returns a job with its state, payload, result and errors. Raises `NotFoundError` if it does not exist.
+
+        Concurrent calls share requests.
+        """
         answer = await self._connection.call(jobs.GetJobRequest(job_id=job_id), jobs.GetJobResponse)
         if not answer.HasField("job"):
             raise error_of(f"job {job_id!r} not found", reason="NOT_FOUND", code="not_found")

@@ -6,9 +6,11 @@ import asyncio
 import time
 from collections.abc import AsyncGenerator, Callable, Iterator
 from dataclasses import dataclass, field
+from typing import cast
 
 from google.protobuf.message import Message
 
+from corvo.v1.job_pb2 import GetJobRequest
 from corvo.v1.worker_pb2 import (
     EnqueueBatchResponse,
     EnqueueResponse,
@@ -24,6 +26,7 @@ from .._core.retry import Backoff
 from .._core.threads import PerLoop
 from .endpoint import method_path
 from .http1 import Metadata
+from .job_reads import JobReads
 from .servers import Servers
 from .wire import Awaiting, Wire
 
@@ -55,6 +58,7 @@ class Connection:
         validate_only: Whether changes are dry runs.
         min_index: The log index that reads must include.
         server_check: The state of `reject_old_server`, which the copies of a connection share.
+        job_reads: Combines the concurrent reads of all copies.
     """
 
     wire: Wire
@@ -68,6 +72,7 @@ class Connection:
     validate_only: bool = False
     min_index: int = 0
     server_check: ServerCheck = field(default_factory=ServerCheck)
+    job_reads: JobReads = field(default_factory=JobReads)
 
     def metadata(self) -> Metadata:
         """Returns the headers with the credentials and the SDK's name and version."""
@@ -106,6 +111,9 @@ class Connection:
         while True:
             try:
                 left = max(0.001, until - time.monotonic())
+                if self.servers and isinstance(request, GetJobRequest) and not request.min_index:
+                    readers = self.job_reads.readers(self.wire)
+                    return cast("Response", await readers.get_job(self.wire, request, left, self.metadata()))
                 answer = await self.wire.unary(path, request, response, left, self.metadata())
                 if response in _NEVER_EMPTY and not self.validate_only and not answer.ByteSize():
                     raise unavailable("the server's response is empty; a proxy may have cut it off")
