@@ -17,8 +17,9 @@ it("says in words how a queue does", () => {
   expect(status({ inPerSecond: 2, outPerSecond: 2 })).toBe("healthy");
   expect(status({ active: 3n, pending: 2n, oldestPendingAt: since(1), inPerSecond: 9 })).toBe("healthy");
   expect(status({ pending: 2n, oldestPendingAt: since(90), why: { code: Code.NO_WORKER } })).toBe("no workers");
-  expect(status({ pending: 900n, oldestPendingAt: since(70), inPerSecond: 121, outPerSecond: 98, why: limit })).toBe(
-    "growing by 23/s, at concurrency limit (50)",
+  // Only the server says that a backlog is growing.
+  expect(status({ pending: 900n, oldestPendingAt: since(70), inPerSecond: 121, outPerSecond: 98 })).toMatch(
+    /^jobs waiting/,
   );
   expect(status({ pending: 9n, oldestPendingAt: since(40), inPerSecond: 2, outPerSecond: 2, why: limit })).toBe(
     "at concurrency limit (50)",

@@ -71,14 +71,8 @@ function statusFromNumbers(queue: Queue, nowMs: number): Label {
     return { text: `${count(pending, "job")} blocked`, icon: "blocked", tone: "blocked", rank: 2 };
   // The server decides whether this is a problem. It is none for a temporary queue, for example.
   if (pending > 0n && why?.code === Code.NO_WORKER) return { text: reason, icon: "blocked", tone: "blocked", rank: 1 };
-  const growth = queue.inPerSecond - queue.outPerSecond;
-  const grows = growth > Math.max(0.2, queue.inPerSecond / 20);
-  const limits = why !== undefined && limitCodes.includes(why.code) ? reason : "";
-  if (pending > 0n && waitedMs > shortWaitMs && grows) {
-    const text = `growing by ${rate(growth)}/s${limits && `, ${limits}`}`;
-    return { text, icon: "up", tone: "dead", rank: 4 };
-  }
-  if (pending > 0n && limits !== "") return { text: limits, icon: "up", tone: "held", rank: 3 };
+  if (pending > 0n && why !== undefined && limitCodes.includes(why.code))
+    return { text: reason, icon: "up", tone: "held", rank: 3 };
   const isStuck = waitedMs > shortWaitMs && queue.outPerSecond === 0;
   if (pending > 0n && (isStuck || isLate))
     return { text: `jobs waiting for ${age(waitedMs)}`, icon: "up", tone: "held", rank: 3 };
