@@ -40,6 +40,9 @@ const valid: Record<string, object> = {
   WorkerFacts: { workerId: "a" },
 };
 
+/** The fields that are valid only together with others. */
+const companions: Record<string, object> = { "ReleaseRequest.artifacts": { cancel: true } };
+
 const methods = [
   [worker.EnqueueRequestSchema, validation.validateEnqueue],
   [worker.EnqueueBatchRequestSchema, validation.validateEnqueueBatch],
@@ -88,7 +91,7 @@ function* requests(
   for (const field of desc.fields) {
     const put = (value: unknown): Message => {
       const all = root();
-      (at(all) as unknown as Fields)[field.localName] = value;
+      Object.assign(at(all), { [field.localName]: value }, companions[`${desc.name}.${field.name}`]);
       return all;
     };
     const inner = field.fieldKind === "map" ? undefined : field.message;
