@@ -16,7 +16,7 @@
           - { kind: log, level: warn, text: before, step: null }
           - { kind: log, level: warn, text: inside, step: a }
           - { kind: data, data: { n: 1 }, step: a, reset: true }
-          - { kind: text, text: between, step: null }
+          - { kind: text, text: between, step: null, reset: true }
       eventually: true
     - signalJob: { id: $job.id, name: go, value: 1 }
     - output: { id: $job.id, after: 4 }
@@ -36,6 +36,20 @@
           - { kind: text, step: write/a/draft, text: On crows, reset: true }
           - { kind: text, step: write/a/draft, text: On crows, reset: true }
           - { kind: question, step: review, text: Publish?, holdId: $seen.holds.0.id }
+
+- name: each attempt of a job without steps replaces the job's text
+  steps:
+    - deploy: { =q: [{ log: begins }, { write: On crows }, { throw: failed }] }
+    - { enqueue: { queue: =q, payload: 1, options: { backoff: none, maxAttempts: 2 } }, as: job }
+    - reaches: dead
+    - output: { id: $job.id, follow: false }
+      gives:
+        entries:
+          - { kind: log, reset: false }
+          - { kind: text, text: On crows, reset: true }
+          - { kind: log, reset: false }
+          - { kind: text, text: On crows, reset: true }
+          - { kind: end }
 
 - name: a token reads the output of one job until it expires
   tags: [sdk]

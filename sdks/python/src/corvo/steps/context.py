@@ -10,9 +10,10 @@ from contextlib import suppress
 from contextvars import ContextVar
 from typing import Any, TypeVar
 
-from corvo.v1.output_pb2 import OutputEntry
+from corvo.v1.output_pb2 import OUTPUT_KIND_LOG, OutputEntry
 from corvo.v1.worker_pb2 import FetchBatchJob
 
+from .._core.calls import fill
 from .._core.errors import Interrupted
 from .._core.threads import post, running_loop
 from .._jobs.failures import apply_on_error, has_signalled_subprocess
@@ -61,6 +62,7 @@ class StepContext:
     process_failure: Outcome | None = None
     process_verdict: Outcome | None = None
     _output: Output | None = None
+    _has_streamed = False
 
     def __init__(self, host: StepHost, job: FetchBatchJob, lease: LeaseState) -> None:
         self.host, self.job, self.lease = host, job, lease
@@ -196,6 +198,10 @@ class StepContext:
         if step := self.step:
             step._emit(entries)
         elif entries and not (self.is_closed or self.is_replaying):
+            if entries[0].kind != OUTPUT_KIND_LOG:
+                # A replay does not repeat what the handler has written outside of steps, so it must not reset that.
+                fill(entries[0], reset=not (self._has_streamed or self.job.steps_cursor))
+                self._has_streamed = True
             self.output.append(entries)
 
     async def flush(self, *, blocking: bool = False) -> None:
