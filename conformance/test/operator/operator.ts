@@ -244,6 +244,8 @@ export class Operator {
     // The error names one node of the cluster that has to go, and the others would be named next.
     if (remedy !== undefined && error.includes("stop the node at"))
       for (const peer of machine.flags.join ?? []) if (peer !== machine) await this.stop(peer);
+    // A start without the bucket can still be told to repeat a restore, which needs it.
+    if (remedy?.includes(`s3://${bucket}`)) await this.repairBucket();
     for (const command of remedy?.split(" && ") ?? []) {
       if (command.startsWith("mv ")) machine.disk = { nodeId: machine.disk.nodeId };
       const { code, output } = await this.type(machine, command);
