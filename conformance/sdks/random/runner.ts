@@ -140,6 +140,9 @@ class Run implements Controls {
       if (this.failure) throw this.failure;
       if (this.driver.ending) throw new Error(this.driver.ending);
       await Promise.all(this.running.map((trial) => trial.judged(() => trial.move())));
+      // One job that goes on slowly must not hide the handlers that hang.
+      for (const trial of this.running)
+        if (trial.isBusy && performance.now() > trial.heardMs + patienceMs) trial.fault ??= "a handler never ends";
       if (!isDisturbed && this.events > disturbAt) isDisturbed = await this.disturb();
       const { pending = 0, active = 0, retrying = 0 } = await this.counts();
       const isBusy = pending + active > 0 || this.running.some((trial) => trial.isBusy);

@@ -60,6 +60,8 @@ export class Trial {
   /** The promise that was broken, if any. */
   fault: string | undefined;
   kills = 0;
+  /** When a handler has last reported anything, by `performance.now()`. */
+  heardMs = 0;
   ledger: Ledger;
   /** The scenario's name for each job that has run, by its ID. */
   private readonly jobNames = new Map<string, string>();
@@ -119,6 +121,7 @@ export class Trial {
   }
 
   hear(event: DriverEvent): void {
+    this.heardMs = performance.now();
     if (event.event === "started")
       return this.started(event.run, { job: event.job as Delivery, cancelledBranches: new Set() });
     const execution = this.executions.get(event.worker);
