@@ -12,12 +12,13 @@ import {
 import { TasksClientExtension } from "@modelcontextprotocol/client/ext/tasks";
 import { StdioClientTransport } from "@modelcontextprotocol/client/stdio";
 import { InMemoryTaskStore } from "@modelcontextprotocol/server/ext/tasks";
-import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { serve, type TestServer, temporaryDirectory } from "../../../server/test/harness.js";
 import { corvo } from "../../../server/test/process.js";
 import { Rest } from "../../../server/test/rest.js";
 import { withoutSearch } from "../../../server/test/small-files.js";
 import { completeStep } from "../../../server/test/step-updates.js";
+import { exitCodes, Failure } from "../src/core/failure.js";
 import { waitForResult } from "../src/mcp/job-tools.js";
 import { runCli } from "./support/run-cli.js";
 
@@ -143,6 +144,13 @@ test("with the flags, an agent operates jobs and queues, and gets a job's result
 test("a client that cannot wait any longer gets the job's ID", async () => {
   const result = await waitForResult({} as never, new InMemoryTaskStore(), "job_1", AbortSignal.abort());
   expect(result.content).toMatchObject([{ text: expect.stringMatching(/job_1 has not finished.*get_job/) }]);
+});
+
+test("a wait outlasts a rate limit, because an agent would answer the error by starting the job again", async () => {
+  const limit = new Failure(exitCodes.limit, "rate limit exceeded");
+  const client = { call: vi.fn().mockRejectedValueOnce(limit) };
+  const store = { get: async () => ({ status: "completed", result: "done" }) };
+  expect(await waitForResult(client as never, store as never, "job_1", new AbortController().signal)).toBe("done");
 });
 
 test("tasks ask only callers who may approve, and belong to the key that created them", async () => {

@@ -61,7 +61,7 @@ export async function readJobTools(io: Io, path: string): Promise<JobTool[]> {
 
 /** How long a client without the tasks extension waits for a result. Many clients time out after 30 or 60 seconds. */
 const inlineWaitMs = 25_000;
-/** How long to pause while the server is unreachable. */
+/** How long to pause after a failed request. */
 const retryMs = 500;
 
 export function registerJobTools(
@@ -108,7 +108,7 @@ export async function waitForResult(
     } catch (error) {
       // An error would hide the ID of a job that is running, and the agent would start it again.
       if (giveUp.aborted) break;
-      ignoring(exitCodes.unreachable)(error);
+      if (!(error instanceof Failure)) throw error;
       await sleep(retryMs);
     }
   return textResult(
@@ -206,7 +206,7 @@ export class JobTaskStore implements TaskStore {
   /** Finds only the caller's own tasks. Otherwise, a guessed ID could cancel any job, even without `--allow-writes`. */
   private async findJob(id: string): Promise<TaskJob | undefined> {
     if (!/^job_\w+$/.test(id)) return undefined;
-    const response = await this.client.call("getJob", { job_id: id }).catch(ignoring(exitCodes.notFound));
+    const response = await this.client.call("getJob", { job_id: id }).catch(ignoreNotFound);
     const job = response && { ...response.body, resultJson: objectFields(response.text)?.get("result") ?? "null" };
     const tags: TaskTags = job?.tags ?? {};
     const isTask = this.tools.some(({ name, queue }) => name === tags.mcp_tool && queue === job?.queue);
@@ -238,9 +238,6 @@ function resultOf({ id, state, result, resultJson, result_error, errors }: TaskJ
   return textResult(typeof result === "string" ? result : resultJson);
 }
 
-/** Returns an error handler that ignores one kind of failure and rethrows everything else. */
-function ignoring(exitCode: number) {
-  return (error: unknown): undefined => {
-    if (!(error instanceof Failure && error.exitCode === exitCode)) throw error;
-  };
+function ignoreNotFound(error: unknown): undefined {
+  if (!(error instanceof Failure && error.exitCode === exitCodes.notFound)) throw error;
 }
