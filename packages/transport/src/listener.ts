@@ -296,7 +296,6 @@ function contextOf(options: ListenerOptions): ServerContext {
     onError: options.onError,
     observe: options.observe ?? {},
     placement: options.placement,
-    registry: options.registry,
     codecs: new Codecs(options.registry, options.strict ?? false),
     compression: options.compression ?? false,
     budget: options.budget ?? new Budget(limits.bufferedBytesMax),

@@ -1,6 +1,5 @@
 // The state that one listener shares with all its connections and calls.
 
-import type { Registry } from "@bufbuild/protobuf";
 import type { Authenticate, OnError, Route } from "../calls/handler.js";
 import type { Observer } from "../calls/observer.js";
 import type { OpenCalls } from "../calls/open-calls.js";
@@ -17,7 +16,6 @@ export interface ServerContext extends TimedLimits {
   readonly onError: OnError;
   readonly observe: Observer;
   readonly placement: Placement | undefined;
-  readonly registry: Registry | undefined;
   readonly codecs: Codecs;
   /** Whether gzip is supported for requests and responses. */
   readonly compression: boolean;
