@@ -66,7 +66,7 @@ export interface ListenerOptions {
   budget?: Budget;
   /** Whether unknown fields in JSON are an error. By default they are only named in the `Corvo-Warning` header. */
   strict?: boolean;
-  /** The message types that `google.protobuf.Any` may contain in JSON. */
+  /** The message types that `google.protobuf.Any` may contain in JSON. The thread for long messages has none. */
   registry?: Registry;
 }
 
@@ -297,7 +297,7 @@ function contextOf(options: ListenerOptions): ServerContext {
     observe: options.observe ?? {},
     placement: options.placement,
     registry: options.registry,
-    codecs: new Codecs(options.registry, limits.jsonValueBytesMax, options.strict ?? false),
+    codecs: new Codecs(options.registry, options.strict ?? false),
     compression: options.compression ?? false,
     budget: options.budget ?? new Budget(limits.bufferedBytesMax),
     turns: new SharedTurns(),
