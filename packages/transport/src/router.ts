@@ -67,7 +67,7 @@ export class Router implements RequestRouter {
     if (verb === "OPTIONS") return refuse(request.exchange(), 200, {});
     // A parameter such as `validate_only` restricts a request, so it must not be ignored.
     if (verb === "POST" && request.hasQuery) return this.fail(request, rejected("INVALID_VALUE", queryText));
-    const admission = admit(found, verb, header, http2);
+    const admission = admit(this.context, found, verb, header, http2);
     if (admission.by === "native") this.native.serve(found, path, admission.type, request.exchange());
     else if (admission.by === "connect") request.serve(this.connect);
     else refuse(request.exchange(), admission.status, admission.headers);

@@ -162,6 +162,8 @@ export async function serve(
     },
     onError: (cause) => errors.push(cause),
     observe: { abuse: (why) => abuse.push(why) },
+    // With compression, connect-node also serves the unary calls in binary protobuf.
+    compression: options.hot === false,
     ...options,
     clock,
   });

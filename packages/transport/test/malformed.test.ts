@@ -60,7 +60,7 @@ describe.each([{ hot: true }, { hot: false }])("what is malformed gets a typed a
   let served: Served;
   let session: ClientHttp2Session;
   beforeAll(async () => {
-    served = await serve({ hot });
+    served = await serve({ hot, compression: false });
     session = connectHttp2(served.url);
   });
   afterAll(async () => {

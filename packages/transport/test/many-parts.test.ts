@@ -14,7 +14,13 @@ function inEnvelope(flag: number, message: Buffer): Buffer {
 }
 
 /** Sends messages to EnqueueBatch. Returns status, code and the number of calls that reached the handler. */
-async function send(contentType: string, body: Buffer, headers: Record<string, string> = {}, hot = false) {
+async function send(
+  contentType: string,
+  body: Buffer,
+  headers: Record<string, string> = {},
+  hot = false,
+  compression = true,
+) {
   let calls = 0;
   const answer = toBinary(EnqueueBatchResponseSchema, create(EnqueueBatchResponseSchema));
   const handle = () => {
@@ -23,7 +29,7 @@ async function send(contentType: string, body: Buffer, headers: Record<string, s
   };
   const { listener, url } = await serve({
     routes: [{ method: WorkerService.method.enqueueBatch, hot, handler: { kind: "unary", handle } }],
-    compression: true,
+    compression,
   });
   const response = await fetch(`${url}/corvo.v1.WorkerService/EnqueueBatch`, {
     method: "POST",
@@ -48,6 +54,14 @@ test.each<[string, string, (message: Buffer) => Buffer, Record<string, string>]>
   expect(refused.calls).toBe(0);
   const taken = await send(type, wrap(jobs(10_000)), headers);
   expect(taken).toMatchObject({ status: 200, calls: 1 });
+});
+
+test.each<[string, Buffer, RegExp]>([
+  ["too many parts", jobs(10_001), tooMany],
+  ["an unknown field", Buffer.from([0xf8, 0x7f, 1]), /2047/],
+])("the native path does not give an ordinary method a message with %s", async (_, body, error) => {
+  const refused = await send("application/proto", body, {}, false, false);
+  expect(refused).toMatchObject({ text: expect.stringMatching(error), calls: 0 });
 });
 
 test("the error for an unknown encoding repeats only its beginning", async () => {

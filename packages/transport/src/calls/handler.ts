@@ -143,7 +143,8 @@ export interface Route {
   method: DescMethod;
   handler: Handler;
   /**
-   * Whether the native path serves the method when the protocol allows it. The responses are the same on both paths.
+   * Whether the native path serves the method in every protocol that it supports, and not only in binary unary Connect.
+   * The responses are the same on both paths.
    */
   hot: boolean;
   /**

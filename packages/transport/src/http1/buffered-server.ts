@@ -80,7 +80,7 @@ export class BufferedServer implements BufferedHost {
     if (route === undefined)
       return this.rest?.(new BufferedRequest(head, body, connection), new BufferedResponse(connection)) === true;
     if (verb !== "POST") return false;
-    const admission = admit(route, verb, headers, false);
+    const admission = admit(this.context, route, verb, headers, false);
     if (admission.by !== "native" || admission.type.enveloped) return false;
     this.native.serve(route, url, admission.type, new BufferedExchange(head, body, connection));
     return true;

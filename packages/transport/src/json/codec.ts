@@ -202,7 +202,7 @@ export class Codecs {
   ) {}
 
   /**
-   * Returns the codec for the native path, which also limits binary requests, as `checkMessage` does for connect-node.
+   * Returns the codec for a hot method on the native path. It also limits binary requests, in place of `checkMessage`.
    */
   native(method: DescMethod, json: boolean): MessageCodec {
     if (json) return this.of(method, json);

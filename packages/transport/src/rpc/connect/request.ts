@@ -8,12 +8,12 @@ import { chunkOverheadBytes } from "../../limits/body-buffer.js";
 import { noteCaller } from "../../limits/connection-guard.js";
 import { type BudgetPart, countedBytes, noRoomForResponse, outOfBudget } from "../../limits/memory-budget.js";
 import { resetStream } from "../../node-patches/index.js";
+import { checkMessage } from "../check-message.js";
 import { messageTooLarge } from "../envelope.js";
 import { httpStatus, toConnectError, toRpcError } from "../errors.js";
 import { MessageLimits } from "../message-limits.js";
 import type { MessageFormat } from "./adapt-request.js";
 import { ConnectCall } from "./call.js";
-import { checkMessage } from "./check-message.js";
 import { decompress } from "./gzip.js";
 import { WholeMessages } from "./whole-messages.js";
 

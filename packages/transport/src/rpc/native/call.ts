@@ -1,5 +1,5 @@
-// The base class of calls on the native path, which is our own implementation of Connect and gRPC for the methods that
-// run once per job. It handles authentication, deadlines, timeouts and errors.
+// The base class of calls on the native path, which is our own implementation of Connect and gRPC for the most common
+// requests. It handles authentication, deadlines, timeouts and errors.
 
 import type { DescMethod } from "@bufbuild/protobuf";
 import { type Call, type Route, RpcError } from "../../calls/handler.js";

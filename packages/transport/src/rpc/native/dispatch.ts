@@ -1,5 +1,5 @@
 // Chooses between the native path and connect-node for an RPC request, and starts native calls. The native path takes
-// the hot methods unless they use gRPC-Web, GET or compression.
+// the hot methods, and all unary Connect calls in binary protobuf, unless they use gRPC-Web, GET or compression.
 
 import type { IncomingHttpHeaders } from "node:http2";
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
@@ -19,7 +19,13 @@ export type Admission =
 const connect: Admission = { by: "connect" };
 
 /** Decides who serves a request, from its method, path and headers alone. */
-export function admit(route: Route, verb: string, header: IncomingHttpHeaders, http2: boolean): Admission {
+export function admit(
+  { compression }: ServerContext,
+  route: Route,
+  verb: string,
+  header: IncomingHttpHeaders,
+  http2: boolean,
+): Admission {
   const { method } = route;
   const unary = method.methodKind === "unary";
   const single = route.singleExchange === true;
@@ -36,8 +42,10 @@ export function admit(route: Route, verb: string, header: IncomingHttpHeaders, h
   }
   if (!fits) return { by: "refused", status: 415, headers: { "accept-post": acceptPost(unary, single) } };
   const oneOfMany = !unary && !type.enveloped;
-  if ((!route.hot && !oneOfMany) || type.protocol === "grpc-web" || (type.protocol === "grpc" && !http2))
-    return connect;
+  // An ordinary method's response can be long. Only connect-node compresses it, or counts the memory for its JSON.
+  const isPlain = !type.enveloped && !type.json && !compression;
+  if (!route.hot && !oneOfMany && !isPlain) return connect;
+  if (type.protocol === "grpc-web" || (type.protocol === "grpc" && !http2)) return connect;
   const encoding =
     header[
       type.protocol === "grpc" ? "grpc-encoding" : type.enveloped ? "connect-content-encoding" : "content-encoding"
@@ -51,7 +59,8 @@ export class NativeDispatcher {
   constructor(readonly context: ServerContext) {}
 
   serve(route: Route, path: string, type: RpcType, exchange: Exchange): void {
-    const codec = this.context.codecs.native(route.method, type.json);
+    const { codecs } = this.context;
+    const codec = route.hot ? codecs.native(route.method, type.json) : codecs.of(route.method, type.json);
     const call = type.enveloped
       ? new StreamCall(this.context, route, exchange, type, codec)
       : new UnaryCall(this.context, route, exchange, type, codec);

@@ -10,6 +10,7 @@ import { messageBytesMaxOf } from "../../limits/connection-guard.js";
 import { type BudgetPart, outOfBudget, uncountedBytesMax } from "../../limits/memory-budget.js";
 import { noteResponse } from "../../limits/unread-responses.js";
 import { isCutOff } from "../../node-patches/index.js";
+import { checkMessage } from "../check-message.js";
 import { messageTooLarge } from "../envelope.js";
 import { connectErrorJson, httpStatus } from "../errors.js";
 import { checkVersion, type RpcType } from "../headers.js";
@@ -67,7 +68,9 @@ export class UnaryCall extends NativeCall {
     if (this.finished || isCutOff(this.#body.length, this.#declared, this.exchange.stream)) return;
     this.waits = "handler";
     try {
-      const request = this.codec.request(this.#body.take(), this);
+      const body = this.#body.take();
+      if (!this.route.hot && !this.type.json) checkMessage(this.route, body);
+      const request = this.codec.request(body, this);
       if (isPromise(request)) this.after(this.#counted(request), (bytes) => this.#handle(bytes));
       else this.#handle(request);
     } catch (thrown) {

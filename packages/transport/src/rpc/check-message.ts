@@ -1,9 +1,9 @@
 // Checks a binary protobuf request before a handler decodes it.
 
 import { manyPartsRefusal, unknownFieldRefusal } from "@corvo/protocol";
-import { type Route, RpcError } from "../../calls/handler.js";
-import { checksUnknownFields } from "../../descriptors/access.js";
-import { extensions } from "../../descriptors/extensions.js";
+import { type Route, RpcError } from "../calls/handler.js";
+import { checksUnknownFields } from "../descriptors/access.js";
+import { extensions } from "../descriptors/extensions.js";
 
 /**
  * Throws if a protobuf request has too many fields and items, or an unknown field. The handlers of hot routes find
