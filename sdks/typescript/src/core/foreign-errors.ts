@@ -23,20 +23,24 @@ export const isUnencodable = ({ message }: Error): boolean => message.startsWith
 /** Whether `JSON.stringify` has met a bigint. */
 export const isAboutBigInt = ({ message }: TypeError): boolean => message.includes("BigInt");
 
-/** Turns each failure to reach the server into one message with the address, what was found there, and what to check. */
-export function explainFailures(url: string, explain: (root: Error) => string = connectionProblem): Interceptor {
+/** Turns a failure to reach the server into one message with the address, what was found there, and what to check. */
+export function explained(thrown: unknown, url: string, explain: (root: Error) => string = connectionProblem): unknown {
+  const error = ConnectError.from(thrown, Code.Unavailable);
+  const status = foreignStatus(error);
+  const hasNoResponse = error.code === Code.Unavailable && error.metadata.keys().next().done;
+  if (status === undefined && !hasNoResponse) return thrown;
+  const found =
+    status === undefined
+      ? explain(rootOf(error))
+      : `the response (HTTP ${status}) does not come from Corvo's API. ${checkAddress}`;
+  return new ConnectError(`Cannot reach Corvo at ${url}: ${found}`, error.code, error.metadata, undefined, error);
+}
+
+/** Applies `explained` to the failures of a Connect transport. */
+export function explainFailures(url: string, explain?: (root: Error) => string): Interceptor {
   return (next) => (request) =>
     next(request).catch((thrown) => {
-      const error = ConnectError.from(thrown, Code.Unavailable);
-      const status = foreignStatus(error);
-      const hasNoResponse = error.code === Code.Unavailable && error.metadata.keys().next().done;
-      if (request.signal.aborted || (status === undefined && !hasNoResponse)) throw thrown;
-      const found =
-        status === undefined
-          ? explain(rootOf(error))
-          : `the response (HTTP ${status}) does not come from Corvo's API. ${checkAddress}`;
-      const message = `Cannot reach Corvo at ${url}: ${found}`;
-      throw new ConnectError(message, error.code, error.metadata, undefined, error);
+      throw request.signal.aborted ? thrown : explained(thrown, url, explain);
     });
 }
 

@@ -106,4 +106,4 @@ export function checkedMs(name: string, ms: number, min = 1): number {
 }
 
 /** The longest delay of a timer. A longer timer would fire at once. */
-const timerMsMax = 2_147_483_647;
+export const timerMsMax = 2_147_483_647;

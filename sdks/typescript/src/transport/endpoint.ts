@@ -5,11 +5,12 @@ import type { Socket } from "node:net";
 import type { Readable } from "node:stream";
 import type { TLSSocket } from "node:tls";
 import { Code, ConnectError } from "@connectrpc/connect";
-import type { UniversalClientFn, UniversalClientResponse } from "@connectrpc/connect/protocol";
+import type { UniversalClientFn } from "@connectrpc/connect/protocol";
 import { ProbeSchedule } from "../core/retry.js";
 import { cancelStream, Http2Connection } from "./http2-connection.js";
 import { proxyAuthorization, proxyFor } from "./proxy.js";
 import { type SocketOptions, Sockets, unavailable } from "./sockets.js";
+import { baseUrlOf } from "./transport-options.js";
 
 export interface EndpointOptions extends SocketOptions {
   readonly transport: "auto" | "http1";
@@ -20,6 +21,8 @@ const keepAliveMs = 4_000;
 
 export class Endpoint {
   private readonly url: URL;
+  /** The path of the URL, without a trailing slash. */
+  readonly basePath: string;
   readonly proxy: URL | undefined;
   private readonly sockets: Sockets;
   private readonly agent = new Agent({ keepAlive: true, timeout: keepAliveMs });
@@ -38,6 +41,7 @@ export class Endpoint {
     private readonly onSilence: (error: ConnectError) => void = () => {},
   ) {
     this.url = new URL(url);
+    this.basePath = baseUrlOf(this.url.pathname);
     this.proxy = proxyFor(this.url);
     this.mayUseHttp2 = options.transport === "auto" && !this.proxy;
     this.sockets = new Sockets(this.url, options, this.proxy, onSilence);
@@ -53,13 +57,18 @@ export class Endpoint {
     return this.connection?.isOpen ? this.connection : undefined;
   }
 
-  /** Sends one request. It reads the whole body first, so it cannot stream to the server. */
+  /** Sends the request of a stream. It reads the whole body first, so it cannot stream to the server. */
   readonly httpClient: UniversalClientFn = async ({ url, header, body, signal }) => {
     const parts: Uint8Array[] = [];
     for await (const part of body ?? []) parts.push(part);
     const bytes = parts.length === 1 ? parts[0] : Buffer.concat(parts);
-    const headers = { ...Object.fromEntries(header), "content-length": bytes.length };
-    const path = new URL(url).pathname;
+    const response = await this.send(new URL(url).pathname, Object.fromEntries(header), bytes, signal);
+    return { ...response, body: chunksOf(response.body, signal), trailer: new Headers() };
+  };
+
+  /** Sends one request, and resolves when its response begins. `signal` must belong to this request alone. */
+  send(path: string, given: OutgoingHttpHeaders, bytes: Uint8Array, signal?: AbortSignal): Promise<HttpResponse> {
+    const headers = { ...given, "content-length": bytes.length };
     return new Promise((resolve, reject) => {
       let cancel = (): void => {};
       const abort = (): void => {
@@ -67,7 +76,7 @@ export class Endpoint {
         cancel();
       };
       if (signal?.aborted) return abort();
-      // The signal belongs to this call alone, and Connect also fires it when the call is over.
+      // Connect also fires a stream's signal when the stream is over.
       signal?.addEventListener("abort", abort);
       const call: Call = { path, headers, bytes, resolve, fail: (cause) => reject(unavailable(cause)), signal };
       this.chooseConnection()
@@ -77,7 +86,7 @@ export class Endpoint {
         })
         .catch(call.fail);
     });
-  };
+  }
 
   /** Fails the calls that are in flight. The next call opens a new connection. */
   disconnect(error: ConnectError): void {
@@ -144,11 +153,17 @@ export class Endpoint {
     });
     sent.on("response", (response) => {
       cancel = () => void (response.complete && sent.writableFinished ? response.resume() : sent.destroy());
-      resolve(responseOf(response.statusCode, response.headers, response, signal));
+      resolve(responseOf(response.statusCode, response.headers, response));
     });
     sent.end(bytes);
     return () => cancel();
   }
+}
+
+interface HttpResponse {
+  readonly status: number;
+  readonly header: Headers;
+  readonly body: Readable;
 }
 
 interface Call {
@@ -156,14 +171,14 @@ interface Call {
   readonly headers: OutgoingHttpHeaders;
   readonly bytes: Uint8Array;
   readonly signal: AbortSignal | undefined;
-  readonly resolve: (response: UniversalClientResponse) => void;
+  readonly resolve: (response: HttpResponse) => void;
   readonly fail: (cause: unknown) => void;
 }
 
 const closedError = (): ConnectError => new ConnectError("the client was closed", Code.Canceled);
 
 /** Returns the function that cancels the request. */
-function sendHttp2(connection: Http2Connection, { path, headers, bytes, resolve, fail, signal }: Call): () => void {
+function sendHttp2(connection: Http2Connection, { path, headers, bytes, resolve, fail }: Call): () => void {
   const stream = connection.request(path, headers);
   let hasResponse = false;
   connection.hold();
@@ -175,7 +190,7 @@ function sendHttp2(connection: Http2Connection, { path, headers, bytes, resolve,
   stream.on("response", (head) => {
     hasResponse = true;
     connection.hasServed ||= head[":status"] === 200;
-    resolve(responseOf(head[":status"], head, stream, signal));
+    resolve(responseOf(head[":status"], head, stream));
   });
   stream.end(bytes);
   return () => {
@@ -183,21 +198,17 @@ function sendHttp2(connection: Http2Connection, { path, headers, bytes, resolve,
   };
 }
 
-function responseOf(
-  status: number | undefined,
-  head: IncomingHttpHeaders,
-  body: Readable,
-  signal: AbortSignal | undefined,
-): UniversalClientResponse {
+function responseOf(status: number | undefined, head: IncomingHttpHeaders, body: Readable): HttpResponse {
   const header = new Headers();
   for (const [name, value] of Object.entries(head)) if (!name.startsWith(":")) header.set(name, String(value));
-  body.on("error", () => {}); // Connect does not read the body of every response
-  async function* read(): AsyncGenerator<Uint8Array> {
-    try {
-      yield* body;
-    } catch (cause) {
-      throw signal?.aborted ? ConnectError.from(signal.reason, Code.Canceled) : unavailable(cause);
-    }
+  body.on("error", () => {}); // The body of a response is not always read.
+  return { status: status ?? 0, header, body };
+}
+
+async function* chunksOf(body: Readable, signal: AbortSignal | undefined): AsyncGenerator<Uint8Array> {
+  try {
+    yield* body;
+  } catch (cause) {
+    throw signal?.aborted ? ConnectError.from(signal.reason, Code.Canceled) : unavailable(cause);
   }
-  return { status: status ?? 0, header, body: read(), trailer: new Headers() };
 }

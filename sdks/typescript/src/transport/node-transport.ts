@@ -2,15 +2,15 @@
 import { Code, ConnectError, type Interceptor, type Transport } from "@connectrpc/connect";
 import { createTransport } from "@connectrpc/connect/protocol-connect";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { explainFailures, socketProblem } from "../core/foreign-errors.js";
+import { explained, explainFailures, socketProblem } from "../core/foreign-errors.js";
 import { Endpoint, type EndpointOptions } from "./endpoint.js";
 import { FrameStreams } from "./frame-streams.js";
 import type { FrameRoutes } from "./frames.js";
 import type { ProbeConnection } from "./leader-probe.js";
-import { messageBytesMax } from "./message-size.js";
 import { type OpenServer, Servers } from "./servers.js";
 import type { Serves } from "./silence.js";
 import { type Credentials, Identity, identify } from "./transport-options.js";
+import { sizeLimits, unaryCalls } from "./unary-call.js";
 
 /** The servers to connect to, and the credentials. Everything in it except a function as `bearerToken` can be sent to another thread. */
 export interface Connecting extends Credentials, EndpointOptions {
@@ -46,9 +46,12 @@ export function openTransport(connecting: Connecting, { impatient, probeLeader }
   const open: OpenServer = (url, { onSilence, onHeaders }) => {
     const endpoint = openEndpoint(url, onSilence);
     const streams = new FrameStreams(endpoint, url, identity, onHeaders);
-    const explain = explainFailures(url, (root) => socketProblem(root, endpoint.proxy, connecting.isDefaultUrl));
+    const problem = (root: Error): string => socketProblem(root, endpoint.proxy, connecting.isDefaultUrl);
     return {
-      transport: transportOf(url, endpoint, [identify(identity), explain]),
+      transport: {
+        unary: unaryCalls(endpoint, identity, (thrown) => explained(thrown, url, problem)),
+        stream: streamCalls(url, endpoint, [identify(identity), explainFailures(url, problem)]),
+      },
       sendOnStream: (frame) => streams.send(frame),
       disconnect: () =>
         endpoint.disconnect(
@@ -60,8 +63,8 @@ export function openTransport(connecting: Connecting, { impatient, probeLeader }
   const openForProbe = (url: string): ProbeConnection => {
     const endpoint = openEndpoint(url);
     return {
-      withCredential: transportOf(url, endpoint, [identify(identity)]).unary,
-      withoutCredential: transportOf(url, endpoint, []).unary,
+      withCredential: unaryCalls(endpoint, identity),
+      withoutCredential: unaryCalls(endpoint),
       close() {
         endpoints.delete(endpoint);
         endpoint.close();
@@ -88,7 +91,7 @@ export function openTransport(connecting: Connecting, { impatient, probeLeader }
   return { routes: new Servers(connecting.urls, open, { impatient, probe, serves }), close };
 }
 
-function transportOf(baseUrl: string, { httpClient }: Endpoint, interceptors: Interceptor[]): Transport {
+function streamCalls(baseUrl: string, { httpClient }: Endpoint, interceptors: Interceptor[]): Transport["stream"] {
   return createTransport({
     baseUrl,
     httpClient,
@@ -97,8 +100,6 @@ function transportOf(baseUrl: string, { httpClient }: Endpoint, interceptors: In
     acceptCompression: [],
     sendCompression: null,
     compressMinBytes: 0,
-    readMaxBytes: 2 ** 32 - 1,
-    // A server that rejects a message while it is being sent closes the connection, and with it every other call.
-    writeMaxBytes: messageBytesMax,
-  });
+    ...sizeLimits,
+  }).stream;
 }
