@@ -151,6 +151,17 @@ test("a connection stays usable after long requests were cancelled", async () =>
   expect(await reasonOf(client.ack({}))).toBe("none");
 });
 
+test("a call can set its own user agent, and an invalid header is not blamed on the connection", async () => {
+  let seen: IncomingHttpHeaders = {};
+  const client = await clientOf((stream, headers) => {
+    seen = headers;
+    stream.respond(proto, { endStream: true });
+  });
+  await client.ack({}, { headers: { "User-Agent": "shop" } });
+  expect.soft(seen["user-agent"]).toBe("shop");
+  await expect(client.ack({}, { headers: { "x-own": "a\nb" } })).rejects.toThrow(TypeError);
+});
+
 test("an invalid transport is named with its source", () => {
   expect(() => connect({ transport: "h3" as "auto" })).toThrow('Invalid transport "h3": use auto or http1.');
   vi.stubEnv("CORVO_FOLLOW_LEADER", "no");

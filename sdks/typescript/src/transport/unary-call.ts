@@ -14,11 +14,8 @@ import { type Identity, sdkName, sdkVersion, serverTimeoutMs } from "./transport
 /** A server that rejects a message while it is being sent closes the connection, and with it every other call. */
 export const sizeLimits = { readMaxBytes: 2 ** 32 - 1, writeMaxBytes: messageBytesMax };
 
-const protocolHeaders = {
-  "content-type": "application/proto",
-  "connect-protocol-version": "1",
-  "user-agent": `${sdkName}/${sdkVersion}`,
-};
+const protocolHeaders = { "content-type": "application/proto", "connect-protocol-version": "1" };
+const userAgent = `${sdkName}/${sdkVersion}`;
 
 /** Returns the function that sends calls to an endpoint. `explain` may replace the error of a failed request. */
 export function unaryCalls(
@@ -28,6 +25,8 @@ export function unaryCalls(
 ): Transport["unary"] {
   let constantCredentials: Record<string, string> | undefined;
   return async (method, callerSignal, timeoutMs = 0, given, input, values) => {
+    const headers: Record<string, string> = given ? Object.fromEntries(new Headers(given)) : {};
+    headers["user-agent"] ??= userAgent;
     // Firing a signal is expensive, so this one fires only if the call fails.
     const failure = new AbortController();
     const { signal } = failure;
@@ -40,7 +39,6 @@ export function unaryCalls(
     try {
       credentials ??= (await identity?.headers(signal)) ?? {};
       if (!identity?.canChange) constantCredentials = credentials;
-      const headers: Record<string, string> = given ? Object.fromEntries(new Headers(given)) : {};
       Object.assign(headers, protocolHeaders, credentials);
       const deadlineMs = values?.get(serverTimeoutMs) ?? (timeoutMs > 0 ? timeoutMs : undefined);
       if (deadlineMs !== undefined) headers["connect-timeout-ms"] = String(deadlineMs);
