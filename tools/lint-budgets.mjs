@@ -30,6 +30,28 @@ const areas = [
   ["product: server and the rest", /./],
 ];
 
+/** A page of the user documentation belongs to the first part that matches its path, so a new folder counts as guides. */
+const documentationParts = [
+  ["README and index", /^(docs\/)?README\.md$/],
+  ["get started", /^docs\/get-started\//],
+  ["concepts", /^docs\/concepts\//],
+  ["frameworks", /^docs\/frameworks\//],
+  ["operations", /^docs\/operations\//],
+  ["migration", /^docs\/migration\//],
+  ["limitations and reference", /^docs\/(reference\/|[^/]+$)/],
+  ["guides", /^docs\//],
+  ["SDK READMEs", /^sdks\//],
+  ["examples", /^examples\//],
+];
+
+const isGeneratedPage = (path, text) => path.startsWith("docs/reference/") && /^<!--.*\bgenerated\b/.test(text);
+
+/** Counts the words that somebody wrote for users. Code blocks, comments and the targets of links are left out. */
+function countProse(text) {
+  const prose = text.replace(/^[ \t]*(```+|~~~+).*?^[ \t]*\1[ \t]*$|<!--.*?-->|(?<=\])\([^)]*\)/gms, "");
+  return prose.split(/\s+/).filter((word) => /[\p{L}\p{N}_]/u.test(word)).length;
+}
+
 // Each pattern captures the strings, so that a comment sign inside a string is kept.
 const slashComments = /("(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`|\\.)|\/\/[^\n]*|\/\*.*?\*\//gs;
 const hashComments = /^[ \t]*r?""".*?"""|(""".*?"""|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*')|#[^\n]*/gms;
@@ -65,6 +87,11 @@ function measure(files) {
     const count = (pattern, within = text) => within.match(pattern)?.length ?? 0;
     if (/^(ARCHITECTURE|CONTRIBUTING)\.md$/.test(path)) add(path, "words", count(/\S+/g));
     if (notes.test(path)) add("notes beside the code", "words", count(/\S+/g));
+    const [part] = documentationParts.find(([, pattern]) => pattern.test(path)) ?? [];
+    if (part !== undefined && path.endsWith(".md") && !isGeneratedPage(path, text)) {
+      add(`documentation: ${part}`, "words", countProse(text));
+      add(path, "words on one page", countProse(text));
+    }
     if (!code.test(path) || notCounted.test(path)) continue;
     const [area] = areas.find(([, pattern]) => pattern.test(path));
     const isProduct = area.startsWith("product");
@@ -85,7 +112,7 @@ function measure(files) {
 /** Returns a message for each figure that is above its limit. A figure without a limit must be zero. */
 export function findOverruns(files, limits) {
   return measure(files).flatMap(({ area, unit, amount, places }) => {
-    const limit = limits[area]?.[unit] ?? 0;
+    const limit = limits[area]?.[unit] ?? limits["*"]?.[unit] ?? 0;
     const overrun = `"${area}" has ${amount} ${unit}, which is ${amount - limit} more than its limit of ${limit}`;
     const advice = places.length > 0 ? ["Decide by a kind, a class or a code instead."] : [];
     return amount > limit ? [overrun, ...places, ...advice].join("\n  ") : [];
@@ -109,6 +136,7 @@ export function lintBudgets() {
 
 if (process.argv[1]?.endsWith("lint-budgets.mjs"))
   main(async () => {
-    console.table(measure(readFiles()), ["area", "unit", "amount"]);
+    const totals = measure(readFiles()).filter(({ unit }) => unit !== "words on one page");
+    console.table(totals, ["area", "unit", "amount"]);
     lintBudgets();
   });
