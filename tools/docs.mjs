@@ -6,7 +6,8 @@ const help = `Serves the documentation as a searchable site, and reloads a page 
 
 Usage: npm run docs -- [flags]
 
-  --build       write the site to docs/.vitepress/dist instead of serving it
+  --build       write the site to docs/.vitepress/dist instead of serving it. Only this
+                generates the SDKs' references, for which it needs Go and Python.
   -h, --help    show this help
 
 Environment:
@@ -18,6 +19,7 @@ main(
   async ({ build }) => {
     const cwd = join(root, "docs");
     await installPackages("install the site generator", cwd);
+    if (build) await run(process.execPath, [".vitepress/sdk/generate.mjs"], { cwd });
     await run(process.execPath, ["node_modules/vitepress/bin/vitepress.js", build ? "build" : "dev"], { cwd });
   },
   { help, options: { build: { type: "boolean" } } },

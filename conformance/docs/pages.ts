@@ -37,7 +37,7 @@ export interface Page {
 
 /** Returns the README and all pages of the documentation. */
 export function allPages(): Page[] {
-  const paths = globSync("docs/**/*.md", { cwd: root, exclude: ["**/node_modules", "**/dist"] });
+  const paths = globSync("docs/**/*.md", { cwd: root, exclude: ["**/node_modules", "**/dist", "docs/sdk"] });
   return ["README.md", ...paths.sort()].map(readPage);
 }
 

@@ -14,6 +14,7 @@ import { environmentName } from "../../server/src/config/flag.js";
 import { serverFlags } from "../../server/src/config/flags.js";
 import { serveInRealTime } from "../../server/test/harness.js";
 import { code, generatedPage, prose, sentence, table } from "../../tools/markdown.js";
+import { sdkModules } from "../../tools/sdk-modules.js";
 import { compareOrWrite } from "../status/compare.js";
 import { root } from "./pages.js";
 
@@ -179,5 +180,17 @@ test("the reference of limits is up to date, and explains every limit", () => {
       "Limits that you can change are listed under [Server configuration](configuration.md). " +
       "The API reference gives the limits of all other request fields.",
     table(["Limit", "Value"], rows),
+  ]);
+});
+
+test.each(Object.entries(sdkModules))("the list of the %s SDK's modules is up to date", (language, modules) => {
+  checkPage(`sdk/${language.toLowerCase()}`, "tools/sdk-modules.ts", [
+    `# ${language} SDK reference`,
+    "Choose a module to see its functions, types, options and defaults. On the documentation site, each link opens a " +
+      "reference that is generated from the docstrings. In the repository, it opens the source.",
+    table(
+      ["Import", "Purpose"],
+      modules.map(({ name, source, purpose }) => [`[${code(name)}](../../../${source})`, purpose]),
+    ),
   ]);
 });

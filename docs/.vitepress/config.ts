@@ -1,11 +1,16 @@
 // Builds the documentation site from the Markdown files of the repository. The pages are written to be read on a Git
-// host, so this file adds what only the site needs: the sidebar, tabs for the three languages, and diagrams.
-import { readFileSync } from "node:fs";
+// host, so this file adds what only the site needs: the sidebar, tabs for the three languages, diagrams, the
+// search, and plain Markdown for coding assistants.
+import { readFileSync, writeFileSync } from "node:fs";
 import { posix } from "node:path";
 import { slug } from "github-slugger";
-import { type DefaultTheme, defineConfig, type MarkdownRenderer } from "vitepress";
+import { type DefaultTheme, defineConfig, type MarkdownRenderer, type SiteConfig } from "vitepress";
+import { sdkModules } from "../../tools/sdk-modules.js";
 
 const root = new URL("../../", import.meta.url);
+const read = (path: string): string => readFileSync(new URL(path, root), "utf8");
+const base = process.env.CORVO_DOCS_BASE ?? "/";
+const description = "A job queue that needs no other software and never loses an acknowledged job.";
 
 /** Links to source files lead here, for example to `https://git.example.com/corvo/blob/main`. Without it, they become plain text. */
 const sourceUrl = process.env.CORVO_REPOSITORY_URL;
@@ -21,9 +26,17 @@ const pagePatterns = [
 const isPage = (path: string): boolean => pagePatterns.some((pattern) => posix.matchesGlob(path, pattern));
 const pathOnSite = (path: string): string => path.replace(/^docs\//, "").replace(/README\.md$/, "index.md");
 
+/** Generated pages, test reports and the contributors' pages would crowd the guides out of the search and of llms-full.txt. */
+const isWrittenForUsers = (path: string): boolean =>
+  /^(docs\/(?!sdk\/)|examples\/|sdks\/|packages\/)/.test(path) && !/^<!--.*\bgenerated\b/.test(read(path));
+
+const withoutTestCode = (text: string): string => text.replaceAll(/^<!--(\n[\s\S]*?^|.*)-->$/gm, "");
+const withoutTestWords = (text: string): string =>
+  text.replaceAll(/^(```\w+) (skip|background|part|output|file=\S+)$/gm, "$1");
+
 /** The sidebar repeats the headings and lists of docs/README.md. */
 function sidebar(): DefaultTheme.SidebarItem[] {
-  const sections = readFileSync(new URL("docs/README.md", root), "utf8").split(/^## /m).slice(1);
+  const sections = read("docs/README.md").split(/^## /m).slice(1);
   return sections.map((section, index) => ({
     text: section.split("\n")[0],
     collapsed: index > 1,
@@ -44,7 +57,18 @@ function translateLinks(markdown: MarkdownRenderer): void {
         if (/^(#|[a-z]+:)/.test(href)) continue;
         const [, relative, anchor] = /^([^#]*)(.*)$/.exec(href)!;
         const path = posix.join(folder, relative);
-        if (isPage(path)) token.attrSet("href", `/${pathOnSite(path)}${anchor}`);
+        const module =
+          folder === "docs/reference/sdk" &&
+          Object.values(sdkModules)
+            .flat()
+            .find(({ source }) => source === path);
+        // With a target, the browser loads the page itself. VitePress's router knows only the pages that it has rendered.
+        if (module)
+          token.attrs = [
+            ["href", base + module.url],
+            ["target", "_self"],
+          ];
+        else if (isPage(path)) token.attrSet("href", `/${pathOnSite(path)}${anchor}`);
         else if (sourceUrl !== undefined) token.attrSet("href", `${sourceUrl}/${path}${anchor}`);
         else
           for (const end of [token, inline.slice(index).find(({ type }) => type === "link_close")!])
@@ -60,15 +84,12 @@ function groupLanguages(markdown: MarkdownRenderer): void {
   const block = (language: string): string => `(\`\`\`${language}\\b.*\\n(?:(?!\`\`\`).*\\n)*\`\`\`\\n+)?`;
   const alternatives = new RegExp(`^(?=\`\`\`(?:ts|python)\\b)${Object.keys(tabNames).map(block).join("")}`, "gm");
   markdown.core.ruler.after("normalize", "language-tabs", (state) => {
-    state.src = state.src
-      .replaceAll(/^<!--\n[\s\S]*?^-->$/gm, "")
-      .replaceAll(alternatives, (whole, ...groups) => {
-        const tabs = Object.values(tabNames).flatMap(
-          (name, i) => groups[i]?.replace(/^(```\w+).*/, `$1 [${name}]`) ?? [],
-        );
-        return tabs.length > 1 ? `::: code-group\n\n${tabs.join("")}\n:::\n\n` : whole;
-      })
-      .replaceAll(/^(```\w+) (skip|background|part|output|file=\S+)$/gm, "$1");
+    state.src = withoutTestWords(withoutTestCode(state.src)).replaceAll(alternatives, (whole, ...groups) => {
+      const tabs = Object.values(tabNames).flatMap(
+        (name, i) => groups[i]?.replace(/^(```\w+).*/, `$1 [${name}]`) ?? [],
+      );
+      return tabs.length > 1 ? `::: code-group\n\n${tabs.join("")}\n:::\n\n` : whole;
+    });
   });
 }
 
@@ -80,10 +101,54 @@ function drawDiagrams(markdown: MarkdownRenderer): void {
       : renderCode(tokens, index, ...rest);
 }
 
+/** Writes each page as Markdown beside its HTML, an index of them as llms.txt, and the hand-written ones as llms-full.txt. */
+function writeForAssistants({ pages, outDir }: SiteConfig): void {
+  const texts = new Map<string, string>();
+  for (const path of pages.filter(isPage)) {
+    const text = withoutTestWords(withoutTestCode(read(path))).replaceAll(/(?<=\]\()[\w./-]+\.md\b/g, (link) => {
+      const target = posix.join(posix.dirname(path), link);
+      return isPage(target) ? base + pathOnSite(target) : link;
+    });
+    writeFileSync(`${outDir}/${pathOnSite(path)}`, text);
+    if (isWrittenForUsers(path)) texts.set(`/${pathOnSite(path)}`, text.trim().replaceAll(/\n{3,}/g, "\n\n"));
+  }
+  const list = ({ text, link }: DefaultTheme.SidebarItem): string => `- [${text}](${posix.join(base, link!)})`;
+  const sections = sidebar().map(({ text, items }) => `## ${text}\n\n${items!.map(list).join("\n")}`);
+  const heading = `# Corvo\n\n> ${description}`;
+  const hint = `[llms-full.txt](${base}llms-full.txt) has all of these pages in one file, except for the generated reference.`;
+  writeFileSync(`${outDir}/llms.txt`, `${[heading, hint, ...sections].join("\n\n")}\n`);
+  const inOrder = new Set([...sidebar().flatMap(({ items }) => items!.map(({ link }) => link!)), ...texts.keys()]);
+  writeFileSync(
+    `${outDir}/llms-full.txt`,
+    `${[heading, ...[...inOrder].flatMap((link) => texts.get(link) ?? [])].join("\n\n")}\n`,
+  );
+}
+
+const search: DefaultTheme.LocalSearchOptions = {
+  _render: (text, env, markdown) =>
+    isWrittenForUsers(posix.relative(root.pathname, env.realPath ?? env.path)) ? markdown.render(text, env) : "",
+  // These functions are sent to the browser as text, so they can use nothing else from this file.
+  miniSearch: {
+    // "retry" has to find "Retries", and "backups" has to find "Backup".
+    options: {
+      processTerm: (term) =>
+        term
+          .toLowerCase()
+          .replace(/ies$/, "y")
+          .replace(/(?<=..[^s])s$/, ""),
+    },
+    searchOptions: {
+      combineWith: "AND",
+      // The opening of a page, which has no headings above it, comes before a section of another page.
+      boostDocument: (_id, _term, stored) => ((stored!.titles as string[]).length === 0 ? 3 : 1),
+    },
+  },
+};
+
 export default defineConfig({
   title: "Corvo",
-  description: "A job queue that needs no other software and never loses an acknowledged job.",
-  base: process.env.CORVO_DOCS_BASE,
+  description,
+  base,
   srcDir: "..",
   srcExclude: [
     "**/node_modules/**",
@@ -92,7 +157,9 @@ export default defineConfig({
   ],
   rewrites: pathOnSite,
   ignoreDeadLinks: "localhostLinks",
+  buildEnd: writeForAssistants,
   vite: {
+    publicDir: new URL("docs/.cache/public", root).pathname,
     build: { chunkSizeWarningLimit: 4000, reportCompressedSize: false },
     plugins: [
       {
@@ -117,11 +184,22 @@ export default defineConfig({
     nav: [
       { text: "Get started", link: "/get-started/install" },
       { text: "Concepts", link: "/concepts/jobs" },
-      { text: "Operations", link: "/operations/production-checklist" },
-      { text: "API", link: "/reference/api/" },
+      { text: "Production", link: "/operations/production" },
+      {
+        text: "Reference",
+        items: [
+          ...Object.keys(sdkModules).map((name) => ({
+            text: `${name} SDK`,
+            link: `/reference/sdk/${name.toLowerCase()}`,
+          })),
+          { text: "REST and RPC", link: "/reference/api/" },
+          { text: "Command line", link: "/reference/cli" },
+          { text: "Server configuration", link: "/reference/configuration" },
+        ],
+      },
     ],
     sidebar: sidebar(),
     outline: [2, 3],
-    search: { provider: "local" },
+    search: { provider: "local", options: search },
   },
 });
