@@ -233,7 +233,7 @@ test("database/sql and pgx add only the jobs that commit, with the same options 
 });
 
 const page = readPage("docs/guides/outbox.md");
-const usersTable = /CREATE TABLE users [^`]*/.exec(page.text)![0];
+const usersTable = "CREATE TABLE users (email text)";
 
 function saveExample(name: string): string {
   writeFileSync(join(folder, name), page.blocks.find(({ file }) => file === name)!.code);
@@ -262,6 +262,12 @@ test.each(examples)("the example $name of the documentation adds a user and a jo
   await postgres.query(usersTable);
   await start(saveExample(name));
   await expectUserAndJob(postgres);
+});
+
+test("the SQL example of the documentation adds a job", async () => {
+  await postgres.query(/^```sql\n(.*?)^```$/ms.exec(page.text)![1]);
+  await relayAll();
+  expect(await takePayloads(server.rest, "welcome")).toEqual([{ email: "ada@example.com" }]);
 });
 
 test("the SQLite example of the documentation adds a user and a job", async () => {

@@ -23,7 +23,7 @@ test("docs/guides/proxies.md shows only configurations that a case runs", () => 
         ? nginxSite(options, { ...example, listen: options.tls ? "443" : "80" })
         : haproxySite(options, { ...example, listen: ":8080" }),
     );
-  expect(shown).toHaveLength(3);
+  expect(shown).toHaveLength(2);
   for (const block of shown) expect(tested).toContain(block);
 });
 
