@@ -23,6 +23,7 @@ test("only a valid order enqueues a job", async () => {
   assert.equal((await post(order)).status, 202);
   assert.equal(corvo.added.length, 1);
   assert.deepEqual(corvo.added[0].payload, order);
+  assert.equal(corvo.added[0].options.idempotencyKey, "invoice-1042");
 });
 
 test("the handler creates the invoice", async () => {
