@@ -24,8 +24,8 @@ test("the site builds, searches, remembers the reader's language and draws every
   await page.locator(".tabs label", { hasText: "Python" }).first().click();
   await page.getByRole("button", { name: "Search" }).click();
   await page.getByRole("searchbox").fill("fencing tokens");
-  await page.locator('.results a[href*="concepts/leases"]').first().click();
-  await page.locator(".language-python.active", { hasText: "StaleFenceError" }).waitFor();
+  await page.locator('.results a[href*="concepts/workers"]').first().click();
+  await page.locator(".language-python.active", { hasText: "make_thumbnail" }).waitFor();
 
   const diagrams = allPages().flatMap(({ text }) => [...text.matchAll(/^```mermaid\n([\s\S]*?)^```$/gm)]);
   for (const [, source] of diagrams) await page.evaluate(`mermaid.parse(${JSON.stringify(source)})`);
