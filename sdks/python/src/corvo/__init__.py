@@ -1,10 +1,12 @@
 """The Python client and worker for Corvo, a job queue.
 
+```python
 @corvo.job("resize", max_attempts=5)
 async def resize(task: Resize) -> str: ...
 
 async with corvo.connect() as client, corvo.Worker(client, [resize]):
     print(await client.call(resize, Resize("cat.png", 64)))
+```
 
 The types of the administrative calls, such as `JobFilter` and `QueueInfo`, are in `corvo.admin`.
 """

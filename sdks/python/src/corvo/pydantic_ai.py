@@ -1,6 +1,8 @@
 """Makes a Pydantic AI agent durable: in a job, each of its model calls and tool calls is a step.
 
+```python
 agent = Agent(model, tools=[lookup, refund], capabilities=[CorvoDurability(reserve_usd=0.25)])
+```
 
 Pydantic AI decides which operations have to be recorded, and converts their results to JSON. This module names their
 steps, reports their cost, and turns requests for approval into questions.

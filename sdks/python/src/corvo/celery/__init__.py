@@ -1,7 +1,9 @@
 """Corvo as Celery's broker. Install it with `pip install 'corvo-sdk[celery]'`.
 
+```python
 app = Celery("shop", broker="corvo://localhost:8080")
 corvo.celery.install(app)
+```
 
 Use `corvos://` for TLS, and separate the nodes of a cluster with semicolons. The API key comes from `CORVO_API_KEY`,
 or from the URL, as in `corvo://:KEY@localhost:8080`. `broker_transport_options` accepts these options:
