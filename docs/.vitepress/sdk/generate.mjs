@@ -19,6 +19,7 @@ async function documentTypeScript() {
     entryPoints: sdkModules.TypeScript.map(({ source }) => join(root, source)),
     tsconfig: join(root, "docs/.vitepress/sdk/tsconfig.json"),
     navigationLinks: { "Corvo documentation": home },
+    navigation: { includeFolders: false },
     readme: "none",
     disableSources: true,
     excludeExternals: true,

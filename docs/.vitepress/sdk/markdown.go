@@ -52,6 +52,7 @@ func printEntry(level, name string, declaration ast.Decl, text string) {
 
 func printMembers(level, prefix string, values []*doc.Value, functions []*doc.Func) {
 	for _, value := range values {
+		fmt.Printf("<a id=\"%s\"></a>\n\n", strings.Join(value.Names, `"></a><a id="`))
 		printEntry("", "", value.Decl, value.Doc)
 	}
 	for _, function := range functions {

@@ -1,12 +1,14 @@
 """Writes the reference of the Python SDK with pdoc. It takes the output folder and the names of the modules."""
 
+import inspect
 import re
 import sys
 import warnings
+from importlib import import_module
 from pathlib import Path
+from typing import Unpack
 
 import corvo
-import corvo.django
 import django.conf
 from corvo._client.admin_calls import Access, Batches, Budgets
 from corvo._client.schedules import Schedules
@@ -17,7 +19,11 @@ from pdoc import doc, render
 
 # pdoc warns of annotations that it cannot evaluate, but it still shows them as they are written.
 warnings.filterwarnings("ignore", "Error parsing type annotation|Cannot determine where")
+# Python 3.11 would print `Unpack[Options]` as `*<class 'Options'>`.
+type(Unpack[JobOptions]).__repr__ = lambda self: f"Unpack[{inspect.formatannotation(self.__args__[0])}]"
 django.conf.settings.configure()
+for name in sys.argv[2:]:
+    import_module(name)
 vars(corvo.django).update({name: getattr(corvo.django, name) for name in corvo.django.__all__})
 # Users never import these classes, but they need their members, as in `client.limits.put`.
 for each in (JobOptions, Access, Agents, Batches, Budgets, Limits, Schedules, Search, Webhooks):

@@ -2,6 +2,7 @@
 import { onContentUpdated, type Theme } from "vitepress";
 import DefaultTheme from "vitepress/theme";
 import Diagram from "./Diagram.vue";
+import "./go-reference.css";
 
 function showPreferredLanguage(): void {
   const language = localStorage.getItem("corvo-language");
