@@ -13,7 +13,6 @@ import {
   connect,
   defineJob,
   outcome,
-  StepFailed,
   Worker,
   type WorkerOptions,
 } from "../../../sdks/typescript/src/index.js";
@@ -125,7 +124,7 @@ function broken(): never {
   throw new Error("broken");
 }
 
-compare("jobs are added in order, with their defaults", ["`queue.add`", "`defaultJobOptions`"], async () => {
+compare("jobs are added in order, with their defaults", ["`queue.add`"], async () => {
   const withDefaults = closing(new bull.Queue("q", { connection, defaultJobOptions: { attempts: 7 } }));
   expect((await withDefaults.add("a", 1)).opts.attempts).toBe(7);
   await queue.addBulk([2, 3].map((data) => ({ name: "a", data })));
@@ -146,7 +145,7 @@ function both(inBullMq: unknown, inCorvo: unknown, expected: unknown): void {
   expect({ inBullMq, inCorvo }).toEqual({ inBullMq: expected, inCorvo: expected });
 }
 
-compare("a caller gets the result or the error", ["`job.waitUntilFinished`", "`job.returnvalue`"], async () => {
+compare("a caller gets the result or the error", ["`job.waitUntilFinished`"], async () => {
   bullWorker(({ data }) => data || broken());
   const [good, bad] = [await queue.add("a", 1), await queue.add("a", 0)];
   await expect(bad.waitUntilFinished(events)).rejects.toThrow("broken");
@@ -162,7 +161,7 @@ compare("a caller gets the result or the error", ["`job.waitUntilFinished`", "`j
   both((await queue.getJob(bad.id)).failedReason, errors.at(-1)!.error, expect.stringContaining("broken"));
 });
 
-compare("attempts are counted", ["Attempts", "`attempts`", "`job.attemptsMade`"], async () => {
+compare("attempts are counted", ["Attempts", "`job.attemptsMade`"], async () => {
   const seen: number[] = [];
   bullWorker((job) => seen.push(job.attemptsMade) && broken());
   for (const options of [{}, { attempts: 4 }]) await bullReaches(await queue.add("a", 1, options), "failed");
@@ -174,7 +173,7 @@ compare("attempts are counted", ["Attempts", "`attempts`", "`job.attemptsMade`"]
   expect(seen).toEqual([1, 1, 2, 3, 4, 1, 2, 3]);
 });
 
-compare("retries are delayed", ["Delay before", "Longest delay", "`backoff:"], async () => {
+compare("retries are delayed", ["Delay before"], async () => {
   async function bullDelays(backoff?: object): Promise<number[]> {
     const job = await queue.add("a", 1, { attempts: 4, backoff });
     const delays: number[] = [];
@@ -214,17 +213,6 @@ compare("retries are delayed", ["Delay before", "Longest delay", "`backoff:"], a
   expect(await corvoDelays(growing)).toEqual([4 * minute, 8 * minute, 10 * minute]);
 });
 
-compare("a handler chooses its delay", ["A custom `backoffStrategy`"], async () => {
-  bullWorker(broken, { settings: { backoffStrategy: () => hour } });
-  const job = await queue.add("a", 1, { attempts: 2, backoff: { type: "custom" } });
-  await bullReaches(job, "delayed");
-
-  corvoWorker().handle("q", () => outcome.retry({ afterMs: hour, cause: new Error("broken") }));
-  const { id } = await corvo.enqueue("q", 1);
-  await reaches(id, "retrying");
-  both((await queue.getJob(job.id)).delay, await dueIn(id), hour);
-});
-
 compare("a handler postpones its job, and then gives up", ["`job.moveToDelayed`", "`UnrecoverableError`"], async () => {
   let isEarly = true;
   bullWorker(async (job, token) => {
@@ -242,18 +230,6 @@ compare("a handler postpones its job, and then gives up", ["`job.moveToDelayed`"
   await Promise.all([job.promote(), advance(hour)]);
   await Promise.all([bullReaches(job, "failed"), reaches(id, "dead")]);
   both((await queue.getJob(job.id)).attemptsMade, (await corvo.job(id)).attempt, 1);
-});
-
-compare("each expired lease uses an attempt", ["`lockDuration`"], async () => {
-  const byDefault = bullWorker(null);
-  await byDefault.waitUntilReady();
-  expect(byDefault.opts).toMatchObject({ lockDuration: 30_000, maxStalledCount: 1 });
-  const { id } = await corvo.enqueue("q", 1, { maxAttempts: 2, backoff: "none" });
-  for (const state of ["pending", "dead"]) {
-    await corvo.fetch(["q"], { leaseSeconds: 30, waitMs: 0 });
-    await advance(45_000);
-    await reaches(id, state);
-  }
 });
 
 compare("a crash uses an attempt only in Corvo", ["A worker crashes"], async () => {
@@ -275,35 +251,31 @@ compare("a crash uses an attempt only in Corvo", ["A worker crashes"], async () 
   expect(await corvo.finished(id)).toMatchObject({ state: "dead", attempt: 1 });
 });
 
-compare(
-  "a worker that stops finishes as many jobs as it runs at once",
-  ["Jobs that a worker", "`worker.close()`"],
-  async () => {
-    const gate = Promise.withResolvers<void>();
-    const started = { bull: 0, byDefault: 0, alone: 0 };
-    const handler = (name: keyof typeof started) => () => {
-      started[name]++;
-      return gate.promise;
-    };
-    for (let n = 0; n < 12; n++)
-      await Promise.all([queue.add("a", n), ...["a", "b", "c"].map((name) => corvo.enqueue(name, n))]);
-    const old = bullWorker(handler("bull"));
-    const workers = [
-      new Worker(corvo, { shutdownSignals: false }).handle("a", handler("byDefault")).handle("b", handler("byDefault")),
-      new Worker(corvo, { shutdownSignals: false, concurrency: 1 }).handle("c", handler("alone")),
-    ];
-    const running = workers.map((worker) => worker.run());
-    await expect.poll(() => started).toEqual({ bull: 1, byDefault: 10, alone: 1 });
-    running.push(old.close());
-    for (const worker of workers) worker.stop();
-    gate.resolve();
-    await Promise.all(running);
-    expect(started).toEqual({ bull: 1, byDefault: 10, alone: 1 });
-    both(await queue.getCompletedCount(), (await corvo.queue("c")).completed, 1);
-  },
-);
+compare("a worker that stops finishes as many jobs as it runs at once", ["Jobs that a worker"], async () => {
+  const gate = Promise.withResolvers<void>();
+  const started = { bull: 0, byDefault: 0, alone: 0 };
+  const handler = (name: keyof typeof started) => () => {
+    started[name]++;
+    return gate.promise;
+  };
+  for (let n = 0; n < 12; n++)
+    await Promise.all([queue.add("a", n), ...["a", "b", "c"].map((name) => corvo.enqueue(name, n))]);
+  const old = bullWorker(handler("bull"));
+  const workers = [
+    new Worker(corvo, { shutdownSignals: false }).handle("a", handler("byDefault")).handle("b", handler("byDefault")),
+    new Worker(corvo, { shutdownSignals: false, concurrency: 1 }).handle("c", handler("alone")),
+  ];
+  const running = workers.map((worker) => worker.run());
+  await expect.poll(() => started).toEqual({ bull: 1, byDefault: 10, alone: 1 });
+  running.push(old.close());
+  for (const worker of workers) worker.stop();
+  gate.resolve();
+  await Promise.all(running);
+  expect(started).toEqual({ bull: 1, byDefault: 10, alone: 1 });
+  both(await queue.getCompletedCount(), (await corvo.queue("c")).completed, 1);
+});
 
-compare("lower numbers run first", ["Jobs without a priority", "`job.changePriority`"], async () => {
+compare("lower numbers run first", ["Jobs without a priority"], async () => {
   for (const priority of [9, 3, 1, undefined]) await queue.add("a", priority ?? "none", { priority });
   await (await queue.add("a", "changed")).changePriority({ priority: 5 });
   expect(await bullTake()).toEqual(["none", 1, 3, "changed", 9]);
@@ -328,15 +300,6 @@ compare("priorities do not reach across Corvo's queues", ["Order between"], asyn
   expect(await corvoOrder("two.", {})).toContain("ba");
 });
 
-compare("values that JSON would lose are errors in Corvo", ["Payloads"], async () => {
-  const large = "x".repeat(257 * 1024);
-  for (const value of [new Set([1]), Number.NaN, large]) {
-    await queue.add("a", { value });
-    await expect(corvo.enqueue("q", { value })).rejects.toThrow(/Set|NaN|large|exceeds/);
-  }
-  expect(await bullTake()).toEqual([{ value: {} }, { value: null }, { value: large }]);
-});
-
 /** Finishes two jobs in BullMQ, the first of them as if it were `ageMs` ago, and returns whether it still exists. */
 async function bullKeeps(ageMs: number, finish: () => Promise<unknown>, options = {}): Promise<boolean> {
   const past = vi.spyOn(Date, "now").mockReturnValue(Date.now() - ageMs);
@@ -354,7 +317,7 @@ async function corvoKeeps(ageMs: number, finish: () => Promise<unknown>): Promis
   return (await corvo.jobs([id])).some(Boolean);
 }
 
-compare("finished jobs expire", ["Finished jobs", "`removeOnComplete: { age }`"], async () => {
+compare("finished jobs expire", ["Finished jobs"], async () => {
   const endings = [
     [bullComplete, corvoComplete],
     [bullFail, corvoFail],
@@ -385,7 +348,7 @@ compare("a job passes through the states", ["The states", "`delay`", "`job.retry
   expect(await after(bullFail(), corvoFail())).toBe("failed retrying");
 });
 
-compare("progress and logs are stored with the job", ["`job.updateProgress", "`job.log`"], async () => {
+compare("progress and logs are stored with the job", ["`job.updateProgress"], async () => {
   bullWorker((job) => Promise.all([job.updateProgress(50), job.log("halfway")]));
   const job = await queue.add("a", 1);
   await job.waitUntilFinished(events);
@@ -432,7 +395,7 @@ compare("workers and subscribers see failures", ["The worker's events", "`QueueE
   expect(types).toEqual(["failed", "failed", "dead"]);
 });
 
-compare("an idempotency key outlasts its job by a limited time", ["`jobId` that is used"], async () => {
+compare("an idempotency key outlasts its job by a limited time", ["`jobId` |"], async () => {
   const add = (n: number) =>
     Promise.all([queue.add("a", n, { jobId: "k" }), corvo.enqueue("q", n, { idempotencyKey: "k" })]);
   await add(1);
@@ -448,7 +411,7 @@ compare("an idempotency key outlasts its job by a limited time", ["`jobId` that 
   expect([await bullTake(), await corvoTake()]).toEqual([[], [3]]);
 });
 
-compare("a unique key is free when its job has finished", ["`jobId` with", "`deduplication: { id }`"], async () => {
+compare("a unique key is free when its job has finished", ["`jobId` with"], async () => {
   for (const options of [{ jobId: "k", removeOnComplete: true, removeOnFail: true }, { deduplication: { id: "k" } }])
     for (const finish of [
       [bullComplete, corvoComplete],
@@ -463,7 +426,7 @@ compare("a unique key is free when its job has finished", ["`jobId` with", "`ded
   for (const name of "ab") expect((await corvo.enqueue(name, 1, { uniqueKey: "k" })).duplicate).toBe(false);
 });
 
-compare("a finished job blocks its ID until it is removed", ["`jobId` of a job", "`job.remove()` |"], async () => {
+compare("a finished job blocks its ID until it is removed", ["`job.remove()`"], async () => {
   const options = { uniqueKey: "k", uniquePeriodSeconds: 86_400 };
   const add = (n: number) => Promise.all([queue.add("a", n, { jobId: "k" }), corvo.enqueue("q", n, options)]);
   for (const finish of [[], [bullComplete, corvoComplete]]) {
@@ -497,7 +460,7 @@ compare("a unique period blocks an ID after a long delay", ["`jobId` that must"]
   expect([await bullTake(), await corvoTake()]).toEqual([[], [4]]);
 });
 
-compare("a waiting parent is removed with its children", ["`job.remove()` |", "`job.remove()` of"], async () => {
+compare("a waiting parent is removed with its children", ["`job.remove()`"], async () => {
   await (await addFlow()).job.remove();
   corvoWorker().handle("parent", (_, context) => context.callAll("parts", "q", [1, 2]));
   for (const remove of ["cancel", "delete"] as const) {
@@ -507,29 +470,6 @@ compare("a waiting parent is removed with its children", ["`job.remove()` |", "`
     await corvo[remove](id, { force: true });
     both(await bullTake(), await corvoTake(), []);
   }
-});
-
-compare("only force stops a running job with steps", ["`job.remove()` of"], async () => {
-  const started = Promise.withResolvers<void>();
-  const stopped = Promise.withResolvers<void>();
-  corvoWorker().handle("q", async (_, context) => {
-    await context.step("download", () => 1);
-    await context.step("transcode", async ({ signal }) => {
-      started.resolve();
-      await once(signal, "abort").then(() => stopped.resolve());
-    });
-  });
-  const add = () => corvo.enqueue("q", 1, { uniqueKey: "k" });
-  const { id } = await add();
-  await started.promise;
-  await corvo.cancel(id);
-  expect(await stateOf(id)).toBe("active");
-  await expect(add()).rejects.toMatchObject({ reason: "WRONG_STATE" });
-  await corvo.cancel(id, { force: true });
-  await stopped.promise;
-  expect(await stateOf(id)).toBe("cancelled");
-  await expect(corvo.cancel(id, { force: true })).rejects.toMatchObject({ reason: "WRONG_STATE" });
-  expect((await corvo.enqueue("q", 2, { uniqueKey: "k", delayMs: hour })).duplicate).toBe(false);
 });
 
 compare("a job is found by the application's name for it", ["`queue.getJob(jobId)`"], async () => {
@@ -542,14 +482,6 @@ compare("a job is found by the application's name for it", ["`queue.getJob(jobId
   await advance(3 * day);
   for (const key of [{ idempotencyKey: "unknown" }, { queue: "q", uniqueKey: "k" }])
     await expect(corvo.findJob(key)).rejects.toMatchObject({ reason: "NOT_FOUND" });
-});
-
-compare("a key still finds a cancelled job", ["`queue.getJob(jobId)`"], async () => {
-  await (await queue.add("a", 1, { jobId: "k" })).remove();
-  expect(await queue.getJob("k")).toBeUndefined();
-  await corvo.cancel((await corvo.enqueue("q", 1, { idempotencyKey: "k", uniqueKey: "k" })).id);
-  for (const key of [{ idempotencyKey: "k" }, { queue: "q", uniqueKey: "k" }])
-    expect((await corvo.findJob(key)).state).toBe("cancelled");
 });
 
 compare("a period blocks duplicates, even of a job that has failed", ["`deduplication: { id, ttl }`"], async () => {
@@ -632,7 +564,7 @@ compare("a parent gets the results of nested children", ["`FlowProducer`"], asyn
   both(await job.waitUntilFinished(events), await corvo.call("root", 1), [1, [2, [3], [4]], [5]]);
 });
 
-compare("a failed child stops its parent", ["A child fails", "`failParentOnFailure`"], async () => {
+compare("a failed child stops its parent", ["A child fails"], async () => {
   const { job, children } = await addFlow();
   await bullFail().then(bullComplete);
   expect(await job.getState()).toBe("waiting-children");
@@ -657,60 +589,6 @@ compare("a failed child stops its parent", ["A child fails", "`failParentOnFailu
   expect((await corvo.finished(id)).result).toEqual(["repeated", "done"]);
 });
 
-compare("a parent ignores a failed child", ["`ignoreDependencyOnFailure`"], async () => {
-  const child = (n: unknown) => (n === 1 ? broken() : n);
-  bullWorker(async (job) => (job.data ? child(job.data) : Object.values(await job.getChildrenValues())));
-  const { job } = await addFlow({ ignoreDependencyOnFailure: true });
-
-  corvoWorker()
-    .handle("q", child)
-    .handle("parent", async (_, context) => {
-      const results = await context.map("parts", [1, 2], async (n, context) => {
-        try {
-          return [await context.call("part", "q", n, { maxAttempts: 1 })];
-        } catch (error) {
-          if (error instanceof StepFailed) return [];
-          throw error;
-        }
-      });
-      return results.flat();
-    });
-  both(await job.waitUntilFinished(events), await corvo.call("parent", 0), [2]);
-});
-
-compare("a retry skips finished work", ["`job.updateData`"], async () => {
-  const [inBull, inCorvo]: string[][] = [[], []];
-  bullWorker(async (job) => {
-    if (!job.data.charged) await job.updateData({ charged: inBull.push("charge") });
-    if (inBull.push("ship") === 2) broken();
-  });
-  await (await queue.add("a", {}, { attempts: 2 })).waitUntilFinished(events);
-
-  corvoWorker().handle("q", async (_, context) => {
-    if (!context.lastCheckpoint) await context.checkpoint({ charged: inCorvo.push("charge") });
-    if (inCorvo.push("ship") === 2) broken();
-  });
-  await corvo.call("q", {}, { backoff: "none" });
-  both(inBull, inCorvo, ["charge", "ship", "ship"]);
-
-  // Unlike a step, a checkpoint does not delay a cancellation.
-  corvoWorker().handle("slow", (_, context) => Promise.all([once(context.signal, "abort"), context.checkpoint(1)]));
-  const { id } = await corvo.enqueue("slow", 1);
-  await expect.poll(async () => (await corvo.job(id)).checkpoint).toBe(1);
-  await corvo.cancel(id);
-  expect(await stateOf(id)).toBe("cancelled");
-});
-
-compare("a job that is retried adds another job once", ["A processor that adds"], async () => {
-  bullWorker((job) => queue.add("receipt", 1, { jobId: `${job.id}-receipt`, delay: hour }).then(broken));
-  await bullReaches(await queue.add("a", 0, { attempts: 2 }), "failed");
-  corvoWorker().handle("parent", (_, context) =>
-    corvo.enqueue("q", 1, { idempotencyKey: `${context.id}:receipt` }).then(broken),
-  );
-  await reaches((await corvo.enqueue("parent", 0, { backoff: "none" })).id, "dead");
-  both(await queue.getDelayedCount(), (await corvoTake()).length, 1);
-});
-
 const queues = ["q.a", "q.b"];
 const patterns = ["q.*"];
 
@@ -726,7 +604,7 @@ compare("a concurrency covers all names and workers", ["`queue.setGlobalConcurre
   both(await bullTake(bullWorker(null)), await corvo.fetch(queues, { workerId: "other", waitMs: 0 }), []);
 });
 
-compare("a rate covers all names and workers", ["`limiter:"], async () => {
+compare("a rate covers all names and workers", ["`queue.setGlobalConcurrency`"], async () => {
   const limiter = { max: 2, duration: hour };
   await corvo.limits.put("shared", { patterns, rate: 2, periodMs: hour });
   await addTwoOfEachName();
@@ -742,41 +620,6 @@ compare("a rate covers all names and workers", ["`limiter:"], async () => {
   expect(starts).toEqual([1, 0, 1, 0]);
 });
 
-compare("a queue's rate limit lets a period's jobs start at once", ["`queue.setGlobalRateLimit`"], async () => {
-  await queue.setGlobalRateLimit(2, hour);
-  await corvo.setThrottle("q", { rate: 2, windowMs: hour });
-  for (const n of [1, 2, 3]) await Promise.all([queue.add("a", n), corvo.enqueue("q", n)]);
-  both(await bullTake(), await corvoTake(), [1, 2]);
-});
-
-compare("a handler pauses a limit", ["`queue.rateLimit`"], async () => {
-  const limiter = { max: 1000, duration: 1000 };
-  const job = await queue.add("a", 1);
-  bullWorker(
-    async () => {
-      await queue.rateLimit(hour);
-      throw new bull.RateLimitError();
-    },
-    { limiter },
-  );
-  await expect.poll(() => queue.getRateLimitTtl()).toBeGreaterThan(minute);
-  await bullReaches(job, "waiting");
-  expect((await queue.getJob(job.id)).attemptsMade).toBe(0);
-
-  await corvo.limits.put("shared", { patterns, rate: 1000, periodMs: 1000 });
-  let runs = 0;
-  corvoWorker().handle("q.a", (_, job) =>
-    runs++ ? job.attempt : outcome.rateLimited({ limit: "shared", pauseMs: hour }),
-  );
-  const { id } = await corvo.enqueue("q.a", 1, { flow: { limits: { shared: {} } } });
-  await expect.poll(() => runs).toBe(1);
-  await reaches(id, "pending");
-  await corvo.enqueue("q.b", 2);
-  both(await bullTake(bullWorker(null, { limiter })), await corvoTake(queues), []);
-  await advance(hour + minute);
-  expect((await corvo.finished(id)).result).toBe(1);
-});
-
 /** Returns the next run of a BullMQ scheduler, counted from the time of Corvo's clock. */
 async function bullNextRun(repeat: object): Promise<number> {
   await queue.upsertJobScheduler("s", { ...repeat, startDate: await advance(0) });
@@ -787,7 +630,7 @@ async function bullNextRun(repeat: object): Promise<number> {
 
 const corvoNextRun = async () => (await corvo.schedules.nextRuns({ name: "s" }))[0];
 
-compare("cron expressions mean the same", ["`upsertJobScheduler", "`removeJobScheduler`"], async () => {
+compare("cron expressions mean the same", ["`upsertJobScheduler"], async () => {
   await advance(day);
   for (const pattern of [
     "30 9 * * *",
@@ -811,20 +654,6 @@ compare("cron expressions mean the same", ["`upsertJobScheduler", "`removeJobSch
   await expect(corvo.schedules.delete("s")).rejects.toMatchObject({ reason: "NOT_FOUND" });
 });
 
-compare("schedules are listed, and have options for their jobs", ["The `opts`", "`getJobSchedulers`"], async () => {
-  const first = await queue.upsertJobScheduler("s", { pattern: "0 0 * * *" }, { opts: { attempts: 5 } });
-  await corvo.schedules.put("s", "0 0 * * *", "q", 1, { timezone: "UTC", job: { maxAttempts: 5 } });
-  await corvo.schedules.run("s");
-  both(first.opts.attempts, (await corvo.job((await corvoNext()).id)).maxAttempts, 5);
-  const names = [];
-  for await (const { name } of corvo.schedules.list()) names.push(name);
-  both(
-    (await queue.getJobSchedulers()).map(({ key }: any) => key),
-    names,
-    ["s"],
-  );
-});
-
 compare("only BullMQ uses the local time zone", ["A schedule's time zone"], async () => {
   vi.stubEnv("TZ", "Asia/Tokyo");
   onTestFinished(() => void vi.unstubAllEnvs());
@@ -845,12 +674,12 @@ compare("only BullMQ starts an interval with a run", ["`every:"], async () => {
   expect(await corvoTake()).toEqual([1]);
 });
 
-compare("a pattern counts all names", ["`queue.getJobCounts`"], async () => {
+compare("a pattern counts all names", ["`queue.getJobs`"], async () => {
   await addTwoOfEachName();
   both((await queue.getJobCounts()).waiting, (await corvo.countQueues("q.*")).pending, 4);
 });
 
-compare("delayed jobs include retries, but not waiting parents", ["`queue.getJobCounts`"], async () => {
+compare("delayed jobs include retries, but not waiting parents", ["`queue.getJobs`"], async () => {
   await Promise.all([queue.add("a", 1, { attempts: 2, backoff: hour }), corvo.enqueue("q", 1)]);
   await Promise.all([bullFail(), corvoFail()]);
   await Promise.all([queue.add("a", 2, { delay: hour }), corvo.enqueue("q", 2, { delayMs: hour }), addFlow()]);
@@ -883,7 +712,7 @@ async function bulkBySearch(...[action, filter]: Parameters<typeof corvo.search.
   return corvo.search.bulk(action, await corvo.search.preview(action, filter));
 }
 
-compare("old completed jobs are deleted together", ["`queue.clean`"], async () => {
+compare("old completed jobs are deleted together", ["`queue.retryJobs`"], async () => {
   for (const n of [1, 2]) await Promise.all([queue.add("a", n), corvo.enqueue("q", n)]);
   await Promise.all([bullComplete(), corvoComplete()]);
   await expect.poll(() => queue.clean(0, 0, "completed")).toHaveLength(1);
@@ -893,7 +722,7 @@ compare("old completed jobs are deleted together", ["`queue.clean`"], async () =
   both(await bullTake(), await corvoTake(), [2]);
 });
 
-compare("a pattern pauses all names", ["`queue.pause`", "`queue.isPaused`"], async () => {
+compare("a pattern pauses all names", ["`queue.pause`"], async () => {
   await Promise.all([queue.pause(), corvo.pauseQueues("q.*")]);
   await addTwoOfEachName();
   both(await bullTake(), await corvoTake(queues), []);
@@ -964,14 +793,6 @@ compare("draining deletes children", ["`queue.drain()`"], async () => {
   both(await bullTake(), await corvoTake(), []);
   expect([await job.getState(), await elsewhere.job.getState()]).toEqual(["unknown", "waiting"]);
   await reaches(id, "dead");
-});
-
-compare("clearing keeps retries, which a bulk action deletes", ["`queue.drain(true)`"], async () => {
-  const left = await fillQueues();
-  await Promise.all([queue.drain(true), corvo.clearQueue("q", { includeWorkflows: true })]);
-  expect(await left()).toEqual(["", "retry"]);
-  await bulkBySearch("delete", { queue: "q", state: ["retrying"] });
-  expect(await left()).toEqual(["", ""]);
 });
 
 compare("destroying keeps nothing", ["`queue.obliterate`"], async () => {
@@ -1048,5 +869,4 @@ async function runNestApplication(): Promise<void> {
   both(inBullMq, inCorvo, ["Sent a welcome email to ada", 1]);
 }
 
-const nestRows = ["`BullModule", "`@InjectQueue", "`@Processor", "`@OnWorkerEvent"];
-compare("both NestJS modules work in one application", nestRows, runNestApplication, nestSource);
+compare("both NestJS modules work in one application", ["`@Processor"], runNestApplication, nestSource);

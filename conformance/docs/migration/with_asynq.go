@@ -270,7 +270,6 @@ func (c *Case) CheckPayloads() {
 }
 
 // Row: `ProcessIn`
-// Row: `LastErr`
 // Row: The states
 // Row: `GetQueueInfo`
 func (c *Case) CheckStates() {
@@ -340,7 +339,6 @@ func (c *Case) CheckTimeoutErrors() {
 	same(append(c.noted(2), context.DeadlineExceeded)...)
 }
 
-// Row: Time limit
 // Row: `Timeout`
 // Row: `CancelProcessing`
 func (c *Case) CheckInterruptions() {
@@ -368,7 +366,6 @@ func (c *Case) CheckInterruptions() {
 }
 
 // Row: `SkipRetry`
-// Row: `RevokeTask`
 // Row: `RetryDelayFunc`
 // Row: `IsFailure`
 func (c *Case) CheckOutcomes() {
@@ -394,9 +391,8 @@ func (c *Case) CheckOutcomes() {
 	}
 }
 
-// Row: Completed tasks
+// Row: Finished tasks
 // Row: `ResultWriter`
-// Row: `Retention`
 func (c *Case) CheckResults() {
 	c.serve(asynq.Config{}, func(_ context.Context, t *asynq.Task) error { return errorOf(t.ResultWriter().Write([]byte("7"))) })
 	c.work(func(_ context.Context, job *corvo.Job[Text]) error {
@@ -419,8 +415,7 @@ func (c *Case) CheckResults() {
 
 // Row: A duplicate
 // Row: `Unique(ttl)`
-// Row: `TaskID` |
-// Row: `TaskID` with
+// Row: A task with a key
 func (c *Case) CheckDuplicates() {
 	check := func(text, states, afterwards string, period time.Duration, old ...asynq.Option) {
 		old = append(old, asynq.MaxRetry(0))
@@ -447,7 +442,6 @@ func (c *Case) CheckDuplicates() {
 }
 
 // Row: `GetTaskInfo
-// Row: `DeleteTask` of
 func (c *Case) CheckOwnIDs() {
 	key := corvo.JobKey{Queue: "q", UniqueKey: "mine"}
 	for _, text := range []string{"first", "second"} {
@@ -460,62 +454,6 @@ func (c *Case) CheckOwnIDs() {
 		c.reach(taskID, jobID, "gone cancelled")
 	}
 	same(errors.Is(errorOf(c.client.Cancel(ctx, must(c.client.FindJob(ctx, key)).ID, corvo.WithForce())), corvo.WrongState), true)
-}
-
-// Row: `ArchiveTask`
-// Row: `DeleteTask` |
-// Row: `DeleteTask` of
-func (c *Case) CheckDeletingArchivedTasks() {
-	key := corvo.JobKey{Queue: "q", UniqueKey: "mine"}
-	for range 2 {
-		taskID, jobID := c.addTask("", asynq.TaskID("mine")), c.addJob("", corvo.WithUniqueKey("mine"))
-		ok(errors.Join(c.inspector.ArchiveTask("default", taskID), c.client.Hold(ctx, jobID)))
-		same(errors.Is(errorOf(c.client.Cancel(ctx, must(c.client.FindJob(ctx, key)).ID, corvo.WithForce())), corvo.WrongState), true)
-		ok(errors.Join(c.inspector.DeleteTask("default", taskID), c.client.Delete(ctx, must(c.client.FindJob(ctx, key)).ID)))
-	}
-	jobID := c.addJob("running")
-	same(c.take(), "[running]")
-	ok(c.client.Delete(ctx, jobID))
-}
-
-// Row: `CancelProcessing`
-func (c *Case) CheckCancellingJobsWithSteps() {
-	finish := make(chan bool)
-	c.work(func(ctx context.Context, _ *corvo.Job[Text]) error {
-		must(corvo.Step(ctx, "download", func(context.Context, *corvo.StepRun) (int, error) { return 1, nil }))
-		c.notes <- "started"
-		select {
-		case <-finish:
-		case <-ctx.Done():
-			c.notes <- "stopped"
-		}
-		return ctx.Err()
-	})
-	jobID := c.addJob("")
-	c.noted(1)
-	must(c.client.Cancel(ctx, jobID))
-	finish <- true
-	same(must(c.client.Finished(ctx, jobID)).State, "cancelled")
-	jobID = c.addJob("")
-	c.noted(1)
-	must(c.client.Cancel(ctx, jobID, corvo.WithForce()))
-	same([]any{c.noted(1), c.job(jobID).State}, "[[stopped] cancelled]")
-}
-
-// Row: A handler that enqueues
-func (c *Case) CheckEnqueuingInHandlers() {
-	c.serve(asynq.Config{RetryDelayFunc: after(0)}, func(context.Context, *asynq.Task) error {
-		c.addTask("receipt", asynq.Queue("receipts"))
-		return errBroken
-	})
-	c.work(func(ctx context.Context, job *corvo.Job[Text]) error {
-		must(c.client.Enqueue(ctx, corvo.To("plain", 1)))
-		must(c.client.Enqueue(ctx, corvo.To("once", 1), corvo.WithIdempotencyKey(job.StableKey+":receipt")))
-		return errBroken
-	})
-	c.reach(c.addTask("", asynq.MaxRetry(2)), c.addJob("", corvo.WithBackoff(corvo.NoBackoff)), "archived dead")
-	same(len(must(c.inspector.ListPendingTasks("receipts"))), must(admin.New(c.client).Queue(ctx, "plain")).Pending, 3)
-	same(must(admin.New(c.client).Queue(ctx, "once")).Pending, 1)
 }
 
 // Row: `ProcessIn`

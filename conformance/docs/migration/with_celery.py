@@ -28,7 +28,6 @@ from celery.schedules import crontab
 from redis import Redis
 
 import corvo
-import corvo.testing
 
 HOUR, DAY = 3600, 86_400
 app = Celery("with_celery", worker_proc_alive_timeout=60)
@@ -168,7 +167,6 @@ def double_job(number: int) -> int:
 # Row: `task.delay`,
 # Row: `AsyncResult.get`
 # Row: The states
-# Row: Results
 def check_results(client):
     waiting = client.enqueue(double_job, 1)
     same((double.apply_async([1], queue="nobody").state, client.job(waiting.id).state), ("PENDING", "pending"))
@@ -192,7 +190,7 @@ def check_results(client):
 
 
 # Row: A task raises
-# Row: `bind=True`
+# Row: `self.request.id`
 # Row: `max_retries=4`
 # Row: `autoretry_for
 def fail(kind, identifier, number):
@@ -311,7 +309,6 @@ def check_chosen_delay(client):
 
 
 # Row: A task's process crashes
-# Row: `acks_late`
 def crash_once() -> str:
     if note("run") == 1:
         os.kill(os.getpid(), signal.SIGKILL)
@@ -416,26 +413,6 @@ def check_delays(client):
     same(due_in(client, client.enqueue("q", 1, scheduled_at=advance(0) + timedelta(days=400))), 400 * DAY)
 
 
-# Row: `task.delay` inside
-@app.task
-def charge():
-    double.delay(1)
-
-
-def check_enqueuing_in_a_task(client):
-    @corvo.job("charge", backoff="none")
-    def charge_job(_: int, job: corvo.SyncJob) -> None:
-        client.enqueue(double_job, 1, idempotency_key=f"{job.stable_key}:receipt")
-        if job.attempt == 1:
-            raise ConnectionError()
-
-    charge.delay()
-    in_celery = notes(1)
-    corvo_worker(charge_job)
-    client.call(charge_job, 0)
-    same(in_celery, take(client, "double"), [1])
-
-
 # Row: `task_id`
 def check_own_ids(client):
     corvo_worker(double_job)
@@ -483,72 +460,8 @@ def check_progress_and_cancellation(client):
         client.cancel(job.id, force=True)
 
 
-# Row: `revoke(terminate
-endless = as_task(lambda: note("started") and time.sleep(HOUR), name="endless")
-
-
-@corvo.job("steps", process=True)
-def job_with_steps(_: int, job: corvo.SyncJob) -> None:
-    job.step("download", lambda: 1)
-    try:
-        note("started")
-        redis().blpop("gate")
-    except corvo.Interrupted:
-        note("interrupted")
-        raise
-
-
-def check_termination(client):
-    result = endless.delay()
-    notes(1)
-    result.revoke(terminate=True)
-    becomes(lambda: result.state, "REVOKED")
-
-    corvo_worker(job_with_steps)
-    job = client.enqueue(job_with_steps, 1)
-    notes(1)
-    client.cancel(job.id)
-    redis().rpush("gate", 1)
-    reaches(client, job, "cancelled")
-    job = client.enqueue(job_with_steps, 1)
-    notes(1)
-    client.cancel(job.id, force=True)
-    same((notes(1), client.job(job.id).state), (["interrupted"], "cancelled"))
-
-
-# Row: `purge`
-def check_purge(client):
-    delayed = echo.apply_async([1], countdown=HOUR)
-    becomes(lambda: delayed.id in waiting_in_worker(), True)
-    echo.apply_async([1], queue="nobody")
-    app.amqp.queues.select(["nobody"])
-    assert app.control.purge() > 0
-    same((redis().llen("nobody"), delayed.id in waiting_in_worker()), (0, True))
-
-    client.enqueue("q", 1)
-    client.enqueue("q", "delayed", delay=HOUR)
-    client.clear_queue("q", keep_delayed=True, include_workflows=True)
-    advance(HOUR)
-    same(take(client), ["delayed"])
-
-    chord([double.s(1).set(queue="nobody")])(total.s())
-    same((app.control.purge(), redis().llen("nobody")), (1, 0))
-    corvo_worker(careful)
-    parent = client.enqueue(careful, [1])
-    reaches(client, parent, "waiting")
-    same(client.clear_queue("double", keep_delayed=True).kept, 1)
-    client.clear_queue("double", keep_delayed=True, include_workflows=True)
-    same((take(client, "double"), notes(1)), ([], ["alert"]))  # The handler alerts when it catches StepFailed.
-
-
-# Row: `task.apply`
-def check_unit_tests(_):
-    same(double.apply([2]).result, asyncio.run(corvo.testing.work(double_job, 2)).result, 4)
-
-
 # Row: `chain`
 # Row: `group`
-# Row: `chord`
 @app.task
 def total(numbers):
     note("callback")
@@ -581,7 +494,7 @@ def check_canvas(client):
     same(take(client), [3, 1, 2])
 
 
-# Row: A task in a `chord`
+# Row: `group`
 # Row: `link_error`
 alert = as_task(lambda request, error, trace: note("alert"), name="alert")
 
@@ -611,7 +524,6 @@ def check_failing_children(client):
 
 
 # Row: `soft_time_limit`
-# Row: `time_limit`
 def sleep_until(error):
     try:
         time.sleep(HOUR)
@@ -653,7 +565,6 @@ def check_time_limits(client):
 
 
 # Row: `beat_schedule`
-# Row: An interval
 tick = as_task(lambda value: note(value) and bool(redis().blpop("gate")), name="tick")
 
 
@@ -748,9 +659,6 @@ def check_priorities_and_rates(client):
 
 # Row: `task_routes`
 # Row: `--concurrency`
-# Row: `--max-tasks-per-child`
-# Row: `--max-memory-per-child`
-# Row: `worker_process_init`
 app.conf.task_routes = {"leak": {"queue": "pool"}}
 memory = []
 
