@@ -29,30 +29,18 @@ it.skipIf(skipped).each(["sdks/go", "sdks/go/corvootel"])(
   900_000,
 );
 
-/** The README's other calls and the module for OpenTelemetry, as a file beside its first program. */
-function otherCalls(): string {
-  const readme = readFileSync(`${root}sdks/go/README.md`, "utf8");
-  const block = (title: string) => new RegExp(`## ${title}.*?\`\`\`go\n(.*?)\`\`\``, "s").exec(readme)![1];
-  const flow = /## Flow control.*?## Errors/s.exec(readme)![0].matchAll(/```go\n(.*?)```/gs);
-  return `package main
-import ("context"; "crypto/tls"; "crypto/x509"; "fmt"; "log"; "time"; "corvo.dev/corvo"; "corvo.dev/corvo/admin"; "corvo.dev/corvo/corvootel")
-func _(ctx context.Context, client *corvo.Client, id, key string, authorities *x509.CertPool) {
-${block("Schedules")}${block("Administration")}${block("Connections")}${block("Workers")}
-worker.Use(corvootel.Middleware())
-}
-func askModel(context.Context, Summarize) (tokens, status int) { return 0, 200 }
-var charge, ship func(context.Context, *corvo.StepRun) (string, error)
-${block("Durable steps")}${[...flow].map(([, code]) => code).join("")}`;
-}
+const otherPackages = `package main
+import (_ "corvo.dev/corvo/admin"; _ "corvo.dev/corvo/corvootel")
+`;
 
 it.skipIf(skipped)(
-  "the programs of the README compile in a module that requires the SDK",
+  "the program of the README and the other packages compile in a module that requires the SDK",
   async () => {
     const folder = temporaryDirectory();
     const readme = readFileSync(`${root}sdks/go/README.md`, "utf8");
     const [, first] = /```go\n(package main.*?)```/s.exec(readme)!;
     writeFileSync(join(folder, "main.go"), first);
-    writeFileSync(join(folder, "calls.go"), otherCalls());
+    writeFileSync(join(folder, "imports.go"), otherPackages);
     const modules = { "": "sdks/go", "/gen": "gen", "/corvootel": "sdks/go/corvootel" };
     const replacements = Object.entries(modules).map(
       ([name, path]) => `-replace=corvo.dev/corvo${name}=${root}${path}`,

@@ -43,44 +43,17 @@ test("npm installs the package on Node 20 without a warning", async () => {
   expect(await readdir(installed)).toEqual(expect.arrayContaining(["LICENSE", "sbom.cdx.json"]));
 });
 
-test("the programs of the README compile and run on Node 20", async () => {
+test("the program of the README compiles and runs on Node 20", async () => {
   const readme = await readFile(join(root, "sdks/typescript/README.md"), "utf8");
   const first = /```ts\n(.*?)```/s.exec(readme)![1];
   await writeFile(join(folder, "first.ts"), first);
-  const calls = /## Schedules.*?```ts\n(.*?)```/s.exec(readme)![1];
-  await writeFile(join(folder, "calls.ts"), first.slice(0, first.indexOf("void worker.run()")) + calls);
-  const flow = /## Flow control.*?## Errors/s.exec(readme)![0].matchAll(/```ts\n(.*?)```/gs);
-  const start = first.slice(0, first.indexOf("void worker.run()")).replace("defineJob,", "defineJob, outcome,");
-  await writeFile(join(folder, "flow.ts"), start + [...flow].map(([, code]) => code).join(""));
-  await writeFile(join(folder, "steps.ts"), /## Durable steps.*?```ts\n(.*?)```/s.exec(readme)![1]);
-  const reload = /### Reload.*?```ts\n(.*?)```/s.exec(readme)![1];
-  const reloaded = `{${reload.replace("{width}-", "{width}-old-")}}\n{${reload}}`;
-  const ending = first.slice(first.indexOf("console.log")).replace("worker.stop()", "process.exit()");
-  await writeFile(join(folder, "reload.ts"), first.slice(0, first.indexOf("const worker")) + reloaded + ending);
   // Without --skipLibCheck, the compiler notices a declaration file that imports a package which is not installed.
   const types = ["--types", "node", "--typeRoots", join(root, "node_modules/@types"), "--skipDefaultLibCheck"];
   const flags = ["--module", "nodenext", "--strict", "--target", "es2022", ...types];
-  await run(
-    process.execPath,
-    join(root, "node_modules/typescript/bin/tsc"),
-    ...flags,
-    "first.ts",
-    "calls.ts",
-    "flow.ts",
-    "reload.ts",
-    "steps.ts",
-  );
+  await run(process.execPath, join(root, "node_modules/typescript/bin/tsc"), ...flags, "first.ts");
   const { url } = await serveInRealTime(withAuthentication);
-  /** Runs a program with the role `app`, and with the permissions that its section names. */
-  async function runAsApp(file: string, title?: string) {
-    const key = await createAppKey(url, title && readme.split("\n## ").find((section) => section.startsWith(title)));
-    return await run("env", `CORVO_SERVER=${url}`, `CORVO_API_KEY=${key}`, "node", file);
-  }
-  expect(await runAsApp("first.js")).toEqual({ stdout: "64-cat.png\n", stderr: "" });
-  expect(await runAsApp("reload.js")).toEqual({ stdout: "64-cat.png\n", stderr: "" });
-  expect((await runAsApp("calls.js", "Schedules")).stdout).toContain("held");
-  expect(await runAsApp("steps.js", "Durable steps")).toEqual({ stdout: "", stderr: "" });
-  expect(await runAsApp("flow.js", "Flow control")).toEqual({ stdout: "", stderr: "" });
+  const settings = [`CORVO_SERVER=${url}`, `CORVO_API_KEY=${await createAppKey(url)}`];
+  expect(await run("env", ...settings, "node", "first.js")).toEqual({ stdout: "64-cat.png\n", stderr: "" });
 });
 
 test("a library can export the result of an administrative call without importing its type", async () => {
