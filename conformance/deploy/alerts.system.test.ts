@@ -11,6 +11,7 @@ import { alertRules, dashboardQueries, readText, rulesPath } from "./monitoring.
 import { prometheusProgram, root, run } from "./programs.js";
 
 const casesPath = "deploy/prometheus/alerts.test.yml";
+const runbooks = ["docs/operations/troubleshooting.md", "docs/operations/troubleshooting-jobs.md"];
 
 test("promtool accepts the rules and the dashboard's queries, and each rule passes its cases", async (context) => {
   const promtool = await prometheusProgram(context, "promtool");
@@ -25,13 +26,14 @@ test("promtool accepts the rules and the dashboard's queries, and each rule pass
 
 test("each alert has a case in which it fires, and a section of the runbook that names it", () => {
   const cases = JSON.stringify(parse(readText(casesPath)));
-  const sections = readText("docs/operations/troubleshooting.md").split(/^## /m).slice(1);
   const anchorOf = (section: string): string => section.split("\n", 1)[0].toLowerCase().replaceAll(" ", "-");
-  // Sections about symptoms that have no alert do not start with the name of one.
-  const documented = sections.flatMap((section) => {
-    const alert = /^.*\n\n`(Corvo\w+)` fires /.exec(section)?.[1];
-    return alert === undefined ? [] : `${alert} docs/operations/troubleshooting.md#${anchorOf(section)}`;
-  });
+  const documented = runbooks.flatMap((path) =>
+    readText(path)
+      .split(/^## /m)
+      .flatMap((section) =>
+        (section.match(/\bCorvo[A-Z]\w+/g) ?? []).map((name) => `${name} ${path}#${anchorOf(section)}`),
+      ),
+  );
   const linked = alertRules.map(({ alert, annotations }) => `${alert} ${annotations.runbook_url}`);
   expect(documented.sort()).toEqual(linked.sort());
   for (const { alert } of alertRules) expect(cases).toContain(`alertname=\\"${alert}\\"`);
@@ -46,7 +48,7 @@ test("a cluster has every metric that is named, counts a job once, and has a qui
   await leader.add("mail");
   await leader.post(`ack/${(await leader.take("mail")).job_id}`, {});
   const ofLeader = (await leader.get("/metrics")).text;
-  const texts = [rulesPath, "docs/operations/troubleshooting.md", "docs/operations/monitoring.md"].map(readText);
+  const texts = [rulesPath, ...runbooks, "docs/operations/monitoring.md"].map(readText);
   const named = [...texts, ...dashboardQueries("corvo", "1m")].join().match(/\b(corvo|process)_[a-z_]+/g)!;
   const missing = named.filter((name) => !ofLeader.includes(`# TYPE ${name.replace(/_bucket$/, "")} `));
   expect(missing).toEqual([]);

@@ -176,7 +176,7 @@ it("scrapes the nodes of its release, and installs rules for them only", async (
     "monitoring.serviceMonitor.enabled=true,monitoring.serviceMonitor.labels.release=stack",
     "monitoring.serviceMonitor.keySecret=metrics",
     "monitoring.rules.enabled=true,monitoring.rules.disabled={CorvoBackupOld}",
-    "monitoring.rules.runbookUrl=https://wiki.example/runbook",
+    "monitoring.rules.runbookUrl=https://wiki.example/PAGE.html",
   );
   const rendered = await run("template", "corvo", chart, "--namespace", "shop", ...values);
   const objects = parseAllDocuments(rendered).map((one) => one.toJS());
@@ -203,7 +203,10 @@ it("scrapes the nodes of its release, and installs rules for them only", async (
   expect(rules.map(({ alert }) => alert)).toEqual(expected);
   for (const selector of rules.flatMap(({ expr }) => expr.match(/\{.*?\}/g)))
     expect(selector).toMatch(/^\{job="tasks", namespace="shop"[,}]/);
-  expect(rules[0].annotations.runbook_url).toBe("https://wiki.example/runbook#no-leader");
+  expect([rules[0], rules.at(-1)!].map(({ annotations }) => annotations.runbook_url)).toEqual([
+    "https://wiki.example/troubleshooting.html#no-leader",
+    "https://wiki.example/troubleshooting-jobs.html#workers-are-crashing",
+  ]);
   writeFileSync(join(folder, "rules.json"), JSON.stringify(file));
   await runProgram(await prometheusProgram(context, "promtool"), ["check", "rules", join(folder, "rules.json")]);
 });

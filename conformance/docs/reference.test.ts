@@ -84,7 +84,7 @@ test("the reference of the server's configuration is up to date", () => {
         "echo 'data-dir: /var/lib/corvo' > corvo.yaml && corvo server --config corvo.yaml",
     ),
     "Write durations like `500ms`, `30s`, `2h` or `7d`, and sizes like `64MiB` or `2GiB`. To turn a switch off, write `--flag=false`. To use a default, leave the setting out: the server rejects empty values for most settings, so that an unset variable cannot turn off a password or TLS. " +
-      "The [production checklist](../operations/production-checklist.md) says which settings most installations should change.",
+      "[Run one server in production](../operations/production.md) says which settings most installations should change.",
     table(["Flag and variable", "Default", "Description"], rows),
   ]);
 });

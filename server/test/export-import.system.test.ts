@@ -32,7 +32,7 @@ async function complete(rest: Rest, queue: string): Promise<string> {
 const jobsIn = async (rest: Rest, queue: string) =>
   (await exported(rest)).json.jobs.filter((job: { queue: string }) => job.queue === queue);
 
-/** A new field of jobs needs a decision here, and a row in docs/operations/backup-and-restore.md. */
+/** A new field of jobs needs a decision here about what an export and import do with it. */
 const fates: Record<keyof JobRecord, "same" | "related" | "history"> = {
   values: "history",
   unreadable: "history",

@@ -81,10 +81,10 @@ monitoring:
     labels: {}
     # Alerts to leave out, for example [CorvoBackupOld].
     disabled: []
-    # Where your team can read the runbook. Each alert links to its section.
-    runbookUrl: docs/operations/troubleshooting.md
+    # Where your team can read the runbook. Each alert links to its section, and PAGE becomes troubleshooting or troubleshooting-jobs.
+    runbookUrl: docs/operations/PAGE.md
 
-# Uploads every change to an S3 bucket, so that you can restore any moment. See docs/operations/continuous-backup.md.
+# Uploads every change to an S3 bucket, so that you can restore any moment. See docs/operations/backup-and-restore.md.
 continuousBackup:
   # For example s3://acme/corvo. If this is empty, continuous backup is off.
   url: ""

@@ -1,5 +1,5 @@
-# Prometheus alerting rules for Corvo. docs/operations/monitoring.md explains how to install them, and docs/operations/troubleshooting.md says what to
-# do when one fires. deploy/prometheus/alerts.yml is a link to this file, because Helm reads only files in its chart.
+# Prometheus alerting rules for Corvo. docs/operations/monitoring.md explains how to install them, and each rule's runbook_url says what to
+# do when it fires. deploy/prometheus/alerts.yml is a link to this file, because Helm reads only files in its chart.
 #
 # Scrape every node, and give each cluster its own job, with a name that starts with "corvo". The `namespace` label is
 # the Kubernetes namespace, and is optional. All time thresholds are in seconds.
@@ -74,7 +74,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has repaired damaged data."
           description: "Check the disk and the memory of its machine."
-          runbook_url: docs/operations/troubleshooting.md#a-node-has-repaired-itself
+          runbook_url: docs/operations/troubleshooting.md#a-node-is-damaged
 
       - alert: CorvoNodeDiverged
         expr: max without (kind, subject) (corvo_condition{job=~"corvo.*", kind="node_diverged"})
@@ -91,7 +91,7 @@ groups:
         annotations:
           summary: "The data disk of {{ $labels.instance }} will be full within three days at the current rate."
           description: "Run corvo doctor to see what is growing. Then enlarge the disk, shorten the retention, or work off the backlog."
-          runbook_url: docs/operations/troubleshooting.md#the-disk-will-be-full-soon
+          runbook_url: docs/operations/troubleshooting.md#the-disk-is-filling-up
 
       - alert: CorvoDiskFillingUp
         expr: max without (kind) (corvo_condition{job=~"corvo.*", kind="disk_low"})
@@ -120,7 +120,7 @@ groups:
         annotations:
           summary: "The scheduler on {{ $labels.instance }} is late."
           description: "Scheduled jobs and retries are not starting on time. Check whether the disk is responding."
-          runbook_url: docs/operations/troubleshooting.md#the-scheduler-is-stalled
+          runbook_url: docs/operations/troubleshooting.md#the-server-is-slow
 
       - alert: CorvoBackupOld
         expr: min by (namespace, job) (corvo_backup_age_seconds{job=~"corvo.*"}) > 26 * 3600
@@ -129,7 +129,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has had no backup for {{ $value | humanizeDuration }}."
           description: "Check the cron job or timer that runs corvo backup create."
-          runbook_url: docs/operations/troubleshooting.md#the-last-backup-is-old
+          runbook_url: docs/operations/troubleshooting.md#the-backup-is-failing
 
       - alert: CorvoBackupFailing
         expr: max by (namespace, job) (corvo_condition{job=~"corvo.*", kind="backup_failing"})
@@ -138,7 +138,7 @@ groups:
         annotations:
           summary: "The continuous backup of {{ $labels.job }} is failing or behind."
           description: "Run corvo doctor to see why. New changes may exist only on the nodes' disks."
-          runbook_url: docs/operations/troubleshooting.md#the-continuous-backup-is-failing
+          runbook_url: docs/operations/troubleshooting.md#the-backup-is-failing
 
       - alert: CorvoSettingsDiffer
         expr: max by (namespace, job, subject) (corvo_condition{job=~"corvo.*", kind="settings_differ"})
@@ -165,7 +165,7 @@ groups:
         annotations:
           summary: "A disk sync on {{ $labels.instance }} usually takes more than 100 ms."
           description: "Writes wait for these syncs. Check the kernel log, the volume's I/O limits and the node's CPU load."
-          runbook_url: docs/operations/troubleshooting.md#a-disk-is-slow
+          runbook_url: docs/operations/troubleshooting.md#the-server-is-slow
 
   # Only the leader of a queue's shard reports these gauges and increments these counters, so nothing is counted twice.
   - name: corvo-queues
@@ -177,7 +177,7 @@ groups:
         annotations:
           summary: "Queue {{ $labels.queue }} has jobs, but no workers."
           description: "Start a worker for this queue."
-          runbook_url: docs/operations/troubleshooting.md#a-queue-has-no-workers
+          runbook_url: docs/operations/troubleshooting-jobs.md#a-queue-has-no-workers
 
       - alert: CorvoJobsWaitingTooLong
         expr: |
@@ -191,7 +191,7 @@ groups:
         annotations:
           summary: "A job in queue {{ $labels.queue }} has been waiting for {{ $value | humanizeDuration }}."
           description: "The workers are not keeping up, or a concurrency limit or rate limit is holding the queue back."
-          runbook_url: docs/operations/troubleshooting.md#jobs-are-waiting-too-long
+          runbook_url: docs/operations/troubleshooting-jobs.md#jobs-are-waiting-too-long
 
       - alert: CorvoJobsDying
         expr: |
@@ -202,7 +202,7 @@ groups:
         annotations:
           summary: "Jobs in queue {{ $labels.queue }} are failing permanently."
           description: 'About {{ $value | printf "%.0f" }} jobs died in the last 15 minutes. Run corvo error list to see why.'
-          runbook_url: docs/operations/troubleshooting.md#jobs-are-dying
+          runbook_url: docs/operations/troubleshooting-jobs.md#jobs-are-dying
 
       - alert: CorvoJobsParked
         expr: max by (namespace, job, queue) (corvo_condition{job=~"corvo.*", kind="parked"})
@@ -211,7 +211,7 @@ groups:
         annotations:
           summary: "Queue {{ $labels.queue }} has parked workflows."
           description: "They are waiting for a person to retry or cancel them. Run corvo error list --parked to see why."
-          runbook_url: docs/operations/troubleshooting.md#workflows-are-parked
+          runbook_url: docs/operations/troubleshooting-jobs.md#workflows-are-parked
 
       # A job that crashes its worker does so on each of its three attempts.
       - alert: CorvoWorkersCrashing
@@ -220,4 +220,4 @@ groups:
         annotations:
           summary: "Workers of queue {{ $labels.queue }} have stopped responding while running jobs."
           description: 'About {{ $value | printf "%.0f" }} leases expired in the last 15 minutes. A job may be crashing the workers.'
-          runbook_url: docs/operations/troubleshooting.md#workers-are-crashing
+          runbook_url: docs/operations/troubleshooting-jobs.md#workers-are-crashing

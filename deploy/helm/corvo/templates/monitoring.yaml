@@ -42,10 +42,11 @@ spec:
 {{- if $rules.enabled }}
 {{- $selector := printf "job=%q, namespace=%q" $name .Release.Namespace }}
 {{- $text := .Files.Get "files/alerts.yml" | replace "job=~\"corvo.*\"" $selector }}
-{{- $groups := ($text | replace "runbook_url: docs/operations/troubleshooting.md" (print "runbook_url: " $rules.runbookUrl) | fromYaml).groups }}
+{{- $runbook := print "runbook_url: " ($rules.runbookUrl | replace "PAGE" "${1}") }}
+{{- $groups := (regexReplaceAll `runbook_url: docs/operations/([a-z-]+)\.md` $text $runbook | fromYaml).groups }}
 {{- range $rules.disabled }}
 {{- if not (contains (printf "- alert: %s\n" .) $text) }}
-{{- fail (printf "monitoring.rules.disabled: there is no alert named %s. See docs/operations/troubleshooting.md for the names." .) }}
+{{- fail (printf "monitoring.rules.disabled: there is no alert named %s. See the chart's files/alerts.yml for the names." .) }}
 {{- end }}
 {{- end }}
 {{- range $group := $groups }}
