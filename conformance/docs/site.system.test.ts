@@ -61,7 +61,7 @@ test.each([
 test.each([
   ["TypeScript", ["defineJob", "WorkerOptions", "startServer", "CorvoModule"]],
   ["Python", ["def wait_for", "class Limits", "How many times the job is tried", "class Backend"]],
-  ["Go", ["func (c *Client) Enqueue", "func WithMaxAttempts", "type Recorder"]],
+  ["Go", ["func (c *Client) Enqueue", "func WithMaxAttempts", "func Recorder"]],
 ] as const)("the %s SDK's page leads to the reference of each module", async (language, expected) => {
   let text = "";
   for (const { name, url } of sdkModules[language]) {

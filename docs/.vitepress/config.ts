@@ -39,7 +39,7 @@ function sidebar(): DefaultTheme.SidebarItem[] {
   const sections = read("docs/README.md").split(/^## /m).slice(1);
   return sections.map((section, index) => ({
     text: section.split("\n")[0],
-    collapsed: index > 1,
+    collapsed: index > 0,
     items: [...section.matchAll(/^- \[(.+?)\]\((.+?)\)/gm)].map(([, text, link]) => ({
       text,
       link: `/${pathOnSite(posix.join("docs", link))}`,
@@ -129,18 +129,24 @@ const search: DefaultTheme.LocalSearchOptions = {
     isWrittenForUsers(posix.relative(root.pathname, env.realPath ?? env.path)) ? markdown.render(text, env) : "",
   // These functions are sent to the browser as text, so they can use nothing else from this file.
   miniSearch: {
-    // "retry" has to find "Retries", and "backups" has to find "Backup".
     options: {
+      // Filler words are dropped, and a plural counts as its singular, so that "retry" finds "Retries".
       processTerm: (term) =>
-        term
-          .toLowerCase()
-          .replace(/ies$/, "y")
-          .replace(/(?<=..[^s])s$/, ""),
+        /^(an?|the|to|how|do|i)$/i.test(term)
+          ? null
+          : term
+              .toLowerCase()
+              .replace(/ies$/, "y")
+              .replace(/(?<=..[^s])s$/, ""),
     },
     searchOptions: {
       combineWith: "AND",
-      // The opening of a page, which has no headings above it, comes before a section of another page.
-      boostDocument: (_id, _term, stored) => ((stored!.titles as string[]).length === 0 ? 3 : 1),
+      boost: { title: 8, text: 1, titles: 1 },
+      // A page comes before a section, and a concept comes before the migration pages and examples that mention it.
+      boostDocument(id, _term, stored) {
+        const weight = id.includes("/concepts/") ? 1.25 : /\/(migration|examples)\//.test(id) ? 0.7 : 1;
+        return (stored!.titles as string[]).length === 0 ? 2 * weight : weight;
+      },
     },
   },
 };
