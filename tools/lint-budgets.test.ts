@@ -21,9 +21,9 @@ test("a size may reach its limit, and one more line, token or word is reported",
 test("the documentation's prose has a limit for each part and for each page", () => {
   const files: [string, string][] = [
     ["README.md", "# Two words"],
-    ["docs/new/a.md", "- [One link](a.md 'title')\n```ts\ncode();\n```\n<!--\n```ts\nstub();\n```\n-->\nthree"],
-    ["docs/guides/b.md", "<!-- This page is generated. -->\nIt counts."],
-    ["docs/reference/c.md", "<!-- This page is generated. -->\nIt does not count."],
+    ["docs/new_folder/a.md", "- [One link](a.md 't')\n```ts\ncode();\n```\n<!--\n```ts\nstub();\n```\n-->\nthree"],
+    ["docs/guides/outbox.md", "<!-- This page is generated. -->\nIt counts."],
+    ["docs/reference/cli.md", "<!-- This page is generated. -->\nIt does not count."],
   ];
   const limits = {
     "documentation: README and index": { words: 2 },
@@ -34,7 +34,7 @@ test("the documentation's prose has a limit for each part and for each page", ()
   expect(findOverruns(files, limits)).toEqual([
     '"README.md" has 2 words on one page, which is 1 more than its limit of 1',
     '"documentation: guides" has 5 words, which is 1 more than its limit of 4',
-    '"docs/new/a.md" has 3 words on one page, which is 1 more than its limit of 2',
+    '"docs/new_folder/a.md" has 3 words on one page, which is 1 more than its limit of 2',
   ]);
 });
 
