@@ -1,5 +1,5 @@
 // The versions of everything that Corvo stores or sends between its nodes, and the error for data of another version.
-// docs/operations/compatibility.md says what each version covers. This file imports nothing, so every thread can afford it.
+// docs/operations/upgrades.md has our promises about them. This file imports nothing, so every thread can afford it.
 //
 // A reader checks the checksum first and the version second. A flipped bit in a version therefore counts as damage, and
 // intact data of another version never does. For that to work, the bytes that hold a version, its checksum and the

@@ -7,5 +7,3 @@ export const conditionGauge = {
 };
 
 export const nameOf = (kind: ConditionKind): string => ConditionKind[kind].toLowerCase();
-
-export const runbookUrl = (section: string): string => `docs/operations/troubleshooting.md#${section}`;

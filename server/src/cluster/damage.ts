@@ -5,9 +5,8 @@ import { ConditionKind } from "@corvo/gen/corvo/v1/condition_pb.js";
 import { isCommitBeyondLog } from "@corvo/raft";
 import { WrongDirectory } from "@corvo/storage";
 import type { Log } from "../util/log.js";
-import { runbookUrl } from "./condition-names.js";
 
-export const damageRunbook = runbookUrl("a-node-is-damaged");
+export const damageRunbook = "docs/operations/troubleshooting.md#a-node-is-damaged";
 
 /** The names of the error classes that indicate a corrupt file. */
 const ofFiles = new Set(["DataDirectoryError", "LogDamaged", "SnapshotDamaged", "RecoveryError"]);
@@ -45,7 +44,7 @@ export const damagedNode: Fault = {
   kind: ConditionKind.NODE_DAMAGED,
   message: (node) => `node ${node} has damaged or lost data, and does not vote until it has copied the leader's data`,
   remedy: "keep this node and all the others running, so that it can repair itself, and check its disk",
-  runbook: "a-node-is-damaged",
+  runbook: damageRunbook,
 };
 
 export const divergedNode: Fault = {
@@ -53,5 +52,5 @@ export const divergedNode: Fault = {
   message: (node) => `node ${node} has stopped, because it holds committed entries that the leader lacks`,
   remedy:
     "another node has lost data, and this node's directory may hold the only copy of acknowledged jobs, so do not delete it",
-  runbook: "a-node-has-diverged",
+  runbook: "docs/operations/troubleshooting.md#a-node-has-diverged",
 };

@@ -7,7 +7,7 @@ import type { ServerOptions } from "../config/options.js";
 import { optionsOfShard } from "../config/shard-directories.js";
 import type { Log } from "../util/log.js";
 import { readClusterFile } from "./cluster-file.js";
-import { nameOf, runbookUrl } from "./condition-names.js";
+import { nameOf } from "./condition-names.js";
 import { divergedNode } from "./damage.js";
 import type { StartState } from "./startup-responses.js";
 
@@ -36,7 +36,7 @@ export async function waitIfDiverged(
         ...(options.shards > 1 && { shard }),
         data_dir: options.dataDir,
         hint: divergedNode.remedy,
-        runbook: runbookUrl(divergedNode.runbook),
+        runbook: divergedNode.runbook,
       });
       await sleepOrAbort(options.clock, reminderMs, signal);
     }

@@ -15,7 +15,7 @@ import type { ServerOptions } from "../config/options.js";
 import type { Closable } from "../util/closers.js";
 import { beginEventStream, isOutputEventSource } from "../util/event-source.js";
 import type { Log } from "../util/log.js";
-import { conditionGauge, nameOf, runbookUrl } from "./condition-names.js";
+import { conditionGauge, nameOf } from "./condition-names.js";
 import type { Fault } from "./damage.js";
 import { identityPath, identityResponse } from "./identity.js";
 
@@ -62,7 +62,7 @@ export function respondWhileStarting(port: Port, options: ServerOptions, log: Lo
     "/livez": () => [200, { status: "ok" }],
     "/healthz"() {
       const { isAlone, reason, fault } = startup;
-      const advice = fault && { remedy: fault.remedy, runbook: runbookUrl(fault.runbook) };
+      const advice = fault && { remedy: fault.remedy, runbook: fault.runbook };
       return [isAlone ? 503 : 200, { status: "starting", leader: false, reason, ...advice }];
     },
     "/readyz": () => [503, { error: startup.reason, code: "UNHEALTHY" }],

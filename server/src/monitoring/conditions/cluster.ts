@@ -55,7 +55,7 @@ export const servingRows: readonly ServerRow[] = [
       return why ? { message: `on node ${node.name}, ${why}` } : undefined;
     },
     remedy: "free some disk space, or enlarge the disk",
-    runbook: "a-node-is-damaged",
+    runbook: "docs/operations/troubleshooting.md#a-node-is-damaged",
   },
   {
     kind: Kind.COPYING,
@@ -115,7 +115,7 @@ export const servingRows: readonly ServerRow[] = [
       lacksLeader(first) &&
       !replica.serving &&
       withoutLeader(`node ${name} cannot reach a leader, so it is rejecting writes`, first),
-    runbook: "no-leader",
+    runbook: "docs/operations/troubleshooting.md#no-leader",
   },
   {
     kind: Kind.FORMING,
@@ -156,7 +156,7 @@ export const clusterRows: readonly ServerRow[] = [
       const problem = `node ${name} cannot reach a leader for shard ${shards.join(", ")}, so it is rejecting writes to the namespaces there`;
       return withoutLeader(problem, groups[shards[0]]);
     },
-    runbook: "no-leader",
+    runbook: "docs/operations/troubleshooting.md#no-leader",
   },
   {
     kind: Kind.NODE_UNREACHABLE,
@@ -171,7 +171,7 @@ export const clusterRows: readonly ServerRow[] = [
         remedy: `start ${name}, or check its log and the network between the nodes`,
         logAfterMs: hasStopped ? restartMs : wasSeen && voter ? briefMs : startMs,
       })),
-    runbook: "a-node-is-down",
+    runbook: "docs/operations/troubleshooting.md#a-node-is-down",
   },
   {
     ...damagedNode,
@@ -210,7 +210,7 @@ export const clusterRows: readonly ServerRow[] = [
       return others.length > 0 && { message };
     },
     remedy: "stop the nodes of the wrong cluster, and move their data directories aside",
-    runbook: "a-node-belongs-to-another-cluster",
+    runbook: "docs/operations/troubleshooting.md#a-node-belongs-to-another-cluster",
   },
   {
     // Log entries take their timestamps from the majority's clocks, so one wrong clock affects only local times.

@@ -45,7 +45,7 @@ export const queueRows: readonly JobsRow<Queue>[] = [
         jobs: pending,
       },
     remedy: "start a worker for this queue, and check that producers and workers use the same queue name",
-    runbook: "a-queue-has-no-workers",
+    runbook: "docs/operations/troubleshooting-jobs.md#a-queue-has-no-workers",
     // Workers need time to reconnect after a restart or a change of leader.
     logAfterMs: 15_000,
   },
@@ -62,7 +62,7 @@ export const queueRows: readonly JobsRow<Queue>[] = [
     },
     remedy:
       "the jobs may be crashing their workers, so look at them with corvo search --state dead and read the workers' logs before you retry them",
-    runbook: "workers-are-crashing",
+    runbook: "docs/operations/troubleshooting-jobs.md#workers-are-crashing",
   },
   {
     kind: Kind.LEASES_EXPIRING,
@@ -77,7 +77,7 @@ export const queueRows: readonly JobsRow<Queue>[] = [
       return { message, sinceMs: group.lastMs, errorGroup: group.id };
     },
     remedy: "check whether the worker crashed, was killed or is blocked",
-    runbook: "workers-are-crashing",
+    runbook: "docs/operations/troubleshooting-jobs.md#workers-are-crashing",
   },
   {
     kind: Kind.PARKED,
@@ -87,7 +87,7 @@ export const queueRows: readonly JobsRow<Queue>[] = [
     find: ({ queue: { name, parked } }) =>
       parked > 0 && { message: `queue ${name} has ${plural(parked, "parked workflow")}`, jobs: parked },
     remedy: "see the causes with corvo error list --parked, and then retry or cancel the workflows",
-    runbook: "workflows-are-parked",
+    runbook: "docs/operations/troubleshooting-jobs.md#workflows-are-parked",
   },
   {
     kind: Kind.DYING,
@@ -104,7 +104,7 @@ export const queueRows: readonly JobsRow<Queue>[] = [
       return { message, example, ...found.facts };
     },
     remedy: "see the causes with corvo error list",
-    runbook: "jobs-are-dying",
+    runbook: "docs/operations/troubleshooting-jobs.md#jobs-are-dying",
   },
   {
     kind: Kind.GROWING,
@@ -121,7 +121,7 @@ export const queueRows: readonly JobsRow<Queue>[] = [
       return { message, sinceMs: nowMs - 10 * minuteMs, jobs: pending };
     },
     remedy: "start more workers, or raise the limit that holds the queue back",
-    runbook: "jobs-are-waiting-too-long",
+    runbook: "docs/operations/troubleshooting-jobs.md#jobs-are-waiting-too-long",
   },
   {
     kind: Kind.JOBS_WAITING,
@@ -137,7 +137,7 @@ export const queueRows: readonly JobsRow<Queue>[] = [
         jobs: pending,
       },
     remedy: "start more workers, or raise the limit that holds the queue back",
-    runbook: "jobs-are-waiting-too-long",
+    runbook: "docs/operations/troubleshooting-jobs.md#jobs-are-waiting-too-long",
   },
 ];
 
@@ -155,7 +155,7 @@ export const namespaceRows: readonly JobsRow[] = [
       });
     },
     remedy: "start more workers for its queues, or delete jobs that you do not need",
-    runbook: "jobs-are-rejected",
+    runbook: "docs/operations/troubleshooting.md#jobs-are-rejected",
   },
   {
     kind: Kind.BUDGET_EXCEEDED,

@@ -55,7 +55,7 @@ export const loadRows: readonly ServerRow[] = [
         message: `raft apply overloaded; node ${name} is rejecting requests, because too many are waiting to be written to the log`,
       },
     remedy: "check its disk and its CPU load, and send jobs in batches",
-    runbook: "requests-are-slow-or-get-429",
+    runbook: "docs/operations/troubleshooting.md#the-server-is-slow",
   },
   {
     kind: Kind.SCHEDULER_STALLED,
@@ -75,7 +75,7 @@ export const loadRows: readonly ServerRow[] = [
       return problems.length > 0 && { message, sinceMs: clock.nowMs() - worstMs };
     },
     remedy: "check its disk, because nothing can be written to the log",
-    runbook: "the-scheduler-is-stalled",
+    runbook: "docs/operations/troubleshooting.md#the-server-is-slow",
     // After the process was suspended, all work looks overdue at the first check, but is done before the second.
     logAfterMs: 1,
   },

@@ -10,7 +10,6 @@ import {
   ConditionSeverity,
 } from "@corvo/gen/corvo/v1/condition_pb.js";
 import type { Guard } from "../../auth/guard.js";
-import { runbookUrl } from "../../cluster/condition-names.js";
 import type { GroupFacts } from "../../cluster/group-facts.js";
 import type { SettingDifference } from "../../cluster/settings.js";
 import type { NodeDeps } from "../../shards/deps.js";
@@ -29,7 +28,7 @@ export interface Row<Source> {
   find(source: Source): Found | Found[] | false | undefined;
   /** What to do about it, unless a case has its own remedy. */
   remedy?: string;
-  /** The section of the troubleshooting guide. */
+  /** The path and anchor of its section in the documentation, written out so that the test of links finds it. */
   runbook?: string;
   /** The log leaves out cases that are shorter than this, such as an ordinary election. */
   logAfterMs?: number;
@@ -98,9 +97,8 @@ export interface Holding<R = Row<never>> {
 }
 
 export function evaluate<Source, R extends Row<Source>>(row: R, source: Source, subject = ""): Holding<R>[] {
-  const { kind, severity, area, remedy } = row;
+  const { kind, severity, area, remedy, runbook } = row;
   return [row.find(source) || []].flat().map(({ sinceMs, jobs = 0, logAfterMs = row.logAfterMs ?? 0, ...texts }) => {
-    const runbook = row.runbook && runbookUrl(row.runbook);
     const since = sinceMs ? timestamp(Math.round(sinceMs)) : undefined;
     const fields = { kind, severity, area, subject, remedy, runbook, since, jobs: BigInt(jobs), ...texts };
     return { row, condition: create(ConditionSchema, fields), logAfterMs };

@@ -16,7 +16,11 @@ const hasData = ({ membership }: Node): boolean => !membership?.receivesCopy;
 const certificateLeftMs = ({ reports, clock }: Node): number =>
   (reports.certificateExpiresMs() || Number.POSITIVE_INFINITY) - clock.nowMs();
 
-const ofBackup = { area: "backup", isPrivate: true, runbook: "the-continuous-backup-is-failing" } as const;
+const ofBackup = {
+  area: "backup",
+  isPrivate: true,
+  runbook: "docs/operations/troubleshooting.md#the-backup-is-failing",
+} as const;
 const ofAuthentication = {
   about: "cluster",
   area: "access",
@@ -26,7 +30,7 @@ const ofCertificate = {
   about: "node",
   area: "node",
   remedy: "renew it in --tls-cert or --tls-client-ca; the node loads the new files without a restart",
-  runbook: "a-certificate-is-expiring",
+  runbook: "docs/operations/troubleshooting.md#a-certificate-is-expiring",
 } as const;
 
 export const setupRows: readonly ServerRow[] = [
@@ -71,7 +75,7 @@ export const setupRows: readonly ServerRow[] = [
       return ageMs > backupAgeMsMax && { message, sinceMs: backupMs + backupAgeMsMax };
     },
     remedy: "turn on the continuous backup with --backup-url, or run corvo backup create every day",
-    runbook: "the-last-backup-is-old",
+    runbook: "docs/operations/troubleshooting.md#the-backup-is-failing",
     // A new server gets time for its first backup.
     logAfterMs: hourMs,
   },
@@ -95,7 +99,7 @@ export const setupRows: readonly ServerRow[] = [
             : `removing a flag never shortens retention, so restart each node with --${flag} and the period that you want`,
         };
       }),
-    runbook: "settings-differ-between-nodes",
+    runbook: "docs/operations/troubleshooting.md#settings-differ-between-nodes",
     logAfterMs: 3000,
   },
   {

@@ -44,7 +44,7 @@ const ofArchive = {
   about: "node",
   area: "archive",
   isPrivate: true,
-  runbook: "records-in-the-archive-are-damaged",
+  runbook: "docs/operations/troubleshooting.md#records-in-the-archive-are-damaged",
 } as const;
 
 export const storageRows: readonly ServerRow[] = [
@@ -56,7 +56,7 @@ export const storageRows: readonly ServerRow[] = [
     find: (node) =>
       isDiskFull(node) && { message: `disk full on node ${node.name}; it rejects new jobs, but workers can go on` },
     remedy: freeSpace,
-    runbook: "the-disk-is-filling-up",
+    runbook: "docs/operations/troubleshooting.md#the-disk-is-filling-up",
   },
   {
     kind: Kind.MEMORY_FULL,
@@ -71,7 +71,7 @@ export const storageRows: readonly ServerRow[] = [
       return refusal && { message: `memory full on node ${name}: ${refusal.message}` };
     },
     remedy: "raise --max-memory; if unfinished jobs use the memory, you can also start more workers or delete jobs",
-    runbook: "jobs-are-rejected",
+    runbook: "docs/operations/troubleshooting.md#jobs-are-rejected",
   },
   {
     kind: Kind.DISK_FAILED,
@@ -95,7 +95,7 @@ export const storageRows: readonly ServerRow[] = [
       };
     },
     remedy: freeSpace,
-    runbook: "the-disk-is-filling-up",
+    runbook: "docs/operations/troubleshooting.md#the-disk-is-filling-up",
   },
   {
     kind: Kind.DISK_LOW,
@@ -107,7 +107,7 @@ export const storageRows: readonly ServerRow[] = [
       return freeBytes < Math.min(lowBytes, lowShare * totalBytes) && { message };
     },
     remedy: freeSpace,
-    runbook: "the-disk-is-filling-up",
+    runbook: "docs/operations/troubleshooting.md#the-disk-is-filling-up",
   },
   {
     kind: Kind.DISK_FULL_SOON,
@@ -115,7 +115,7 @@ export const storageRows: readonly ServerRow[] = [
     ...ofDisk,
     isPrivate: true,
     find: (node) => forecast(node, true),
-    runbook: "the-disk-will-be-full-soon",
+    runbook: "docs/operations/troubleshooting.md#the-disk-is-filling-up",
   },
   {
     kind: Kind.DISK_FILLING,
@@ -123,7 +123,7 @@ export const storageRows: readonly ServerRow[] = [
     ...ofDisk,
     isPrivate: true,
     find: (node) => forecast(node, false),
-    runbook: "the-disk-will-be-full-soon",
+    runbook: "docs/operations/troubleshooting.md#the-disk-is-filling-up",
   },
   {
     kind: Kind.DISK_HANGING,
@@ -135,7 +135,7 @@ export const storageRows: readonly ServerRow[] = [
         sinceMs: clock.nowMs() - syncingMs,
       },
     remedy: "check the system log for disk errors, and whether another process saturates the disk",
-    runbook: "a-disk-is-slow",
+    runbook: "docs/operations/troubleshooting.md#the-server-is-slow",
   },
   {
     kind: Kind.DISK_SLOW,
@@ -147,7 +147,7 @@ export const storageRows: readonly ServerRow[] = [
       return medianMs > slowSyncMs && { message };
     },
     remedy: "check its system log, its volume's I/O limits and its CPU load",
-    runbook: "a-disk-is-slow",
+    runbook: "docs/operations/troubleshooting.md#the-server-is-slow",
     logAfterMs: 10_000,
   },
   {
