@@ -14,7 +14,9 @@ test("formats change only with their version, and grow only with the engine leve
   const listings = releases().map((release) => readFileSync(join(folderOf(release), "formats.txt"), "utf8"));
   listings.push(await listFormats());
   const changes = listings.slice(1).flatMap((newer, i) => unversionedChanges(listings[i], newer));
-  expect(changes, 'see "Compatibility" in conformance/releases/README.md').toEqual([]);
+  const remedy =
+    'if `git tag` does not list this version, run npm run record:release -- --overwrite; otherwise see "Compatibility" in conformance/releases/README.md';
+  expect(changes, remedy).toEqual([]);
 });
 
 test("each kind of change needs its own version", () => {
