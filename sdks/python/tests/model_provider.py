@@ -21,7 +21,7 @@ class Provider:
 
     Attributes:
         calls: The names of all calls so far.
-        faults: What happens to the next requests: a status, `drop`, `end_early`, `silent` or `no_usage`.
+        faults: What happens to the next requests: a status, `drop`, `drop_early`, `end_early`, `silent` or `no_usage`.
         reader: The latest request's connection.
         pause: Awaited in the middle of each call, with its name.
     """
@@ -65,6 +65,9 @@ class Provider:
         headers += "content-type: text/event-stream\r\ntransfer-encoding: chunked\r\n"
         writer.write(f"HTTP/1.1 200 OK\r\n{headers}\r\n".encode())
         (first, second), tools = SCRIPT[turn]
+        if fault == "drop_early":
+            send({"role": "assistant"})
+            return
         if fault != "silent":
             send({"role": "assistant", "content": first})
             await self.pause(name)

@@ -308,6 +308,43 @@ async def test_an_unknown_cost_parks_a_job_with_a_budget(bench: Bench, provider:
     assert {name: one.state for name, one in (await bench.steps()).items()} == {"model:1": "completed"}
 
 
+@pytest.mark.parametrize("way", ["durable", "run in a step", "run_stream in a step"])
+@pytest.mark.parametrize("fault", ["drop", "end_early", 500, 502])
+async def test_a_cut_off_stream_parks_a_job_with_a_budget_but_a_rejection_does_not(
+    bench: Bench, provider: Provider, way: str, fault: Any
+) -> None:
+    await bench.client.budgets.set(queue=bench.queue, daily_usd=5)
+    provider.faults = [fault] * 2
+    agent = durable(openai_model(provider.port), options={"stream": way != "run_stream in a step"})
+
+    async def ask() -> Any:
+        if way == "run in a step":
+            return (await agent.run("?")).output
+        async with agent.run_stream("?") as stream:
+            return await stream.get_output()
+
+    await bench.start(agent if way == "durable" else lambda job: job.step("ask", ask))
+    is_parked = "is unknown, so the job's budget" in await bench.error()
+    assert (is_parked, len(provider.calls)) == ((False, 2) if isinstance(fault, int) else (True, 1))
+
+
+async def test_a_stream_that_is_cut_off_before_its_first_word_is_not_free(bench: Bench, provider: Provider) -> None:
+    await bench.client.budgets.set(queue=bench.queue, daily_usd=5)
+    provider.faults = ["drop_early"] * 2
+    await bench.start(durable(openai_model(provider.port), options={"stream": True}))
+    assert 'The cost of step "model:1" is unknown' in await bench.error()
+
+
+async def test_a_sub_agents_rejected_call_is_free_after_a_complete_stream(bench: Bench, provider: Provider) -> None:
+    await bench.client.budgets.set(queue=bench.queue, daily_usd=5)
+    provider.faults = [None, 502]
+    tools = [Tool(lambda **_: None, name=name) for name in ("order", "customer", "refund")]
+    agent = durable(openai_model(provider.port), *tools, options={"stream": True})
+    await bench.start(lambda job: job.step("ask", lambda: agent.run("?"), max_attempts=1))
+    assert "status_code: 502" in await bench.error()
+    assert (await bench.client.job(bench.id)).cost_usd == 1
+
+
 async def test_an_agent_in_a_tool_counts_towards_the_tools_step(bench: Bench) -> None:
     expert = durable(Script(("think", {}), "42"), Tool(lambda: None, name="think"))
 

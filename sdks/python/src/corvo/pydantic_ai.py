@@ -46,6 +46,7 @@ _NAME_BYTES_MAX = 80
 _QUESTION_BYTES_MAX = 4096
 _SNOOZE_S_MAX = 3600
 _ROUNDING_USD = 1e-9
+_UNKNOWN_COST = corvo.Usage(model="unknown")
 
 
 @dataclass
@@ -61,6 +62,7 @@ class _Run:
         approved: The arguments that were approved for each call ID, or None after a rejection.
         turn: Makes operations wait for each other that Pydantic AI starts together, such as listing tools.
         used_usd: For a step, what the agents inside it have spent, or have reserved for running calls.
+        streams: For a step, whether each stream in it has had output, by run ID, until that stream's usage is reported.
     """
 
     job: corvo.Job[Any, Any] | None = None
@@ -74,6 +76,7 @@ class _Run:
     approved: dict[str, Any] = field(default_factory=dict)
     turn: asyncio.Lock = field(default_factory=asyncio.Lock)
     used_usd: float = 0
+    streams: dict[str | None, bool] = field(default_factory=dict)
 
     def name(self, base: str) -> str:
         """Returns the next step name for a base name. Repeated names get `#2`, `#3` and so on."""
@@ -195,9 +198,12 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
             return await super().wrap_model_request(ctx, request_context=request_context, handler=handler)
         except (Exception, asyncio.CancelledError) as error:
             is_cut_off = not (_is_free(error) or isinstance(error, errors.ModelRetry))
-            if is_cut_off and self._reserve_usd and step and step is corvo.current_step():
-                step.usage(corvo.Usage(cost_usd=self._reserve_usd))
-                outer.used_usd += self._reserve_usd
+            if is_cut_off and step and step is corvo.current_step():
+                if self._reserve_usd:
+                    step.usage(corvo.Usage(cost_usd=self._reserve_usd))
+                    outer.used_usd += self._reserve_usd
+                elif outer.streams.get(ctx.run_id):  # Here, even a rejected request starts a stream.
+                    step.usage(_UNKNOWN_COST)
             raise
         finally:
             outer.used_usd -= self._reserve_usd
@@ -212,7 +218,9 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
             )
             if request_context.streaming and not (is_chat and response.state == "incomplete"):
                 _require_complete(response)
-            _roots.setdefault(step, _Run()).used_usd += self._report_usage(step, response, self._reserve_usd or None)
+            outer = _roots.setdefault(step, _Run())
+            outer.used_usd += self._report_usage(step, response, self._reserve_usd or None)
+            outer.streams.pop(ctx.run_id, None)
         return response
 
     async def prepare_tools(self, ctx: RunContext[Any], tool_defs: list[ToolDefinition]) -> list[ToolDefinition]:
@@ -401,12 +409,17 @@ class _Operation(durable.BoundDurableOperation[Any, Any, Any]):
             base = f"{what}:{run.model_calls}"
 
         async def function(step: corvo.StepRun) -> Any:
-            with durable.durable_unit_scope(), _inside(step):
-                result = await _with_outcomes(step, self._operation.handler(params), is_paid)
-            if isinstance(kind, durable.ModelRequestId) and kind.streaming:
-                _require_complete(getattr(result, "response", result))
-                step.write("")  # A response without text must still replace the text of a failed attempt.
-            if is_paid:  # A stream that has ended early is charged its reservation instead.
+            try:
+                with durable.durable_unit_scope(), _inside(step):
+                    result = await _with_outcomes(step, self._operation.handler(params), is_paid)
+                if isinstance(kind, durable.ModelRequestId) and kind.streaming:
+                    _require_complete(getattr(result, "response", result))
+                    step.write("")  # A response without text must still replace the text of a failed attempt.
+            except (Exception, asyncio.CancelledError):
+                if is_paid and step is corvo.current_step() and _roots.get(step, _Run()).streams:
+                    step.usage(_UNKNOWN_COST)
+                raise
+            if is_paid:
                 self._owner._report_usage(step, getattr(result, "response", result))
             if isinstance(kind, durable.ToolsetCallToolId) and getattr(result, "kind", "") == "approval_required":
                 # The step would look as if the tool had done its work. Returning an error parks the job.
@@ -509,8 +522,14 @@ def _is_free(error: BaseException) -> bool:
 
 
 async def _write_text(ctx: RunContext[Any], events: AsyncIterable[messages.AgentStreamEvent]) -> None:
-    step = None if _is_in_tool.get() else corvo.current_step()  # A sub-agent's text is for the agent that called it.
+    """Also notes how far the stream has got, because one that is cut off has an unknown cost."""
+    step = corvo.current_step()
+    streams = _roots.setdefault(step, _Run()).streams if step else {}
+    streams[ctx.run_id] = False
+    step = None if _is_in_tool.get() else step  # A sub-agent's text is for the agent that called it.
     async for event in events:
+        if isinstance(event, messages.PartStartEvent):
+            streams[ctx.run_id] = True
         if step and isinstance(event, messages.PartStartEvent) and isinstance(event.part, messages.TextPart):
             step.write(event.part.content)
         elif step and isinstance(event, messages.PartDeltaEvent) and isinstance(event.delta, messages.TextPartDelta):
