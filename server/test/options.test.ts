@@ -105,7 +105,7 @@ describe("settings", () => {
         roleClaim: "",
         namespaceClaim: "",
         groupRoles: {},
-        defaultRole: "readonly",
+        defaultRole: "",
         sessionMs: 8 * 3_600_000,
         samlHeaders: false,
       },

@@ -154,7 +154,7 @@ describe("a token of the provider", () => {
     const old = await provider.token("ada", { groups: ["ops"] });
     expect(await whoIs(bearer(old))).toMatchObject({ role: "operator" });
     await provider.stop();
-    expect(await whoIs(bearer(await provider.token("ada", { groups: [] })))).toMatchObject({ role: "readonly" });
+    expect(await whoIs(bearer(await provider.token("ada", { groups: ["root"] })))).toMatchObject({ role: "admin" });
     await provider.resume();
     await provider.rotateKeys();
     await server.advance(1000); // It may now read the keys again.
@@ -289,6 +289,22 @@ describe("the dashboard", () => {
   });
 });
 
+it("a user without a role is refused, unless the server has a default role", async () => {
+  const token = bearer(await provider.token("bob", { groups: ["unknown"] }));
+  const saml = { "x-corvo-saml-subject": "bob" };
+  const refusals = [await get("queues", token), await get("queues", saml)];
+  expect(refusals.map(({ status, json }) => `${status} ${json.error}`)).toEqual([
+    expect.stringMatching(/^403 bob has no role .*--oidc-group-roles.*--oidc-default-role/),
+    expect.stringMatching(/^403 bob has no role .*X-Corvo-SAML-Role.*--oidc-default-role/),
+  ]);
+  expect(await whoIs({ ...saml, "x-corvo-saml-roles": "worker" })).toMatchObject({ role: "worker", roles: [] });
+
+  const other = await serve({ ...flags, "oidc-default-role": "worker@acme" });
+  for (const headers of [token, saml])
+    expect((await other.rest.get("auth/whoami", headers)).json).toMatchObject({ role: "worker", namespace: "acme" });
+  await other.stop();
+});
+
 it("only an admin of everything chooses the provider", async () => {
   const { json } = await server.rest.post("auth/keys", { name: "op", role: "operator" }, admin);
   const operator = { "x-api-key": json.api_key };
@@ -321,12 +337,12 @@ it("empty group roles replace those of the flags, and the settings show which ap
   const root = bearer(await provider.token("eve", { groups: ["root"] }));
   const state = async () => {
     const { json } = await server.rest.call("GET", "settings/sso", undefined, admin);
-    return [json.group_role_mappings.root, (await whoIs(root)).role];
+    return [json.group_role_mappings.root, (await get("queues", root)).status];
   };
   await server.rest.post("settings/sso", { group_role_mappings: {} }, admin);
-  expect(await state()).toEqual([undefined, "readonly"]);
+  expect(await state()).toEqual([undefined, 403]);
   await server.rest.post("settings/sso", {}, admin);
-  expect(await state()).toEqual([["admin"], "admin"]);
+  expect(await state()).toEqual([["admin"], 200]);
 });
 
 it("an operator changes the rights of people in its own namespace only", async () => {
@@ -375,15 +391,18 @@ it("an operator cannot draw people of other namespaces into its own", async () =
   await other.stop();
 });
 
-it.each(["admin", "operator@acme"])("an operator cannot get the default role %s by leaving a group", async (role) => {
-  const other = await serve({ ...flags, "oidc-group-roles": "{}", "oidc-default-role": role });
-  await other.rest.post("settings/sso", { group_role_mappings: { contractors: ["operator@default"] } }, admin);
-  const eve = bearer(await provider.token("eve", { groups: ["contractors"] }));
-  const map = async (contractors: string[]): Promise<number> =>
-    (await other.rest.post("settings/sso", { group_role_mappings: { contractors } }, eve)).status;
-  expect([await map([]), await map(["operator@default"])]).toEqual([403, 200]);
-  await other.stop();
-});
+it.each(["admin", "operator@acme", "readonly"])(
+  "an operator cannot get the default role %s by leaving a group",
+  async (role) => {
+    const other = await serve({ ...flags, "oidc-group-roles": "{}", "oidc-default-role": role });
+    await other.rest.post("settings/sso", { group_role_mappings: { contractors: ["operator@default"] } }, admin);
+    const eve = bearer(await provider.token("eve", { groups: ["contractors"] }));
+    const map = async (contractors: string[]): Promise<number> =>
+      (await other.rest.post("settings/sso", { group_role_mappings: { contractors } }, eve)).status;
+    expect([await map([]), await map(["operator@default"])]).toEqual([403, 200]);
+    await other.stop();
+  },
+);
 
 it("headers of a SAML proxy count only from trusted proxies, and not for pages of other sites", async () => {
   const headers = { "x-corvo-saml-subject": "bob", "x-corvo-saml-role": "operator", "x-corvo-saml-namespace": "acme" };

@@ -138,7 +138,7 @@ export class SingleSignOn {
     if (trustedProxies === undefined || !isIn(trustedProxies, peer) || otherOrigin(header) !== undefined)
       return undefined;
     try {
-      return samlUser(header);
+      return samlUser(header, this.settings);
     } catch (cause) {
       return rejected("FORBIDDEN", (cause as Error).message);
     }

@@ -50,13 +50,19 @@ export function userOf({ issuer, subject, claims }: VerifiedToken, settings: Sso
   const own = [...(role === undefined ? [] : [role]), ...textsIn(claims.corvo_roles)];
   const groups = groupsIn(claims, settings.groupClaim);
   const roles = own.length > 0 ? { [namespace]: own } : rolesOfGroups(groups, settings, namespace);
-  if (Object.keys(roles).length === 0) {
-    if (settings.defaultRole === "")
-      throw new Error(`${name} has no role on this server. Ask an admin to give a role to one of your groups.`);
-    const { role: usual, namespace: where = namespace } = readGrant(settings.defaultRole);
-    roles[where] = [usual];
-  }
-  return { id: `${issuer} ${subject}`, name, roles };
+  const user = { id: `${issuer} ${subject}`, name, roles };
+  return orDefaultRole(user, namespace, settings, "give a role to one of your groups with --oidc-group-roles");
+}
+
+/** Gives the default role to a user who has no role, or throws if there is no default role. */
+function orDefaultRole(user: SsoUser, own: string, { defaultRole }: SsoSettings, remedy: string): SsoUser {
+  if (Object.values(user.roles).flat().length > 0) return user;
+  if (defaultRole === "")
+    throw new Error(
+      `${user.name} has no role on this server. Ask an admin to ${remedy}, or to set --oidc-default-role.`,
+    );
+  const { role, namespace = own } = readGrant(defaultRole);
+  return { ...user, roles: { [namespace]: [role] } };
 }
 
 function first(claims: VerifiedToken["claims"], names: readonly string[]): string | undefined {
@@ -93,19 +99,16 @@ function rolesOfGroups(groups: readonly string[], { groupRoles }: SsoSettings, o
 }
 
 /** Returns the user that a SAML proxy's headers describe, or undefined if there are no such headers. */
-export function samlUser(header: (name: string) => string | undefined): SsoUser | undefined {
+export function samlUser(header: (name: string) => string | undefined, settings: SsoSettings): SsoUser | undefined {
   const subject = header("x-corvo-saml-subject")?.trim();
   if (subject === undefined || subject === "") return undefined;
-  const role = header("x-corvo-saml-role")?.trim() || "readonly";
-  const more = (header("x-corvo-saml-roles") ?? "").split(",").map((one) => one.trim());
+  const listed = [header("x-corvo-saml-role") ?? "", ...(header("x-corvo-saml-roles") ?? "").split(",")];
+  const roles = listed.map((one) => one.trim()).filter((one) => one !== "");
   const namespace = header("x-corvo-saml-namespace")?.trim() ?? defaultNamespace;
   if (!namespacePattern.test(namespace))
     throw new Error("Invalid X-Corvo-SAML-Namespace header: use 1 to 63 lower-case letters, digits or dashes.");
-  return {
-    id: `saml ${subject}`,
-    name: subject.slice(0, 255),
-    roles: { [namespace]: [role, ...more.filter((one) => one !== "")] },
-  };
+  const user = { id: `saml ${subject}`, name: subject.slice(0, 255), roles: { [namespace]: roles } };
+  return orDefaultRole(user, namespace, settings, "have the SAML proxy send X-Corvo-SAML-Role");
 }
 
 /** The built-in roles, strongest first. A user's strongest role becomes the main role of their identity. */

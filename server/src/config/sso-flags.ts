@@ -75,8 +75,9 @@ export const ssoFlags: readonly ServerFlag[] = [
   {
     name: "oidc-default-role",
     kind: "text",
-    default: "readonly",
-    description: "Role for users who get no role from their token or their groups. Use none to deny them access.",
+    default: "none",
+    description:
+      "Role for everyone who signs in without a role from their token, their groups or the SAML proxy. With none, they are refused.",
   },
   {
     name: "oidc-session",

@@ -31,8 +31,8 @@ export interface SsoSettings {
   /** The roles that each group grants, in the form that `readGrant` parses. */
   groupRoles: Readonly<Record<string, readonly string[]>>;
   /**
-   * The role for users who get no role from their token's claims or their groups. If it is empty, those users are
-   * denied access.
+   * The role for users who get no role from their token's claims, their groups or the SAML proxy. If it is empty,
+   * those users are denied access.
    */
   defaultRole: string;
   sessionMs: number;

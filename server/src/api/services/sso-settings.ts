@@ -99,24 +99,25 @@ function assertMayChange(
   guard.granting.assertMayGrantRoles(who, [...new Set(added.map((grant) => readGrant(grant).role))]);
   for (const grant of added) guard.granting.assertMayGrantToUsers(who, grant);
   if (who.overAll) return;
-  // Stop a namespace's admin from capturing another namespace's users. Giving a group a role replaces the default role
-  // of its users. If the default role lets them enqueue jobs in another namespace, their future jobs would move to the
-  // caller's namespace. Only a server-wide admin may make such a change.
-  const { defaultRole } = guard.sso.settings;
-  const usual = readGrant(defaultRole || "readonly");
-  if (added.length > 0 && usual.role !== "readonly" && usual.namespace !== who.namespace)
-    throw forbidden(
-      `Users of other namespaces have the default role "${defaultRole}", so only an admin of the default namespace can give roles to groups.`,
-    );
   for (const grant of grantsOnlyIn(now, next)) {
     const { role, namespace } = readGrant(grant);
     if (role === "admin" || namespace !== who.namespace)
       throw forbidden(`Only an admin of the default namespace can remove the role "${grant}" from a group.`);
   }
+  const { defaultRole } = guard.sso.settings;
+  if (defaultRole === "") return;
+  const usual = readGrant(defaultRole);
+  // Stop a namespace's admin from capturing another namespace's users. Giving a group a role replaces the default role
+  // of its users. If the default role lets them enqueue jobs in another namespace, their future jobs would move to the
+  // caller's namespace. Only a server-wide admin may make such a change.
+  if (added.length > 0 && usual.namespace !== who.namespace)
+    throw forbidden(
+      `Users of other namespaces have the default role "${defaultRole}", so only an admin of the default namespace can give roles to groups.`,
+    );
   // Users fall back to the default role when their groups no longer give them any role. Removing a group's last role
   // therefore grants the default role, and the caller must be allowed to grant it.
   const losesAll = (group: string): boolean => rolesOf(now, group).size > 0 && rolesOf(next, group).size === 0;
-  if (defaultRole === "" || defaultRole === "readonly" || !Object.keys(now).some(losesAll)) return;
+  if (!Object.keys(now).some(losesAll)) return;
   guard.granting.assertMayGrantRoles(who, [usual.role]);
   guard.granting.assertMayGrantToUsers(who, defaultRole);
 }
