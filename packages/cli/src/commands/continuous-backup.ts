@@ -64,7 +64,7 @@ export const backups: CommandSpec = {
   flags: [endpointFlag],
   notes: [
     continuousBackupNote,
-    "Each row is a period of time that you can restore. Every takeover starts a separate backup history, and the TIMELINE column shows the number of that history. The END column shows 'gap' if the time after the row's period cannot be restored. It shows 'stopped' if a single server has shut down cleanly, 'replaced' after a takeover, and 'open' otherwise. To check the backup's data itself, run corvo verify.",
+    "Each row is a period of time that you can restore. Every takeover starts a separate backup history, and the TIMELINE column shows the number of that history. The END column shows 'gap' if the time after the row's period cannot be restored. It shows 'stopped' if a single server has shut down cleanly or a replaced owner has uploaded its last changes, 'replaced' after any other takeover, and 'open' otherwise. To check the backup's data itself, run corvo verify.",
   ],
   async run(session, [url], flags) {
     const { listBackupPeriods } = await session.io.load.backups();
@@ -176,9 +176,10 @@ async function restore(session: Session, url: string, flags: Flags, dataDir?: st
   const command = dataDir && repeatedRestore(url, dataDir, flags);
   const restored = await restoreFromBucket(bucket, { ...takeover, ...request, command })
     .finally(clear)
-    .catch((error) =>
-      asFailure(signal.aborted ? new Failure(exitCodes.failed, "interrupted; nothing was restored") : error),
-    );
+    .catch((error) => {
+      if (!signal.aborted || error.hasReplacedOwner) return asFailure(error);
+      throw new Failure(exitCodes.failed, "interrupted; nothing was restored");
+    });
   for (const warning of dataDir === undefined && !session.dryRun ? warnings.aboutData() : warnings.sentences())
     session.note(warning);
   const { liveJobs, finishedJobs, timeMs, shards } = restored;

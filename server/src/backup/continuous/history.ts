@@ -76,6 +76,8 @@ export interface LogContent {
  */
 export interface Status extends Moment {
   writtenMs: number;
+  /** The shard's serving time when the status was written. The next owner counts the retention from it. */
+  servingMs: number;
   /** The writer's `--backup-interval`, from which a reader knows when to expect the next status. */
   intervalMs: number;
   /** The writer's build, which has also written `base`. */
@@ -85,7 +87,7 @@ export interface Status extends Moment {
    * The uploaded log has the same information (`LogContent.span`), but it is deleted when its retention expires.
    */
   span?: TermSpan;
-  /** Whether a standalone server wrote this status at shutdown, after it had uploaded all of its changes. */
+  /** Whether all changes were uploaded, because a single server has shut down or a takeover has stopped the owner. */
   isStopped: boolean;
   /**
    * The newest base backup (a full copy of the shard), which is absent while a new one is needed. `logBytes` counts the
