@@ -139,6 +139,10 @@ class Launcher:
 
     def _fork(self, setup: Setup) -> Process | None:
         if self._template and self._template.pipes.data.poll():  # It has died, but its forks do not depend on it.
+            # Its pipe closes before its forks get another parent, and until then `close` would kill them too.
+            self._template.send_signal(signal.SIGKILL)
+            with suppress(ChildProcessError):
+                os.waitid(os.P_PID, self._template.pid, os.WEXITED | os.WNOWAIT)
             self.close(0)
         if self._can_fork and not self._template:
             started = _start_interpreter(template.main)
