@@ -309,7 +309,7 @@ export const AckRequestRules = /*@__PURE__*/ (() => ({
   artifacts: { ...noRules, maxBytes: 262144, maxItems: 100 },
   limits: { ...noRules, maxItems: 4 },
   resultError: { ...noRules, truncateBytes: 4096 },
-  codeqError: { ...noRules, maxBytes: 262144 },
+  codeqError: { ...noRules, maxLength: 262144 },
 }))();
 
 export const AckBatchRequestRules = /*@__PURE__*/ (() => ({
@@ -349,7 +349,7 @@ export const ReleaseRequestRules = /*@__PURE__*/ (() => ({
   delayMs: { ...noRules, min: 0, max: 31622400000 },
   limits: { ...noRules, maxItems: 4 },
   artifacts: { ...noRules, maxBytes: 262144, maxItems: 100 },
-  codeqError: { ...noRules, maxBytes: 262144 },
+  codeqError: { ...noRules, maxLength: 262144 },
   codeqResultJson: { ...noRules, maxBytes: 262144, jsonText: true },
 }))();
 

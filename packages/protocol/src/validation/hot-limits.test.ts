@@ -41,7 +41,10 @@ const valid: Record<string, object> = {
 };
 
 /** The fields that are valid only together with others. */
-const companions: Record<string, object> = { "ReleaseRequest.artifacts": { cancel: true } };
+const companions: Record<string, object> = {
+  "ReleaseRequest.artifacts": { cancel: true },
+  "ReleaseRequest.codeq_error": { cancel: true },
+};
 
 const methods = [
   [worker.EnqueueRequestSchema, validation.validateEnqueue],
