@@ -48,9 +48,9 @@ export class Ledger {
     this.hasDecision = this.hasTimeouts;
   }
 
-  /** Whether a function with this option has begun. */
+  /** Whether a step with this option has begun. If its worker was killed at once, only its undo shows that. */
   hasBegun(option: "hasUndo" | "isIrreversible"): boolean {
-    return this.steps.some((step) => step[option] && this.keys.has(step.id));
+    return this.steps.some((step) => step[option] && (this.keys.has(step.id) || this.undos.has(step.id)));
   }
 
   noteKey(id: string, key: string): void {
