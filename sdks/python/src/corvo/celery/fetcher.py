@@ -48,6 +48,7 @@ class Fetcher:
         prefetch_count: The most jobs without an outcome that the channel may have. With 0, up to 100 are prefetched.
         pool: The worker's pool, or None if the channel has other consumers.
         unfinished: The jobs that have no outcome yet.
+        is_delivering: A consumer is receiving a job, which the pool may not count yet.
     """
 
     def __init__(self, leases: Leases, number: int, arrived: Callable[[Delivery | Exception], None]) -> None:
@@ -57,6 +58,7 @@ class Fetcher:
         self.prefetch_count = 0
         self.pool: Pool | None = None
         self.unfinished: set[Delivery] = set()
+        self.is_delivering = False
         self._listener_id = f"{process_id()}:listener-{number}"
         self._arrived = arrived
         self._turn = 0
@@ -155,7 +157,8 @@ class Fetcher:
         undelivered = sum(not one.is_delivered for one in self.unfinished.copy())
         room = self.prefetch_count - len(self.unfinished) if self.prefetch_count else _COUNT_MAX - undelivered
         room = min(room, _COUNT_MAX)
-        free_slots = min(room, self.pool.free_slots() - undelivered) if self.pool else room
+        arriving = undelivered + self.is_delivering
+        free_slots = min(room, self.pool.free_slots() - arriving) if self.pool else room
         # A worker that always replaced its prefetched jobs would never have a slot for a job with limits or a group.
         may_prefetch = self.pool and self.pool.may_prefetch and free_slots > 0 and time.monotonic() >= self._prefetch_at
         return room if may_prefetch else free_slots, free_slots

@@ -371,5 +371,10 @@ class Transport(virtual.Transport):
             channel, item = self._inbox.popleft()
             if isinstance(item, Exception):
                 raise item
-            has_delivered |= channel.deliver(item)
+            channel.fetcher.is_delivering = True
+            try:
+                has_delivered |= channel.deliver(item)
+            finally:
+                channel.fetcher.is_delivering = False
+                channel.fetcher.wake()
         return has_delivered
