@@ -3,8 +3,10 @@ package client_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -104,5 +106,33 @@ func TestGuideStream(t *testing.T) {
 		}
 		_ = stream.Close()
 		wc.Close()
+	}
+}
+
+func TestCalls(t *testing.T) {
+	c := client.New(servertest.Shared(t).URL)
+	batch, err := c.EnqueueBatch([]client.BatchJob{{"calls", 1}, {"calls", 2}})
+	if err != nil || len(batch.JobIDs) != 2 {
+		t.Fatal(batch, err)
+	}
+	job, err := c.Fetch(context.Background(), []string{"calls"}, "w", "h", 30)
+	if err != nil || job.JobID != batch.JobIDs[0] || string(job.Payload) != "1" {
+		t.Fatal(job, err)
+	}
+	beat, err := c.Heartbeat(map[string]client.HeartbeatJob{job.JobID: {}, "job_00000000000000000000000000": {}})
+	if err != nil || len(beat.Acked) != 1 || len(beat.Canceled) != 1 {
+		t.Fatal(beat, err)
+	}
+	if err := c.Ack(job.JobID, client.AckBody{Result: "ok"}); err != nil {
+		t.Fatal(err)
+	}
+	found, err := c.Search(client.SearchFilter{Queue: "calls", State: []string{"completed"}})
+	if err != nil || found.Total != 1 || found.Jobs[0].ID != job.JobID {
+		t.Fatal(found, err)
+	}
+	_, err = c.Enqueue("calls", strings.Repeat("x", 300<<10))
+	var large *client.PayloadTooLargeError
+	if !errors.As(err, &large) {
+		t.Fatal(err)
 	}
 }
