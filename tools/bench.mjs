@@ -4,8 +4,9 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { ensureBuilt, main, root, whole } from "./lib.mjs";
 
-const help = `Compares this checkout with BullMQ, Asynq, Dramatiq, Celery, RQ, NATS JetStream, graphile-worker, DBOS and Restate. The products take turns running each workload,
-and each row shows Corvo's ratio to one of them, p99, and the CPU time per job of server and client. packages/bench/README.md explains the method.
+const help = `Compares this checkout with BullMQ, Asynq, Dramatiq, Celery, RQ, NATS JetStream, graphile-worker, DBOS and Restate.
+The products take turns running each workload, and each row shows Corvo's ratio to one of them, p99, and the CPU time per job of
+server and client. packages/bench/README.md explains the method.
 
 Usage: npm run bench -- [flags]
 
@@ -22,7 +23,8 @@ Examples:
 
   --corvo-only      measure failover, memory, restarts and the costs of features instead; all of these rows take up to two hours
   --only "A|B"      run the rows whose names contain A or B, ignoring case; an exact name selects only that row (default: all)
-  --peers A,B       run only these of bullmq, everysec, nats, graphile, asynq, dramatiq, celery, rq, dbos and restate (default: all; with --against: none)
+  --peers A,B       run only these of bullmq, everysec, nats, graphile, asynq, dramatiq, celery, rq, dbos and restate
+                    (default: all; with --against: none)
   --runs N          number of rounds; the median is reported (default: 3 or 5, depending on the row)
   --seconds N       seconds to measure each product in each round (default: 0.6 to 60, depending on the row; with --corvo-only: 5)
   --history-jobs N  with --corvo-only: finished jobs in the rows on history, as a multiple of 1000 (default: 20000000)
