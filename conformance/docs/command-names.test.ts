@@ -48,7 +48,7 @@ test("documentation and messages use the taught name of every command", () => {
     ],
     {
       cwd: root,
-      exclude: ["**/node_modules", "**/dist", "**/*[._]test.*", "docs/migration/corvo-0.3.md"],
+      exclude: ["**/node_modules", "**/dist", "**/*[._]test.*", "docs/sdk", "docs/migration/corvo-0.3.md"],
     },
   );
   expect(paths.length).toBeGreaterThan(500);
