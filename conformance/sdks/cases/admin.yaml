@@ -5,6 +5,7 @@
     - enqueue: { queue: =q, payload: 1 }
     - status:
       gives: { status: healthy, state: "/Leader|Follower/", nodeId: $any, leaderId: $any, appliedIndex: $any, liveJobs: $any, nodes: { 0: { id: $any, voter: true } } }
+      eventually: true # The status is one node's own, and a follower may not have applied the job yet.
     - { serverInfo: {}, gives: { serverVersion: /^\d/, payloadBytesMax: $any, features: { 0: flow } } }
 - name: a queue shows its settings, and hands out no job while it drains
   tags: [sdk]
