@@ -281,9 +281,10 @@ export class ArchiveRepair {
     const isLost = left.every((range) => this.isLost(range)) || this.parts.peers().every((node) => responded.has(node));
     damage.lost = isLost ? left : [];
     damage.isLost = damage.lost.length > 0 && patches.length === 0;
-    if (damage.isLost && (await this.hasAllInUse(damage))) {
-      await this.rewrite(segment, mergeRanges(left));
-      return this.countRepaired(damage, []);
+    if (damage.lost.length > 0 && (await this.hasAllInUse(damage, patches))) {
+      const restored = await this.withoutGarbage(segment, patches, true);
+      await this.rewrite(segment, [...restored, ...mergeRanges(left)].sort(byOffset));
+      return this.countRepaired(damage, [], patches);
     }
 
     const givenUp = left.filter(hasBytes);
@@ -344,7 +345,7 @@ export class ArchiveRepair {
         problem = cause;
         this.silent.add(node);
       }
-      patches.sort((a, b) => a.offset - b.offset);
+      patches.sort(byOffset);
     }
     return { patches, responded, problem };
   }
@@ -353,7 +354,7 @@ export class ArchiveRepair {
   private async withoutGarbage(segment: number, patches: ArchivePatch[], isComplete: boolean): Promise<ArchivePatch[]> {
     const { engine, archive } = this.parts;
     const records = patches.flatMap(({ record }) => record ?? []);
-    const jobs = new Map(records.filter(({ isValue }) => !isValue).map((job) => [job.seq, job]));
+    const jobs = jobsAmong(records);
     const garbage = new Set<ArchivedRecord | undefined>();
     for (let from = 0; from < records.length; from += batchRecords) {
       const batch = records.slice(from, from + batchRecords);
@@ -367,13 +368,20 @@ export class ArchiveRepair {
     return patches.map(({ offset, end, record }) => (garbage.has(record) ? { offset, end } : { offset, end, record }));
   }
 
-  /** Reports whether a segment's intact records include every byte that is in use, so that only garbage is damaged. */
-  private async hasAllInUse(damage: KnownDamage): Promise<boolean> {
+  /** Reports whether a segment's intact and fetched records include every byte in use, so that only garbage is lost. */
+  private async hasAllInUse(damage: KnownDamage, patches: readonly ArchivePatch[]): Promise<boolean> {
     const { segment, ranges } = damage;
     const { engine, archive } = this.parts;
     const end = segment === engine.archiveEnd.segment ? engine.archiveEnd.offset : restOfSegment;
     // Garbage never becomes live again, so a change of state during the loop can only make the result false.
     let missingBytes = engine.usageOfSegment(segment)?.bytesMax ?? 0;
+    const fetched = ranges.flatMap((range) => applyPatches(range, patches)).filter((item) => "place" in item);
+    const restored = { jobs: jobsAmong(fetched), completes: undefined };
+    const count = async (records: ArchivedRecord[]): Promise<void> => {
+      for (const [i, isInUse] of (await findInUse(engine, archive, records, restored)).entries())
+        if (isInUse) missingBytes -= records[i].bytes.length + archiveRecordOverheadBytes;
+    };
+    await count(fetched);
     for await (const items of archive.readRange({ segment, offset: 0, end })) {
       const records = items.filter((item) => "place" in item);
       // A weak sector can be readable now and fail again during the rewrite, which would then erase its records.
@@ -381,8 +389,7 @@ export class ArchiveRepair {
         Object.assign(damage, { lost: [], isLost: false });
         throw new Error("the disk can read some records only at times");
       }
-      for (const [i, isInUse] of (await findInUse(engine, archive, records)).entries())
-        if (isInUse) missingBytes -= records[i].bytes.length + archiveRecordOverheadBytes;
+      await count(records);
     }
     return missingBytes === 0;
   }
@@ -427,6 +434,11 @@ export class ArchiveRepair {
 
 /** Reports whether the file still has a damaged range's bytes, which may become readable again. */
 const hasBytes = ({ isBlank }: DamagedRange): boolean => !isBlank;
+
+const byOffset = (a: ArchivePatch, b: ArchivePatch): number => a.offset - b.offset;
+
+const jobsAmong = (records: readonly ArchivedRecord[]) =>
+  new Map(records.filter(({ isValue }) => !isValue).map((job) => [job.seq, job]));
 
 function damageLeft(ranges: readonly DamagedRange[], patches: readonly ArchivePatch[]): DamagedRange[] {
   return ranges.flatMap((range) => damageAmong(applyPatches(range, patches)));

@@ -1,6 +1,7 @@
 // Damages records in the archives of a simulated cluster, and checks when they are repaired and when they count as lost.
 
 import { readFileSync } from "node:fs";
+import { basename } from "node:path";
 import { CancelJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { isRefusal, Verb } from "@corvo/protocol";
 import { coreUrl } from "@corvo/raft";
@@ -184,6 +185,24 @@ test("a job in a missing file is not reported as missing while a repair can stil
   await world.await(leader.start());
   await cluster.until(() => cluster.machines.every((one) => one.hasIntactArchive), "all archives are intact");
   expect(await act(Verb.RETRY, ids[3])).toBe("ok");
+});
+
+test("a segment is repaired although no node can supply some of its unreadable garbage", async () => {
+  const { cluster, world, leader, ids, act } = await start();
+  const { path } = locate(leader, "<job 60>")!;
+  // The repair of a missing file ends it with a gap, which the other nodes do not have.
+  await world.await(leader.stop());
+  await world.await(leader.disk.remove(path));
+  await world.await(leader.start());
+  await cluster.until(() => leader.hasIntactArchive && leader.disk.files().includes(path), "the file is back");
+
+  const headerBytes = 4096;
+  for (let at = headerBytes; at < leader.disk.contentOf(path).length; at += 512) leader.disk.breakSector(path, at);
+  const { repair } = leader.process!.opened;
+  await world.await(repair.attempt(Number(basename(path, ".seg"))));
+  expect([...repair.damage.values()]).toEqual([]);
+  expect(await world.await(leader.process!.node.job(ids[60]))).toMatchObject({ payload: '"<job 60>"' });
+  expect(await act(Verb.RETRY, ids[60])).toBe("ok");
 });
 
 test("a repair does not bring back deleted jobs that the other nodes have not erased yet", async () => {
