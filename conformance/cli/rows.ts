@@ -296,7 +296,7 @@ const ours: readonly CliRow[] = [
     command: "cluster …",
     cases: [
       { line: "cluster status -o json", json: { mode: text, nodes: anything } },
-      { line: "cluster status", out: /^node-1 leads, 1 of 1 voters answer; none can fail\n\nNODE +ROLE +VOTER/ },
+      { line: "cluster status", out: /^node-1 leads, 1 of 1 voters answer; none to spare\n\nNODE +ROLE +VOTER/ },
       { line: "cluster add node-2 127.0.0.1:1", code: 1, err: /not listening for other nodes/ },
       { line: "cluster remove node-1 --yes", code: 5, err: /the only one/ },
       { line: "cluster recover", code: 2, err: /--data-dir is missing/ },

@@ -74,7 +74,7 @@ const isReady = (cluster: GetClusterStatusResponse, voters: number): boolean =>
 function tolerance(spare: number, isLed: boolean): string {
   if (spare < 0) return `; ${-spare} more ${spare === -1 ? "is" : "are"} needed for a majority`;
   if (!isLed) return "";
-  return spare > 0 ? `; ${spare} more can fail` : "; none can fail";
+  return spare > 0 ? `; ${spare} more can fail` : "; none to spare";
 }
 
 function printStatus(session: Session, cluster: GetClusterStatusResponse): void {

@@ -17,7 +17,7 @@ const listErrors = rpcCommand("listErrorGroups", {
     "corvo bulk retry --error-group v1:0123456789abcdef --state dead",
   ],
   notes: [
-    "Errors in the same queue are grouped together if they differ only in IDs, addresses, paths, quoted text or long numbers. CAUSE is the latest message.",
+    "Errors in the same queue are grouped together if they differ only in IDs, addresses, paths, quoted text or long numbers. CAUSE is the latest message. DIED includes jobs that have been retried or deleted since.",
     "When you have fixed what has parked workflows, continue them with corvo bulk retry --state parked --error-group GROUP.",
   ],
   extraFlags: [{ flags: "--parked", description: "count the parked workflows by the error that has parked them" }],
@@ -36,7 +36,7 @@ const listErrors = rpcCommand("listErrorGroups", {
       { title: "GROUP", value: (group) => group.id },
       { title: "QUEUE", value: (group) => group.queue },
       { title: "FAILURES", value: (group) => group.failures },
-      { title: "DEAD", value: (group) => group.dead },
+      { title: "DIED", value: (group) => group.dead },
       { title: "LAST", value: (group) => session.time(group.last_at) },
       { title: "FIRST", value: (group) => session.time(group.first_at), wide: true },
       { title: "CAUSE", value: titleOf },

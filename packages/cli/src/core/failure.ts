@@ -153,7 +153,7 @@ function hintOf(response: ErrorResponse, exitCode: number): string | undefined {
   const { status, code, retryAfterMs } = response;
   switch (code) {
     case "UNAUTHORIZED":
-      return "pass an API key with --api-key or CORVO_API_KEY, or run corvo login";
+      return "pass an API key or the admin password with --api-key or CORVO_API_KEY, or run corvo login";
     case "PROTECTED_MODE":
       return undefined; // the message contains the advice
     case "FORBIDDEN":

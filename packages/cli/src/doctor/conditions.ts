@@ -45,9 +45,8 @@ export function backupLag(all: readonly ClusterNode[]): Finding[] {
   if (nodes.length === 0 || nodes.some(({ continuous_backup: backup }) => !backup || backup.problem)) return [];
   // The maximum includes the node that has responded, whose own lag covers all shards and is never outdated.
   const lagMs = Math.max(...nodes.map((node) => Number(node.continuous_backup?.lag_ms ?? 0)));
-  return [
-    ok("backup", `the continuous backup is ${lagMs === 0 ? "up to date" : `${Math.ceil(lagMs / 1000)}s behind`}`),
-  ];
+  const lag = lagMs === 0 ? "up to date" : `at most ${Math.ceil(lagMs / 1000)}s behind`;
+  return [ok("backup", `the continuous backup is ${lag}`)];
 }
 
 /** Shows the conditions of the queues that the caller may see. */
