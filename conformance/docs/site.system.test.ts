@@ -50,6 +50,7 @@ test.each([
   ["graceful shutdown", "guides/deploy-workers"],
   ["backup", "operations/backup-and-restore"],
   ["metrics", "operations/monitoring"],
+  ["restore deleted jobs point in time", "operations/backup-and-restore"],
 ])("the first search result for %j is %s", async (term, path) => {
   await page.goto("http://localhost/index.html");
   await page.evaluate("sessionStorage.clear()"); // The search box would start with the previous term and its results.

@@ -140,7 +140,6 @@ const search: DefaultTheme.LocalSearchOptions = {
               .replace(/(?<=..[^s])s$/, ""),
     },
     searchOptions: {
-      combineWith: "AND",
       boost: { title: 8, text: 1, titles: 1 },
       // A page comes before a section, and a concept comes before the migration pages and examples that mention it.
       boostDocument(id, _term, stored) {
