@@ -194,8 +194,8 @@ func (c *Client) Approve(ctx context.Context, jobID string, options ...CallOptio
 	return err
 }
 
-// Reject rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
-// revise it instead.
+// Reject rejects a held job, which moves it to the `dead` state. If one of its steps has asked a question, this
+// answers no, and the job continues. To send the job back to its queue with changes, revise it instead.
 //
 // jobID: The ID of the job.
 func (c *Client) Reject(ctx context.Context, jobID string, options ...CallOption) error {

@@ -494,8 +494,8 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
-   * Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
-   * revise it instead.
+   * Rejects a held job, which moves it to the `dead` state. If one of its steps has asked a question, this
+   * answers no, and the job continues. To send the job back to its queue with changes, revise it instead.
    *
    * @param jobId The ID of the job.
    */

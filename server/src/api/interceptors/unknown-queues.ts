@@ -19,7 +19,7 @@ export const unknownQueues =
     const response = await next(request);
     if (unknown !== undefined) {
       const shown = quoted(unknown).replace(/[^ -~]/g, "?"); // A header can contain only ASCII.
-      call.addHeader("corvo-warning", `No queue ${shown} existed in this namespace. Check the name.`);
+      call.addHeader("corvo-warning", `No queue ${shown} existed in this namespace. Unless it is new, check the name.`);
     }
     return response;
   };

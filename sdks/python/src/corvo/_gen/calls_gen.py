@@ -2098,8 +2098,8 @@ class ClientBase(Calls):
         await self._change(request, job_pb2.ApproveJobResponse, request_id)
 
     async def reject(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
-        """Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
-        revise it instead.
+        """Rejects a held job, which moves it to the `dead` state. If one of its steps has asked a question, this
+        answers no, and the job continues. To send the job back to its queue with changes, revise it instead.
 
         Args:
             job_id: The ID of the job.
@@ -3772,8 +3772,8 @@ class SyncClientBase(SyncCalls):
         return run(self._calls.approve(job_id, note=note, hold_id=hold_id, request_id=request_id))
 
     def reject(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
-        """Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
-        revise it instead.
+        """Rejects a held job, which moves it to the `dead` state. If one of its steps has asked a question, this
+        answers no, and the job continues. To send the job back to its queue with changes, revise it instead.
 
         Args:
             job_id: The ID of the job.
