@@ -7,6 +7,7 @@ import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { context, trace } from "@opentelemetry/api";
 import { NodeTracerProvider } from "@opentelemetry/sdk-trace-node";
 import Sqlite from "better-sqlite3";
+import pg from "pg";
 import { afterAll, beforeEach, expect, onTestFinished, test } from "vitest";
 import { restExtensions, restField } from "../../packages/transport/src/index.js";
 import { environment, prepare } from "../../sdks/python/environment.mjs";
@@ -89,8 +90,8 @@ test("node-postgres adds only the jobs that commit", async () => {
   await client.query("ROLLBACK TO SAVEPOINT inner_part");
   expect(await postgres.errors()).toEqual([]);
   await client.query("COMMIT; BEGIN");
-  await outbox.add(client, "pg", "transaction");
-  await client.query("ROLLBACK");
+  // The row belongs to the transaction even if the caller does not wait for it.
+  await Promise.all([outbox.add(client, "pg", "transaction"), client.query("ROLLBACK")]);
   expect(await postgres.query("SELECT key FROM corvo_outbox")).toEqual([{ key }]);
   await expectOnlyCommittedJobs("pg");
 });
@@ -116,8 +117,16 @@ test("better-sqlite3 adds only the jobs that commit, without waiting for a promi
   await expectOnlyCommittedJobs("better-sqlite3");
 });
 
+test("TypeScript rejects a pool and a connection without a transaction before it inserts anything", async () => {
+  const pool = new pg.Pool({ connectionString: postgresUrl });
+  for (const tx of [pool, await connectPostgres(postgresUrl), openSqlite()])
+    expect(() => outbox.add(tx as never, "q", 1)).toThrow("open transaction");
+  expect([await postgres.errors(), await sqlite.errors()]).toEqual([[], []]);
+});
+
 test("TypeScript rejects an invalid job before it inserts anything", async () => {
-  const [client, db] = [await connectPostgres(postgresUrl), openSqlite()];
+  const [client, db] = [await connectPostgres(postgresUrl), openSqlite().exec("BEGIN")];
+  await client.query("BEGIN");
   const check = (value: unknown) => (value === 1 ? { value } : { issues: [{ message: "must be 1" }] });
   const schema = (validate: StandardSchema["~standard"]["validate"]): StandardSchema => ({
     "~standard": { version: 1, vendor: "test", validate },
@@ -131,9 +140,10 @@ test("TypeScript rejects an invalid job before it inserts anything", async () =>
   expect(() => outbox.add(db, checkedLater, 2)).toThrow("asynchronous");
   expect(() => outbox.row("q", 1, { requestId: "r" } as EnqueueOptions)).toThrow("Use idempotencyKey");
   for (const tx of [{}, "q", undefined]) expect(() => outbox.add(tx as never, "q", 1)).toThrow("outbox.row()");
-  expect([await postgres.errors(), await sqlite.errors()]).toEqual([[], []]);
   await outbox.add(client, checkedLater, 1);
-  expect(await postgres.errors()).toEqual([null]);
+  await client.query("COMMIT");
+  db.exec("COMMIT");
+  expect([await postgres.errors(), await sqlite.errors()]).toEqual([[null], []]);
 });
 
 test("TypeScript gives a job the same options as enqueue does", async () => {
@@ -153,7 +163,8 @@ test("TypeScript gives a job the same options as enqueue does", async () => {
   const client = connect({ url: server.url });
   onTestFinished(() => client.close());
   await client.enqueue(defineJob<object>("typescript.direct", options), { n: 1 });
-  outbox.add(openSqlite(), defineJob<object>("typescript.outbox", options), { n: 1 });
+  const db = openSqlite();
+  db.transaction(() => outbox.add(db, defineJob<object>("typescript.outbox", options), { n: 1 }))();
   await relayAll();
   await expectSameJobs("typescript");
 });

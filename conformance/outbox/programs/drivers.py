@@ -23,7 +23,7 @@ class Rollback(Exception):
     pass
 
 
-def db_api(queue, connection):
+def db_api(queue, connection, autocommit=("autocommit", True)):
     with contextlib.closing(connection), contextlib.closing(connection.cursor()) as cursor:
         outbox.add(connection, queue, KEPT)
         cursor.execute("SAVEPOINT inner_part")
@@ -32,6 +32,11 @@ def db_api(queue, connection):
         connection.commit()
         outbox.add(connection, queue, "transaction")
         connection.rollback()
+        setattr(connection, *autocommit)
+        rejects(queue, connection, cursor)
+        cursor.execute("BEGIN")
+        outbox.add(connection, queue, "explicit transaction")
+        cursor.execute("ROLLBACK")
 
 
 def with_blocks(queue, tx, begin, begin_nested):
@@ -68,8 +73,19 @@ def raises(kind, text, call):
         raise AssertionError(f"expected {kind.__name__} with {text!r}")
 
 
+def rejects(queue, *outside):
+    for tx in outside:
+        raises(TypeError, "open transaction", lambda: outbox.add(tx, queue, "outside"))
+
+
+async def rejects_async(queue, *outside):
+    for tx in outside:
+        (error,) = await asyncio.gather(outbox.add_async(tx, queue, "outside"), return_exceptions=True)
+        assert "open transaction" in str(error), error
+
+
 def use_sqlite3(queue):
-    db_api(queue, sqlite3.connect(PATH))
+    db_api(queue, sqlite3.connect(PATH), autocommit=("isolation_level", None))
 
 
 def use_psycopg(queue):
@@ -95,6 +111,7 @@ async def use_asyncpg(queue):
     import asyncpg
 
     async with asyncpg.create_pool(URL, min_size=1) as pool, pool.acquire() as connection:
+        await rejects_async(queue, pool, connection)
         await with_async_blocks(queue, connection, connection.transaction, connection.transaction)
 
 
@@ -104,6 +121,8 @@ def use_sqlalchemy_session(queue):
 
     engine = create_engine(URL.replace("postgres:", "postgresql+psycopg:"))
     raises(TypeError, "Pass a connection or a session", lambda: outbox.add(engine, queue, "engine"))
+    with Session(engine.execution_options(isolation_level="AUTOCOMMIT")) as session:
+        rejects(queue, session, session.connection())
     with Session(engine) as session:
         with_blocks(queue, session, session.begin, session.begin_nested)
 
@@ -116,13 +135,15 @@ def use_sqlalchemy_connection(queue):
 
 
 async def use_sqlalchemy_async(queue):
-    from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+    from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session, create_async_engine
 
     engine = create_async_engine(URL.replace("postgres:", "postgresql+asyncpg:"))
     async with AsyncSession(engine) as session:
         await with_async_blocks(queue, session, session.begin, session.begin_nested)
     async with engine.connect() as connection:
         await with_async_blocks(f"{queue}_connection", connection, connection.begin, connection.begin_nested)
+    async with AsyncSession(engine.execution_options(isolation_level="AUTOCOMMIT")) as session:
+        await rejects_async(queue, session, await session.connection(), async_scoped_session(lambda: session, int))
     await engine.dispose()
 
 
@@ -138,6 +159,7 @@ def use_django(queue):
             "file": {"ENGINE": "django.db.backends.sqlite3", "NAME": PATH},
         }
     )
+    rejects(queue, connection, connection.cursor(), connections["file"])
     with_blocks(queue, connection, transaction.atomic, transaction.atomic)
     atomic = lambda: transaction.atomic(using="file")
     with_blocks(f"{queue}_sqlite", connections["file"], atomic, atomic)

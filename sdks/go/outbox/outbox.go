@@ -31,12 +31,18 @@ const insert = "INSERT INTO corvo_outbox (key, job) VALUES ($1, $2)"
 // with a [*corvo.Error]. A delay counts from the moment at which the relay sends the job. To continue a trace, pass
 // [corvo.WithTraceparent].
 func Add(ctx context.Context, tx *sql.Tx, payload corvo.Payload, options ...corvo.EnqueueOption) (key string, err error) {
-	return AddFunc(ctx, tx.ExecContext, payload, options...)
+	return add(ctx, tx.ExecContext, payload, options...)
 }
 
-// AddFunc is like [Add], but takes the function that executes a statement in the transaction. With pgx, pass tx.Exec.
-// The statement has the placeholders $1 and $2.
-func AddFunc[Result any](
+// AddPgx is like [Add], for a pgx.Tx. It never calls Rollback, but requires it so that a pool does not compile.
+func AddPgx[Result any](ctx context.Context, tx interface {
+	Exec(ctx context.Context, query string, args ...any) (Result, error)
+	Rollback(ctx context.Context) error
+}, payload corvo.Payload, options ...corvo.EnqueueOption) (key string, err error) {
+	return add(ctx, tx.Exec, payload, options...)
+}
+
+func add[Result any](
 	ctx context.Context, exec func(ctx context.Context, query string, args ...any) (Result, error),
 	payload corvo.Payload, options ...corvo.EnqueueOption,
 ) (key string, err error) {

@@ -27,24 +27,29 @@ func TestRowIsARESTBodyThatKeepsTheBytesOfThePayload(t *testing.T) {
 	}
 }
 
-func TestAddFuncInsertsOnlyValidJobsAndReturnsTheErrorOfTheDatabase(t *testing.T) {
+type fakeTx func(args []any) error
+
+func (tx fakeTx) Exec(_ context.Context, _ string, args ...any) (int, error) { return 0, tx(args) }
+func (fakeTx) Rollback(context.Context) error                                { panic("the outbox must not roll back") }
+
+func TestAddPgxInsertsOnlyValidJobsAndReturnsTheErrorOfTheDatabase(t *testing.T) {
 	var inserted []any
 	var failure error
-	exec := func(_ context.Context, _ string, args ...any) (int, error) {
+	tx := fakeTx(func(args []any) error {
 		inserted = append(inserted, args...)
-		return 0, failure
-	}
+		return failure
+	})
 	for _, option := range []corvo.EnqueueOption{corvo.WithMaxAttempts(-1), corvo.WithRequestID("r")} {
-		if _, err := outbox.AddFunc(t.Context(), exec, corvo.To("mail", nil), option); !errors.Is(err, corvo.InvalidArgument) {
+		if _, err := outbox.AddPgx(t.Context(), tx, corvo.To("mail", nil), option); !errors.Is(err, corvo.InvalidArgument) {
 			t.Fatalf("got %v", err)
 		}
 	}
-	key, err := outbox.AddFunc(t.Context(), exec, corvo.To("mail", nil))
+	key, err := outbox.AddPgx(t.Context(), tx, corvo.To("mail", nil))
 	if err != nil || len(inserted) != 2 || inserted[0] != key {
 		t.Fatalf("got %q, %v and inserted %v", key, err, inserted)
 	}
 	failure = errors.New("no such table")
-	if _, err := outbox.AddFunc(t.Context(), exec, corvo.To("mail", nil)); !errors.Is(err, failure) {
+	if _, err := outbox.AddPgx(t.Context(), tx, corvo.To("mail", nil)); !errors.Is(err, failure) {
 		t.Fatalf("got %v", err)
 	}
 }

@@ -9,11 +9,13 @@ import (
 	"context"
 	"database/sql"
 	"os"
+	"reflect"
 	"time"
 
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/outbox"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	_ "github.com/jackc/pgx/v5/stdlib"
 )
 
@@ -42,15 +44,18 @@ func useDatabaseSQL(db *sql.DB) {
 }
 
 func usePgx(conn *pgx.Conn) {
+	if reflect.TypeOf(conn).AssignableTo(reflect.TypeOf(outbox.AddPgx[pgconn.CommandTag]).In(1)) {
+		panic("AddPgx compiles with a connection that is not a transaction")
+	}
 	tx := must(conn.Begin(ctx))
-	must(outbox.AddFunc(ctx, tx.Exec, corvo.To("pgx", kept)))
+	must(outbox.AddPgx(ctx, tx, corvo.To("pgx", kept)))
 	savepoint := must(tx.Begin(ctx))
-	must(outbox.AddFunc(ctx, savepoint.Exec, corvo.To("pgx", "savepoint")))
+	must(outbox.AddPgx(ctx, savepoint, corvo.To("pgx", "savepoint")))
 	must(0, savepoint.Rollback(ctx))
 	must(0, tx.Commit(ctx))
 
 	tx = must(conn.Begin(ctx))
-	must(outbox.AddFunc(ctx, tx.Exec, corvo.To("pgx", "transaction")))
+	must(outbox.AddPgx(ctx, tx, corvo.To("pgx", "transaction")))
 	must(0, tx.Rollback(ctx))
 }
 
@@ -65,7 +70,9 @@ func useOptions(db *sql.DB) {
 	)
 	payload := map[string]int64{"n": 1<<53 + 1}
 	must(must(corvo.Connect()).Enqueue(ctx, corvo.To("go.direct", payload), options))
-	must(outbox.AddFunc(ctx, db.ExecContext, corvo.To("go.outbox", payload), options))
+	tx := must(db.Begin())
+	must(outbox.Add(ctx, tx, corvo.To("go.outbox", payload), options))
+	must(0, tx.Commit())
 }
 
 func must[T any](value T, err error) T {

@@ -23,6 +23,7 @@ await db.transaction(async (tx) => {
   await assert.rejects(tx.transaction(rolledBack("drizzle", "savepoint")), /Rollback/);
 });
 await assert.rejects(db.transaction(rolledBack("drizzle", "transaction")), /Rollback/);
+assert.throws(() => outbox.add(db, "drizzle", "outside"), /open transaction/);
 await db.$client.end();
 
 const file = drizzleSqlite(path);
@@ -35,6 +36,7 @@ file.transaction((tx) => {
   assert.throws(() => tx.transaction(rolledBackAtOnce("savepoint")), /Rollback/);
 });
 assert.throws(() => file.transaction(rolledBackAtOnce("transaction")), /Rollback/);
+assert.throws(() => outbox.add(file, "drizzle_sqlite", "outside"), /open transaction/);
 
 const prisma = new PrismaClient({ adapter: new PrismaPg({ connectionString: url }) });
 await prisma.$transaction(async (tx) => {
@@ -48,5 +50,6 @@ const failing = prisma.$transaction(async (tx) => {
   throw new Error("Rollback");
 });
 await assert.rejects(failing, /Rollback/);
+assert.throws(() => outbox.add(prisma, "prisma", "outside"), /open transaction/);
 await prisma.$transaction([prisma.corvoOutbox.create({ data: outbox.row("prisma_model", kept) })]);
 await prisma.$disconnect();

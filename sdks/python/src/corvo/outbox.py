@@ -23,6 +23,11 @@ In = TypeVar("In")
 
 _INSERT = "INSERT INTO corvo_outbox (key, job) VALUES "
 _PLACEHOLDERS = {"qmark": "(?, ?)", "format": "(%s, %s)", "pyformat": "(%s, %s)"}
+_NO_TRANSACTION = (
+    "The outbox needs an open transaction, or a rollback would not remove the job. Pass a connection on which a "
+    "transaction has begun, such as inside Django's transaction.atomic(). To add a job without a transaction, insert "
+    "the values of outbox.row() yourself"
+)
 
 
 class Row(NamedTuple):
@@ -42,7 +47,7 @@ def add(tx: Any, job: JobDefinition[In, Any] | str, payload: In, **options: Unpa
 
     Args:
         tx: A DB-API connection or cursor (psycopg, psycopg2, sqlite3), a SQLAlchemy `Session` or `Connection`, or
-            Django's `connection`.
+            Django's `connection`. In autocommit mode, it must have an open transaction.
         job: A definition, or the name of a queue.
         payload: A value of the definition's type.
         **options: The options of `enqueue`, except for `request_id`. A `delay` counts from the moment at which the
@@ -81,20 +86,42 @@ def _insert(tx: Any, values: Row) -> Any:
     """Executes the statement in the way of the library that `tx` comes from. The result may be awaitable."""
     packages = [base.__module__.partition(".")[0] for base in type(tx).__mro__]
     if "sqlalchemy" in packages and hasattr(tx, "execute"):
+        if hasattr(tx, "session_factory"):  # A scoped session returns the current session when it is called.
+            tx = tx()
+        if hasattr(tx, "run_sync"):
+            return tx.run_sync(_insert, values)
+        connection = tx if hasattr(tx, "dialect") else tx.connection()
+        _require_transaction(connection.connection.dbapi_connection)
         return tx.execute(sys.modules["sqlalchemy"].text(_INSERT + "(:key, :job)"), values._asdict())
     if "asyncpg" in packages and hasattr(tx, "execute"):
+        if not (hasattr(tx, "is_in_transaction") and tx.is_in_transaction()):
+            raise TypeError(_NO_TRANSACTION)
         return tx.execute(_INSERT + "($1, $2)", *values)
     styles = ("format" if name == "django" else getattr(sys.modules.get(name), "paramstyle", "") for name in packages)
     placeholders = next((_PLACEHOLDERS[style] for style in styles if style in _PLACEHOLDERS), None)
     if placeholders and hasattr(tx, "execute"):
+        _require_transaction(getattr(tx, "connection", tx))
         return tx.execute(_INSERT + placeholders, tuple(values))
     if placeholders and hasattr(tx, "cursor"):
         with tx.cursor() as cursor:
+            _require_transaction(getattr(cursor, "connection", tx))
             return cursor.execute(_INSERT + placeholders, tuple(values))
     raise TypeError(
         f"outbox.add cannot execute a statement with {type(tx).__name__}. Pass a connection or a session, "
         "or insert the values of outbox.row() yourself"
     )
+
+
+def _require_transaction(connection: Any) -> None:
+    """Rejects a DB-API connection that has no transaction, and would not begin one for the statement."""
+    autocommit = getattr(connection, "autocommit", False) is True
+    if hasattr(connection, "in_transaction"):  # sqlite3
+        autocommit = autocommit or connection.isolation_level is None
+        has_begun = connection.in_transaction
+    else:  # In psycopg and psycopg2, the status 0 means idle.
+        has_begun = hasattr(connection, "info") and connection.info.transaction_status != 0
+    if autocommit and not has_begun:
+        raise TypeError(_NO_TRANSACTION)
 
 
 def _rest_json(value: Any) -> str:

@@ -202,7 +202,10 @@ def test_the_outbox_gets_a_task_in_the_callers_transaction(tasks) -> None:
         with transaction.atomic():
             add_to_outbox(connection, tasks.add, 0, b=0)
             transaction.set_rollback(True)
-        add_to_outbox(connection, tasks.add.using(priority=1), 2, b=3)
+        with pytest.raises(TypeError, match="open transaction"):
+            add_to_outbox(connection, tasks.add, 1, b=1)
+        with transaction.atomic():
+            add_to_outbox(connection, tasks.add.using(priority=1), 2, b=3)
         cursor.execute("SELECT job FROM corvo_outbox")
         (job,) = [json.loads(text) for (text,) in cursor.fetchall()]
     assert (job["queue"], job["priority"], job["max_retries"]) == ("default", "high", 1)

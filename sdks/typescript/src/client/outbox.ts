@@ -37,6 +37,7 @@ type JobArguments<Payload> = [
  *
  * It takes the options of `enqueue` that describe the job, and rejects the same invalid values before it inserts
  * anything. A delay counts from the moment at which the relay sends the job. Errors of the database pass through.
+ * It throws at once for a pool, an ORM's top-level client, or a connection that reports no open transaction.
  */
 function add<Payload>(tx: AsyncTransaction, ...job: JobArguments<Payload>): Promise<string>;
 /**
@@ -46,6 +47,10 @@ function add<Payload>(tx: AsyncTransaction, ...job: JobArguments<Payload>): Prom
 function add<Payload>(tx: SyncTransaction, ...job: JobArguments<Payload>): string;
 function add(tx: AsyncTransaction | SyncTransaction, ...job: JobArguments<unknown>): Promise<string> | string {
   if (typeof tx !== "object" || tx === null) throw unknownTransaction();
+  if (commitsAtOnce(tx))
+    throw new TypeError(
+      "outbox.add needs an open transaction, or a rollback would not remove the job. Pass the tx of your ORM's transaction callback, or a connection on which a transaction has begun. To add a job without a transaction, insert the values of outbox.row() yourself.",
+    );
   if ("$executeRaw" in tx)
     return addAsync(job, (row) => tx.$executeRaw`INSERT INTO corvo_outbox (key, job) VALUES (${row.key}, ${row.job})`);
   if ("select" in tx && "execute" in tx) return addAsync(job, (row) => tx.execute(drizzleInsert(row)));
@@ -69,6 +74,15 @@ function row<Payload>(...job: JobArguments<Payload>): OutboxRow {
 
 /** Enqueues jobs in a transaction of your own database, so that a job exists only if the transaction commits. */
 export const outbox = { add, row };
+
+/** Asks the library, because a caller that does not await `add` could commit while the database is being asked. */
+function commitsAtOnce(tx: object): boolean {
+  if ("$executeRaw" in tx) return "$connect" in tx; // Prisma
+  if ("select" in tx) return !("rollback" in tx); // Drizzle
+  if ("inTransaction" in tx) return !tx.inTransaction; // better-sqlite3
+  // In node-postgres, only a pool counts its clients, and the status "I" means idle. Older clients have no status.
+  return "totalCount" in tx || (tx as { getTransactionStatus?(): unknown }).getTransactionStatus?.() === "I";
+}
 
 async function addAsync(job: JobArguments<unknown>, execute: (row: OutboxRow) => PromiseLike<unknown>) {
   const built = build(...job);
