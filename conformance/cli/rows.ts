@@ -255,6 +255,7 @@ const ours: readonly CliRow[] = [
     command: "dev",
     cases: [
       { line: "dev --help", around: { load: withServer }, out: /^Usage: corvo dev \[--seed\] .*\[server flags\]$/m },
+      { line: "help dev", around: { load: withServer }, out: /^Usage: corvo dev \[--seed\] /m },
       {
         line: "dev -o yaml",
         around: { load: withServer },

@@ -87,7 +87,7 @@ async function runOnce(specs: readonly AnyCommand[], argv: readonly string[], io
   try {
     const topic = argv[0] === "help" && argv.length === 2 ? helpTopics[argv[1]] : undefined;
     if (topic !== undefined) io.stdout(topic);
-    else if (argv[0] === "help" || argv.length === 0) printCommandHelp(program, argv[1] ?? "help");
+    else if (argv[0] === "help" || argv.length === 0) await printCommandHelp(program, argv[1] ?? "help");
     // With --help, commander would print the overview for an unknown command.
     else if (/^\w/.test(argv[0]) && !findCommand(program, argv[0])) program.error(`unknown command '${argv[0]}'`);
     else await program.parseAsync(argv, { from: "user" });
@@ -101,9 +101,10 @@ async function runOnce(specs: readonly AnyCommand[], argv: readonly string[], io
 const findCommand = (program: Command, name: string) => program.commands.find((each) => each.name() === name);
 
 /** Implements `corvo help COMMAND`. An unknown command is an error. */
-function printCommandHelp(program: Command, name: string): void {
-  const command = name === "help" || name.startsWith("-") ? program : findCommand(program, name);
-  if (command) return command.outputHelp();
+async function printCommandHelp(program: Command, name: string): Promise<unknown> {
+  if (name === "help" || name.startsWith("-")) return program.outputHelp();
+  // Commands such as `server` parse their own flags, so only they can describe them.
+  if (findCommand(program, name)) return program.parseAsync([name, "--help"], { from: "user" });
   const topic = closest(name, Object.keys(helpTopics));
   program.error(
     `unknown command '${name}'${
