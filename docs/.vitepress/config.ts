@@ -21,6 +21,7 @@ const pagePatterns = [
   "sdks/*/README.md",
   "packages/testing/README.md",
   "conformance/guides/STATUS.md",
+  "gen/access/permissions.md",
   "{ARCHITECTURE,CHANGELOG,CONTRIBUTING,SECURITY}.md",
 ];
 const isPage = (path: string): boolean => pagePatterns.some((pattern) => posix.matchesGlob(path, pattern));
