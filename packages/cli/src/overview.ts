@@ -46,6 +46,7 @@ export function overview(commands: readonly AnyCommand[], width: number): string
 /** Likely guesses whose command cannot be found by its spelling. */
 const guesses: Readonly<Record<string, string>> = {
   deps: "job dependencies",
+  get: "inspect",
   "group-depth": "group set-depth",
   op: "operation",
   why: "explain",
