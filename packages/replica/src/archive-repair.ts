@@ -391,7 +391,8 @@ export class ArchiveRepair {
       }
       await count(records);
     }
-    return missingBytes === 0;
+    // The bytes in use do not include a record that only a pending callback needs.
+    return missingBytes === 0 && !engine.pinnedSegments.has(segment);
   }
 
   private async rewrite(segment: number, patches: readonly ArchivePatch[], givenUp?: DamagedRange[]): Promise<void> {

@@ -3,11 +3,12 @@
 import { readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { CancelJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { EnqueueRequestSchema, EnqueueResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isRefusal, Verb } from "@corvo/protocol";
 import { coreUrl } from "@corvo/raft";
 import { internalCommand } from "@corvo/replica";
 import { beforeAll, expect, test } from "vitest";
-import { encodePlain } from "../wire/messages.js";
+import { decodePlain, encodePlain } from "../wire/messages.js";
 import { Cluster } from "./cluster.js";
 import type { Machine } from "./machine.js";
 
@@ -203,6 +204,20 @@ test("a segment is repaired although no node can supply some of its unreadable g
   expect([...repair.damage.values()]).toEqual([]);
   expect(await world.await(leader.process!.node.job(ids[60]))).toMatchObject({ payload: '"<job 60>"' });
   expect(await act(Verb.RETRY, ids[60])).toBe("ok");
+});
+
+test("a repair keeps the unreadable record of a retried job for its pending callback", async () => {
+  const { cluster, world, leader, act, wait } = await start();
+  const { replica, repair } = leader.process!.opened;
+  const job = { queue: "q", payload: '"<callback>"', callbackUrl: "https://example.com/done" };
+  const added = await world.await(replica.call(internalCommand(Verb.ENQUEUE, encodePlain(EnqueueRequestSchema, job))));
+  const { jobId } = decodePlain<{ jobId: string }>(EnqueueResponseSchema, added as Uint8Array);
+  expect([await act(Verb.CANCEL, jobId), await act(Verb.RETRY, jobId)]).toEqual(["ok", "ok"]);
+  await wait(2000);
+  const { path } = locate(leader, "<callback>")!;
+  for (const machine of cluster.machines) flip(machine, "<callback>");
+  await world.await(repair.attempt(Number(basename(path, ".seg"))));
+  expect(locate(leader, "callback>")?.path).toBe(path);
 });
 
 test("a repair does not bring back deleted jobs that the other nodes have not erased yet", async () => {
