@@ -335,6 +335,18 @@ async def test_a_stream_that_is_cut_off_before_its_first_word_is_not_free(bench:
     assert 'The cost of step "model:1" is unknown' in await bench.error()
 
 
+async def test_a_stream_that_the_caller_stops_reading_is_not_free(bench: Bench, provider: Provider) -> None:
+    agent = durable(openai_model(provider.port), options={"reserve_usd": 0.5})
+
+    async def first_words() -> str:
+        async with agent.run_stream("?") as stream:
+            return await anext(aiter(stream.stream_text(debounce_by=None)))
+
+    await bench.start(lambda job: job.step("ask", first_words, reserve_usd=2))
+    assert await bench.result() == "Let me "
+    assert (await bench.client.job(bench.id)).cost_usd == 0.5
+
+
 async def test_a_sub_agents_rejected_call_is_free_after_a_complete_stream(bench: Bench, provider: Provider) -> None:
     await bench.client.budgets.set(queue=bench.queue, daily_usd=5)
     provider.faults = [None, 502]

@@ -348,10 +348,10 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
     def _cost_of(self, response: ModelResponse) -> float:
         """Returns a response's cost in US dollars, or raises an exception that says why it is unknown."""
         used = response.usage
+        if not (used.total_tokens or used.cost):  # Pydantic AI gives a response without tokens the cost 0.
+            raise LookupError("The provider has reported no tokens.")
         if used.cost is not None and not (self._price and used.total_tokens):
             return float(used.cost)
-        if not used.total_tokens:
-            raise LookupError("The provider has reported no tokens.")
         if not self._price:
             try:
                 return float(response.cost().total_price)
