@@ -226,7 +226,9 @@ export class WorkLoop {
         const mayBeShort = options.detachedWorkMs > 0 && leaseMs - ageMs < options.detachedWorkMs;
         if (mayBeShort || (failures > 0 && ageMs > leaseMs / 3)) jobs = await keeper.confirmed(jobs, signal);
         if (frame.isCancelled) break;
-        if (freeSlots !== undefined) this.hasBacklog = jobs.length >= freeSlots && !response.fetchError;
+        // A long poll returns as soon as one job arrives, so that job is no sign of more.
+        const suggestsMore = !response.fetchError && (acks.length > 0 || jobs.length > 1);
+        if (freeSlots !== undefined) this.hasBacklog = suggestsMore && jobs.length >= freeSlots;
         this.queues.recordId(frame.request, response);
         this.deliveries.take(jobs);
         this.settle(acks, response);
