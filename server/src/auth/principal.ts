@@ -225,10 +225,14 @@ export function principalOf(call: Call): Principal | undefined {
 export function withFrozenAccess(call: Call): Call {
   const who = principalOf(call);
   if (who === undefined) return call;
+  return Object.create(call, { principal: { value: frozen(who) }, peer: { value: call.peer } }) as Call;
+}
+
+/** Returns a snapshot of a caller's current access. */
+export function frozen(who: Principal): Principal {
   const identity = Object.assign(Object.create(Identity.prototype), who.identity) as Identity;
   const plain = new Principal(identity, who.namespace, undefined, who.token);
-  const principal = who instanceof ConfinedAdmin ? confined(plain) : plain;
-  return Object.create(call, { principal: { value: principal }, peer: { value: call.peer } }) as Call;
+  return who instanceof ConfinedAdmin ? confined(plain) : plain;
 }
 
 /**

@@ -6,7 +6,7 @@ import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { DeclareSchedulesResponseSchema } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { accessOf, type Call, methodPath, restBindings, restExtensions, Scope } from "@corvo/transport";
 import type { Guard } from "../../auth/guard.js";
-import { defaultNamespace, Principal, principalOf, sees, withFrozenAccess } from "../../auth/principal.js";
+import { defaultNamespace, frozen, Principal, principalOf, sees } from "../../auth/principal.js";
 import { restStatusOf } from "../../auth/refusals.js";
 import { decisions, watchChanges } from "../../rpc/changes.js";
 import { callIn } from "../../util/call-context.js";
@@ -21,7 +21,8 @@ export const audit =
   (next) =>
   async (request) => {
     const call = callIn(request.contextValues);
-    if (request.stream || principalOf(call) === undefined || !isAudited(request.method)) return next(request);
+    const { audited, isOfServer, successStatus } = rulesOf(request.method);
+    if (request.stream || principalOf(call) === undefined || !audited) return next(request);
     const startedMs = guard.audit.clock.monotonicMs();
     const caller = principalOf(call)!;
     // Keep API key secrets out of the audit log. A caller may mistakenly send the secret in the `keyHash` field, which
@@ -32,9 +33,11 @@ export const audit =
     const mayBeKey = keyHash !== "" && (named === undefined || !sees(caller, named));
     const place = mayBeKey ? withoutUrl(call) : call;
     const subject = mayBeKey ? "" : subjectOf(request.method, request.message);
-    const recorded = recordedAs(call);
+    // The role and the namespace decide who may read the record, and the call itself may change them.
+    const before = frozen(caller);
+    const recorded = isOfServer ? new Principal(before.identity, defaultNamespace) : before;
     const hasChanged = watchChanges(call);
-    let status = successStatusOf(request.method);
+    let status = successStatus;
     let isRoutine = false;
     let decision: string | undefined;
     try {
@@ -75,21 +78,6 @@ function repeatsDeclaration(response: unknown): boolean {
   );
 }
 
-/**
- * Returns the principal to store in a call's audit record. The role and namespace are captured before the call runs,
- * because they decide who may read the record.
- *
- * A change that affects the whole server is recorded in the `default` namespace, even if the admin has selected another
- * namespace. The exception is a job import, which is recorded in the namespace that receives the jobs.
- */
-function recordedAs(call: Call): Principal {
-  const who = principalOf(withFrozenAccess(call))!;
-  const { method } = call;
-  const isOfServer =
-    accessOf(method, restExtensions).scope === Scope.cluster && method !== AdminService.method.importJobs;
-  return isOfServer ? new Principal(who.identity, defaultNamespace) : who;
-}
-
 const withoutUrl = ({ method, rest }: Call): Pick<Call, "method" | "rest"> => ({
   method,
   rest: rest && { verb: rest.verb, url: methodPath(method) },
@@ -111,15 +99,26 @@ function subjectOf({ input }: DescMethod, message: object): string {
   return typeof value === "string" ? value : "";
 }
 
-const audited = new Map<DescMethod, boolean>();
-
-function isAudited(method: DescMethod): boolean {
-  let found = audited.get(method);
-  if (found === undefined) audited.set(method, (found = accessOf(method, restExtensions).audited));
-  return found;
+interface AuditRules {
+  audited: boolean;
+  /**
+   * A change that affects the whole server is recorded in the `default` namespace, even if the admin has selected another
+   * namespace. The exception is a job import, which is recorded in the namespace that receives the jobs.
+   */
+  isOfServer: boolean;
+  /** The HTTP status that the REST API sends when the method succeeds. */
+  successStatus: number;
 }
 
-/** Returns the HTTP status that the REST API sends when the method succeeds. */
-function successStatusOf(method: DescMethod): number {
-  return restBindings(method, restExtensions)[0]?.rules.successStatus || 200;
+/** Parsing a method's options is too slow for every request. */
+const knownRules = new Map<DescMethod, AuditRules>();
+
+function rulesOf(method: DescMethod): AuditRules {
+  if (!knownRules.has(method)) {
+    const { audited, scope } = accessOf(method, restExtensions);
+    const isOfServer = scope === Scope.cluster && method !== AdminService.method.importJobs;
+    const successStatus = restBindings(method, restExtensions)[0]?.rules.successStatus || 200;
+    knownRules.set(method, { audited, isOfServer, successStatus });
+  }
+  return knownRules.get(method)!;
 }
