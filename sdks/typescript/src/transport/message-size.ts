@@ -42,6 +42,6 @@ export function bytesAtMost(value: unknown): number {
   if (typeof value === "string") return 3 * value.length + 6;
   if (typeof value !== "object" || value === null) return 12;
   let bytes = 6;
-  for (const name in value) bytes += bytesAtMost((value as Record<string, unknown>)[name]);
+  for (const item of Array.isArray(value) ? value : Object.values(value)) bytes += bytesAtMost(item);
   return bytes;
 }
