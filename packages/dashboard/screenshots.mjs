@@ -56,12 +56,8 @@ await withDemo(async (url, browser) => {
     await page.screenshot({ path });
   };
   if (folder === undefined) {
-    for (const name of ["overview", "jobs", "job", "run", "workflows"]) {
-      await page.setViewportSize({
-        width: 1440,
-        height: { overview: 820, jobs: 820, job: 680, run: 820, workflows: 440 }[name],
-      });
-      await page.emulateMedia({ colorScheme: name === "jobs" ? "dark" : "light" });
+    for (const [name, height] of Object.entries({ overview: 820, run: 820, workflows: 440 })) {
+      await page.setViewportSize({ width: 1440, height });
       await take(page, name, `${root}docs/images/${name}.png`);
     }
     return;
