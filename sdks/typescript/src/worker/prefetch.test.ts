@@ -57,6 +57,16 @@ test("during a backlog one frame acknowledges and fetches, and only a frame with
   );
 });
 
+test("while long polls return single jobs, only every eighth acknowledgement looks for a backlog", async () => {
+  const later = Array.from({ length: 9 }, (_, n) => [leased(2 + n)]);
+  const { server, frames } = granting([leased(1)], [], ...later);
+  const { worker, events } = make(server, { concurrency: 1, prefetch: 0 });
+  worker.handle("q", () => {});
+  await during(worker, () => events.until("acked", 10));
+  const fetchCounts = frames.filter(({ acks }) => acks.length > 0).map(({ fetchCount }) => fetchCount);
+  expect(fetchCounts).toEqual([1, 0, 0, 0, 0, 0, 0, 0, 1, 1]);
+});
+
 test("jobs with large payloads start after the next fetch was sent, so that the server works meanwhile", async () => {
   const large = (n: number) => leased(n, { payloadJson: JSON.stringify("x".repeat(40_000)) });
   const { server, frames, released } = granting([large(1), large(2)], [large(3)], [large(4)]);

@@ -21,6 +21,11 @@ const acksPerFrame = 2_000;
 /** In UTF-16 units. Even at three bytes each, a frame stays below the 1 MiB that nginx accepts by default. */
 const textPerFrame = 256 * 1024;
 const fetchCountMax = 10_000;
+/**
+ * A long poll returns as soon as one job arrives, so that job is no sign of a backlog, and a fetch in vain delays the next
+ * poll. Only after one in this many such jobs does the acknowledgement carry a fetch to find out.
+ */
+const singleJobsPerProbe = 8;
 const stopGraceMsMax = 86_400_000;
 /** How long a worker that stops waits for the server to confirm that its long poll is cancelled. */
 const cancelFetchMs = 2_000;
@@ -65,6 +70,8 @@ export class WorkLoop {
   private fetching: Frame | undefined;
   /** Whether the last fetch has filled the free slots, which suggests that more jobs are available. */
   private hasBacklog = true;
+  /** How many long polls have filled the last free slot with a single job. */
+  private singleJobs = 0;
   private fetchFailures = 0;
   private readonly queues: QueueSet;
   private isScheduled = false;
@@ -226,9 +233,9 @@ export class WorkLoop {
         const mayBeShort = options.detachedWorkMs > 0 && leaseMs - ageMs < options.detachedWorkMs;
         if (mayBeShort || (failures > 0 && ageMs > leaseMs / 3)) jobs = await keeper.confirmed(jobs, signal);
         if (frame.isCancelled) break;
-        // A long poll returns as soon as one job arrives, so that job is no sign of more.
-        const suggestsMore = !response.fetchError && (acks.length > 0 || jobs.length > 1);
-        if (freeSlots !== undefined) this.hasBacklog = suggestsMore && jobs.length >= freeSlots;
+        if (freeSlots !== undefined) this.hasBacklog = jobs.length >= freeSlots && !response.fetchError;
+        if (this.hasBacklog && acks.length === 0 && jobs.length === 1)
+          this.hasBacklog = this.singleJobs++ % singleJobsPerProbe === 0;
         this.queues.recordId(frame.request, response);
         this.deliveries.take(jobs);
         this.settle(acks, response);
