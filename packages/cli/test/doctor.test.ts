@@ -51,7 +51,7 @@ test("doctor reports the backup's lag only if every node that responds uploads w
     server.on("GET /api/v1/cluster/status", 200, { leader_id: "a", nodes });
     return /^\w+ +backup .*/m.exec((await corvo("doctor")).out)?.[0];
   };
-  expect(await lagWith({ lag_ms: 2100 })).toMatch(/^ok .* is 3s behind$/);
+  expect(await lagWith({ lag_ms: 2100 })).toMatch(/^ok .* is at most 3s behind$/);
   expect([await lagWith({ problem: "no bucket" }), await lagWith()]).toEqual([undefined, undefined]);
 });
 
