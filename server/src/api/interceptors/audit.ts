@@ -22,9 +22,9 @@ export const audit =
   async (request) => {
     const call = callIn(request.contextValues);
     const { audited, isOfServer, successStatus } = rulesOf(request.method);
-    if (request.stream || principalOf(call) === undefined || !audited) return next(request);
+    const caller = principalOf(call);
+    if (request.stream || caller === undefined || !audited) return next(request);
     const startedMs = guard.audit.clock.monotonicMs();
-    const caller = principalOf(call)!;
     // Keep API key secrets out of the audit log. A caller may mistakenly send the secret in the `keyHash` field, which
     // can also be part of the URL. The record therefore includes that value only if it is the hash of a key that the
     // caller may see. This way, the record does not reveal whether a secret is valid either.

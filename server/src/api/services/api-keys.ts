@@ -8,7 +8,7 @@ import { limits, nodeRequestIdPrefix, queueScopeFault, Verb } from "@corvo/proto
 import { type Call, rejected } from "@corvo/transport";
 import type { Guard } from "../../auth/guard.js";
 import { generatedKeyPattern, keyHashPattern } from "../../auth/key-directory.js";
-import { defaultNamespace, type Principal, sees, withFrozenAccess } from "../../auth/principal.js";
+import { defaultNamespace, frozen, type Principal, sees } from "../../auth/principal.js";
 import type { KeyRecord } from "../../auth/records.js";
 import { forbidden, mustExistHeader, noNamespace } from "../../auth/refusals.js";
 import { guesses } from "../../auth/wrong-credentials.js";
@@ -135,7 +135,7 @@ export const apiKeyMethods = (deps: RpcDeps): Handlers<typeof AuthService> => ({
  * the queue scopes of up to 10,000 keys is slow.
  */
 async function listVisibleKeys({ guard }: RpcDeps, call: Call, read: LongRead): Promise<KeyRecord[]> {
-  const who = principal(withFrozenAccess(call));
+  const who = frozen(principal(call));
   const { directory } = guard;
   directory.refresh();
   const shown: KeyRecord[] = [];
