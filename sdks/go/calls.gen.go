@@ -1483,8 +1483,8 @@ const (
 	OverlapCancelPrevious Overlap = "cancel_previous"
 )
 
-// CatchUp is what a schedule does about runs that it missed while the server was down. A run counts as missed if
-// it is more than a minute late, not counting jitter.
+// CatchUp is what a schedule does about runs that it missed while the server was down. The policy applies to all
+// due runs once the oldest is more than a minute late, not counting jitter.
 type CatchUp string
 
 // The values of [CatchUp].

@@ -87,8 +87,8 @@ func (OverlapPolicy) EnumDescriptor() ([]byte, []int) {
 	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{0}
 }
 
-// What a schedule does about runs that it missed while the server was down. A run counts as missed if it is more than a
-// minute late, not counting jitter.
+// What a schedule does about runs that it missed while the server was down. The policy applies to all due runs once the
+// oldest is more than a minute late, not counting jitter.
 type CatchUpPolicy int32
 
 const (

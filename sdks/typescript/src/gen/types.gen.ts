@@ -45,8 +45,8 @@ export type LimitKeyState = "open" | "full" | "rate_limited" | "paused";
 export type Overlap = "skip" | "allow" | "buffer_one" | "cancel_previous";
 
 /**
- * What a schedule does about runs that it missed while the server was down. A run counts as missed if it is more
- * than a minute late, not counting jitter.
+ * What a schedule does about runs that it missed while the server was down. The policy applies to all due runs
+ * once the oldest is more than a minute late, not counting jitter.
  */
 export type CatchUp = "last" | "none" | "all";
 

@@ -68,7 +68,7 @@ export class WorkLoop {
   private isAcking = false;
   /** The frame with the current fetch. */
   private fetching: Frame | undefined;
-  /** Whether the last fetch has filled the free slots, which suggests that more jobs are available. */
+  /** Whether more jobs are probably available, so that the next acknowledgement should carry a fetch. */
   private hasBacklog = true;
   /** How many long polls have filled the last free slot with a single job. */
   private singleJobs = 0;

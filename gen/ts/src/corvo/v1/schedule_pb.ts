@@ -1057,8 +1057,8 @@ export const OverlapPolicySchema: GenEnum<OverlapPolicy> = /*@__PURE__*/
   enumDesc(file_corvo_v1_schedule, 0);
 
 /**
- * What a schedule does about runs that it missed while the server was down. A run counts as missed if it is more than a
- * minute late, not counting jitter.
+ * What a schedule does about runs that it missed while the server was down. The policy applies to all due runs once the
+ * oldest is more than a minute late, not counting jitter.
  *
  * @generated from enum corvo.v1.CatchUpPolicy
  */

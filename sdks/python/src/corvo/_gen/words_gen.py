@@ -51,8 +51,8 @@ LimitKeyState = Literal["open", "full", "rate_limited", "paused"]
 Overlap = Literal["skip", "allow", "buffer_one", "cancel_previous"]
 """What a schedule does when a run is due but the job from its previous run has not finished."""
 CatchUp = Literal["last", "none", "all"]
-"""What a schedule does about runs that it missed while the server was down. A run counts as missed if it is more
-than a minute late, not counting jitter.
+"""What a schedule does about runs that it missed while the server was down. The policy applies to all due runs once
+the oldest is more than a minute late, not counting jitter.
 """
 StepKind = Literal["run", "wait", "call", "question", "sleep", "start", "group", "patch"]
 """What a step does."""
