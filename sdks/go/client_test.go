@@ -50,6 +50,19 @@ func TestEnqueueRefusesBeforeSending(t *testing.T) {
 	}
 }
 
+func TestInvalidUTF8IsRejectedBeforeSending(t *testing.T) {
+	client, err := corvo.Connect(corvo.WithURL("http://127.0.0.1:1"), corvo.WithTries(1)) // no server is there
+	Must(t, err)
+	if _, err := client.Job(Within(t), "job_\xff"); !errors.Is(err, corvo.InvalidArgument) {
+		t.Error(err)
+	}
+	for _, err = range client.Output(Within(t), "job_\xff") {
+	}
+	if !errors.Is(err, corvo.InvalidArgument) {
+		t.Error(err)
+	}
+}
+
 func TestAListWithWrongRawJSONAddsNothing(t *testing.T) {
 	client, queue := Connect(t)
 	good := corvo.Add(corvo.To(queue, json.RawMessage(`{"a":1}`)))

@@ -12,6 +12,8 @@ import (
 
 	"connectrpc.com/connect"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/core"
+	"google.golang.org/protobuf/proto"
 )
 
 // Method is a unary method of a generated client.
@@ -28,6 +30,9 @@ func Call[Request, Response any](ctx context.Context, c *Client, m Method[Reques
 
 // send is the part of [Call] that is not compiled again for each method. It returns the response's message.
 func (c *Client) send(ctx context.Context, request any, try func(context.Context) (connect.AnyResponse, error)) (any, error) {
+	if err := checkEncodable(request); err != nil {
+		return nil, err
+	}
 	var answer any
 	err := c.repeat(ctx, func(ctx context.Context) error {
 		t := ctx.Value(targetKey{}).(target)
@@ -51,6 +56,15 @@ func (c *Client) send(ctx context.Context, request any, try func(context.Context
 	return answer, err
 }
 
+// checkEncodable rejects a request with invalid UTF-8, which protobuf cannot encode. Connect would report that like a broken
+// connection, so the request would be retried.
+func checkEncodable(request any) *core.Error {
+	if _, err := proto.Marshal(request.(proto.Message)); err != nil {
+		return core.CausedBy(err, core.Error{Reason: core.InvalidArgument, Code: "invalid_argument", Message: "IDs, names and other text must be valid UTF-8"})
+	}
+	return nil
+}
+
 // isCutOff reports whether a response lacks what every server sends. An empty body is a valid message, so a response that
 // a proxy has cut off would otherwise pass for a success, or for that of an old server.
 func isCutOff(request, response any) bool {
@@ -70,6 +84,9 @@ func isCutOff(request, response any) bool {
 func CallUntilDone[Request, Response any](
 	ctx context.Context, c *Client, m Method[Request, Response], request *Request,
 ) (answer *Response, err error) {
+	if err := checkEncodable(request); err != nil {
+		return nil, err
+	}
 	err = c.repeatTries(ctx, 0, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, c.AnswerTime)
 		defer cancel()

@@ -32,6 +32,9 @@ type ResumableStream[Request, Response any] struct {
 
 // Read passes on each message. It returns nil when the stream is complete or each returns false.
 func (s ResumableStream[Request, Response]) Read(ctx context.Context, each func(*Response) bool) *core.Error {
+	if err := checkEncodable(s.Request); err != nil {
+		return err
+	}
 	c := s.Client
 	for failures := 0; ctx.Err() == nil; failures++ {
 		target := c.servers.pick()
