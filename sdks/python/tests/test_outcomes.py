@@ -120,6 +120,16 @@ async def test_a_process_has_the_same_rules_for_results(client: corvo.Client, ki
     assert (raised.value.job.state, raised.value.reason == "RESULT_NOT_STORED") == (state, state == "completed")
 
 
+async def test_call_says_why_its_job_was_cancelled(client: corvo.Client) -> None:
+    @corvo.job(f"cancelled.{uuid4().hex}")
+    async def handler(_: None) -> None:
+        raise corvo.Cancel("not needed")
+
+    async with corvo.Worker(client, [handler]):
+        with pytest.raises(corvo.JobFailedError, match="is cancelled: not needed"):
+            await client.call(handler, None, timeout=60)
+
+
 async def test_progress_without_json_is_dropped(caplog: pytest.LogCaptureFixture) -> None:
     async def handler(_: None, job: corvo.Job) -> None:
         await job.progress({"at": datetime.now(UTC)})

@@ -42,8 +42,8 @@ class JobFailedError(CorvoError):
             message = f"job {job.id} is completed, but its result could not be stored: {job.result_error}"
             super().__init__(message, reason="RESULT_NOT_STORED", code="aborted")
         else:
-            last = job.errors[-1].error if job.errors else job.state
-            super().__init__(f"job {job.id} is {job.state}: {last}", reason="JOB_FAILED", code="aborted")
+            why = job.release_reason if job.state == "cancelled" else job.errors and job.errors[-1].error
+            super().__init__(f"job {job.id} is {job.state}" + (f": {why}" if why else ""), reason="JOB_FAILED", code="aborted")
         self.job = job
 
 
