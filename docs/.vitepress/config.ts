@@ -159,7 +159,7 @@ export default defineConfig({
   srcExclude: [
     "**/node_modules/**",
     "README.md",
-    "{conformance/!(guides),gen,packages/!(testing),proto,server,tools}/**",
+    "{conformance/!(guides),gen/!(access),packages/!(testing),proto,server,tools}/**",
   ],
   rewrites: pathOnSite,
   ignoreDeadLinks: "localhostLinks",
