@@ -30,11 +30,8 @@ interface OpenOptions {
   probeLeader?: (leader: ProbeConnection, current: ProbeConnection) => Promise<boolean>;
 }
 
-/** A node without a leader must not respond from its old state. With this header it rejects the call, which then goes to the next server. */
-const noStaleReads = { "x-corvo-no-stale-reads": "1" };
-
 export function openTransport(connecting: Connecting, { impatient, probeLeader }: OpenOptions = {}): OpenTransport {
-  const identity = new Identity(connecting, noStaleReads);
+  const identity = new Identity(connecting);
   const endpoints = new Set<Endpoint>();
   let isClosed = false;
   const openEndpoint = (url: string, onSilence?: (error: ConnectError) => void): Endpoint => {

@@ -29,6 +29,7 @@ async function headersOf({ apiKey, namespace, bearerToken }: Credentials): Promi
     "x-corvo-client-name": sdkName,
     "x-corvo-client-version": sdkVersion,
     "x-corvo-namespace-must-exist": "1", // a typo must not look like an empty namespace
+    "x-corvo-no-stale-reads": "1", // a node without a leader must reject a read, which is then retried
   };
   // Trim whitespace as `Headers` does, because a key that was read from a file often ends with a line break.
   if (apiKey) headers["x-api-key"] = apiKey.trim();
@@ -49,10 +50,7 @@ export class Identity {
   /** True if a function makes the token, so that the headers may differ from call to call. */
   readonly canChange: boolean;
 
-  constructor(
-    private readonly credentials: Credentials,
-    private readonly otherHeaders: Record<string, string> = {},
-  ) {
+  constructor(private readonly credentials: Credentials) {
     // For the server's admin, a request without a namespace applies to all namespaces.
     if (credentials.namespace?.trim() === "")
       throw new RangeError("The namespace (CORVO_NAMESPACE) is empty. Name a namespace, or leave it unset.");
@@ -68,7 +66,7 @@ export class Identity {
         this.waiting.add(fail);
         signal?.addEventListener("abort", cancel);
         if (signal?.aborted) cancel();
-        else headersOf(this.credentials).then((own) => resolve({ ...own, ...this.otherHeaders }), reject);
+        else headersOf(this.credentials).then(resolve, reject);
       });
     } finally {
       this.waiting.delete(fail);
