@@ -197,18 +197,14 @@ func WithNote(note string) CallOption { return fieldOption{"WithNote", "note", c
 // WithHoldID names the hold or question that you reviewed, for [Client.Approve], [Client.Reject] and [Client.Revise]. The call
 // fails with [StaleHold] if the job no longer has it. You need this option to answer an [Approval] or to approve a
 // reservation. Default: the first of [JobInfo].Holds.
-func WithHoldID(id string) CallOption {
-	return fieldOption{"WithHoldID", "hold_id", core.ValidText(id)}
-}
+func WithHoldID(id string) CallOption { return fieldOption{"WithHoldID", "hold_id", id} }
 
 // WithAsNew makes [Client.Retry] enqueue a finished job's payload and options as a new job, whose steps have new keys and
 // therefore act again. You need the permission jobs:approve.
 func WithAsNew() CallOption { return fieldOption{"WithAsNew", "as_new", true} }
 
 // WithFromStep gives the job of [WithAsNew] the results and undos of the steps before this one, which must be outside of groups.
-func WithFromStep(name string) CallOption {
-	return fieldOption{"WithFromStep", "from_step", core.ValidText(name)}
-}
+func WithFromStep(name string) CallOption { return fieldOption{"WithFromStep", "from_step", name} }
 
 // WithSkipUndo makes [Client.Retry] give up the undo that has parked a job. You need the permission jobs:approve.
 func WithSkipUndo() CallOption { return fieldOption{"WithSkipUndo", "skip_undo", true} }
