@@ -42,7 +42,7 @@ class JobFailedError(CorvoError):
             message = f"job {job.id} is completed, but its result could not be stored: {job.result_error}"
             super().__init__(message, reason="RESULT_NOT_STORED", code="aborted")
         else:
-            why = job.release_reason if job.state == "cancelled" else job.errors and job.errors[-1].error
+            why = (job.state == "cancelled" and job.release_reason) or (job.errors and job.errors[-1].error)
             super().__init__(f"job {job.id} is {job.state}" + (f": {why}" if why else ""), reason="JOB_FAILED", code="aborted")
         self.job = job
 
