@@ -93,8 +93,9 @@
     - access.deleteRole: { client: root, name: =r }
     - access.revokeKey: { keyHash: $key.keyHash }
     - { job: { client: app, id: $job.id }, fails: UNAUTHENTICATED, eventually: true }
+    # The audit log is in shard 0, whose virtual clock does not move with that of the case's shard.
     - access.auditLog: { principal: =k, method: POST, limit: 1 }
-      gives: { total: 1, entries: [{ path: /corvo.v1.JobService/CancelJob, role: worker, subject: $job.id, statusCode: 200, at: $now }] }
+      gives: { total: 1, entries: [{ path: /corvo.v1.JobService/CancelJob, role: worker, subject: $job.id, statusCode: 200, at: $any }] }
     - { access.auditLog: { principal: =k, method: DELETE }, gives: { total: 0 } }
 
 - name: a search finds jobs by the words of their payloads, newest first
