@@ -43,7 +43,8 @@ class JobFailedError(CorvoError):
             super().__init__(message, reason="RESULT_NOT_STORED", code="aborted")
         else:
             why = (job.state == "cancelled" and job.release_reason) or (job.errors and job.errors[-1].error)
-            super().__init__(f"job {job.id} is {job.state}" + (f": {why}" if why else ""), reason="JOB_FAILED", code="aborted")
+            message = f"job {job.id} is {job.state}" + (f": {why}" if why else "")
+            super().__init__(message, reason="JOB_FAILED", code="aborted")
         self.job = job
 
 
