@@ -7,11 +7,11 @@ import { type Amount, besides, type Fuzzed, fuzz } from "./fuzz.js";
 const first = seedOr(1);
 /**
  * The server's memory is first measured after this warm-up, so that one-time growth does not count as a leak. In its
- * first 30,000 connections, the server grows by about 8 MB: V8 compiles code, the Raft core enlarges its heap, and
- * the first stored job allocates the tables' pages. Memory levels off about 4 MB later, which is within the limit.
+ * first 100,000 connections, the server grows by about 15 MB: V8 compiles code, the Raft core enlarges its heap, the
+ * first stored job allocates the tables' pages, and each reused message reader keeps the last request that it has read.
  * Only a long proof opens enough connections to see that growth.
  */
-const warmUp: Amount = { connections: scaled(300, 30_000, 2_000) };
+const warmUp: Amount = { connections: scaled(300, 100_000, 2_000) };
 const measured: Amount = scaled<Amount>({ connections: 300 }, { ms: proofSeconds * 1000 });
 /** Node and V8 may remember the last object of a kind. A leak keeps dozens. */
 const keptSocketsMax = 4;
