@@ -56,6 +56,9 @@ func TestInvalidUTF8IsRejectedBeforeSending(t *testing.T) {
 	if _, err := client.Job(Within(t), "job_\xff"); !errors.Is(err, corvo.InvalidArgument) {
 		t.Error(err)
 	}
+	if err := client.Approve(Within(t), "job_1", corvo.WithHoldID("\xff")); !errors.Is(err, corvo.InvalidArgument) {
+		t.Error(err)
+	}
 	for _, err = range client.Output(Within(t), "job_\xff") {
 	}
 	if !errors.Is(err, corvo.InvalidArgument) {

@@ -29,6 +29,7 @@ describe("the audit log", () => {
     await call("POST", "/enqueue", { queue: "audited" }, as(key));
     const { json } = await call("GET", "/audit-logs?principal=auditor", undefined, admin);
     expect(json).toMatchObject({ total: 2, limit: 100, offset: 0 });
+    expect(Date.parse(json.audit_logs[0].created_at)).toBe(auth.server.clock.nowMs());
     expect(json.audit_logs).toMatchObject([
       {
         method: "POST",

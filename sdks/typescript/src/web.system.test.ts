@@ -39,6 +39,7 @@ test("add, fetch, acknowledge, listen with nothing but fetch, over HTTP/1.1", as
   const [url, init] = fetched.mock.calls[0];
   expect(url).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/corvo\.v1\.WorkerService\//);
   const headers = new Headers(init?.headers);
+  expect(headers.get("x-corvo-no-stale-reads")).toBe("1");
   expect([headers.get("x-api-key"), headers.get("authorization"), headers.get("x-corvo-client-name")]).toEqual([
     "key",
     "Bearer token",
