@@ -80,9 +80,10 @@ class Load {
       payload: { task, ...labelled(`${queue} ${this.added++}`, bytes) },
       options,
     });
+    const tags = { round: `${n}` };
     const [first] = (await this.call("enqueueMany", {
       jobs: [
-        ...Array.from({ length: 10 }, () => job("return", { tags: { round: `${n}` } })),
+        ...Array.from({ length: 10 }, () => job("return", { tags })),
         job("return", { priority: "high" }, 100_000),
         job("return", { delayMs: 3000 }, 10_000),
         job("return", { uniqueKey: `key-${n}`, uniquePeriodSeconds: 10 }),
@@ -97,7 +98,7 @@ class Load {
 
     // Nobody works on this queue, so its jobs are there for the calls of an operator.
     const manual = `${queue}.manual`;
-    const { id } = await this.call("enqueue", { ...job("return", {}, 20_000), queue: manual });
+    const { id } = await this.call("enqueue", { ...job("return", { tags }, 20_000), queue: manual });
     await this.call("hold", { id });
     await this.call("approve", { id });
     const [leased] = (await this.call("fetch", { queues: [manual], waitMs: 0 })).jobs as Args[];
@@ -107,7 +108,7 @@ class Load {
     await this.call("search", { filter: { queue, state: ["dead"] } });
     const later = { ...job("return", { delayMs: 30 * 86_400_000 }, 2000), queue: `${queue}.later` };
     if (n % 60 === 0) this.longLived.push((await this.call("enqueue", later)).id as string);
-    await this.call("bulk", { action: "delete", filter: { queue: manual, state: ["cancelled"] } });
+    await this.call("bulk", { action: "delete", filter: { queue: manual, tags }, expectedCount: 1 });
     await this.call("subscribe", { queues: [queue], count: 5 });
   }
 
