@@ -122,7 +122,9 @@ class Deployment {
     await voting(this.nodes, 200);
     await this.application.makesProgress();
     await settled(this.nodes);
-    expect(this.logs.flat().filter((line) => /level=error/i.test(line))).toEqual([]);
+    const errors = this.logs.flat().filter((line) => /level=error/i.test(line));
+    // The test kills a node itself, which the others rightly report.
+    expect(errors.filter((line) => !line.includes("condition=node_unreachable"))).toEqual([]);
   }
 
   async levels(): Promise<number[]> {
