@@ -94,7 +94,8 @@ async function run(seed: number): Promise<void> {
 }
 
 test("damaged requests are refused, never thrown", async () => {
-  await forEachSeed([1, 2], 0.1, (seed) => {
+  // The last seed gives a payload a wrong wire type.
+  await forEachSeed([1, 2, 954_540], 0.1, (seed) => {
     const dice = new Dice(seed * 7919);
     const commands = new Commands(dice);
     const bench = new Bench();

@@ -17,7 +17,7 @@ import { shareOf } from "../core/quotas.js";
 import { createQueue, findQueue, queueRefusal, tenantOfQueue } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { TextKind } from "../core/tables/arena.js";
-import { cutText, putJobIdField, replaceField, textOf } from "../core/tables/bytes.js";
+import { cutText, fieldEnd, putJobIdField, replaceField, textOf, varintAt } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
@@ -138,7 +138,7 @@ function add(
   const { buf } = r;
   const isChecked = admission === "prevalidated";
   const known = findQueue(s, buf, r.queueStart, r.queueEnd);
-  const refusal = known === undefined ? jobRefusal(s, r) : requestIdRefusal(r);
+  const refusal = known === undefined ? jobRefusal(s, r) : fieldsRefusal(r);
   if (refusal !== undefined) return refusal;
   const dueMs = dueOf(r, s.logTimeMs);
   const options = s.registry.optionsIn(r);
@@ -198,12 +198,19 @@ function absorb(s: State, r: EnqueueRequestReader, queue: Queue, options: number
   return { ...job, outcome: duplicate === undefined ? EnqueueOutcome.merged : EnqueueOutcome.duplicate };
 }
 
-/** Checks the job's queue name and request ID. Validation has done so too, but a bad log entry must do no harm. */
+/** Checks the job's queue name and fields. Validation has done so too, but a bad log entry must do no harm. */
 export function jobRefusal(s: State, r: EnqueueRequestReader): Refusal | undefined {
-  return queueRefusal(s, r.buf, r.queueStart, r.queueEnd) ?? requestIdRefusal(r);
+  return queueRefusal(s, r.buf, r.queueStart, r.queueEnd) ?? fieldsRefusal(r);
 }
 
-function requestIdRefusal(r: EnqueueRequestReader): Refusal | undefined {
+const tagsByField = new Map<number, number>(Object.values(EnqueueRequestTag).map((tag) => [tag >>> 3, tag]));
+
+function fieldsRefusal(r: EnqueueRequestReader): Refusal | undefined {
+  // The reader ignores a wrong wire type but `fieldEnd` follows it, so storing the request could cut a field apart.
+  for (let at = r.start; r.hasUnknown && at < r.end; at = fieldEnd(r.buf, at, r.end)) {
+    const tag = varintAt(r.buf, at);
+    if ((tagsByField.get(tag >>> 3) ?? tag) !== tag) return refuse("INVALID_MESSAGE", "A field has a wrong wire type.");
+  }
   if (r.requestIdEnd - r.requestIdStart <= limits.requestIdBytesMax) return undefined;
   return textTooLong("request_id", r.requestIdEnd - r.requestIdStart, limits.requestIdBytesMax);
 }
