@@ -10,9 +10,9 @@ import { ProgramRunner } from "./program-runner.js";
 /** The model must keep the invariants, otherwise the comparison proves nothing. */
 test("the reference model keeps the invariants of jobs, queues, workflows and budgets", async () => {
   const kinds = new Map<string, number>();
-  // The last two seeds retry a moved job after its first queue was deleted and created again, and enqueue a job with the
-  // idempotency key of a schedule.
-  const fixedSeeds = [...Array.from({ length: 40 }, (_, i) => i + 1), 587_109, 587_314];
+  // The last three seeds retry a moved job after its first queue was deleted and created again, enqueue a job with the
+  // idempotency key of a schedule, and give a job a worker's defaults after its first attempt.
+  const fixedSeeds = [...Array.from({ length: 40 }, (_, i) => i + 1), 587_109, 587_314, 954_777];
   await forEachSeed(fixedSeeds, 0.1, (seed) => {
     const player = new ProgramRunner(new Model());
     const invariants = new Invariants();

@@ -20,6 +20,8 @@ import { matches } from "./model/patterns.js";
 import { RequestInvariants } from "./request-invariants.js";
 import { WorkflowInvariants } from "./workflow-invariants.js";
 
+const attemptsDefault = 3;
+
 /** Observes commands in log order, and throws at the first violation. */
 export class Invariants {
   #nowMs = 0;
@@ -220,7 +222,7 @@ export class Invariants {
       key,
       keyMs,
       tags: tags ?? "",
-      // Without a number from the producer, the first lease tells it.
+      // Without a number from the producer, a lease tells it.
       max: maxRetries === undefined ? 0 : Math.max(1, maxRetries),
       dueMs: scheduledAtMs ?? (delayMs && !merges ? this.#nowMs + delayMs : 0),
       delayed: scheduledAtMs === undefined,
@@ -260,7 +262,8 @@ export class Invariants {
     const { jobId, fence, attempt } = grant;
     const job = this.#job(jobId, grant);
     job.queue ||= grant.queue;
-    job.max ||= Math.max(1, grant.maxRetries);
+    // The server's default is not final, because a later fetch can still bring a worker's defaults.
+    if (grant.maxRetries !== attemptsDefault) job.max ||= Math.max(1, grant.maxRetries);
     this.#workflows.granted(jobId);
     assert(
       asked.includes(grant.queue) && job.queue === grant.queue,
@@ -356,11 +359,12 @@ export class Invariants {
   #failed(jobId: string, fence: number, outcome: Outcome, final: boolean): void {
     const job = this.#lease(jobId, fence);
     if (outcome.kind !== "failed") return;
+    const max = job.max || attemptsDefault;
     const dead = outcome.status === "dead";
     const isLast = dead || outcome.status === "held";
     assert(
-      isLast === (final || job.attempt - job.before >= job.max),
-      `attempts: ${jobId} is ${outcome.status} after attempt ${job.attempt} of ${job.max}`,
+      isLast === (final || job.attempt - job.before >= max),
+      `attempts: ${jobId} is ${outcome.status} after attempt ${job.attempt} of ${max}`,
     );
     assert(isLast || (outcome.nextAttemptMs ?? 0) >= this.#nowMs, `attempts: ${jobId}: next attempt in the past`);
     Object.assign(job, { active: false, done: dead, dueMs: outcome.nextAttemptMs ?? 0 });

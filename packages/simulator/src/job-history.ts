@@ -24,7 +24,7 @@ export interface JobHistory {
   needsDecision?: boolean;
   /** Whether the job was deleted, or may have been in a queue that was cleared or deleted. */
   mayBeDeleted?: boolean;
-  /** How many attempts the job has, or 0 if that is unknown. */
+  /** How many attempts the job has, or 0 if nobody is known to have chosen a number. */
   max: number;
   fence: number;
   active: boolean;
