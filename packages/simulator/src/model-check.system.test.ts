@@ -129,7 +129,8 @@ const waitOutcomes = ["deadlock retry", "deadlock move"];
 
 test("engine and model agree on deadlocks, and leave none", async () => {
   const coverage = noCoverage();
-  await forEachSeed(waitSeeds, 0.2, (seed) => checkSeed(seed, steps, coverage, randomWaitProgram));
+  // The last seed fails a job in the entry that cancels it, so that the failure is sent back.
+  await forEachSeed([...waitSeeds, 954_563], 0.2, (seed) => checkSeed(seed, steps, coverage, randomWaitProgram));
   if (requestedSeed !== undefined) return;
   if (proving) console.log(`Engine and model agreed on ${coverage.programs} programs with linked jobs.`);
   expect(waitOutcomes.filter((kind) => !coverage.outcomes.has(kind))).toEqual([]);

@@ -99,6 +99,7 @@ export async function checkProgram(
       invariants.bySchedules(added, bySchedules.cancelled);
       for (const [i, command] of entry.commands.entries()) {
         const response = responses[i];
+        if (response === "again" && expected[i]) invariants.observe(command, expected[i]);
         if (response === "again") continue;
         player.model.adopt(expected[i]!, response);
         same(

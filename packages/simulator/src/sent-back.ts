@@ -19,7 +19,8 @@ export function sentBack(entry: Entry, responses: readonly (Outcome | "again")[]
   const effective = entry.commands.map((command, i) => {
     const response = responses[i];
     if (response === "again") {
-      places.add(i);
+      // A failure ends a revoked lease even if it is sent back. The model does the same when it rejects the failure.
+      if (command.verb !== "fail") places.add(i);
       commands.push(command);
     } else if (command.verb === "bulk" && response.kind === "bulk") {
       const later = [...response.outcomes.keys()].filter((at) => response.outcomes[at] === "again");
