@@ -21,6 +21,7 @@ import {
 import { FailureReason, FetchBatchResponseSchema, HeartbeatRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandFlags, formatJobId, limits, parseJobId, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
+import { requestedSeed } from "../../../tools/scale.js";
 import { forEachSeed } from "../../../tools/seeded.js";
 import { encode } from "../src/core/tables/bytes.js";
 import { JobState, joinedResponses } from "../src/index.js";
@@ -348,8 +349,9 @@ function randomStepCommand(bench: StepBench, dice: Dice, parents: string[]): Com
 }
 
 // The invariants say that every suspended job waits for enough steps that have a timer or an unfinished child.
-test("random commands leave no job waiting forever, and dry runs, replicas and snapshots agree", () =>
-  forEachSeed([1, 2], 0.4, async (seed) => {
+test("random commands leave no job waiting forever, and dry runs, replicas and snapshots agree", async () => {
+  let resumed = 0;
+  await forEachSeed([1, 2, 954548], 0.4, async (seed) => {
     const dice = new Dice(seed);
     const others = new Commands(dice, 2000);
     const bench = new StepBench({ archiveSegmentBytesMax: 20_000, eventsKept: 65_536 });
@@ -368,12 +370,15 @@ test("random commands leave no job waiting forever, and dry runs, replicas and s
       others.learn(bench.engine, bench.nowMs);
       if (i % 20 === 0) bench.engine.checkInvariants();
     }
-    expect(bench.engine.eventsSince(0, 65_536).some(({ type }) => type === "resumed")).toBe(true);
+    resumed += bench.engine.eventsOf("resumed");
     const restored = await bench.restored();
     restored.checkInvariants();
     expect(restored.contentDigest()).toBe(bench.engine.contentDigest());
     expect(bench.replayed().stateHash).toEqual(bench.engine.stateHash);
-  }));
+  });
+  // A single seed can keep its queues paused for so long that it suspends no job.
+  if (requestedSeed === undefined) expect(resumed).toBeGreaterThan(0);
+});
 
 test("jobs that are deleted at random come back as they were once they are approved, and outdated copies break no invariant", () =>
   forEachSeed([1, 2], 0.2, async (seed) => {
