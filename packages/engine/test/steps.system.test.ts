@@ -11,7 +11,13 @@ import {
   encodeRetryJobRequest,
 } from "@corvo/gen/corvo/v1/job_fast.js";
 import { encodeWriteStepsRequest, type StepUpdateInit } from "@corvo/gen/corvo/v1/step_fast.js";
-import { SignalJobRequestSchema, StepAction, WriteStepsResponseSchema } from "@corvo/gen/corvo/v1/step_pb.js";
+import {
+  SignalJobRequestSchema,
+  StepAction,
+  StepKind,
+  StepState,
+  WriteStepsResponseSchema,
+} from "@corvo/gen/corvo/v1/step_pb.js";
 import {
   encodeAckBatchRequest,
   encodeEnqueueBatchRequest,
@@ -381,7 +387,7 @@ test("random commands leave no job waiting forever, and dry runs, replicas and s
 });
 
 test("jobs that are deleted at random come back as they were once they are approved, and outdated copies break no invariant", () =>
-  forEachSeed([1, 2], 0.2, async (seed) => {
+  forEachSeed([1, 2, 954539], 0.2, async (seed) => {
     const dice = new Dice(seed);
     const others = new Commands(dice, 2000);
     const bench = new StepBench({ archiveSegmentBytesMax: 20_000 });
@@ -406,15 +412,18 @@ test("jobs that are deleted at random come back as they were once they are appro
       // An approval makes a job pending at once if its time has come.
       const isOverdue = scheduledMs > 0 && scheduledMs <= bench.nowMs;
       const isAlone = state !== JobState.active && !parentStep && !bench.allSteps(id).some((step) => step.childJobId);
-      const [before, isKnown] = [describe(id), copies.ids.includes(id)];
+      const [before, isKnown] = [JSON.parse(describe(id)), copies.ids.includes(id)];
+      // An approval also wakes a suspended job if one of its functions can run again, as the end of any hold does.
+      const open = bench.allSteps(id).filter((step) => step.state === StepState.OPEN);
+      if (before[0].awaited && open.some(({ kind, deadline }) => kind === StepKind.RUN && !deadline))
+        Object.assign(before[0], { state: JobState.pending, awaited: undefined });
       const remove = (jobId: string) =>
         bench.apply(commandOf(Verb.DELETE, encodeDeleteJobRequest, { jobId, force: true }));
       remove(id);
       if (isAlone && !isOverdue && !isKnown && state !== JobState.held && !queue.includes("::") && dice.chance(50)) {
         copies.undelete([id]);
         approve(id);
-        if (bench.job(id)?.holds.length === 0 && ++compared)
-          expect(JSON.parse(describe(id))).toEqual(JSON.parse(before));
+        if (bench.job(id)?.holds.length === 0 && ++compared) expect(JSON.parse(describe(id))).toEqual(before);
       } else if (dice.chance(40)) {
         // The copies include the relatives of the deleted jobs, without which a workflow does not come back.
         const ids = copies.ids.filter(() => dice.chance(95));
