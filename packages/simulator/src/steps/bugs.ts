@@ -49,6 +49,10 @@ export const stepBugs: Record<string, StepBug> = {
     finding: /^decisions: /,
     distort: changing("fail", ({ reason }) => ({ reason: reason ?? "discarded" })),
   },
+  "a budget that should hold a job and rolls it back": {
+    finding: /^decisions: /,
+    distort: changing("setBudget", () => ({ onExceed: "reject" })),
+  },
   "a step in a group whose undo is lost": {
     finding: /^order: /,
     distort: inUpdates(({ start }) => ({

@@ -35,6 +35,7 @@ export class Promises {
   /** The leases of jobs that were cancelled by force. What their functions return is not recorded. */
   readonly #voidFences = new Set<number | undefined>();
   readonly #retriedAsNew = new Set<string>();
+  #hadRejectingBudget = false;
   #nowMs = 0;
   #previous = { entry: "", run: "" };
 
@@ -64,6 +65,7 @@ export class Promises {
       }
     if (command.verb === "writeSteps" && outcome.kind === "stepsWritten")
       for (const [i, update] of command.updates.entries()) this.#observeUpdate(update, outcome.results[i]);
+    if (command.verb === "setBudget" && command.onExceed === "reject") this.#hadRejectingBudget = true;
     const job = "jobId" in command ? this.history.jobs.get(command.jobId) : undefined;
     if (!job || outcome.kind === "refused") return;
     if (command.verb === "ack") this.#note(job, "letGo");
@@ -211,8 +213,10 @@ export class Promises {
 
   /** A sequence that replaces jobs, and a budget that rejects them, are decisions that someone has made in advance. */
   #mayRollBack(job: SeenJob): boolean {
-    const { parent, tags } = job;
-    if (this.#has(job, "decided") || tags === replaceableTags || job.events.has("budget_exceeded")) return true;
+    const { parent, tags, reasons } = job;
+    // The event `budget_exceeded` is no sign of this, because only the first job of a family to pass the limit gets it.
+    const isOverBudget = this.#hadRejectingBudget && reasons.has("per-job budget exceeded");
+    if (this.#has(job, "decided") || tags === replaceableTags || isOverBudget) return true;
     return parent !== undefined && (this.#has(parent, "letGo") || parent.isGone || this.#mayRollBack(parent));
   }
 

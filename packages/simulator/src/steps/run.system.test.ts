@@ -25,7 +25,7 @@ test("steps keep their promises", async () => {
     await run.run();
     for (const situation of run.promises.coverage) covered.add(situation);
   };
-  await forEachSeed([1, 2, 3, 4], 0.6, play);
+  await forEachSeed([1, 2, 3, 4, 954556], 0.6, play);
   if (requestedSeed !== undefined) return;
   const missing = () => situations.filter((situation) => !covered.has(situation));
   for (let seed = 5; seed <= seedsMax && missing().length > 0; seed++) await withSeed(seed, play);
