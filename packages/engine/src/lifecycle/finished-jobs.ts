@@ -91,7 +91,6 @@ export function revive(s: State, c: Command, event: number): number {
   s.hooks.revived.each(always, s, row, q, r, queue);
   s.tenant = tenant;
   enter(s, row, queue, JobState.pending);
-  countJobMemory(s, row, 1);
   if (r.state === JobState.completed)
     changeDocument(s, row, Object.assign(edit.clear(noBytes), { dropsCheckpoint: true }));
   s.emitJobEvent(event, row);
@@ -130,6 +129,7 @@ export function addRowOf(
     writeEdited(w.reset(), s, row, document, change, "memory");
     if (w.pos > 0) jobs.setDocument(row, arena.put(TextKind.document, row, w.buf, 0, w.pos));
   }
+  countJobMemory(s, row, 1);
   s.sequences.set(r.seq, row);
   attachRecords(s, row, queue.namespace, recordsIn(r));
   return row;

@@ -11,7 +11,7 @@ import { updateFacts } from "../../core/document.js";
 import { perCommand } from "../../core/feature.js";
 import { always } from "../../core/hooks.js";
 import { enter } from "../../core/lists.js";
-import { countJobMemory, memoryRefusal } from "../../core/memory.js";
+import { memoryRefusal } from "../../core/memory.js";
 import {
   createQueue,
   findJob,
@@ -224,7 +224,6 @@ function addUnfinished(s: State, copy: Copy, queue: Queue): number {
   if (job.jobFlags & inStartedWorkflow) markStartedWorkflow(s, row);
   if (jobs.hasFlag(row, inSequence)) returnToPosition(s, row, copy.sequencePosition);
   enter(s, row, queue, wasRunning ? JobState.pending : job.state);
-  countJobMemory(s, row, 1);
 
   for (const hold of holdsOf(s, row)) rulesOf(s, hold).added?.(s, row, hold);
   if (jobs.hasFlag(row, heldByBudget)) scheduleReview(s);
