@@ -13,6 +13,7 @@ import { countJobMemory, memoryRefusal } from "../core/memory.js";
 import { attachRecords, recordsIn } from "../core/owned-records.js";
 import { findQueueByFullName, visibleRecord } from "../core/resolve.js";
 import type { State } from "../core/state.js";
+import type { ArchivePlace } from "../core/tables/archive.js";
 import { TextKind } from "../core/tables/arena.js";
 import { noBytes, replaceField } from "../core/tables/bytes.js";
 import { type FinishedState, JobState } from "../core/tables/job-table.js";
@@ -135,16 +136,18 @@ export function addRowOf(
   return row;
 }
 
-/** Writes a new record for `archivedJob`, which moves it to another queue or replaces its document. */
-export function rearchive(s: State, c: Command, target: Queue, newDocument?: Uint8Array): void {
+/** Writes a new record for `archivedJob`, which moves it to another queue or replaces its document. Returns its place. */
+export function rearchive(s: State, c: Command, target: Queue, newDocument?: Uint8Array): ArchivePlace {
   const { queue, values, servingMs } = voidRecord(s, c);
   s.archive.moveValues(queue, target, values);
   const r = archivedJob;
   const state = r.state as FinishedState;
   let moved = replaceField(r.buf.subarray(r.start, r.end), ArchivedJobTag.queue, target.nameBytes);
   if (newDocument !== undefined) moved = replaceField(moved, ArchivedJobTag.document, newDocument);
-  markAsCurrent(s, r.seq, target, state, s.archive.append(r.seq, moved, r.endedMs, servingMs, target, state, values));
+  const place = s.archive.append(r.seq, moved, r.endedMs, servingMs, target, state, values);
+  markAsCurrent(s, r.seq, target, state, place);
   s.hash.mix(Hashed.recordMoved, r.seq, target.serial);
+  return place;
 }
 
 /** Reports whether a state is completed, dead or cancelled. */

@@ -2,7 +2,7 @@
 
 import { readDocument } from "../../core/document.js";
 import type { NeededRecord } from "../../core/hooks.js";
-import { recordState } from "../../core/resolve.js";
+import { liveJobRow, recordState } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import type { ArchivePlace } from "../../core/tables/archive.js";
@@ -36,6 +36,19 @@ export function keepForParent(s: State, row: number, state: number, place: Archi
   if (parent === undefined) return;
   keep(parent, { ...place, seq: s.jobs.seq(row), queueSerial: s.queueOfJob(row).serial, state });
   for (const kept of keptBy(s, row)) if (isCurrent(s, kept)) keep(parent, kept);
+}
+
+/** Goes on keeping a job whose record has been written again in another place. */
+export function keepNewRecord(
+  s: State,
+  seq: number,
+  ancestors: readonly number[],
+  { segment, offset }: ArchivePlace,
+): void {
+  const rows = ancestors.map((ancestor) => liveJobRow(s, ancestor)).filter((row) => row !== -1);
+  for (const kept of rows.flatMap((row) => keptBy(s, row)))
+    if (kept.seq === seq && kept.segment === s.command.segment && kept.offset === s.command.offset)
+      Object.assign(kept, { segment, offset });
 }
 
 /** Forgets the kept descendants of a job: all of them, or only those that have run again or were deleted. */
