@@ -508,6 +508,15 @@ describe("splitting one shard into several", () => {
     );
   });
 
+  test("retention still takes no dead child from its workflow", async () => {
+    const transcript = new Transcript();
+    const play = (lines: string) => transcript.run(lines.replaceAll("; ", "\n"));
+    play("enqueue queue=a; fetch queue=a; write A call:one:b; fetch queue=b; fail B final=1");
+    const { parts } = await split(transcript.bench, 2);
+    Object.assign(transcript.bench, parts[0]);
+    expect(play("expire-finished after=999999 bytes=1; state B")).toContain("B dead");
+  });
+
   test("a server-wide budget that would replace one of a namespace prevents the split", () => {
     const whole = new Bench();
     for (const allNamespaces of [true, false]) run(whole, budget({ scope: "global", allNamespaces }));

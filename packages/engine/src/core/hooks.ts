@@ -206,6 +206,8 @@ export interface JobHooks {
   jobEnded(s: State, row: number, state: FinishedState | 0, change: DocumentEdit | undefined): void;
   /** The finished job has been written to the archive, and its row is still intact. */
   jobArchived(s: State, row: number, state: FinishedState, place: ArchivePlace): void;
+  /** A job that finished earlier has a new record, which replaces its old one. */
+  rearchived(s: State, job: ArchivedJobReader, queue: Queue, place: ArchivePlace): void;
   /** The job's row is about to be freed. This also happens, without `jobEnded`, when a restore splits the state. */
   jobRemoved(s: State, row: number): void;
 }
@@ -373,6 +375,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   moved: "job",
   jobEnded: "job",
   jobArchived: "job",
+  rearchived: "job",
   jobRemoved: "job",
   admitToQueue: "engine",
   admitFetch: "engine",

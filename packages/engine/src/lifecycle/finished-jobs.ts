@@ -28,6 +28,7 @@ import { holdsIn, restoreHolds } from "./holds.js";
 
 /** The record in which `archivedState` last found a job. */
 export const archivedJob = new ArchivedJobReader();
+const appended = new ArchivedJobReader();
 const request = new EnqueueRequestReader();
 const document = new JobDocumentReader();
 const w = new Writer(4096);
@@ -136,17 +137,28 @@ export function addRowOf(
   return row;
 }
 
-/** Writes a new record for `archivedJob`, which moves it to another queue or replaces its document. Returns its place. */
-export function rearchive(s: State, c: Command, target: Queue, newDocument?: Uint8Array): ArchivePlace {
+/** Writes a new record for `archivedJob`, which moves it to another queue or replaces its document. */
+export function rearchive(s: State, c: Command, target: Queue, newDocument?: Uint8Array): void {
   const { queue, values, servingMs } = voidRecord(s, c);
   s.archive.moveValues(queue, target, values);
   const r = archivedJob;
-  const state = r.state as FinishedState;
   let moved = replaceField(r.buf.subarray(r.start, r.end), ArchivedJobTag.queue, target.nameBytes);
   if (newDocument !== undefined) moved = replaceField(moved, ArchivedJobTag.document, newDocument);
-  const place = s.archive.append(r.seq, moved, r.endedMs, servingMs, target, state, values);
-  markAsCurrent(s, r.seq, target, state, place);
+  markAsCurrent(s, r.seq, target, r.state as FinishedState, appendAgain(s, moved, target, values, servingMs));
   s.hash.mix(Hashed.recordMoved, r.seq, target.serial);
+}
+
+/** Appends the record of a job that finished earlier, and tells the features. Its retention counts from `servingMs`. */
+export function appendAgain(
+  s: State,
+  record: Uint8Array,
+  queue: Queue,
+  values: readonly ValueReference[],
+  servingMs: number,
+): ArchivePlace {
+  const r = appended.read(record);
+  const place = s.archive.append(r.seq, record, r.endedMs, servingMs, queue, r.state as FinishedState, values);
+  s.hooks.rearchived.each(r.jobFlags, s, r, queue, place);
   return place;
 }
 

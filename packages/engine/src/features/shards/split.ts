@@ -22,7 +22,7 @@ import { wholeServer } from "../../core/tables/entities.js";
 import { getOrCreateNamespace, indexNamespaces, namespaceNumbers, unknownNamespace } from "../../core/tenant.js";
 import { referencesOfRecord } from "../../core/values.js";
 import { freeJob } from "../../lifecycle/finish.js";
-import { isFinished } from "../../lifecycle/finished-jobs.js";
+import { appendAgain, isFinished } from "../../lifecycle/finished-jobs.js";
 import { sweepGarbage } from "../../lifecycle/queue-commands.js";
 import { setSettingsVersion, settingsVersion, sharedSettingsBytes } from "./index.js";
 
@@ -186,11 +186,11 @@ export function keepOwnPart(s: State, plan: SplitPlan): FinishedJobsOfPart {
     isOwn: (record) => queueOf(record) !== undefined,
     add(record, oldPlace) {
       const queue = queueOf(record);
-      const { seq, endedMs, state } = reader;
+      const { endedMs, state } = reader;
       if (queue === undefined || !isFinished(state)) return;
       const values = referencesOfRecord(s, record);
       archive.adoptValues(queue, values);
-      const place = archive.append(seq, record, endedMs, s.servingMsAt(endedMs), queue, state, values);
+      const place = appendAgain(s, record, queue, values, s.servingMsAt(endedMs));
       for (const moved of onMove) moved(oldPlace, place);
     },
     finish: () => archive.dropUnused(new Set()),

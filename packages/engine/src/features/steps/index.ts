@@ -32,7 +32,7 @@ import { advanceSoon, deferCancellation, deferEnd, rest } from "./ending.js";
 import { explainSteps } from "./explain.js";
 import { abandonFunctions, announceAttempt, interruptFunctions, runningFunctions } from "./functions.js";
 import { checkSteps } from "./invariants.js";
-import { forgetKeptChildren, keepForParent, keptChildTable, listKeptChildren } from "./kept-children.js";
+import { forgetKeptChildren, keepForParent, keepNewRecord, keptChildTable, listKeptChildren } from "./kept-children.js";
 import { previewLiveRetry, previewRetry, valuesOfNewJob } from "./new-job.js";
 import { finishStep, isSuspended, wake } from "./outcomes.js";
 import { findParent } from "./pins.js";
@@ -158,6 +158,7 @@ export const steps = defineFeature({
     },
     jobEnded,
     jobArchived: keepForParent,
+    rearchived: keepNewRecord,
     jobRemoved(s, row) {
       s.waitingSteps.remove(row);
       forgetKeptChildren(s, row, "all");

@@ -1,13 +1,16 @@
 // Keeps retention from deleting the dead and cancelled descendants of an unfinished job, because a retry may resume them.
 
+import { type ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { readDocument } from "../../core/document.js";
 import type { NeededRecord } from "../../core/hooks.js";
-import { liveJobRow, recordState } from "../../core/resolve.js";
+import { recordState } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import type { ArchivePlace } from "../../core/tables/archive.js";
 import { numericKey } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
+import type { Queue } from "../../core/tables/queues.js";
+import { lineageIn } from "../../lifecycle/ancestors.js";
 import { findOrigin, findParent } from "./pins.js";
 import { countAsListed, type Run } from "./tables.js";
 
@@ -18,6 +21,8 @@ export const keptChildTable = defineTable({
   numbers: ["ownerSeq", "seq", "queueSerial", "segment", "offset", "state"],
 });
 type KeptChild = Pick<RowIn<typeof keptChildTable>, "seq" | "queueSerial" | "segment" | "offset" | "state">;
+
+const document = new JobDocumentReader();
 
 function keep({ s, journal }: Run, { seq, queueSerial, segment, offset, state }: KeptChild): void {
   const added = keptChildTable.add(s, journal.namespace, numericKey(journal.seq));
@@ -39,16 +44,12 @@ export function keepForParent(s: State, row: number, state: number, place: Archi
 }
 
 /** Goes on keeping a job whose record has been written again in another place. */
-export function keepNewRecord(
-  s: State,
-  seq: number,
-  ancestors: readonly number[],
-  { segment, offset }: ArchivePlace,
-): void {
-  const rows = ancestors.map((ancestor) => liveJobRow(s, ancestor)).filter((row) => row !== -1);
-  for (const kept of rows.flatMap((row) => keptBy(s, row)))
-    if (kept.seq === seq && kept.segment === s.command.segment && kept.offset === s.command.offset)
-      Object.assign(kept, { segment, offset });
+export function keepNewRecord(s: State, job: ArchivedJobReader, queue: Queue, place: ArchivePlace): void {
+  const { seq, state } = job;
+  if (state === JobState.completed) return;
+  for (const ancestor of lineageIn(document.read(job.buf, job.documentStart, job.documentEnd)).ancestors)
+    for (const kept of countAsListed(s, keptChildTable.findAll(s, queue.namespace, numericKey(ancestor))))
+      if (kept.seq === seq) Object.assign(kept, place, { queueSerial: queue.serial, state });
 }
 
 /** Forgets the kept descendants of a job: all of them, or only those that have run again or were deleted. */

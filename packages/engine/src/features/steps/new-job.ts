@@ -32,7 +32,6 @@ import { JobState } from "../../core/tables/job-table.js";
 import { isReference } from "../../core/tables/value-reference.js";
 import type { Tenant } from "../../core/tenant.js";
 import { storeValue } from "../../core/values.js";
-import { lineageIn } from "../../lifecycle/ancestors.js";
 import { capacityRefusal, insert } from "../../lifecycle/enqueue.js";
 import { archivedJob, queueOfRecord, rearchive } from "../../lifecycle/finished-jobs.js";
 import { holdsIn, restoreHolds } from "../../lifecycle/holds.js";
@@ -41,7 +40,6 @@ import { readOptions, restartedOptions } from "../../lifecycle/job-options.js";
 import { archivedQueue } from "../../lifecycle/read-jobs.js";
 import type { ParsedId } from "../../lifecycle/reads.js";
 import { holderOfKey, releaseKeyOfFinished } from "../unique-keys/index.js";
-import { keepNewRecord } from "./kept-children.js";
 import { reviewPins } from "./pins.js";
 import { enqueuesChild, type StoredStep } from "./records.js";
 import { archivedWorkflow, type History, insertSteps, liveWorkflow } from "./restore.js";
@@ -169,8 +167,7 @@ export function retryAsNew(s: State, fromStep: string): JobRef | Refusal {
   const row = liveJobRow(s, added.seq);
   if (copies.steps.length > 0) addCopies(s, row, copies, results);
   restoreHolds(s, row, holdsIn(document.read(stored)));
-  const place = rearchive(s, s.command, queue, replaceField(stored, JobDocumentTag.retriedAs, s.jobId(row)));
-  keepNewRecord(s, old.seq, lineageIn(document.read(stored)).ancestors, place);
+  rearchive(s, s.command, queue, replaceField(stored, JobDocumentTag.retriedAs, s.jobId(row)));
   return added;
 }
 

@@ -34,7 +34,7 @@ import { bytesOfValues, replaceReferences } from "../../core/values.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { writtenOffJobs } from "../../lifecycle/damaged-jobs.js";
 import { markAsCurrent } from "../../lifecycle/finish.js";
-import { addRowOf, isFinished, stateOfFinished } from "../../lifecycle/finished-jobs.js";
+import { addRowOf, appendAgain, isFinished, stateOfFinished } from "../../lifecycle/finished-jobs.js";
 import { addHold, holdsOf, rulesOf } from "../../lifecycle/holds.js";
 import { parkedFlag, suspendedFlag } from "../../lifecycle/suspension.js";
 import { inStartedWorkflow, markStartedWorkflow } from "../../lifecycle/workflow-jobs.js";
@@ -152,8 +152,7 @@ function undeleteJob(s: State, copy: Copy, queue: Queue): Outcome {
     const row = addUnfinished(s, copy, queue);
     return { jobId, state: "held", notes: batchOfJob(s, row)?.completed ? [completedBatchNote] : [] };
   }
-  const place = s.archive.append(seq, copy.record, job.endedMs, s.servingMsAt(job.endedMs), queue, state, values);
-  markAsCurrent(s, seq, queue, state, place);
+  markAsCurrent(s, seq, queue, state, appendAgain(s, copy.record, queue, values, s.servingMsAt(job.endedMs)));
   s.endedNow!.set(seq, { state, createdMs, namespace: queue.namespace });
   const notes = returnKeys(s, job, queue) ? [] : [takenKeyNote];
   if (state === JobState.completed) releaseDependents(s, jobId);
