@@ -98,7 +98,7 @@ export function plainJob(record: EngineJob, iterations: readonly IterationInfo[]
 export type WorkflowRecord = ReturnType<typeof plainWorkflow>;
 
 /** Returns what the checks in `steps/` read of a job. */
-export function plainWorkflow({ id, state, attempt, holds, ending, undoing, tags }: EngineJob) {
+export function plainWorkflow({ id, state, attempt, holds, ending, cancelCause, undoing, tags }: EngineJob) {
   return {
     id,
     state: jobStateNames[state] as string,
@@ -106,6 +106,7 @@ export function plainWorkflow({ id, state, attempt, holds, ending, undoing, tags
     holdIds: holds.map((hold) => hold.id),
     isHeldForFailure: holds.some(({ kind }) => kind === HoldKind.FAILED_SEQUENCE),
     ending,
+    cancelCause,
     undoing,
     tags: text.decode(tags),
   };

@@ -14,8 +14,6 @@ export interface SeenJob extends WorkflowRecord {
   parent?: SeenJob;
   /** Whether the job was deleted or purged. */
   isGone: boolean;
-  /** The reasons of all events that the job has had. */
-  reasons: Set<string>;
 }
 
 /** How an entry has changed a job. `before` is undefined for a new job. */
@@ -65,7 +63,6 @@ export class History {
     for (const { job, before } of changes)
       if (before && before.steps !== job.steps && !continued.includes(job.id))
         for (const step of before.steps.values()) checkRecord(job.id, step, job.steps.get(step.name));
-    for (const { reason, jobId } of events) this.jobs.get(jobId)?.reasons.add(reason);
     for (const { job } of changes) for (const child of this.childrenOf(job)) child.parent ??= job;
     return changes;
   }
@@ -75,9 +72,7 @@ export class History {
     const known = this.jobs.get(id);
     if (!known && !record) return undefined;
     const before = known && { ...known };
-    const job = Object.assign(known ?? { steps: new Map(), cursor: "", reasons: new Set() }, record, {
-      isGone: !record,
-    }) as SeenJob;
+    const job = Object.assign(known ?? { steps: new Map(), cursor: "" }, record, { isGone: !record }) as SeenJob;
     this.jobs.set(id, job);
     if (job.isGone) return { job, before };
     const { steps, cursor, restarted } = subject.steps(id, job.cursor);

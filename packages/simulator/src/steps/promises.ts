@@ -2,6 +2,7 @@
 // what people and handlers have decided, and judges each log entry by it. It predicts nothing, so it is no second
 // implementation of the engine.
 
+import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { Command, Entry, Outcome, StepUpdate, StepUpdateResult } from "../model/command.js";
 import type { Subject } from "../subject.js";
 import { replaceableTags } from "./handlers.js";
@@ -213,9 +214,8 @@ export class Promises {
 
   /** A sequence that replaces jobs, and a budget that rejects them, are decisions that someone has made in advance. */
   #mayRollBack(job: SeenJob): boolean {
-    const { parent, tags, reasons } = job;
-    // The event `budget_exceeded` is no sign of this, because only the first job of a family to pass the limit gets it.
-    const isOverBudget = this.#hadRejectingBudget && reasons.has("per-job budget exceeded");
+    const { parent, tags, cancelCause } = job;
+    const isOverBudget = this.#hadRejectingBudget && cancelCause === CancelCause.BUDGET;
     if (this.#has(job, "decided") || tags === replaceableTags || isOverBudget) return true;
     return parent !== undefined && (this.#has(parent, "letGo") || parent.isGone || this.#mayRollBack(parent));
   }
