@@ -223,6 +223,8 @@ export class Operator {
     this.rightful = outcome === "starts" && !isBucketBroken ? server : undefined;
     if (outcome === "starts") return await oracle.checkStarted(machine);
     if (outcome === "waits") return restores ? await this.replaceDisk(machine, "empty") : undefined;
+    // A node learns only from its peers that it was removed. It has started by then, so its exit is not a refusal.
+    if (mayHavePeers && server.output.includes("was removed from its cluster")) return;
 
     const error = server.output.slice(server.output.search(/^error:/m)).trim();
     site.note(error);
