@@ -129,8 +129,10 @@ const waitOutcomes = ["deadlock retry", "deadlock move"];
 
 test("engine and model agree on deadlocks, and leave none", async () => {
   const coverage = noCoverage();
-  // The last seed fails a job in the entry that cancels it, so that the failure is sent back.
-  await forEachSeed([...waitSeeds, 954_563], 0.2, (seed) => checkSeed(seed, steps, coverage, randomWaitProgram));
+  // Seed 954,563 fails a job in the entry that cancels it, so that the failure is sent back. Seed 281,260 retries a job
+  // that shares its dependency with a younger one.
+  const seeds = [...waitSeeds, 954_563, 281_260];
+  await forEachSeed(seeds, 0.2, (seed) => checkSeed(seed, steps, coverage, randomWaitProgram));
   if (requestedSeed !== undefined) return;
   if (proving) console.log(`Engine and model agreed on ${coverage.programs} programs with linked jobs.`);
   expect(waitOutcomes.filter((kind) => !coverage.outcomes.has(kind))).toEqual([]);

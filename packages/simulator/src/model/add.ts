@@ -123,6 +123,7 @@ export function addJob(state: State, given: NewJob, of?: JobOrigin): { jobId: st
     dependsOn: [...new Set(given.dependsOn)],
     ignoreMissingDependencies: given.ignoreMissingDependencies ?? false,
     met: new Set(),
+    dependencyCheck: 0,
     fence: 0,
     leaseLost: false,
     graceMs: 0,

@@ -142,6 +142,8 @@ export interface Job {
   ignoreMissingDependencies: boolean;
   /** The dependencies that have completed. They stay met even if they are retried later. */
   met: Set<string>;
+  /** The job's place among those that wait for the same dependency. See `State.dependencyChecks`. */
+  dependencyCheck: number;
   /** The fencing token of the job's latest lease. */
   fence: number;
   /** Whether a lease was taken from a worker that may still be running the job. */
@@ -234,6 +236,8 @@ export class State {
   readonly budgets: Budget[] = [];
   /** Numbers the objects that have a timer. If two timers are due at the same time, the older object goes first. */
   made = 0;
+  /** Counts how often a job has begun to wait for its dependencies, which it does when it is added or retried. */
+  dependencyChecks = 0;
   readonly schedules = new Map<string, Schedule>();
   /** All schedules, including deleted ones. */
   readonly schedulesEver = new Set<Schedule>();

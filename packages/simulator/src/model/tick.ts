@@ -9,7 +9,7 @@ import { groupOf } from "./groups.js";
 import { scheduleDue, scheduleDueMs } from "./schedules.js";
 import type { Job, State } from "./state.js";
 import { stopTimers } from "./stopping.js";
-import { ended } from "./workflows.js";
+import { dependentsOf, ended } from "./workflows.js";
 
 /**
  * Fires the timers that are due, in the order of their times. At the same time, leases expire first, then delayed jobs
@@ -35,8 +35,8 @@ export function tick(state: State): void {
 /** Fails the jobs that still wait for a dependency that was deleted or purged, unless they are held. */
 export function failDependents(state: State, { dependency: jobId = "" }: { dependency?: string }): Outcome {
   const error = `The job depends on job ${jobId}, which was deleted or purged. Enqueue the job again without that dependency.`;
-  for (const job of [...state.jobs.values()]) {
-    if (ended(job) || job.state === "held" || !job.dependsOn.includes(jobId) || job.met.has(jobId)) continue;
+  for (const job of dependentsOf(state, jobId)) {
+    if (ended(job) || job.state === "held") continue;
     state.noteFailure(job, "dependency_missing", error);
     state.die(job, error);
   }

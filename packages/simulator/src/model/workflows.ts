@@ -266,6 +266,13 @@ export function checkDependencies(state: State, job: Job): void {
   const ignoresMissing = job.ignoreMissingDependencies || job.dependsOn.every((id) => job.met.has(id));
   const isMet = (other?: Job): boolean => (other ? other.state === "completed" : ignoresMissing);
   job.met = new Set(job.dependsOn.filter((id) => isMet(state.jobs.get(id))));
+  job.dependencyCheck = ++state.dependencyChecks;
+}
+
+/** Returns the jobs that wait for a dependency, in the order in which they began to wait. */
+export function dependentsOf(state: State, id: string): Job[] {
+  const jobs = state.unfinished().filter((job) => job.dependsOn.includes(id) && !job.met.has(id));
+  return jobs.sort((a, b) => a.dependencyCheck - b.dependencyCheck);
 }
 
 /** Returns the namespace of a queue, given its full name. */
@@ -294,8 +301,7 @@ export function outcomesOf(state: State, job: Job): JobOutcomes[] {
  * priority.
  */
 function wakeDependents(state: State, completed: Job): void {
-  for (const job of state.jobs.values()) {
-    if (ended(job) || !job.dependsOn.includes(completed.id) || job.met.has(completed.id)) continue;
+  for (const job of dependentsOf(state, completed.id)) {
     if (namespaceOf(job.queue) !== namespaceOf(completed.queue)) continue;
     job.met.add(completed.id);
     if (waitsFor(job) === 0 && job.state === "pending") state.makePending(job);
