@@ -34,7 +34,7 @@ test("steps keep their promises", async () => {
 
 test("steps keep their promises on a cluster that breaks", async () => {
   const core = await WebAssembly.compile(readFileSync(coreUrl));
-  await forEachSeed([1], 0.4, async (seed) => {
+  await forEachSeed([1, 281_256], 0.4, async (seed) => {
     const { coverage } = await runOnCluster(new Cluster({ seed, core, founders: 3, syncMsMax: 4 }), 6);
     expect([...coverage]).toContain("run completed");
   });

@@ -18,6 +18,8 @@ export type Distortion = (command: Command) => Command | undefined;
 
 /** All jobs must finish within this time after the last fault. */
 const healMs = 12_000;
+/** The longest wait for a cluster's first step. The operator may have paused the queue until the faults stop. */
+const warmUpMsMax = 10_000;
 
 /** Starts the clients, lets the faults happen, and checks that nothing is stuck afterwards. */
 async function play(scene: Scene, promises: Promises, faults: Promise<unknown>): Promise<void> {
@@ -153,8 +155,14 @@ export async function runOnCluster(cluster: Cluster, faults: number): Promise<Pr
       scene.breach = cause as Error;
     }
   };
+  // Faults can leave the cluster without a leader until they stop, so they begin only when there is work to disturb.
+  const breakCluster = async () => {
+    const endMs = world.nowMs + warmUpMsMax;
+    while (!promises.coverage.has("run completed") && world.nowMs < endMs) await world.sleep(20);
+    await Promise.all([new Nemesis(cluster).run(faults), world.sleep(3_000)]);
+  };
   await cluster.form(3);
-  await play(scene, promises, Promise.all([new Nemesis(cluster).run(faults), world.sleep(3_000)]));
+  await play(scene, promises, breakCluster());
   for (const { name, fatal } of cluster.machines) if (fatal) throw new Error(`${name} has ended`, { cause: fatal });
   return promises;
 }
