@@ -108,7 +108,8 @@ const flowOutcomes = [
 
 test("engine and model agree on limits, groups and sequences", async () => {
   const coverage = noCoverage();
-  await forEachSeed(flowSeeds, 0.4, (seed) => checkSeed(seed, steps, coverage, randomFlowProgram));
+  // The last seed lets a chain inherit the priority `low`, which can also be written as `5`.
+  await forEachSeed([...flowSeeds, 281_303], 0.4, (seed) => checkSeed(seed, steps, coverage, randomFlowProgram));
   if (requestedSeed !== undefined) return;
   if (proving) console.log(`Engine and model agreed on ${coverage.programs} programs with flow control.`);
   expect(flowOutcomes.filter((kind) => !coverage.outcomes.has(kind))).toEqual([]);

@@ -65,6 +65,7 @@ export function addJob(state: State, given: NewJob, of?: JobOrigin): { jobId: st
     state: "scheduled",
     payload: given.payload || "{}",
     priority: priorityOf(given.priority),
+    priorityText: given.priority,
     attempt: 0,
     firstCheckpoint: given.checkpoint ?? "",
     hasChosen: {

@@ -4,7 +4,7 @@ import { addJob } from "./add.js";
 import { joinFamily } from "./ancestors.js";
 import { maxCostOf, tagTargets } from "./budgets.js";
 import type { ChainJob, NewJob } from "./command.js";
-import type { Job, State } from "./state.js";
+import { type Job, priorityOf, type State } from "./state.js";
 
 /** The ancestors of a child, and the queues, tags and maximum cost that they had when they added their children. */
 export interface Lineage {
@@ -41,7 +41,7 @@ function inherited(parent: Job, own: Pick<NewJob, "priority" | "tags" | "flow">)
   const group = own.flow?.group || parent.flow?.group;
   const merged = () => JSON.stringify({ ...JSON.parse(parent.tags), ...JSON.parse(own.tags || "{}") });
   return {
-    priority: own.priority || (["critical", "high", ""][parent.priority] ?? `${parent.priority}`),
+    priority: own.priority || (parent.priority === priorityOf("normal") ? "" : parent.priorityText),
     tags: hasTags(parent) ? merged() : own.tags,
     flow: group ? { limits: [], ...own.flow, group } : own.flow,
   };

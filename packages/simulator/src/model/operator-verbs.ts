@@ -165,6 +165,7 @@ function changePriority(state: State, command: CommandOf<"changePriority">): Out
     return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
   state.leaveLine(job);
   job.priority = priorityOf(command.priority);
+  job.priorityText = ["critical", "high", "normal"][job.priority] ?? `${job.priority}`;
   if (job.state === "pending") state.makePending(job);
   return { kind: "done", status: "changed" };
 }

@@ -49,6 +49,8 @@ export interface Job {
   payload: string;
   /** The highest priority is 0, and the lowest is 9. */
   priority: number;
+  /** The priority as it was written, such as `low` or `5`. Children and replays get it in this form. */
+  priorityText?: string;
   attempt: number;
   /** The checkpoint with which the job was enqueued. */
   firstCheckpoint: string;

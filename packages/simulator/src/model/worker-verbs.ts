@@ -273,7 +273,7 @@ function replay(state: State, command: CommandOf<"replay">): Outcome {
     flow,
     timeLimitMs,
     checkpoint,
-    priority: ["critical", "high", "normal"][job.priority] ?? `${job.priority}`,
+    priority: job.priorityText,
   };
   const refusal = refusalOf(state, again);
   if (refusal) return refusal;
