@@ -35,7 +35,7 @@ import { checkSteps } from "./invariants.js";
 import { forgetKeptChildren, keepForParent, keepNewRecord, keptChildTable, listKeptChildren } from "./kept-children.js";
 import { previewLiveRetry, previewRetry, valuesOfNewJob } from "./new-job.js";
 import { finishStep, isSuspended, wake } from "./outcomes.js";
-import { findParent } from "./pins.js";
+import { parentSeqOf } from "./pins.js";
 import { questionRules } from "./questions.js";
 import { archivedSteps, currentCursor, liveSteps } from "./read.js";
 import { clearJournal, closeJournal } from "./restore.js";
@@ -137,8 +137,8 @@ export const steps = defineFeature({
     },
     excusesAttempt,
     leaseRevoked(s, row, kept) {
-      const parent = s.jobs.hasFlag(row, usesSteps) ? findParent(s, row) : undefined;
-      if (parent !== undefined) kept.parentSeq = parent.journal.seq;
+      // A parent that has finished or was deleted can come back before the lease ends.
+      if (s.jobs.hasFlag(row, usesSteps)) kept.parentSeq = parentSeqOf(s, row);
     },
     revokedLeaseEnded(s, _seq, { parentSeq }) {
       const parent = parentSeq === 0 ? undefined : findRunBySeq(s, parentSeq);

@@ -20,6 +20,15 @@ export function findParent(s: State, row: number): Run | undefined {
   return parent < 0 ? undefined : findRun(s, parent);
 }
 
+/** Returns the `seq` of the workflow that has enqueued a job, even if that workflow is gone, or 0 if there is none. */
+export function parentSeqOf(s: State, row: number): number {
+  if (readDocument(s, row).parentStepEnd === 0) return 0;
+  const { buf, parentIdStart, parentIdEnd } = s.readRequest(row, request);
+  s.foundSeq = 0;
+  findJob(s, buf, parentIdStart, parentIdEnd);
+  return s.foundSeq;
+}
+
 /** The step that has enqueued a child, and that step's job. */
 export interface Origin {
   run: Run;
