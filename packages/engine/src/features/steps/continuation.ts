@@ -99,6 +99,11 @@ export function endDormancy({ s }: Run, step: Step): void {
   step.isDormant = false;
 }
 
+/** Returns the request to continue the job of the current undo, if the leader has yet to handle one. */
+export function undoContinuationOf(run: Run) {
+  return continuationsOf(run).find(({ step }) => step === 0);
+}
+
 export function continuationsOf({ s, journal }: Run) {
   return continuationTable.count(s) === 0
     ? []
@@ -171,7 +176,7 @@ export function continueCall(s: State, { jobId, parentId, step, afterStep }: Con
 }
 
 function continueUndo(run: Run, jobId: string): Refusal | undefined {
-  const continuation = continuationsOf(run).find(({ step }) => step === 0);
+  const continuation = undoContinuationOf(run);
   if (continuation === undefined || currentUndo(run)?.load().jobId !== jobId) return undefined;
   const report = resumeOrReport(run.s, true);
   if (isRefusal(report)) return report;

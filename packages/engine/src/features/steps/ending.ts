@@ -32,7 +32,7 @@ import { countRun } from "../../lifecycle/statistics.js";
 import { hasLease } from "../../lifecycle/stopping.js";
 import { endSuspension, isWorkflow, parkedFlag } from "../../lifecycle/suspension.js";
 import { enqueueFor, type Report } from "./children.js";
-import { requestContinuations } from "./continuation.js";
+import { requestContinuations, undoContinuationOf } from "./continuation.js";
 import { undoDeadlock } from "./deadlocks.js";
 import { cancelStep, isSuspended } from "./outcomes.js";
 import { hasUndos, pinOf, reportToAncestors } from "./pins.js";
@@ -235,6 +235,7 @@ function startUndo(run: Run, undo: Undo): void {
 export function undoJobEnded(run: Run, jobId: string, { state, text }: Report): void {
   const undo = currentUndo(run);
   if (undo?.load().jobId !== jobId || undo.load().state !== UndoState.STARTED) return;
+  undoContinuationOf(run)?.remove();
   run.journal.children--;
   if (state !== JobState.completed) {
     const how = state === 0 ? "was deleted." : state === JobState.dead ? `is dead: ${textOf(text)}` : "was cancelled.";
