@@ -417,6 +417,9 @@ test("jobs that are deleted at random come back as they were once they are appro
       const open = bench.allSteps(id).filter((step) => step.state === StepState.OPEN);
       if (before[0].awaited && open.some(({ kind, deadline }) => kind === StepKind.RUN && !deadline))
         Object.assign(before[0], { state: JobState.pending, awaited: undefined });
+      // A deletion abandons the functions that are still running, and a job that has begun to end never runs them again.
+      if (before[0].ending)
+        for (const step of before[1]) if (step.state === StepState.OPEN) step.state = StepState.CANCELLED;
       const remove = (jobId: string) =>
         bench.apply(commandOf(Verb.DELETE, encodeDeleteJobRequest, { jobId, force: true }));
       remove(id);
