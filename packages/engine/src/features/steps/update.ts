@@ -151,6 +151,9 @@ export function updateRefusal(
   const added = new Map<string, Start>();
   const withJobs: Start[] = [];
   for (const start of starts) {
+    // Validation has checked this too, but a child could not report to a step without a name.
+    if (start.name === "")
+      return refuse("REQUIRED", "A step needs a name.", { field: `start[${start.position}].name` });
     const known = findStep(run, start.name);
     if (known?.kind === StepKind.RUN && start.undo && readStep(known).runs === 0) withJobs.push(start);
     if (known !== undefined || added.has(start.name)) continue;
