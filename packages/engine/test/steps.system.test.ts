@@ -386,8 +386,9 @@ test("random commands leave no job waiting forever, and dry runs, replicas and s
   if (requestedSeed === undefined) expect(resumed).toBeGreaterThan(0);
 });
 
-test("jobs that are deleted at random come back as they were once they are approved, and outdated copies break no invariant", () =>
-  forEachSeed([1, 2, 954539], 0.2, async (seed) => {
+test("jobs that are deleted at random come back as they were once they are approved, and outdated copies break no invariant", async () => {
+  let compared = 0;
+  await forEachSeed([1, 2, 954539, 281259, 281268, 281270, 281319], 0.2, async (seed) => {
     const dice = new Dice(seed);
     const others = new Commands(dice, 2000);
     const bench = new StepBench({ archiveSegmentBytesMax: 20_000 });
@@ -399,7 +400,6 @@ test("jobs that are deleted at random come back as they were once they are appro
       return JSON.stringify([job, bench.allSteps(id)], (_, value) => (typeof value === "bigint" ? `${value}` : value));
     };
     const approve = (jobId: string) => bench.apply(commandOf(Verb.APPROVE, encodeDeleteJobRequest, { jobId }));
-    let compared = 0;
     bench.keepLog = true;
     for (let i = 0; i < 600; i++) {
       bench.nowMs += dice.chance(80) ? 0 : dice.below(1500);
@@ -437,8 +437,10 @@ test("jobs that are deleted at random come back as they were once they are appro
       }
       engine.checkInvariants();
     }
-    expect(compared).toBeGreaterThan(0);
     expect((await bench.restored()).contentDigest()).toBe(engine.contentDigest());
     bench.options.collector = undefined;
     expect(bench.replayed().stateHash).toEqual(engine.stateHash);
-  }));
+  });
+  // A single seed can choose only jobs that cannot be compared.
+  if (requestedSeed === undefined) expect(compared).toBeGreaterThan(0);
+});
