@@ -388,7 +388,7 @@ test("random commands leave no job waiting forever, and dry runs, replicas and s
 
 test("jobs that are deleted at random come back as they were once they are approved, and outdated copies break no invariant", async () => {
   let compared = 0;
-  await forEachSeed([1, 2, 954539, 281259, 281268, 281270, 281319], 0.2, async (seed) => {
+  await forEachSeed([1, 2, 954539, 281259, 281268, 281270, 281319, 281499], 0.2, async (seed) => {
     const dice = new Dice(seed);
     const others = new Commands(dice, 2000);
     const bench = new StepBench({ archiveSegmentBytesMax: 20_000 });

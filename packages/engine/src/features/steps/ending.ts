@@ -189,6 +189,7 @@ export function rest(run: Run): number {
   for (const hold of idle) removeHold(s, row, hold, "rejected");
   if (idle.length > 0) updateWorkflow(run, { holds: [...idle, ...journal.load().holds] });
   if (holdsOf(s, row).length > 0) return JobState.held;
+  if (s.jobs.state(row) === JobState.held) requestContinuations(run);
   const ofEnding = endingOf(run) === JobState.completed ? JobState.waiting : JobState.rollingBack;
   const state = s.jobs.hasFlag(row, parkedFlag) ? JobState.parked : ofEnding;
   if (s.jobs.state(row) !== state) moveTo(run, state);
