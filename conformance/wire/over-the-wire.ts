@@ -228,7 +228,7 @@ function compare(
   let lastMatch = 0;
   let back = 0;
   model.state.jitterMs = slotJitterMs;
-  const listings: string[] = [];
+  const listings: unknown[] = [];
   const counts = new BulkCounts();
   const listed = JSON.stringify(lastRead.map((job) => job.id));
   for (const { entry, bytes, term, foreign } of log) {
@@ -280,13 +280,14 @@ function compare(
       seen.compared++;
     }
     model.end();
-    if (at === called.length || lastMatch > 0) listings.push(JSON.stringify(listingOf(model, lastRead)));
+    if (at === called.length || lastMatch > 0) listings.push(listingOf(model, lastRead));
   }
   counts.compare(called);
   for (const { command, answer } of called.slice(at)) absent(command, answer);
   // The last read happened at some time after the last call; entries of the server may come before or after it.
-  if (!listings.includes(JSON.stringify(lastRead.map(sorted))))
-    same(`jobs as last read (${listed})`, lastRead.map(sorted), listingOf(model, lastRead));
+  const read = lastRead.map(comparable);
+  if (!listings.some((listing) => isDeepStrictEqual(listing, read)))
+    same(`jobs as last read (${listed})`, read, listingOf(model, lastRead));
 }
 
 /**
@@ -382,14 +383,13 @@ function listingOf(model: Model, as: readonly JobRecord[]): unknown[] {
   return as.map(({ id }) => {
     const record = model.job(id);
     // The API lists a job's unmet dependencies, but not that it waits for the end of its earlier lease.
-    return sorted(record?.waits ? { ...record, waits: waitsFor(model.state.jobs.get(id)!) } : record);
+    return comparable(record?.waits ? { ...record, waits: waitsFor(model.state.jobs.get(id)!) } : record);
   });
 }
 
-/** Returns a record with its fields in a fixed order and without undefined values, so that it can be compared. */
-function sorted(record: JobRecord | undefined): unknown {
+/** Returns a record without undefined values, so that it can be compared. */
+function comparable(record: JobRecord | undefined): unknown {
   if (record === undefined) return null;
   // Records over RPC do not contain iterations.
-  const plain = JSON.parse(JSON.stringify({ ...record, iterations: [] })) as Record<string, unknown>;
-  return Object.fromEntries(Object.entries(plain).sort(([a], [b]) => (a < b ? -1 : 1)));
+  return JSON.parse(JSON.stringify({ ...record, iterations: [] }));
 }
