@@ -166,7 +166,8 @@ export const relations = {
   ],
   PreviewBulkRequest: [noEmptyCondition, retryNamesStates, { properties: { filter: bulkFilter } }],
   FindJobRequest: [
-    { anyOf: [given("idempotency_key"), { allOf: [given("queue"), given("unique_key")] }] },
+    oneOf({ idempotency_key: someText, unique_key: someText }),
+    implies(given("unique_key"), given("queue")),
     implies(given("idempotency_key"), { properties: every("queue unique_key", noText) }),
   ],
   RetryJobRequest: [
