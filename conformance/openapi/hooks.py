@@ -72,8 +72,8 @@ def filter_failure(context, failure, case, response):
         return False  # a job's creator depends on the caller
     if re.match(r'Invalid (value -?[1-9]\d* for "shard"|shard -?[1-9]\d*:)', error["error"]):
         return False  # the document gives no range, because the number of shards depends on a flag
-    if case.path.endswith("/retry-preview") and "cannot be combined" in error["error"]:
-        return False  # OpenAPI cannot say that two query parameters exclude each other
+    if case.path.endswith("/retry-preview") and 'needs "as_new"' in error["error"]:
+        return False  # OpenAPI cannot say that one query parameter needs another
     if error.get("reason") == "WRONG_STATE":
         return False  # no schema can describe the state of a job
     sent = unquote(response.request.url) + json.dumps(case.body, ensure_ascii=False, default=str)
