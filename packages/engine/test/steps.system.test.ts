@@ -397,7 +397,9 @@ test("jobs that are deleted at random come back as they were once they are appro
     const parents = [formatJobId(1, 1)];
     const describe = (id: string): string => {
       const { values, request, waits, dueMs, ...job } = bench.job(id) as unknown as Record<string, unknown>;
-      return JSON.stringify([job, bench.allSteps(id)], (_, value) => (typeof value === "bigint" ? `${value}` : value));
+      // Steps are listed in the order of their last change, and a deletion can change one.
+      const steps = bench.allSteps(id).sort((a, b) => (a.name < b.name ? -1 : 1));
+      return JSON.stringify([job, steps], (_, value) => (typeof value === "bigint" ? `${value}` : value));
     };
     const approve = (jobId: string) => bench.apply(commandOf(Verb.APPROVE, encodeDeleteJobRequest, { jobId }));
     bench.keepLog = true;
