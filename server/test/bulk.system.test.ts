@@ -83,6 +83,14 @@ describe("POST /jobs/bulk with ids", () => {
     expect(await states("forged")).toEqual({ held: 3 });
   });
 
+  it("does not find a finished job whose queue was deleted, although its record is still on disk", async () => {
+    const job_ids = await add("gone", 1);
+    await rest.post("jobs/bulk", { action: "cancel", job_ids });
+    await rest.delete("queues/gone");
+    for (const action of ["retry", "approve", "reject"])
+      expect((await rest.post("jobs/bulk", { action, job_ids })).json.skipped, action).toEqual({ not_found: 1 });
+  });
+
   it("retries what waits for its next attempt, and takes no job from its worker", async () => {
     const [failed, runs] = await add("half-done", 2);
     await rest.take("half-done");

@@ -118,12 +118,9 @@ export interface Since {
 function hasChanged(s: State, c: Command, expected: number, { fence, index }: Since): boolean {
   if (index === 0) return false;
   const job = findTargetJob(s, c);
-  if (isRefusal(job)) return false; // The command itself reports the error.
+  if (isRefusal(job) || job.state === 0) return false; // The command itself reports the error.
   const { row, state } = job;
-  if (row < 0) {
-    if (!c.hasRecord) return false;
-    return state !== expected || archived.read(c.buf, c.recordStart, c.recordEnd).endedIndex > index;
-  }
+  if (row < 0) return state !== expected || archived.read(c.buf, c.recordStart, c.recordEnd).endedIndex > index;
   // A restored job can have an index from another log, which is ahead of this one.
   const { holdsIndex } = readDocument(s, row);
   return state !== expected || s.jobs.fence(row) > fence || (holdsIndex > index && holdsIndex <= s.appliedIndex);
