@@ -9,7 +9,7 @@ import {
   BulkGetJobsResponseSchema,
 } from "@corvo/gen/corvo/v1/job_pb.js";
 import { archiveSegmentBytesMax } from "@corvo/storage";
-import type { Command, JobRecord, Outcome } from "../../packages/simulator/src/model/command.js";
+import type { Command, Grant, JobRecord, Outcome } from "../../packages/simulator/src/model/command.js";
 import { Model } from "../../packages/simulator/src/model/model.js";
 import { waitsFor } from "../../packages/simulator/src/model/workflows.js";
 import { same, tolerated } from "../../packages/simulator/src/model-check.js";
@@ -230,6 +230,7 @@ function compare(
   model.state.jitterMs = slotJitterMs;
   const listings: unknown[] = [];
   const counts = new BulkCounts();
+  const undelivered: Grant[] = [];
   const listed = JSON.stringify(lastRead.map((job) => job.id));
   for (const { entry, bytes, term, foreign } of log) {
     if (foreign) {
@@ -242,7 +243,7 @@ function compare(
       const answer = answers[i];
       if (answer === "again") continue;
       const command = withLater(logged, answer);
-      const own = isServersOwn(command);
+      const own = isServersOwn(command) || isGivenBack(command, undelivered, called);
       // Released jobs appear again in the response to the same call.
       if (!own && !(command.verb === "bulk" && back > 0)) at = matched(called, at, command, entry.index);
       const expected = model.run(command);
@@ -266,8 +267,10 @@ function compare(
       }
       if (!("outcome" in given)) {
         // The deadline passed during the grant, so no client received it.
-        if (expected.kind === "fetched" || expected.kind === "fetchedBatch" || expected.kind === "frame") continue;
-        throw new Error(`the call of ${JSON.stringify(command)} got no answer`);
+        if (expected.kind === "fetched") undelivered.push(...(expected.job ? [expected.job] : []));
+        else if (expected.kind === "fetchedBatch" || expected.kind === "frame") undelivered.push(...expected.jobs);
+        else throw new Error(`the call of ${JSON.stringify(command)} got no answer`);
+        continue;
       }
       const outcome = asIfSent(command, sent, given.outcome, expected);
       same(
@@ -288,6 +291,16 @@ function compare(
   const read = lastRead.map(comparable);
   if (!listings.some((listing) => isDeepStrictEqual(listing, read)))
     same(`jobs as last read (${listed})`, read, listingOf(model, lastRead));
+}
+
+/** Reports whether a command is the server's own release of a job that no client has received. */
+function isGivenBack(command: Command, undelivered: readonly Grant[], called: readonly Called[]): boolean {
+  return (
+    command.verb === "release" &&
+    command.unstarted === true &&
+    undelivered.some(({ jobId, fence }) => jobId === command.jobId && fence === command.fence) &&
+    !called.some((call) => asLogged(call.command) === asLoggedCommand(command))
+  );
 }
 
 /**

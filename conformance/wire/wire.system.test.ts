@@ -12,6 +12,8 @@ const fixedSeeds = [
   // It found that a forged job ID displaced the real one in a bulk action. The generator has changed since, so the
   // regression test is in server/test/bulk.system.test.ts.
   772_011,
+  // A fetch gets a job just as its deadline passes, so the server releases the job by itself.
+  653_688,
 ];
 // Without the last flag, a frame that finds no job would pause on a clock that stands still.
 const startServer = () => serve({ durable: "false", "snapshot-threshold": "1000000", "idle-fetch-sleep": "0s" });
