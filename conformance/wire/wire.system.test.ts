@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { Model } from "../../packages/simulator/src/model/model.js";
+import { cleanUpFromHere } from "../../server/test/clean-up.js";
 import { serve } from "../../server/test/harness.js";
 import { proving, requestedSeed } from "../../tools/scale.js";
 import { forEachSeed } from "../../tools/seeded.js";
@@ -21,7 +22,11 @@ const startServer = () => serve({ durable: "false", "snapshot-threshold": "10000
 /** Runs the random programs of the model check over RPC. */
 test("a live server answers random programs as the model does", async () => {
   const seen = nothingSeen();
-  await forEachSeed(fixedSeeds, 1, async (seed) => runOverTheWire(await startServer(), seed, steps, seen));
+  await forEachSeed(fixedSeeds, 1, async (seed) => {
+    const cleanUp = cleanUpFromHere();
+    await runOverTheWire(await startServer(), seed, steps, seen);
+    await cleanUp();
+  });
   if (requestedSeed !== undefined) return;
   const { outcomes, ...totals } = seen;
   if (proving)
