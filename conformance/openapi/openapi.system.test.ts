@@ -58,6 +58,8 @@ test("the server serves the generated document", async () => {
 test.each([
   ["BackedUpJob", { job_id: `job_${"0".repeat(26)}` }, { state: "held" }, { state: null }],
   ["SetWebhookRequest", { url: "https://example.com" }, { events: ["*", "dead", "gap"] }, { events: ["faild"] }],
+  ["StepFinish", { name: "a", run: 1, error: "", retry_after_ms: 1 }, { discard: false }, { discard: true }],
+  ["StepStart", { name: "a", child: { queue: "q" } }, { kind: "call" }, { kind: "run" }],
   ["UndeleteJobsRequest", {}, { copies: ["AAE="] }, { copies: ["not base64"] }],
 ])("the document limits the values of a field in %s as the server does", (name, rest, valid, invalid) => {
   const accepts = (field: Fields) => api.accepts({ $ref: `#/components/schemas/${name}` }, { ...rest, ...field });

@@ -1,6 +1,7 @@
 // Expresses the rules that involve several fields of a request as JSON Schema. The server implements these rules by
 // hand, and conformance/openapi checks that the two agree.
 
+import { namespacePattern } from "../../../packages/protocol/src/namespace-name.ts";
 import { builtInRoles } from "../../../packages/transport/src/descriptors/access.ts";
 import { durationOrEmpty } from "./formats.mjs";
 
@@ -118,6 +119,25 @@ const ofChild = {
   ...every("chain chain_step chain_config", { type: "null" }),
 };
 
+const onlyForKinds = (kinds, unset) => ({
+  anyOf: [{ properties: { kind: { enum: kinds } } }, { properties: unset }],
+});
+const [absent, notTrue] = [{ type: "null" }, { not: { const: true } }];
+/** The kind of a step decides which of the other fields it can have, and which it needs. */
+const stepKinds = [
+  oneOf({ kind: someText }),
+  onlyForKinds(["run"], { ...every("max_attempts reserve_usd", zero), undo: absent, irreversible: notTrue }),
+  onlyForKinds(["wait", "question", "sleep"], { wait: absent }),
+  onlyForKinds(["wait"], { wait: { properties: every("signals children", noItems) } }),
+  onlyForKinds(["question"], { wait: { properties: { question: noText } } }),
+  onlyForKinds(["call", "start"], { child: absent, detached: notTrue }),
+  onlyForKinds(["group"], { concurrency: zero }),
+  when("kind", "question", oneOf({ wait: { type: "object", ...given("question") } })),
+  implies(oneOf({ kind: { enum: ["call", "start"] } }), oneOf({ child: { type: "object" } })),
+];
+
+const unprefixed = { not: { pattern: String.raw`${namespacePattern.source.slice(0, -1)}::[\s\S]` } };
+
 export const relations = {
   EnqueueRequest: [whenGiven("scheduled_at", { properties: undelayed }), ...sequenceModes],
   JobOptions: [{ properties: neverMerged }],
@@ -188,24 +208,21 @@ export const relations = {
   CommitRequest: [
     resultOrError,
     eachJob({ ...whole, ...dependent }),
-    when("keep", true, { properties: { result: { type: "null" }, agent_status: { enum: ["", null] } } }),
+    when("keep", true, { properties: { result: { type: "null" }, ...every("agent_status result_error", noText) } }),
   ],
-  StepUpdate: [oneOf({ fence: { not: zero } }), whenGiven("park", { properties: { suspend: { type: "null" } } })],
-  StepStart: [{ properties: { child: { properties: ofChild }, undo: { properties: ofChild } } }],
+  StepUpdate: [oneOf({ fence: { not: zero } }), implies(given("park"), { properties: { suspend: { type: "null" } } })],
+  StepStart: [...stepKinds, { properties: { child: { properties: ofChild }, undo: { properties: ofChild } } }],
   // A result counts as given even if it is `null`.
   StepFinish: [
     oneOf({ run: { not: zero } }),
-    implies(oneOf({ error: { type: "string" }, retry_after_ms: someNumber }), { not: { required: ["result"] } }),
-    when("discard", true, oneOf({ error: { type: "string" } })),
+    implies(oneOf({ error: { type: "string" }, retry_after_ms: { not: absent } }), { not: { required: ["result"] } }),
+    when("discard", true, { properties: { error: { type: "string" }, retry_after_ms: absent }, required: ["error"] }),
   ],
-  StepWait: [
-    whenGiven("deadline", { properties: { timeout_ms: { type: "null" } } }),
-    implies(given("question"), { properties: every("signals children", noItems) }),
-  ],
+  StepWait: [whenGiven("deadline", { properties: { timeout_ms: { type: "null" } } })],
   PutScheduleRequest: [{ properties: { job: { properties: ofSchedule } } }],
   DeclareSchedulesRequest: [
     oneOf({ schedules: { type: "array", minItems: 1 }, allow_empty: { const: true } }),
-    { properties: { schedules: { items: { properties: { ...whole, ...withoutRequestId } } } } },
+    { properties: { schedules: { items: { properties: { ...whole, ...withoutRequestId, name: unprefixed } } } } },
   ],
 };
 
@@ -213,9 +230,14 @@ export const relations = {
 export const needsSomeField = (name) =>
   (relations[name] ?? []).some(({ anyOf }) => anyOf?.every(({ required }) => required !== undefined));
 
-/** The values that a field cannot have although its options allow them. */
-export const excluded = {
-  "DeleteNamespaceRequest.name": ["default"],
-  "SetRoleRequest.name": builtInRoles,
-  "DeleteRoleRequest.name": builtInRoles,
+const notForCallbacks = { not: { pattern: "^corvo-callbacks" } };
+/** These keywords exclude the values that a field cannot have although its options allow them. */
+export const restrictions = {
+  "DeleteNamespaceRequest.name": { not: { enum: ["default"] } },
+  "SetRoleRequest.name": { not: { enum: builtInRoles } },
+  "DeleteRoleRequest.name": { not: { enum: builtInRoles } },
+  "DeclareSchedulesRequest.name": unprefixed,
+  "SetWebhookRequest.id": notForCallbacks,
+  "TestWebhookRequest.id": notForCallbacks,
+  "ListEventsRequest.queues": { items: { type: "string", pattern: "^[^*]*$" } },
 };

@@ -12,7 +12,7 @@ import {
 } from "../../../packages/transport/src/descriptors/rest-rules.ts";
 import { formatted } from "./formats.mjs";
 import { fieldRules, limited, mustBeGiven } from "./limits.mjs";
-import { excluded, needsSomeField, relations } from "./relations.mjs";
+import { needsSomeField, relations, restrictions } from "./relations.mjs";
 
 /** Collects the schemas of a document. Each schema is created and named when it is first used. */
 export class Schemas {
@@ -131,20 +131,20 @@ export class Schemas {
     const one = this.#one(desc, isResponse);
     // This changes the shared schema, which is safe because no other request contains the message.
     if (rules.knownOnly && !isResponse) this.#made.get(one.$ref.split("/").pop()).additionalProperties = false;
+    const restriction = restrictions[`${desc.parent.name}.${desc.name}`];
     if (desc.fieldKind === "list") {
       const list = {
         type: "array",
         items: isResponse || limits.items === undefined ? one : limited(one, limits.items),
       };
-      return isResponse ? list : limited(list, limits);
+      return isResponse ? list : { ...limited(list, limits), ...restriction };
     }
     if (isResponse) return desc.fieldKind === "map" ? { type: "object", additionalProperties: one } : one;
     if (desc.fieldKind === "map") {
       const map = { type: "object", additionalProperties: desc.message === undefined ? one : orNull(one) };
       return rules.listKey === "" ? map : { anyOf: [map, { type: "array", items: this.#keyed(desc.message, rules) }] };
     }
-    const not = excluded[`${desc.parent.name}.${desc.name}`];
-    return { ...limited(one, limits), ...(not === undefined ? {} : { not: { enum: not } }) };
+    return { ...limited(one, limits), ...restriction };
   }
 
   /** Returns the schema of a list item, for a map that clients may also send as a list. */
