@@ -56,6 +56,8 @@ def rejects_an_update(case, response):
 def filter_failure(context, failure, case, response):
     """Returns False for a finding that is expected for one of the reasons above."""
     if type(failure).__name__ == "AcceptedNegativeData":
+        if response.status_code == 413:
+            return False  # a body that is too large was rejected too, but Schemathesis does not count this status
         return not UNUSUAL_URL.search(failure.message) and not rejects_an_update(case, response)
     if type(failure).__name__ != "RejectedPositiveData" or response.status_code != 400:
         return True
