@@ -313,7 +313,7 @@ export class Compactor {
     const { archive, replica } = this.parts;
     await this.garbage.count(segment, this.assertRunning);
     const writtenOff = replica.engine.writtenOffJobs();
-    if (!this.mayHaveGarbage(segment) && !(await this.hasRemainsOf(writtenOff, segment))) return true;
+    if (!this.mayHaveGarbage(segment) && !(await this.mayHaveRemainsOf(writtenOff, segment))) return true;
     let isPinned = replica.engine.pinnedSegments.has(segment);
     if (isPinned || this.parts.repair.mayRecover(segment)) return false;
     let remainingBytes = this.isTruncated(segment) ? Number.POSITIVE_INFINITY : archive.storedBytes(segment);
@@ -343,11 +343,13 @@ export class Compactor {
     return !isValue && jobs.has(seq) && this.parts.replica.engine.isWrittenOff(bytes, place);
   }
 
-  /** Reports whether a sealed segment has the record of one of these jobs, or a value that is not overwritten with zeros yet. */
-  private async hasRemainsOf(jobs: ReadonlySet<number>, segment: number): Promise<boolean> {
+  /** Reports whether a sealed segment may have the record of one of these jobs, or a value that is not overwritten yet. */
+  private async mayHaveRemainsOf(jobs: ReadonlySet<number>, segment: number): Promise<boolean> {
     if (jobs.size === 0) return false;
     for await (const items of this.parts.archive.readRange({ segment, offset: 0, end: restOfSegment }))
       for (const item of items) {
+        // Bytes that cannot be read now may be readable later.
+        if ("skipTo" in item && item.lost !== undefined && !item.lost.isBlank) return true;
         if (!("place" in item) || !jobs.has(item.seq)) continue;
         if (item.isValue ? item.bytes.some((byte) => byte !== 0) : this.isWrittenOff(item, jobs)) return true;
       }

@@ -128,5 +128,6 @@ class ReadErrorRun {
   }
 }
 
+// With seed 379,776, an erasure meets unreadable records of deleted jobs in a segment that has no other garbage.
 test("no job is lost to a read error that passes, however long it lasts", () =>
-  forEachSeed(scaled([1, 2, 3, 4], [1, 2, 3, 4, 5, 6]), 1, (seed) => new ReadErrorRun(seed).run()));
+  forEachSeed([...scaled([1, 2, 3, 4], [1, 2, 3, 4, 5, 6]), 379_776], 1, (seed) => new ReadErrorRun(seed).run()));
