@@ -397,7 +397,9 @@ export class Compactor {
     // Old log entries can remain on a full disk, or for a follower that is catching up. The erasure then starts over.
     const isLogLeft = log.firstIndex <= erasure.index;
     if (isLogLeft || erasure.hasDerived || erasure.segments.size > 0) {
-      if (isLogLeft || erasure.index === 0 || replica.engine.erasureIndex > erasure.index) this.erasure = undefined;
+      // A damaged segment can wait for ever, so it must not hold up the next erasure.
+      const isSuperseded = this.mustEraseAgain || replica.engine.erasureIndex > erasure.index;
+      if (isLogLeft || erasure.index === 0 || isSuperseded) this.erasure = undefined;
       return false;
     }
     this.erasure = undefined;

@@ -161,6 +161,20 @@ test("an erasure waits for a record that is briefly unreadable while another nod
   expect([locate(leader, "<job 2>"), await act(Verb.RETRY, ids[3])]).toEqual([undefined, "ok"]);
 });
 
+test("an erasure that waits for a lost record is still repeated after the repair of another segment", async () => {
+  const { cluster, leader, pending, ids, act, wait } = await start({ eraseWithinMs: 4000 });
+  for (const machine of cluster.machines) for (const text of ["<job 60>", "<job 61>"]) flip(machine, text);
+  expect([await act(Verb.RETRY, ids[60]), await act(Verb.DELETE, ids[60])]).toEqual(["DATA_LOST", "ok"]);
+  await wait(10_000);
+  expect([await act(Verb.CANCEL, pending), await act(Verb.DELETE, pending)]).toEqual(["ok", "ok"]);
+  await wait(1500);
+  // The deleted job's record is the last in the archive. While it is damaged, an erasure has to keep the job's payload.
+  const { path } = locate(leader, "<job 119>")!;
+  leader.disk.flipBit(path, leader.disk.contentOf(path).length - 2, 0);
+  await wait(20_000);
+  expect([leader.process!.opened.repair.repaired, locate(leader, "<pending>")]).toEqual([1, undefined]);
+});
+
 test.each([true, false])("a partial repair waits for a lost record (it becomes readable again: %s)", async (passes) => {
   const { leader, followers, ids, act, wait } = await start({ eraseWithinMs: 4000 });
   const { path, at } = locate(leader, "<job 60>")!;
