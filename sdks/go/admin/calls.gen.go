@@ -3353,7 +3353,8 @@ type Dependencies struct {
 	// Waiting is how many of the dependencies have not been completed. The job cannot run until this number is 0.
 	Waiting int
 
-	// Dependents lists the IDs of up to 1,000 jobs that depend on this job, oldest first.
+	// Dependents lists the IDs of up to 1,000 jobs that depend on this job, in the order in which they began to
+	// wait for it.
 	Dependents []string
 }
 

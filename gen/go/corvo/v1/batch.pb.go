@@ -1104,7 +1104,7 @@ type GetDependenciesResponse struct {
 	DependsOn []*JobDependency `protobuf:"bytes,1,rep,name=depends_on,json=dependsOn,proto3" json:"depends_on,omitempty"`
 	// How many of the dependencies have not been completed. The job cannot run until this number is 0.
 	Waiting int32 `protobuf:"varint,2,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	// The IDs of up to 1,000 jobs that depend on this job, oldest first.
+	// The IDs of up to 1,000 jobs that depend on this job, in the order in which they began to wait for it.
 	Dependents []string `protobuf:"bytes,3,rep,name=dependents,proto3" json:"dependents,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`

@@ -1791,7 +1791,7 @@ export interface Dependencies {
   dependsOn: Dependency[];
   /** How many of the dependencies have not been completed. The job cannot run until this number is 0. */
   waiting: number;
-  /** The IDs of up to 1,000 jobs that depend on this job, oldest first. */
+  /** The IDs of up to 1,000 jobs that depend on this job, in the order in which they began to wait for it. */
   dependents: string[];
 }
 

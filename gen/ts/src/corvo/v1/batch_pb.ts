@@ -661,7 +661,7 @@ export type GetDependenciesResponse = Message<"corvo.v1.GetDependenciesResponse"
   waiting: number;
 
   /**
-   * The IDs of up to 1,000 jobs that depend on this job, oldest first.
+   * The IDs of up to 1,000 jobs that depend on this job, in the order in which they began to wait for it.
    *
    * @generated from field: repeated string dependents = 3;
    */

@@ -2659,7 +2659,8 @@ class Dependencies:
         depends_on: The jobs that this job depends on, in the order of its `depends_on` list.
         waiting: How many of the dependencies have not been completed. The job cannot run until this number
             is 0.
-        dependents: The IDs of up to 1,000 jobs that depend on this job, oldest first.
+        dependents: The IDs of up to 1,000 jobs that depend on this job, in the order in which they began to
+            wait for it.
     """
 
     depends_on: list[Dependency]
