@@ -7,8 +7,8 @@ import { proofSeconds, proving, scaled } from "./tools/scale.js";
 import { listTestFiles, tierOf } from "./tools/testing/tiers.mjs";
 import { goTestEnvironment, rareGarbageCollection } from "./tools/toolchain.mjs";
 
-if (Number.parseInt(process.versions.node, 10) < 24)
-  throw new Error(`The tests need Node 24, but this is Node ${process.versions.node}. Run them with npx vitest.`);
+if (Number.parseInt(process.versions.node, 10) < 26)
+  throw new Error(`The tests need Node 26, but this is Node ${process.versions.node}. Run them with npx vitest.`);
 
 const pathArguments = process.argv.slice(2).map((word) => relative(import.meta.dirname, word.replace(/:\d+$/, "")));
 

@@ -1,5 +1,5 @@
 # syntax=docker/dockerfile:1
-# Builds an image that contains only Debian's slim base and the corvo executable. Run this in a checkout:
+# Builds an image that contains only Debian's slim base, libatomic and the corvo executable. Run this in a checkout:
 #
 #   docker build -f deploy/Dockerfile -t corvo .
 #   docker run --rm -p 127.0.0.1:8080:8080 -v corvo:/data -e CORVO_ADMIN_PASSWORD=... corvo
@@ -7,12 +7,13 @@
 # The image is for the architecture of the machine that builds it, x64 or ARM64, unless you pass --platform.
 # Without a password or an API key, the server accepts requests only from inside its own container.
 # Arguments replace the default command: docker run corvo server --data-dir /data --log-level debug
-FROM node:24.24.0-bookworm AS build
+FROM node:26.15.1-bookworm AS build
 WORKDIR /app
 COPY . .
 RUN npm run pack -- --only executable --platform "linux-$(node -p process.arch)" --to /packages
 
 FROM debian:bookworm-slim
+RUN apt-get update && apt-get install --yes --no-install-recommends libatomic1 && rm -r /var/lib/apt/lists/*
 COPY --from=build /packages/corvo /usr/local/bin/
 COPY --from=build /packages/corvo-LICENSES.txt /packages/corvo-sbom.cdx.json /usr/share/doc/corvo/
 # The first start unpacks the executable's files. Doing that now lets any user run it on a read-only file system.

@@ -70,7 +70,7 @@ function prepare() {
     bundle: true,
     platform: "node",
     format: "esm",
-    target: "node24",
+    target: "node26",
     logLevel: "warning",
     alias: { "@corvo/transport": join(root, "packages", "transport", "src", "index.ts") },
     plugins: [

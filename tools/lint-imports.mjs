@@ -88,7 +88,7 @@ export async function findImportFaults(baseDir) {
     sources,
     {
       baseDir,
-      parser: "swc", // dependency-cruiser cannot use the native compiler of TypeScript 7
+      tsPreCompilationDeps: true, // Imports of types count too.
       exclude: "\\.test\\.tsx?$",
       doNotFollow: "(^|/)(node_modules|dist)/",
       validate: true,

@@ -15,7 +15,7 @@ Examples:
   --to FOLDER    where to write the packages, replacing earlier ones (default: .cache/packages)
   --only NAMES   build only these packages, separated by commas:
                    executable   the file corvo, with the server, the dashboard and the command line
-                   cli          @corvo/cli, which installs the executable with npm, or else runs on the user's Node 24
+                   cli          @corvo/cli, which installs the executable with npm, or else runs on the user's Node 26
                    wheel        corvo-server, which installs the executable with pip
                    sdk          @corvo/sdk for TypeScript
                    testing      @corvo/testing for TypeScript

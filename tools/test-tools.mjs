@@ -3,7 +3,6 @@
 // conformance/deploy/programs.ts).
 import { prepare as prepareGoDriver } from "../conformance/sdks/drivers/go/driver.mjs";
 import { prepare as preparePython, prepareRuntime as preparePythonRuntime } from "../sdks/python/environment.mjs";
-import { prepareNode20 } from "../sdks/typescript/node20.mjs";
 import { findBrowser } from "./browser.mjs";
 import { allFinished, step } from "./lib.mjs";
 import { requireGo, requirePython } from "./toolchain.mjs";
@@ -22,7 +21,6 @@ export function prepareSdks() {
 export function prepareSystemTools({ browser = true } = {}) {
   return allFinished([
     prepareSdks().then(() => step("install the Python packages of the system tests", preparePython)),
-    step("install Node 20 for the tests of the TypeScript SDK", prepareNode20),
     browser && step("find or install Chromium", findBrowser),
   ]);
 }

@@ -27,7 +27,7 @@ const packageSources = [
 ];
 
 const compilerOptions = {
-  target: "node24",
+  target: "node26",
   jsx: "automatic",
   sourcemap: "inline",
   sourcesContent: false,

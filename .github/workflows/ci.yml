@@ -14,7 +14,7 @@ jobs:
     timeout-minutes: 60
     # The tests use Debian's packages, and they create disks and network namespaces in order to break them.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --privileged --volume /dev:/dev
     steps:
       - uses: actions/checkout@v5
@@ -22,7 +22,7 @@ jobs:
           fetch-depth: 0 # The last stage chooses its suites by the commits since their recorded passes.
       - uses: ./.github/actions/set-up
       - run: .ci/run
-  # The README promises that this works without root, and with the oldest supported Node.
+  # The README promises that this works without root.
   ordinary-user:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
@@ -30,7 +30,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v6
         with:
-          node-version: "20.19"
+          node-version: 26
       - run: npm test
   # These platforms get the unit tests and the smoke tests, and one test of the packed server.
   # The other system tests need Linux x64.
@@ -45,7 +45,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - uses: actions/setup-python@v6
         with:
           python-version: "3.13"

@@ -13,7 +13,7 @@ jobs:
     permissions:
       contents: write
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --privileged --volume /dev:/dev
     steps:
       - uses: actions/checkout@v5
@@ -30,7 +30,7 @@ jobs:
   audit:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
-    container: node:24-bookworm
+    container: node:26-bookworm
     steps:
       - uses: actions/checkout@v5
       - uses: ./.github/actions/set-up

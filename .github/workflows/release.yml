@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 150
     environment: release
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --privileged --volume /dev:/dev
     steps:
       - uses: actions/checkout@v5

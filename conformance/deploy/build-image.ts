@@ -21,7 +21,13 @@ export async function buildImage(folder: string): Promise<Image> {
     await run("unshare", ["--mount", join(tools.folder, "usr/sbin/debootstrap"), "--variant=minbase", release, into], {
       env: { ...tools.env, DEBOOTSTRAP_DIR: join(tools.folder, "usr/share/debootstrap") },
     });
-    for (const path of ["var/cache", "var/lib/apt", "usr/share/doc", "usr/share/locale", "usr/share/man"])
+    for (const path of [
+      "var/cache/apt/archives",
+      "var/lib/apt/lists",
+      "usr/share/doc",
+      "usr/share/locale",
+      "usr/share/man",
+    ])
       rmSync(join(into, path), { recursive: true });
   });
 
@@ -47,6 +53,7 @@ export async function buildImage(folder: string): Promise<Image> {
 
   const npm = realpathSync((await run("which", ["npm"])).stdout.trim());
   await buildah("copy", base, process.execPath, "/usr/local/bin/node");
+  await buildah("copy", base, realpathSync("/usr/lib/x86_64-linux-gnu/libatomic.so.1"), "/usr/lib/libatomic.so.1");
   await buildah("copy", base, join(npm, "../.."), "/usr/local/lib/node_modules/npm");
   await run("ln", [
     "-s",

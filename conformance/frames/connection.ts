@@ -19,7 +19,7 @@ export function steps(rng: Rng, parts: Buffer[]): Step[] {
   if (how === "anywhere" || how === "bytewise") {
     const bytes = Buffer.concat(parts);
     segments = [];
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const size = how === "bytewise" && at < 300 ? 1 : 1 + rng.below(bytes.length);
       segments.push(bytes.subarray(at, (at += size)));
     }

@@ -58,7 +58,7 @@ it(`frames of all kinds end their own connection at most, from CORVO_SEED=${firs
 async function settled(server: ServerProcess): Promise<number> {
   const deadline = AbortSignal.timeout(closingMsMax);
   // Timers can hold an ended connection for a moment.
-  for (let attempts = 100; ; ) {
+  for (let attempts = 100; ;) {
     const seen = server.lines.length;
     server.child.kill("SIGUSR2");
     const [, used, sockets, kept] = await server.line(/^memory used=(\d+) sockets=(\d+) kept=(\d+)/, seen);

@@ -51,7 +51,7 @@ function one(rng: Rng, { verb, path, headers, body }: Request): Buffer[] {
 
 function chunks(rng: Rng, body: Buffer): Buffer[] {
   const all: Buffer[] = [];
-  for (let at = 0; at < body.length; ) {
+  for (let at = 0; at < body.length;) {
     const piece = body.subarray(at, at + 1 + rng.below(body.length));
     const extension = rng.oneIn(10) ? `;x=${"y".repeat(rng.below(100))}` : "";
     all.push(Buffer.concat([Buffer.from(`${piece.length.toString(16)}${extension}\r\n`), piece, Buffer.from("\r\n")]));

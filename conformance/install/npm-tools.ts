@@ -8,7 +8,7 @@ export const npmInstall = (folder: string, packages: string[]) =>
   run("npm", ["install", ...flags, "--prefix", folder, ...packages]);
 
 /** Pins the tools' own dependencies to the releases before this date. Move it forward when you update a tool. */
-const releasedBefore = "2027-01-01";
+const releasedBefore = "2027-01-08";
 
 /** Installs a package with an exact version into the cache, and returns the path of one of its files. */
 export async function npmTool(name: string, version: string, file: string): Promise<string> {

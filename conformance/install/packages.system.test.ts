@@ -13,7 +13,6 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vit
 import { freePort } from "../../packages/bench/src/free-port.js";
 import { commands } from "../../packages/cli/src/commands/index.js";
 import { bytecodeCache, prepare as preparePython, wheels } from "../../sdks/python/environment.mjs";
-import { prepareNode20 } from "../../sdks/typescript/node20.mjs";
 import { smallFilesEnv } from "../../server/test/small-files.js";
 import { longProof, proving, scaled } from "../../tools/scale.js";
 import { available } from "../../tools/testing/available.js";
@@ -262,13 +261,14 @@ describe.runIf(isLinuxX64)("the packages", () => {
     });
 
     test.each([
-      ["darwin", /needs Node.js 24 or newer on this machine, but this is Node.js 20.*\nhint: +Upgrade Node.js \(/],
-      ["linux", /needs Node.js 24.*\nhint: .* or install @corvo\/cli-linux-x64/],
+      ["darwin", /needs Node.js 26 or newer on this machine, but this is Node.js 24.*\nhint: +Upgrade Node.js \(/],
+      ["linux", /needs Node.js 26.*\nhint: .* or install @corvo\/cli-linux-x64/],
       ["win32", /do not run on Windows itself.\nhint: .*WSL 2/],
       ["freebsd", /does not run on freebsd-x64. It supports Linux and macOS/],
-    ])("says what to do with Node 20 on %s", async (platform, message) => {
-      const pretend = `data:text/javascript,Object.defineProperty(process,"platform",{value:"${platform}"})`;
-      const result = await run([await prepareNode20(), "--import", pretend, launcher, "version"], env);
+    ])("says what to do with Node 24 on %s", async (platform, message) => {
+      const facts = `{platform:{value:"${platform}"},versions:{value:{...process.versions,node:"24.0.0"}}}`;
+      const pretend = `data:text/javascript,Object.defineProperties(process,${facts})`;
+      const result = await run([process.execPath, "--import", pretend, launcher, "version"], env);
       expect(result).toEqual({ code: 1, stdout: "", stderr: expect.stringMatching(message) });
     });
   });
@@ -477,10 +477,10 @@ describe.runIf(isLinuxX64)("the packages", () => {
       await expect.poll(queues).toMatchObject([{ name: "welcome-email", completed: 2 }]);
     }
 
-    const npm = async () => ({ node: await prepareNode20(), npm: which("npm"), npx: which("npx") });
+    const npm = () => ({ node: process.execPath, npm: which("npm"), npx: which("npx") });
 
-    test("for TypeScript works on Node 20 without install scripts, and so do the launcher and test helpers", async () => {
-      const machine = await newMachine(await npm());
+    test("for TypeScript works without install scripts, and so do the launcher and test helpers", async () => {
+      const machine = await newMachine(npm());
       const { folder, env } = machine;
       await followTutorial("typescript", machine);
       fs.writeFileSync(join(folder, "example.js"), testingExample);
@@ -490,8 +490,7 @@ describe.runIf(isLinuxX64)("the packages", () => {
 
       const launcher = join(folder, "node_modules/.bin/corvo");
       expect(await succeed([join(folder, "node_modules/.bin/codeq"), "--help"], env)).toContain("codeq");
-      for (const node of ["node", process.execPath])
-        expect(await run([node, launcher, "no-such-command"], env)).toMatchObject({ code: 2, stdout: "" });
+      expect(await run(["node", launcher, "no-such-command"], env)).toMatchObject({ code: 2, stdout: "" });
 
       // Ctrl-C reaches the whole process group, so the executable gets it twice. The running job must still finish.
       const signedIn = { ...env, CORVO_API_KEY: adminPassword };
@@ -540,7 +539,7 @@ describe.runIf(isLinuxX64)("the packages", () => {
       "on installing works with nothing but the downloads of a release",
       async () => {
         const tools = Object.fromEntries(["go", "grep", "gzip", "sha256sum", "tar"].map((name) => [name, which(name)]));
-        const machine = await newMachine({ ...(await npm()), ...tools, python3: python3() });
+        const machine = await newMachine({ ...npm(), ...tools, python3: python3() });
         for (const file of ["SHA256SUMS", `corvo-${version}-linux-x64.tar.gz`])
           fs.symlinkSync(join(release, file), join(machine.folder, file));
         const before = "npm init -y; go mod init app; python3 -m venv .venv; . .venv/bin/activate";

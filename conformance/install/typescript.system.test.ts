@@ -65,7 +65,7 @@ const strictest = {
   skipDefaultLibCheck: true,
 };
 
-const nodeTypes = "@types/node@24.19.3";
+const nodeTypes = "@types/node@26.6.13";
 const oldestOpenTelemetry = "1.9.0";
 const oldestNest = ["10.0.0", "11.0.0", "12.0.1"];
 
@@ -180,7 +180,7 @@ describe.each([...oldestNest, newestNest])("NestJS %s", (nest) => {
 });
 
 describe.each(["6.0.0", "7.0.0"])("the AI SDK %s", (ai) => {
-  const { succeed, compile } = project([`ai@${ai}`, "zod@4.6.7", nodeTypes]);
+  const { succeed, compile } = project([`ai@${ai}`, "zod@4.7.4", nodeTypes]);
 
   test("runs a durable agent, whose results keep their types", async () => {
     await compile("7", ["ai-agent.ts"], {

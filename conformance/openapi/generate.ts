@@ -1,6 +1,6 @@
 // Generates requests from the schemas of the OpenAPI document. It knows only the keywords that the document uses, and
 // leaves rules between fields to the validator, which filters out the values that break them.
-import fc, { type Arbitrary } from "fast-check";
+import * as fc from "fast-check";
 import type { OpenApi } from "../rest/openapi.js";
 
 export interface Schema {
@@ -35,12 +35,12 @@ const formats: Record<string, string[]> = {
   timezone: ["UTC", "Europe/Madrid", "Asia/Kolkata"],
 };
 
-type ValuesOf = (schema: Schema) => Arbitrary<unknown>;
+type ValuesOf = (schema: Schema) => fc.Arbitrary<unknown>;
 
 /** Returns valid values of a schema. `overrides` replaces the values of fields with certain names. */
-export function validValues(api: OpenApi, schema: Schema, overrides: Record<string, unknown>): Arbitrary<unknown> {
+export function validValues(api: OpenApi, schema: Schema, overrides: Record<string, unknown>): fc.Arbitrary<unknown> {
   // Nested filters discard thousands of values, and building a generator costs much more than drawing from it.
-  const generators = new Map<Schema, Arbitrary<unknown>>();
+  const generators = new Map<Schema, fc.Arbitrary<unknown>>();
   const of: ValuesOf = (inner) => {
     if (!generators.has(inner)) generators.set(inner, buildGenerator(api, inner, of, overrides));
     return generators.get(inner)!;
@@ -53,7 +53,7 @@ function buildGenerator(
   given: Schema,
   of: ValuesOf,
   overrides: Record<string, unknown>,
-): Arbitrary<unknown> {
+): fc.Arbitrary<unknown> {
   const schema = api.resolve(given);
   if ("const" in schema) return fc.constant(schema.const);
   if (schema.enum) return fc.constantFrom(...schema.enum);
@@ -72,7 +72,7 @@ function valuesOfType(
   schema: Schema,
   of: ValuesOf,
   overrides: Record<string, unknown>,
-): Arbitrary<unknown> {
+): fc.Arbitrary<unknown> {
   if (type === "boolean") return fc.boolean();
   if (type === "string") return strings(schema);
   if (type === "integer" || type === "number") {
@@ -94,7 +94,7 @@ function valuesOfType(
   return fc.subarray(optional).chain((names) => fc.record(Object.fromEntries([...required, ...names].map(field))));
 }
 
-function strings({ format = "", pattern, minLength = 0, maxLength = 100 }: Schema): Arbitrary<string> {
+function strings({ format = "", pattern, minLength = 0, maxLength = 100 }: Schema): fc.Arbitrary<string> {
   if (format in formats) return fc.constantFrom(...formats[format]);
   if (pattern === undefined) return fc.string({ minLength, maxLength: Math.min(maxLength, minLength + 12) });
   return fc.stringMatching(new RegExp(pattern)).filter(({ length }) => length >= minLength && length <= maxLength);

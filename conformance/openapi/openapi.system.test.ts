@@ -1,7 +1,7 @@
 // Compares the server with its OpenAPI document. Each operation gets a generated request, which it must accept, and
 // copies of that request with one invalid field each, which it must reject. A proof also runs Schemathesis.
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
 import { serve, type TestServer } from "../../server/test/harness.js";
 import type { Answer } from "../../server/test/rest.js";
@@ -83,7 +83,7 @@ async function checkOperation(described: Described, seed: number): Promise<void>
     query: validValues(api, querySchema, fixed),
     body: bodySchema ? validValues(api, bodySchema, fixed) : fc.constant(undefined),
   });
-  const [valid] = fc.sample(requests, { seed: seed + operations.indexOf(described), numRuns: 1 }) as Request[];
+  const [valid] = (await fc.sample(requests, { seed: seed + operations.indexOf(described), numRuns: 1 })) as Request[];
   // Sampling can block for so long that the server closes the idle connection. This request finds that out.
   await send("GET", "/livez", undefined).catch(() => {});
 

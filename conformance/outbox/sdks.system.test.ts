@@ -5,7 +5,8 @@ import { delimiter, join } from "node:path";
 import type { DescMessage } from "@bufbuild/protobuf";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { context, trace } from "@opentelemetry/api";
-import { NodeTracerProvider } from "@opentelemetry/sdk-trace-node";
+import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
+import { TracerProvider } from "@opentelemetry/sdk-trace";
 import Sqlite from "better-sqlite3";
 import pg from "pg";
 import { afterAll, beforeEach, expect, onTestFinished, test } from "vitest";
@@ -170,8 +171,9 @@ test("TypeScript gives a job the same options as enqueue does", async () => {
 });
 
 test("a TypeScript row continues the active trace", () => {
-  const provider = new NodeTracerProvider();
-  provider.register({ propagator: null });
+  const provider = new TracerProvider();
+  trace.setGlobalTracerProvider(provider);
+  context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
   onTestFinished(() => {
     trace.disable();
     context.disable();

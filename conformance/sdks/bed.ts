@@ -108,7 +108,7 @@ export class Bed {
   async advance(ms: number, settle: boolean): Promise<number> {
     const toMs = this.nowMs + ms;
     // During a change of the leader the clock may have moved a part of the way. A step of 0 tells how far.
-    for (let stepMs = ms, failures = 0; ; ) {
+    for (let stepMs = ms, failures = 0; ;) {
       const response = await this.call("POST", "dev/clock", { duration_ms: stepMs, settle });
       const said = (await response.json()) as { now?: string; error?: string };
       if (said.now !== undefined) {

@@ -1,4 +1,4 @@
-// Plays the cases that start real proxies or driver processes of their own, with every SDK. A proof adds Node 20, and the
+// Plays the cases that start real proxies or driver processes of their own, with every SDK. A proof adds the
 // cases that wait for a minute.
 import { describe, expect, test } from "vitest";
 import { scaled } from "../../tools/scale.js";
@@ -6,11 +6,10 @@ import { readPage } from "../docs/pages.js";
 import { Bed } from "./bed.js";
 import { isAboutDeployment, readCases } from "./case.js";
 import { haproxySite, nginxSite, type ProxyOptions } from "./real-proxies.js";
-import { node20Driver, playCases, sdkNames } from "./suite.js";
+import { playCases, sdkNames } from "./suite.js";
 
 const cases = readCases().filter(isAboutDeployment);
 const quickCases = cases.filter(({ tags }) => !tags.includes("slow"));
-const sdks = sdkNames();
 
 test("docs/guides/proxies.md shows only configurations that a case runs", () => {
   const page = readPage("docs/guides/proxies.md").text;
@@ -27,7 +26,7 @@ test("docs/guides/proxies.md shows only configurations that a case runs", () => 
   for (const block of shown) expect(tested).toContain(block);
 });
 
-describe.concurrent.each(scaled(sdks, [...sdks, node20Driver]))("%s", (driver) => {
+describe.concurrent.each(sdkNames())("%s", (driver) => {
   test("passes the cases about proxies, networks and processes", { timeout: 1_800_000 }, async () => {
     const bed = await Bed.start({ nodes: 1, shards: 1 });
     try {

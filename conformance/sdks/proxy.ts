@@ -104,12 +104,14 @@ export class FaultyProxy {
       socket.on("error", () => this.cut(pair));
       socket.on("close", () => this.cut(pair));
     }
-    near.on("data", (bytes) => {
+    near.on("data", (bytes: Buffer) => {
       this.requestBytes += bytes.length;
       pair.frames ??= bytes.toString("latin1", 0, 3) === "PRI" && new DataFrames(() => this.duplicatesNext());
       this.pass(pair, bytes, pair.far, "up");
     });
-    pair.far.on("data", (bytes) => this.pass(pair, pair.frames ? pair.frames.pass(bytes) : bytes, near, "down"));
+    pair.far.on("data", (bytes: Buffer) =>
+      this.pass(pair, pair.frames ? pair.frames.pass(bytes) : bytes, near, "down"),
+    );
   }
 
   private duplicatesNext(): boolean {

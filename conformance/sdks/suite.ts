@@ -1,6 +1,5 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { prepareNode20 } from "../../sdks/typescript/node20.mjs";
 import type { Bed } from "./bed.js";
 import { type Case, needsCluster } from "./case.js";
 import { adminKey } from "./dev-servers.js";
@@ -12,9 +11,6 @@ import { lines } from "./raw/transports.js";
 
 const here = fileURLToPath(new URL(".", import.meta.url));
 const root = fileURLToPath(new URL("../..", import.meta.url));
-
-/** The name of the driver that runs the TypeScript SDK on Node 20. */
-export const node20Driver = "typescript on node 20";
 
 export interface PlayOptions {
   /** A bug that the driver's SDK has during this run. */
@@ -48,7 +44,7 @@ export function protocolNames(): string[] {
 }
 
 export function driverNames(): string[] {
-  return [...sdkNames(), node20Driver, ...protocolNames()];
+  return [...sdkNames(), ...protocolNames()];
 }
 
 /** Known failures by driver and by the beginning of a case's name, with the reason. */
@@ -89,12 +85,10 @@ interface Start {
 
 /** Builds and starts the driver of an SDK. */
 export async function startDriver(name: string, { log, heard, patch, http1 }: Start): Promise<ProcessDriver> {
-  const sdk = name === node20Driver ? "typescript" : name;
-  const { prepare } = (await import(`${here}drivers/${sdk}/driver.mjs`)) as {
+  const { prepare } = (await import(`${here}drivers/${name}/driver.mjs`)) as {
     prepare(patch?: Patch): Promise<Prepared>;
   };
   const prepared = await prepare(patch);
-  if (name === node20Driver) prepared.command = await prepareNode20();
   if (http1) prepared.env = { ...prepared.env, CORVO_TRANSPORT: "http1" };
   return ProcessDriver.start(name, prepared, root, log, heard);
 }

@@ -91,7 +91,7 @@ async function recordOf(caller: Caller, task: pb.BulkTask): Promise<BulkTaskReco
   } = task;
   const why = (word: string): number => Number(skipped[word] ?? 0n);
   const items: BulkTaskRecord["items"] = [];
-  for (let cursor: string | undefined = ""; cursor !== undefined; ) {
+  for (let cursor: string | undefined = ""; cursor !== undefined;) {
     const answer: pb.ListBulkItemsResponse = await post(
       caller,
       "ListBulkItems",

@@ -21,7 +21,7 @@ export async function buildCli(outfile = `${here}dist/corvo.mjs`, entry = "src/m
     bundle: true,
     platform: "node",
     format: "esm",
-    target: "node24",
+    target: "node26",
     minifySyntax: true,
     external: ["@corvo/server/bundle", "@corvo/bench", "@corvo/storage", "yaml", "pg", "better-sqlite3"],
     plugins: [withoutChildProcess],

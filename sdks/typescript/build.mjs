@@ -10,7 +10,7 @@ const options = {
   bundle: true,
   platform: "node",
   format: "esm",
-  target: "node20",
+  target: "node26",
   outdir: dist,
   outExtension: { ".js": ".mjs" },
   logLevel: "warning",

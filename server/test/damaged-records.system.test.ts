@@ -296,7 +296,7 @@ test.each([false, true])("damaged headers of large payloads name every job (afte
   if (restarts) server = await start({}, server.dir);
   await backUp(server);
 
-  for (const lost = ids.slice(1, 4); lost.length > 0; ) {
+  for (const lost = ids.slice(1, 4); lost.length > 0;) {
     await expect.poll(async () => (await archiveOf(server)).lost_job_ids.sort()).toEqual(lost);
     await server.rest.call("DELETE", `jobs/${lost.pop()}`);
     await server.advance(1000);

@@ -179,7 +179,7 @@ async function fillAndRecover(
     }
   }
   // A single accepted job would not show that the space has really been freed.
-  for (const goal = added + (shards * fileMiB * mib) / 2 / (payloadBytes + resultBytes); added < goal; )
+  for (const goal = added + (shards * fileMiB * mib) / 2 / (payloadBytes + resultBytes); added < goal;)
     for (const client of clients) {
       await expect
         .poll(() => add(client), { interval: 100 })

@@ -74,7 +74,7 @@ describe("REST", () => {
     const events = request({ port: follower.port, path: "/api/v1/events?queues=sse" }).end();
     const [response] = await once(events, "response");
     const made = await new Rest(follower.port).post("enqueue", { queue: "sse" });
-    for (let text = ""; !text.includes(made.json.job_id); ) text += String((await once(response, "data"))[0]);
+    for (let text = ""; !text.includes(made.json.job_id);) text += String((await once(response, "data"))[0]);
     events.destroy();
   });
 });

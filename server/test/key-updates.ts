@@ -37,7 +37,7 @@ export async function afterKeyUpdates(port: number, ca: string | Buffer, count: 
   });
   await once(tls, "secureConnect");
   tls.write(request);
-  for (let heard = ""; !/\r\n\r\n.*\S/s.test(heard); ) heard += (await once(tls, "data")).join("");
+  for (let heard = ""; !/\r\n\r\n.*\S/s.test(heard);) heard += (await once(tls, "data")).join("");
   tcp.off("data", pass);
   const records: Buffer[] = [];
   for (let i = 0; i < count; i++) {

@@ -72,7 +72,7 @@ test("a backlog of several times --max-memory is accepted, survives a restart an
   }
   await first.stop();
   const { rpc, stop } = await serve(flags, first.dir);
-  for (let n = 0; n < 200; ) {
+  for (let n = 0; n < 200;) {
     const { jobs } = await rpc.worker.fetchBatch({ queues: ["q"], count: 100 });
     expect(jobs.length).toBeLessThan(25); // The size limit of a fetch counts the payloads.
     for (const { payloadJson } of jobs) expect(payloadJson === payloadOf(n++), `job ${n}`).toBe(true);

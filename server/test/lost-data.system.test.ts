@@ -34,7 +34,7 @@ test("a running server records how far its log is synced", async () => {
   await server.rest.add("mail", { payload: "the last job" });
   await server.advance(markDelayMs);
   // A copy of a running server's files is what a crash would leave. The mark is written in the background.
-  for (let problems: string[] = []; !problems.join().includes("are missing"); ) {
+  for (let problems: string[] = []; !problems.join().includes("are missing");) {
     const crashed = temporaryDirectory();
     for (const name of ["identity", "hard-state", join("log", "0000000001.seg")])
       cpSync(join(server.dir, name), join(crashed, name));

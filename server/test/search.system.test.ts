@@ -257,7 +257,7 @@ describe("numbers and texts", () => {
   it("end a page early when payloads are large, and lose none", async () => {
     for (let i = 0; i < 30; i++) await raw("large", `"${"x".repeat(200_000)}"`);
     const found = new Set<string>();
-    for (let cursor: string | undefined = ""; cursor !== undefined; ) {
+    for (let cursor: string | undefined = ""; cursor !== undefined;) {
       const page = await search({ queue: "large", limit: 1000, cursor });
       expect(page).toMatchObject({ total: 30, has_more: found.size < 25 });
       expect(page.jobs.length).toBe(5); // 1 MiB

@@ -31,7 +31,7 @@ export function fillDisk(path: string): string {
   const filler = join(path, "filler");
   const file = openSync(filler, "w");
   try {
-    for (const block = Buffer.alloc(64 * 1024); ; ) writeSync(file, block);
+    for (const block = Buffer.alloc(64 * 1024); ;) writeSync(file, block);
   } catch (thrown) {
     if ((thrown as NodeJS.ErrnoException).code !== "ENOSPC") throw thrown;
   } finally {

@@ -48,7 +48,7 @@ describe.skipIf(!hasOpenssl)("the HTTP port with TLS", () => {
     const plain = connectTcp(server.port, "127.0.0.1", () => plain.write("GET /healthz HTTP/1.1\r\nhost: a\r\n\r\n"));
     const heard = await new Promise<Buffer[]>((resolve) => {
       const parts: Buffer[] = [];
-      plain.on("data", (part) => parts.push(part)).on("error", () => {});
+      plain.on("data", (part: Buffer) => parts.push(part)).on("error", () => {});
       plain.on("close", () => resolve(parts));
     });
     const answer = Buffer.concat(heard).toString("latin1");

@@ -68,7 +68,7 @@ async function addCorvo(stage) {
     bundle: true,
     platform: "node",
     format: "esm",
-    target: "node24",
+    target: "node26",
     // Only `npm run bench`, in a checkout, loads the SDK.
     external: ["classic-level", "better-sqlite3", "@corvo/server/bundle", "@corvo/sdk"],
     // An import here would collide with a bundled module's import of the same name.

@@ -1,16 +1,7 @@
 // Builds `corvo`, a Node single executable application: a copy of the pinned Node with Corvo's files injected into it.
 // Any machine can build it for any platform, because nothing is compiled and the target's Node never runs here.
-import {
-  chmodSync,
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
-import { dirname, join } from "node:path";
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
 import { build } from "esbuild";
 import { root, run } from "../lib.mjs";
 import { assetComponents, assetLicences, buildAssets } from "./assets.mjs";
@@ -61,9 +52,12 @@ function inject(node, { contents, index }, executable) {
       bundle: true,
       platform: "node",
     });
+    // The rename keeps a failed build from leaving half a file under the name of the executable.
+    const unfinished = resolve(`${executable}.unfinished`);
     write("config.json", {
       main: "corvo.cjs",
-      output: "blob",
+      executable: node,
+      output: unfinished,
       assets: { contents: "contents", index: "index" },
       // V8's code caches and snapshots only work on the architecture that has made them.
       useCodeCache: false,
@@ -72,14 +66,10 @@ function inject(node, { contents, index }, executable) {
       // NODE_OPTIONS is meant for the user's own application, so only the flag --node-options configures this Node.
       execArgvExtension: "cli",
     });
-    await run(process.execPath, ["--experimental-sea-config", "config.json"], { cwd: folder, stdio: "ignore" });
-    // The rename keeps a failed build from leaving a plain Node under the name of the executable.
-    const unfinished = `${executable}.unfinished`;
-    copyFileSync(node, unfinished);
-    chmodSync(unfinished, 0o755);
-    // Node 24 cannot inject the blob itself, and its documentation recommends postject.
-    const fuse = ["--sentinel-fuse", "NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2"];
-    await run("postject", [unfinished, "NODE_SEA_BLOB", join(folder, "blob"), ...fuse], { stdio: "ignore" });
+    await run(process.execPath, ["--build-sea", "config.json"], {
+      cwd: folder,
+      stdio: ["ignore", "ignore", "inherit"],
+    });
     renameSync(unfinished, executable);
   });
 }

@@ -114,7 +114,7 @@ function pack(folder, level, fill) {
   return staged(async (stage) => {
     const { private: _, devDependencies: __, scripts: ___, name, ...fields } = fill(stage);
     stage.copy("LICENSE");
-    stage.write("package.json", { name, version, license: "Apache-2.0", engines: { node: ">=20.19" }, ...fields });
+    stage.write("package.json", { name, version, license: "Apache-2.0", engines: { node: ">=26" }, ...fields });
     // `npm pack` writes the same archive, but it always uses the slowest level of compression.
     const files = listFiles(stage.folder).map((path) => `package/${path}`);
     const env = { ...process.env, COPYFILE_DISABLE: "1" }; // On macOS, tar would add files with extended attributes.

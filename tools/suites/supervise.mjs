@@ -62,7 +62,7 @@ function sendSignal(pid, name) {
  */
 function killProcesses(group, folder) {
   const found = new Set();
-  for (let before = -1; found.size > before; ) {
+  for (let before = -1; found.size > before;) {
     before = found.size;
     for (const pid of list("/proc").map(Number).filter(Number.isInteger)) {
       const [, parent, ownGroup] = readKernelFile(`/proc/${pid}/stat`).replace(/.*\) /s, "").split(" ").map(Number);

@@ -20,7 +20,7 @@ import { temporaryDirectory } from "../../../server/test/harness.js";
 import { install, run } from "../../deploy/programs.js";
 import { Guide, type Servers } from "./compare.js";
 
-const nest = ["@nestjs/bullmq@12.0.0", "@nestjs/common@12.8.0", "@nestjs/core@12.8.0"];
+const nest = ["@nestjs/bullmq@12.0.0", "@nestjs/common@12.9.0", "@nestjs/core@12.9.0"];
 const packages = ["bullmq@6.9.0", "ioredis@6.1.0", ...nest];
 const folder = await install(`migration-${packages.join().replaceAll(/[^\w.]+/g, "-")}`, (cwd) => {
   mkdirSync(cwd, { recursive: true });

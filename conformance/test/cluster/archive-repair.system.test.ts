@@ -61,7 +61,7 @@ async function writeSnapshots(nodes: readonly ClusterNode[]): Promise<void> {
 const whenIntact = (node: ClusterNode) => until(async () => hasIntactArchive(await node.status()));
 
 async function expectJobs(nodes: readonly ClusterNode[], jobs: Map<string, string>): Promise<void> {
-  for (const ids = [...jobs.keys()]; ids.length > 0; ) {
+  for (const ids = [...jobs.keys()]; ids.length > 0;) {
     const some = ids.splice(0, 100);
     const found: { id: string; payload: string }[] = (await post(nodes, "jobs/bulk-get", { job_ids: some })).jobs;
     expect(new Map(found.map(({ id, payload }) => [id, payload]))).toEqual(

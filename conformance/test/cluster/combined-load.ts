@@ -201,7 +201,7 @@ export class CombinedLoad {
     for (const [at, steps] of stepsOf(number).entries()) {
       if (at < workflow.recorded) continue;
       const open = () => steps.filter(({ name }) => records.get(name!)?.state !== "completed");
-      for (let finish: StepUpdate["finish"] = []; open().length > 0; ) {
+      for (let finish: StepUpdate["finish"] = []; open().length > 0;) {
         const rest = finish.length > 0 ? { finish } : { start: open(), suspend: { count: open().length } };
         const outcome = await this.call({ verb: "writeSteps", updates: [{ jobId, fence, cursor, ...rest }] });
         const result = outcome?.kind === "stepsWritten" ? outcome.results[0] : undefined;

@@ -154,7 +154,7 @@ class Tenant {
   }
 
   private async fetchAll(nodes: ClusterNode[], queue: string, fetched?: () => void): Promise<void> {
-    for (let left = jobsPerQueue; left > 0; ) {
+    for (let left = jobsPerQueue; left > 0;) {
       const id = `${this.name} ${this.requests++}`;
       const jobs = await this.call(nodes, (api) => api.fetch(queue, id));
       this.received.push(...jobs);

@@ -193,7 +193,7 @@ test("memory and disk use reach a plateau under a steady load", async () => {
   const handled: number[] = [];
   const over = new AbortController();
   const sample = async (): Promise<void> => {
-    for (let before = 0; handled.length < samples && !over.signal.aborted; ) {
+    for (let before = 0; handled.length < samples && !over.signal.aborted;) {
       await sleep((proofSeconds * 1000) / samples);
       for (const { read, values } of gauges) values.push(read());
       const total = loads.reduce((sum, load) => sum + load.handled, 0);

@@ -35,7 +35,7 @@ export async function drainBacklog(url: string, from = 0, to = backlogJobs): Pro
   try {
     const pending = async () => (await client.queues()).find(({ name }) => name === queue)?.pending;
     expect(await pending()).toBe(backlogJobs - from);
-    for (let n = from; n < to; ) {
+    for (let n = from; n < to;) {
       const count = Math.min(jobsPerCall, to - n);
       const jobs = await client.fetch<string>([queue], { count, leaseSeconds: 600, waitMs: 0 });
       expect(jobs.length, `the jobs from ${n} on`).toBeGreaterThan(0);

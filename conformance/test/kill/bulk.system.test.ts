@@ -22,7 +22,7 @@ async function ended(rest: Rest, id: string) {
 async function outcomes(rest: Rest, id: string): Promise<Record<string, number>> {
   const found: Record<string, number> = {};
   const seen = new Set<string>();
-  for (let cursor: string | undefined = ""; cursor !== undefined; ) {
+  for (let cursor: string | undefined = ""; cursor !== undefined;) {
     const page: { items: { job_id: string; outcome: string }[]; cursor?: string } = (
       await rest.get(`bulk/${id}/items?limit=1000&cursor=${cursor}`)
     ).json;
@@ -95,7 +95,7 @@ test("an operation in the background goes on where its process died, wherever th
     expect(await outcomes(rest, retried.id)).toEqual({ done: jobs - 1, not_found: 1 });
     expect((await rest.get("bulk")).json).toHaveLength(2);
     const given = new Set<string>();
-    for (let left = jobs - 1; left > 0; ) {
+    for (let left = jobs - 1; left > 0;) {
       const { json } = await rest.post("fetch/batch", { queues: ["q"], worker_id: "w", count: 100, timeout: 30 });
       for (const { job_id } of json.jobs) expect(given.size).toBeLessThan(given.add(job_id).size);
       left -= json.jobs.length;

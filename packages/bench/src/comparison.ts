@@ -152,7 +152,7 @@ export class Comparison {
 
   private async runFor(product: Product, shape: Shape, seconds: number): Promise<number> {
     let backlog = 2 * shape.concurrency + 50;
-    for (let spent = 0; spent < seconds; ) {
+    for (let spent = 0; spent < seconds;) {
       const { figures } = await this.turn(product, { ...shape, seconds }, backlog, false);
       spent += shape.load === "work" ? backlog / figures.perSecond! : seconds;
       backlog = nextBacklog(backlog, figures, shape);

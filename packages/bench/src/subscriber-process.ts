@@ -29,7 +29,7 @@ class Listener {
     private readonly counts: Float64Array,
     private readonly ready: () => void,
   ) {
-    socket.on("data", (bytes) => this.take(bytes));
+    socket.on("data", (bytes: Buffer) => this.take(bytes));
     socket.on("error", () => counts[C.errors]++);
     socket.on("close", () => counts[C.errors]++);
   }

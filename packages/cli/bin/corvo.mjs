@@ -2,9 +2,9 @@
 import { existsSync } from "node:fs";
 
 const built = new URL("../dist/corvo.mjs", import.meta.url);
-if (Number.parseInt(process.versions.node, 10) < 24) {
-  process.stderr.write(`error: corvo needs Node 24 or newer, but this is Node ${process.versions.node}\n`);
-  process.stderr.write("hint:  install Node 24, or run bin/corvo in a checkout, which brings its own\n");
+if (Number.parseInt(process.versions.node, 10) < 26) {
+  process.stderr.write(`error: corvo needs Node 26 or newer, but this is Node ${process.versions.node}\n`);
+  process.stderr.write("hint:  install Node 26, or run bin/corvo in a checkout, which brings its own\n");
   process.exitCode = 1;
 } else if (existsSync(built)) {
   await import(built.href);

@@ -2,15 +2,10 @@
 // package manager installs the matching package as an optional dependency, so no install script is needed. Without
 // an executable, the launcher runs the portable build on the user's own Node. That build is part of `@corvo/cli`,
 // because a package cannot ask to be installed only where the others are not.
-//
-// The launcher itself must work on a Node as old as Node 20.
-const { spawn } = require("node:child_process");
 const { accessSync, constants: fileModes, existsSync, readFileSync } = require("node:fs");
-const { constants } = require("node:os");
 const { dirname, join } = require("node:path");
 const platforms = require("./platforms.json");
 
-const forwardedSignals = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR2"];
 const platformName = `${process.platform}-${process.arch}`;
 
 /** Runs `program`, which is "corvo" or "codeq", with the arguments of this process. */
@@ -41,19 +36,8 @@ function checkExecutable(executable) {
 
 function runExecutable(executable, program) {
   checkExecutable(executable);
-  const args = process.argv.slice(2);
-  // From Node 22.15 on, the executable can replace this process, and then it receives every signal directly.
-  process.execve?.(executable, [program, ...args], process.env);
-
-  const child = spawn(executable, args, { argv0: program, stdio: "inherit" });
-  for (const signal of forwardedSignals) process.on(signal, () => child.kill(signal));
-  child.on("error", (error) => fail(`Cannot start ${executable}: ${error.message}`, "Install @corvo/cli again."));
-  child.on("exit", (code, signal) => {
-    if (signal === null) process.exit(code);
-    process.exitCode = 128 + constants.signals[signal]; // This applies only if Node ignores the signal.
-    process.removeAllListeners(signal);
-    process.kill(process.pid, signal);
-  });
+  // The executable replaces this process, so it receives every signal directly.
+  process.execve(executable, [program, ...process.argv.slice(2)], process.env);
 }
 
 function runPortable(program) {
@@ -68,12 +52,12 @@ function runPortable(program) {
       `Corvo does not run on ${platformName}. It supports Linux and macOS, on x64 and ARM64.`,
       "Run the server on another machine. The SDK can connect to it from here.",
     );
-  if (Number.parseInt(process.versions.node, 10) < 24)
+  if (Number.parseInt(process.versions.node, 10) < 26)
     fail(
-      `Corvo needs Node.js 24 or newer on this machine, but this is Node.js ${process.versions.node}.`,
+      `Corvo needs Node.js 26 or newer on this machine, but this is Node.js ${process.versions.node}.`,
       canRunExecutable()
         ? `Upgrade Node.js, or install @corvo/cli-${platformName}, which has its own Node.js. npm leaves that package out with --omit=optional.`
-        : "Upgrade Node.js (https://nodejs.org/en/download). The SDK does not need the upgrade.",
+        : "Upgrade Node.js (https://nodejs.org/en/download).",
     );
   require("./unpack.cjs")(program, (asset) => readFileSync(join(__dirname, "portable", asset)));
 }

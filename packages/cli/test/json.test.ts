@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   elements,
@@ -43,8 +43,8 @@ test("says what is wrong and where, also when Node's error has no position", () 
   expect(mistake("[".repeat(129) + "]".repeat(129))).toBe("128: expected at most 128 levels");
 });
 
-test("cuts members and elements as they were written, and indents without touching scalars", () => {
-  fc.assert(
+test("cuts members and elements as they were written, and indents without touching scalars", async () => {
+  await fc.assert(
     fc.property(fc.dictionary(fc.string(), fc.jsonValue()), (value) => {
       const text = JSON.stringify(value);
       const cut = objectFields(text) ?? new Map();

@@ -10,6 +10,7 @@ function page(script: () => Promise<{ default: ComponentType<PageProps> }>): Pag
   const load = async (): Promise<void> => {
     known = (await script()).default;
   };
+  // biome-ignore lint/correctness/noComponentHookFactories: it runs once for each page, and never while rendering
   const Drawn = (props: PageProps) => createElement(useState(() => known)[0], props);
   return Object.assign(Drawn, { load });
 }

@@ -22,7 +22,7 @@ it("transfers the leadership to the chosen node", async () => {
   const dialog = page.getByRole("dialog");
   const [chosen] = await dialog.getByRole("combobox").selectOption({ index: 2 });
   // On a busy machine a node may need more than the 2 s that it has. The dialog then stays open.
-  for (let isLate = true; isLate; ) {
+  for (let isLate = true; isLate;) {
     await dialog.locator(".spin").waitFor({ state: "detached" });
     const answered = page.waitForResponse("**/TransferLeadership");
     await dialog.getByRole("button", { name: "Transfer" }).click();
@@ -76,7 +76,7 @@ it("the live tail misses no event when the leader is killed, and the pages tell 
   await page.getByText("Waiting for events").waitFor();
   const added: string[] = [];
   const add = async (count: number): Promise<void> => {
-    for (let i = 0; i < count; ) {
+    for (let i = 0; i < count;) {
       const answer = await others[i % 2].rest.post("enqueue", { queue: "watched" }).catch(() => undefined);
       if (answer?.status !== 201) continue; // there is no leader
       added.push(answer.json.job_id);

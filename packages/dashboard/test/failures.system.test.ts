@@ -15,7 +15,7 @@ beforeAll(async () => {
 
 /** Fails the jobs that wait. */
 async function failAll(waiting: number): Promise<void> {
-  for (let left = waiting; left > 0; ) {
+  for (let left = waiting; left > 0;) {
     const { jobs } = await server.rpc.worker.fetchBatch({ queues: ["mail"], count: 100, workerId: "w" });
     left -= jobs.length;
     for (const { jobId, fence } of jobs)

@@ -27,6 +27,7 @@ async function expectFits(page: Page, width: number): Promise<void> {
   const found = await page.evaluate(() => {
     const { scrollWidth, clientWidth } = document.documentElement;
     const rows = [...document.querySelectorAll<HTMLElement>("main [data-row]")];
+    // biome-ignore lint/performance/useDomNodeTextContent: only text that is visible counts
     const empty = rows.filter((row) => row.checkVisibility() && row.innerText.trim() === "");
     const controls = rows
       .filter((row) => row.checkVisibility())

@@ -235,7 +235,7 @@ test("a list of batches does not look at all those of others in one go", () => {
     caller.apply(Verb.CREATE_BATCH, (w) => encodeCreateBatchRequest(w, { callbackQueue: "done" }));
   const reads = bench.engine.reads({ flags: 0, namespace: "beta" });
   const sizes: number[] = [];
-  for (let after = ""; sizes.length === 0 || after !== ""; ) {
+  for (let after = ""; sizes.length === 0 || after !== "";) {
     const { found, next } = reads.batches({ after, max: 1, lookMax: 4 }, "");
     sizes.push(found.length);
     after = next;

@@ -77,7 +77,7 @@ export function readBulkBlock(bytes: Uint8Array): {
   const r = new BulkBlockReader().read(bytes, 0, bytes.length);
   const unpack = (start: number, end: number): number[] => {
     const values: number[] = [];
-    for (let at = start, before = 0; at < end; ) {
+    for (let at = start, before = 0; at < end;) {
       let value = 0;
       for (let scale = 1; ; scale *= 128) {
         const byte = bytes[at++];

@@ -55,7 +55,7 @@ function putJobs(bytes: Uint8Array, start: number, end: number): void {
   while (jobs.next()) {
     const from = scratch.pos;
     let kept = jobs.valueStart;
-    for (job.moveTo(kept, jobs.end); job.next(); ) {
+    for (job.moveTo(kept, jobs.end); job.next();) {
       if (job.no !== traceparentField) continue;
       putRaw(scratch, list, kept, job.start);
       kept = job.end;
@@ -101,7 +101,7 @@ function inOrder(pieces: Piece[]): Piece[] {
  */
 function split(bytes: Uint8Array): Piece[] {
   const pieces: Piece[] = [];
-  for (const field = new Fields(bytes, 0, bytes.length); field.next(); ) {
+  for (const field = new Fields(bytes, 0, bytes.length); field.next();) {
     const last = pieces.at(-1);
     if (last !== undefined && last.no === field.no) last.end = field.end;
     else pieces.push({ no: field.no, start: field.start, end: field.end });

@@ -6,9 +6,7 @@ import { decodeUtf8 } from "./utf8.js";
 
 /** The names of the properties from which the field `K` can be filled. */
 type Source<K extends string> =
-  | K
-  | `${K}Ms`
-  | (K extends `${infer Start}At` ? `${Start}Ms` : K extends `${infer Start}Json` ? Start : never);
+  K | `${K}Ms` | (K extends `${infer Start}At` ? `${Start}Ms` : K extends `${infer Start}Json` ? Start : never);
 
 /** The fields of the message `M` for which the record `R` has no property. */
 type Missing<M, R> = {

@@ -81,7 +81,7 @@ async function oneByOne(size: number): Promise<void> {
   };
   for (let i = 0; i < warmEntries; i++) await once();
   const cpuStart = process.cpuUsage();
-  for (const end = performance.now() + seconds * 1000; performance.now() < end; ) {
+  for (const end = performance.now() + seconds * 1000; performance.now() < end;) {
     const start = performance.now();
     await once();
     samples.push((performance.now() - start) * 1000);

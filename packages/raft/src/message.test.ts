@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { scaled, seedOr } from "../../../tools/scale.js";
 import { message, type Part } from "../test/support/message.js";
@@ -20,8 +20,8 @@ const parts = fc.array(
 const kept = (all: Part[]) => all.filter(({ type, data }) => type === 0 && data.length > 0);
 
 describe("frames", () => {
-  test("carry the core's message untouched and every payload beside its entry", () => {
-    fc.assert(
+  test("carry the core's message untouched and every payload beside its entry", async () => {
+    await fc.assert(
       fc.property(parts, fc.uint8Array({ maxLength: 20 }), (all, context) => {
         const original = message(MessageType.Append, 3, 4, all, context);
         const frame = decodeFrame(
@@ -39,8 +39,8 @@ describe("frames", () => {
     );
   });
 
-  test("cut anywhere, or with one byte more, or of another version, they are malformed and nothing else", () => {
-    fc.assert(
+  test("cut anywhere, or with one byte more, or of another version, they are malformed and nothing else", async () => {
+    await fc.assert(
       fc.property(parts, (all) => {
         const frame = encodeFrame(
           message(MessageType.Append, 3, 4, all),
@@ -55,8 +55,8 @@ describe("frames", () => {
     );
   });
 
-  test("random bytes are a frame or malformed, never another error and never slow", () => {
-    fc.assert(
+  test("random bytes are a frame or malformed, never another error and never slow", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         try {
           decodeFrame(Uint8Array.from([1, ...bytes]));
@@ -80,8 +80,8 @@ describe("frames", () => {
 
 describe("membership as bytes", () => {
   const ids = fc.array(fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }), { maxLength: 9 });
-  test("there and back", () => {
-    fc.assert(
+  test("there and back", async () => {
+    await fc.assert(
       fc.property(
         fc.record({ voters: ids, learners: ids, votersOutgoing: ids, learnersNext: ids, autoLeave: fc.boolean() }),
         (conf) => {

@@ -12,7 +12,7 @@ export async function shrink(program: readonly Step[], fails: Fails, runsMax = 3
   let runs = 0;
   const still: Fails = async (candidate) => runs++ < runsMax && (await fails(candidate));
   let best = [...program];
-  for (let before = ""; before !== JSON.stringify(best) && runs < runsMax; ) {
+  for (let before = ""; before !== JSON.stringify(best) && runs < runsMax;) {
     before = JSON.stringify(best);
     best = await fewer(best, still);
     for (let i = 0; i < best.length; i++) {
@@ -48,7 +48,7 @@ function merge(steps: readonly Step[], i: number): Step[] | undefined {
 async function fewer<T>(items: readonly T[], fails: (items: readonly T[]) => Promise<boolean>): Promise<T[]> {
   let best = [...items];
   for (let size = Math.ceil(best.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-    for (let at = 0; at < best.length; ) {
+    for (let at = 0; at < best.length;) {
       const candidate = [...best.slice(0, at), ...best.slice(at + size)];
       if (candidate.length < best.length && (await fails(candidate))) best = candidate;
       else at += size;

@@ -248,7 +248,7 @@ function placeAfter(end: ArchivePlace, item: ArchiveItem): ArchivePlace | undefi
 
 function* itemsOf(segment: number, body: Uint8Array, offset: number): Iterable<ArchiveItem> {
   const view = viewOf(body);
-  for (let at = 0; at < body.length; ) {
+  for (let at = 0; at < body.length;) {
     const start = at + itemHeadBytes;
     const word = start <= body.length ? view.getUint32(at + 12, true) : Number.NaN;
     const isLost = word % valueBit === lostBit;

@@ -14,7 +14,7 @@ await build({
   bundle: true,
   platform: "node",
   format: "esm",
-  target: "node24",
+  target: "node26",
   logLevel: "warning",
   external: ["@bufbuild/*", "@connectrpc/*"],
   plugins: [

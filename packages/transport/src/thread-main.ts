@@ -1,6 +1,6 @@
 // The program of the thread for long messages, which `json/thread.ts` starts. It runs one task at a time.
 
-import { parentPort } from "node:worker_threads";
+import { isMarkedAsUntransferable, parentPort } from "node:worker_threads";
 import type { DescService } from "@bufbuild/protobuf";
 import { OperationService } from "@corvo/gen/codeq/v1/operation_pb.js";
 import { SubscriptionService } from "@corvo/gen/codeq/v1/subscription_pb.js";
@@ -38,5 +38,5 @@ parentPort!.on("message", (request: ThreadRequest) => {
   const response = run(request);
   const memory = "result" in response ? response.result.bytes?.buffer : undefined;
   // A short result may be part of Node's pool, which cannot be handed over.
-  parentPort!.postMessage(response, memory && memory.byteLength > Buffer.poolSize ? [memory as ArrayBuffer] : []);
+  parentPort!.postMessage(response, memory && !isMarkedAsUntransferable(memory) ? [memory as ArrayBuffer] : []);
 });

@@ -79,7 +79,7 @@ export class RawHttp2 {
   #rest: Buffer = Buffer.alloc(0);
   #waiting: (() => void)[] = [];
   private constructor(readonly socket: Socket) {
-    socket.on("data", (chunk) => this.#read(chunk));
+    socket.on("data", (chunk: Buffer) => this.#read(chunk));
     socket.on("error", () => {});
     socket.on("close", () => {
       this.closed = true;

@@ -60,7 +60,7 @@ async function http2Call(
     said = codeName(Number(h["grpc-status"]));
   });
   const chunks: Buffer[] = [];
-  stream.on("data", (chunk) => chunks.push(chunk));
+  stream.on("data", (chunk: Buffer) => chunks.push(chunk));
   await new Promise((resolve) => stream.on("close", resolve));
   session.destroy();
   // gRPC-Web has its trailers in the body.

@@ -12,7 +12,7 @@ export class RawHttp1 {
   #bytes = Buffer.alloc(0);
   #wake: (() => void) | undefined;
   private constructor(readonly socket: Socket) {
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       this.#bytes = Buffer.concat([this.#bytes, chunk]);
       this.#wake?.();
     });

@@ -32,7 +32,7 @@ async function call(
     trailer = h["grpc-status"] as string | undefined;
   });
   const chunks: Buffer[] = [];
-  stream.on("data", (chunk) => chunks.push(chunk));
+  stream.on("data", (chunk: Buffer) => chunks.push(chunk));
   await new Promise((resolve) => stream.on("close", resolve));
   return said(status, answered, Buffer.concat(chunks), trailer);
 }

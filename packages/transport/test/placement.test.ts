@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { connect, constants, createServer } from "node:http2";
+import { connect, constants, createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { afterEach, expect, it, vi } from "vitest";
 import type { Placement } from "../src/index.js";
@@ -57,7 +57,7 @@ it.each([
 it("requests that another node forwards together are served a few at a time", async ({ onTestFinished }) => {
   const { work, longestMs } = slowWork(requests);
   served = await serve({ http: work });
-  const peerPort = createServer().on("stream", (stream, header) =>
+  const peerPort = createServer().on("stream", (stream: ServerHttp2Stream, header) =>
     served.listener.forwarded({ stream, header, rawHeaders: [], client: "10.0.0.1", more: () => ({}) }),
   );
   await once(peerPort.listen(0, "127.0.0.1"), "listening");

@@ -90,7 +90,7 @@ interface Said {
 
 function read(bytes: string): Said {
   const responses: [number, string][] = [];
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const end = bytes.indexOf("\r\n\r\n", at);
     if (end < 0) return { responses, rest: bytes.slice(at) };
     const head = bytes.slice(at, end);

@@ -76,7 +76,7 @@ export class SourceReader {
       source.summarizedState && this.blocks("first", `first ${from} ? ORDER BY first ${order} LIMIT 1`).pluck();
     let read: ReturnType<typeof this.prepare> | undefined;
     let hasFound = false;
-    for (let seq: number | null = sign > 0 ? low : high; ; ) {
+    for (let seq: number | null = sign > 0 ? low : high; ;) {
       if (!hasFound) seq = nextRow.get(values, seq) as number | null;
       if (seq === null || seq < low || seq > high) return;
       const first: number | undefined = nextBlock

@@ -113,7 +113,7 @@ export class View {
       this.ended = error;
       for (const callback of this.callbacks.splice(0)) callback({ error });
     };
-    this.writer.on("error", (cause) => ended(cause.message));
+    this.writer.on("error", (cause: Error) => ended(cause.message));
     this.writer.on("exit", () => ended("the search index thread has exited"));
   }
 
@@ -281,7 +281,7 @@ export class View {
   /** Deletes the queues and rows that the file has, and the engine no longer has in that form. */
   private async deleteStale(queues: readonly number[]): Promise<void> {
     await this.apply(this.feed.packDestroyed(queues));
-    for (let after = 0; ; ) {
+    for (let after = 0; ;) {
       const rows = await this.callWriter("list", { after, max: checkedRowsMax });
       if (rows.length === 0) return;
       const { chunks, lastSeq } = this.feed.packStale(rows);

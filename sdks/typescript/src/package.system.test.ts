@@ -1,4 +1,4 @@
-// Packs the SDK, installs it with npm on a real Node 20, and runs programs with it there.
+// Packs the SDK, installs it with npm, and runs programs with it.
 import { execFile } from "node:child_process";
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { delimiter, dirname, join } from "node:path";
@@ -8,13 +8,12 @@ import { beforeAll, expect, test } from "vitest";
 import { createAppKey, withAuthentication } from "../../../conformance/docs/keys.js";
 import { freePort } from "../../../packages/bench/src/free-port.js";
 import { serveInRealTime, temporaryDirectory } from "../../../server/test/harness.js";
-import { prepareNode20 } from "../node20.mjs";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const folder = temporaryDirectory();
 let env: NodeJS.ProcessEnv;
 
-/** Runs a program in the user's folder, where `node` is Node 20. */
+/** Runs a program in the user's folder. */
 const run = (program: string, ...args: string[]) => promisify(execFile)(program, args, { cwd: folder, env });
 
 /** Runs some code in its own process, which neither the test runner nor another call keeps alive. */
@@ -23,7 +22,7 @@ const evaluate = (code: string) =>
 
 let installation: { stderr: string };
 beforeAll(async () => {
-  const PATH = dirname(await prepareNode20()) + delimiter + process.env.PATH;
+  const PATH = dirname(process.execPath) + delimiter + process.env.PATH;
   const inherited = Object.entries(process.env).filter(([name]) => name !== "npm_config_local_prefix");
   env = { ...Object.fromEntries(inherited), PATH, CORVO_SERVER: (await serveInRealTime()).url };
   const { packSdk } = await import(`${root}tools/pack/npm.mjs`);
@@ -34,8 +33,7 @@ beforeAll(async () => {
   installation = await run("npm", "install", ...flags, `./${archive}`);
 });
 
-test("npm installs the package on Node 20 without a warning", async () => {
-  expect((await run("node", "--version")).stdout).toMatch(/^v20\./);
+test("npm installs the package without a warning", async () => {
   expect(installation.stderr).not.toMatch(/engine/i);
   const installed = join(folder, "node_modules/@corvo/sdk");
   const manifest = JSON.parse(await readFile(join(installed, "package.json"), "utf8"));
@@ -43,7 +41,7 @@ test("npm installs the package on Node 20 without a warning", async () => {
   expect(await readdir(installed)).toEqual(expect.arrayContaining(["LICENSE", "sbom.cdx.json"]));
 });
 
-test("the program of the README compiles and runs on Node 20", async () => {
+test("the program of the README compiles and runs", async () => {
   const readme = await readFile(join(root, "sdks/typescript/README.md"), "utf8");
   const first = /```ts\n(.*?)```/s.exec(readme)![1];
   await writeFile(join(folder, "first.ts"), first);
@@ -64,7 +62,7 @@ test("a library can export the result of an administrative call without importin
   expect(await readFile(join(folder, "library.d.ts"), "utf8")).toContain('import("@corvo/sdk/admin").QueueInfo');
 });
 
-test("on Node 20, a worker finishes its job after SIGTERM, a stream reports it, and the process exits", async () => {
+test("a worker finishes its job after SIGTERM, a stream reports it, and the process exits", async () => {
   const output = await evaluate(`const client = connect();
     const { id } = await client.enqueue("graceful", 1);
     const running = new Worker(client, { health: ${await freePort()} })

@@ -7,7 +7,6 @@ import { peerPorts } from "../shards/open.js";
 import type { Log } from "../util/log.js";
 import { serverVersion } from "../util/version.js";
 import type { Listening } from "./listen.js";
-import { saferNode } from "./node-version.js";
 
 const passwordLengthMin = 16;
 
@@ -21,13 +20,6 @@ export function announceStart(options: ServerOptions, log: Log): void {
     durable: options.durable,
     ...(options.shards > 1 && { shards: options.shards }),
   });
-  const { node } = process.versions;
-  const needed = saferNode(node);
-  if (needed !== undefined)
-    log.warn("this Node.js release has a bug that lets one request block the server for minutes; upgrade Node.js", {
-      node,
-      needed,
-    });
 }
 
 /** Logs the "corvo server ready" message, which lists every port that the server listens on. */

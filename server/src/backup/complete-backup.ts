@@ -61,7 +61,7 @@ export class ArchiveInJson {
 
   /** Takes the next chunk of the JSON file, and yields the archive bytes that it contains. Throws `BackupDamaged`. */
   *read(part: Buffer): Iterable<Uint8Array> {
-    for (let at = 0; at < part.length && !this.ended; ) {
+    for (let at = 0; at < part.length && !this.ended;) {
       if (!this.inText) {
         const next = part[at++];
         if (next === quote) this.inText = true;

@@ -98,7 +98,7 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
       // scan.
       const end = reads.archiveEnd;
       isComplete = true;
-      for (let row: number | undefined = 0; row !== undefined; ) {
+      for (let row: number | undefined = 0; row !== undefined;) {
         const start: number = row;
         const slice = await withWarmValues(
           shard,

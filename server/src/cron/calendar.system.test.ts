@@ -7,7 +7,7 @@ import { offsetMs } from "./local-time.js";
 
 function slots(cron: string, zone: string, from: string, count: number): string[] {
   const found: string[] = [];
-  for (let at = Date.parse(from); found.length < count; ) {
+  for (let at = Date.parse(from); found.length < count;) {
     at = calendar.next(cron, zone, at);
     if (at === 0) break;
     found.push(new Date(at).toISOString().replace(":00.000Z", "Z"));

@@ -15,12 +15,12 @@ import { FrameCheck, ManualClock } from "@corvo/protocol";
 import * as api from "@opentelemetry/api";
 import {
   AlwaysOnSampler,
-  BasicTracerProvider,
   RandomIdGenerator,
   type ReadableSpan,
   SamplingDecision,
   TraceIdRatioBasedSampler,
-} from "@opentelemetry/sdk-trace-base";
+  TracerProvider,
+} from "@opentelemetry/sdk-trace";
 import { afterEach, expect, it, vi } from "vitest";
 import { JobSpans } from "./job-spans.js";
 import { Sampling } from "./sampling.js";
@@ -47,7 +47,7 @@ function traced(ratio: string) {
     forceFlush: nothing,
     shutdown: nothing,
   };
-  const provider = new BasicTracerProvider({ sampler: new AlwaysOnSampler(), spanProcessors: [collect] });
+  const provider = new TracerProvider({ sampler: new AlwaysOnSampler(), spanProcessors: [collect] });
   const clock = new ManualClock();
   const tracer = new Tracer(api, provider.getTracer("test"), clock);
   const spans = new JobSpans(tracer, sampling);

@@ -1,7 +1,7 @@
-// Loads OpenTelemetry's SDK and sets up its tracer provider, batch processor and OTLP exporter. The SDK reads the
-// standard OTEL_* variables itself, except for those of the sampler, which `Sampling` applies.
+// Loads OpenTelemetry's SDK and sets up its tracer provider, batch processor and OTLP exporter, from the
+// standard OTEL_* variables. `Sampling` applies those of the sampler.
 import type { Clock } from "@corvo/protocol";
-import type { SpanExporter } from "@opentelemetry/sdk-trace-base";
+import type { SpanExporter } from "@opentelemetry/sdk-trace";
 import type { Log } from "../util/log.js";
 import { serverVersion } from "../util/version.js";
 import type { Sampling } from "./sampling.js";
@@ -38,10 +38,9 @@ export interface Sdk {
 
 export async function startSdk({ url, serviceName, sampling, clock, log }: SdkOptions): Promise<Sdk> {
   const api = await import("@opentelemetry/api");
-  const sdk = await import("@opentelemetry/sdk-trace-base");
-  const { defaultResource, detectResources, envDetector, resourceFromAttributes } = await import(
-    "@opentelemetry/resources"
-  );
+  const sdk = await import("@opentelemetry/sdk-trace");
+  const { getNumberFromEnv: numberOf } = await import("@opentelemetry/core");
+  const resources = await import("@opentelemetry/resources");
   let warnedMs = Number.NEGATIVE_INFINITY;
   const warn = (problem: string): void => {
     if (clock.monotonicMs() - warnedMs < warningIntervalMs) return;
@@ -51,18 +50,33 @@ export async function startSdk({ url, serviceName, sampling, clock, log }: SdkOp
     });
   };
   const exporter = reportingFailures(url === "" ? await stdoutExporter() : await otlpExporter(url), warn);
-  const limits = process.env.OTEL_BSP_MAX_QUEUE_SIZE ? {} : { maxQueueSize: queuedSpansMax };
+  const batches = new sdk.BatchSpanProcessor({
+    exporter,
+    maxQueueSize: numberOf("OTEL_BSP_MAX_QUEUE_SIZE") ?? queuedSpansMax,
+    maxExportBatchSize: numberOf("OTEL_BSP_MAX_EXPORT_BATCH_SIZE"),
+    scheduledDelayMillis: numberOf("OTEL_BSP_SCHEDULE_DELAY"),
+    exportTimeoutMillis: numberOf("OTEL_BSP_EXPORT_TIMEOUT"),
+  });
+  const detectors = [resources.resourceAttributesEnvDetector, resources.serviceNameEnvDetector];
   const randomIds = new sdk.RandomIdGenerator();
-  const provider = new sdk.BasicTracerProvider({
-    resource: defaultResource()
-      .merge(resourceFromAttributes({ "service.name": serviceName, "service.version": serverVersion }))
-      .merge(detectResources({ detectors: [envDetector] })),
+  const provider = new sdk.TracerProvider({
+    resource: resources
+      .defaultResource()
+      .merge(resources.resourceFromAttributes({ "service.name": serviceName, "service.version": serverVersion }))
+      .merge(resources.detectResources({ detectors })),
     sampler: new sdk.AlwaysOnSampler(),
     idGenerator: {
       generateSpanId: randomIds.generateSpanId,
       generateTraceId: () => sampling.sampledTraceId(randomIds.generateTraceId()),
     },
-    spanProcessors: [new sdk.BatchSpanProcessor(exporter, limits)],
+    spanLimits: {
+      attributeValueLengthLimit:
+        numberOf("OTEL_SPAN_ATTRIBUTE_VALUE_LENGTH_LIMIT") ?? numberOf("OTEL_ATTRIBUTE_VALUE_LENGTH_LIMIT"),
+      attributeCountLimit: numberOf("OTEL_SPAN_ATTRIBUTE_COUNT_LIMIT") ?? numberOf("OTEL_ATTRIBUTE_COUNT_LIMIT"),
+      eventCountLimit: numberOf("OTEL_SPAN_EVENT_COUNT_LIMIT"),
+      linkCountLimit: numberOf("OTEL_SPAN_LINK_COUNT_LIMIT"),
+    },
+    spanProcessors: [batches],
   });
   const [http, store] = ["corvo/http", "corvo/store"].map((name) => new Tracer(api, provider.getTracer(name), clock));
   // Install a global OpenTelemetry logger, because that is the SDK's only way to report that its span queue is full or
@@ -107,7 +121,9 @@ function reportingFailures(exporter: SpanExporter, warn: (problem: string) => vo
 async function otlpExporter(url: string): Promise<SpanExporter> {
   const { OTLPExporterBase } = await import("@opentelemetry/otlp-exporter-base");
   const http = await import("@opentelemetry/otlp-exporter-base/node-http");
-  const { JsonTraceSerializer, ProtobufTraceSerializer } = await import("@opentelemetry/otlp-transformer");
+  const { JsonTraceSerializer, ProtobufTraceSerializer, TraceExporterMetricsHelper } = await import(
+    "@opentelemetry/otlp-transformer"
+  );
   const protocol = process.env.OTEL_EXPORTER_OTLP_TRACES_PROTOCOL || process.env.OTEL_EXPORTER_OTLP_PROTOCOL;
   const [serializer, type] =
     protocol === "http/protobuf"
@@ -117,7 +133,15 @@ async function otlpExporter(url: string): Promise<SpanExporter> {
   // sends only one request at a time.
   const options = { url, concurrencyLimit: Number.POSITIVE_INFINITY };
   const settings = http.convertLegacyHttpOptions(options, "TRACES", "v1/traces", { "Content-Type": type });
-  return new OTLPExporterBase(http.createOtlpHttpExportDelegate(settings, serializer));
+  return new OTLPExporterBase(
+    http.createOtlpHttpExportDelegate(
+      settings,
+      serializer,
+      "otlp_http_span_exporter",
+      TraceExporterMetricsHelper,
+      undefined,
+    ),
+  );
 }
 
 /** Prints each batch as one line of OTLP JSON. */

@@ -13,13 +13,13 @@ class BackupRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class BackupResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("data",)
     DATA_FIELD_NUMBER: _ClassVar[int]
     data: bytes
     def __init__(self, data: _Optional[bytes] = ...) -> None: ...
 
 class RestoreRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("data", "cluster_id", "validate_only")
     DATA_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -29,7 +29,7 @@ class RestoreRequest(_message.Message):
     def __init__(self, data: _Optional[bytes] = ..., cluster_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class RestoreResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("content_digest", "live_jobs", "finished_jobs", "queues", "cluster_id", "log_index", "warnings")
     CONTENT_DIGEST_FIELD_NUMBER: _ClassVar[int]
     LIVE_JOBS_FIELD_NUMBER: _ClassVar[int]
     FINISHED_JOBS_FIELD_NUMBER: _ClassVar[int]
@@ -47,19 +47,19 @@ class RestoreResponse(_message.Message):
     def __init__(self, content_digest: _Optional[str] = ..., live_jobs: _Optional[int] = ..., finished_jobs: _Optional[int] = ..., queues: _Optional[int] = ..., cluster_id: _Optional[str] = ..., log_index: _Optional[int] = ..., warnings: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class ExportJobsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("namespace",)
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     namespace: str
     def __init__(self, namespace: _Optional[str] = ...) -> None: ...
 
 class ExportJobsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("data",)
     DATA_FIELD_NUMBER: _ClassVar[int]
     data: bytes
     def __init__(self, data: _Optional[bytes] = ...) -> None: ...
 
 class ImportJobsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("data", "namespace", "state", "skip_workflows", "validate_only")
     DATA_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -73,7 +73,7 @@ class ImportJobsRequest(_message.Message):
     def __init__(self, data: _Optional[bytes] = ..., namespace: _Optional[str] = ..., state: _Optional[_Iterable[str]] = ..., skip_workflows: _Optional[bool] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class ImportJobsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("restored_jobs", "namespace", "skipped_jobs", "warnings", "skipped_workflow_jobs")
     RESTORED_JOBS_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     SKIPPED_JOBS_FIELD_NUMBER: _ClassVar[int]
@@ -87,7 +87,7 @@ class ImportJobsResponse(_message.Message):
     def __init__(self, restored_jobs: _Optional[int] = ..., namespace: _Optional[str] = ..., skipped_jobs: _Optional[int] = ..., warnings: _Optional[_Iterable[str]] = ..., skipped_workflow_jobs: _Optional[int] = ...) -> None: ...
 
 class PurgeJobsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("older_than", "validate_only")
     OLDER_THAN_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     older_than: str
@@ -95,7 +95,7 @@ class PurgeJobsRequest(_message.Message):
     def __init__(self, older_than: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class PurgeJobsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("completed", "dead", "cancelled")
     COMPLETED_FIELD_NUMBER: _ClassVar[int]
     DEAD_FIELD_NUMBER: _ClassVar[int]
     CANCELLED_FIELD_NUMBER: _ClassVar[int]
@@ -105,7 +105,7 @@ class PurgeJobsResponse(_message.Message):
     def __init__(self, completed: _Optional[int] = ..., dead: _Optional[int] = ..., cancelled: _Optional[int] = ...) -> None: ...
 
 class CaptureProfileRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("kind", "seconds")
     KIND_FIELD_NUMBER: _ClassVar[int]
     SECONDS_FIELD_NUMBER: _ClassVar[int]
     kind: str
@@ -113,7 +113,7 @@ class CaptureProfileRequest(_message.Message):
     def __init__(self, kind: _Optional[str] = ..., seconds: _Optional[int] = ...) -> None: ...
 
 class CaptureProfileResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("data",)
     DATA_FIELD_NUMBER: _ClassVar[int]
     data: bytes
     def __init__(self, data: _Optional[bytes] = ...) -> None: ...

@@ -12,7 +12,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class Iteration(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "job_id", "iteration", "status", "checkpoint_json", "hold_reason", "result_json", "input_tokens", "output_tokens", "cache_creation_tokens", "cache_read_tokens", "model", "provider", "cost_usd", "created_at")
     ID_FIELD_NUMBER: _ClassVar[int]
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     ITERATION_FIELD_NUMBER: _ClassVar[int]
@@ -46,7 +46,7 @@ class Iteration(_message.Message):
     def __init__(self, id: _Optional[int] = ..., job_id: _Optional[str] = ..., iteration: _Optional[int] = ..., status: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., hold_reason: _Optional[str] = ..., result_json: _Optional[str] = ..., input_tokens: _Optional[int] = ..., output_tokens: _Optional[int] = ..., cache_creation_tokens: _Optional[int] = ..., cache_read_tokens: _Optional[int] = ..., model: _Optional[str] = ..., provider: _Optional[str] = ..., cost_usd: _Optional[float] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class ListIterationsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "min_index")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     job_id: str
@@ -54,7 +54,7 @@ class ListIterationsRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class ListIterationsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("iterations", "log_index")
     ITERATIONS_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     iterations: _containers.RepeatedCompositeFieldContainer[Iteration]
@@ -62,7 +62,7 @@ class ListIterationsResponse(_message.Message):
     def __init__(self, iterations: _Optional[_Iterable[_Union[Iteration, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class ReplayJobRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "request_id", "validate_only")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     FROM_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
@@ -73,7 +73,7 @@ class ReplayJobRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., **kwargs) -> None: ...
 
 class ReplayJobResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "status", "unique_existing", "log_index")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     STATUS_FIELD_NUMBER: _ClassVar[int]
     UNIQUE_EXISTING_FIELD_NUMBER: _ClassVar[int]
@@ -85,7 +85,7 @@ class ReplayJobResponse(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., status: _Optional[str] = ..., unique_existing: _Optional[bool] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class ApprovalPolicy(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "name", "mode", "enabled", "queue", "tag_key", "tag_value", "created_at", "tags_json", "min_cost_usd", "min_iteration", "namespace", "answer_within_seconds")
     ID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     MODE_FIELD_NUMBER: _ClassVar[int]
@@ -115,13 +115,13 @@ class ApprovalPolicy(_message.Message):
     def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., mode: _Optional[str] = ..., enabled: _Optional[bool] = ..., queue: _Optional[str] = ..., tag_key: _Optional[str] = ..., tag_value: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., tags_json: _Optional[str] = ..., min_cost_usd: _Optional[float] = ..., min_iteration: _Optional[int] = ..., namespace: _Optional[str] = ..., answer_within_seconds: _Optional[int] = ...) -> None: ...
 
 class ListApprovalPoliciesRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("min_index",)
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     min_index: int
     def __init__(self, min_index: _Optional[int] = ...) -> None: ...
 
 class ListApprovalPoliciesResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("policies", "log_index")
     POLICIES_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     policies: _containers.RepeatedCompositeFieldContainer[ApprovalPolicy]
@@ -129,7 +129,7 @@ class ListApprovalPoliciesResponse(_message.Message):
     def __init__(self, policies: _Optional[_Iterable[_Union[ApprovalPolicy, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class SetApprovalPolicyRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "mode", "enabled", "queue", "tag_key", "tag_value", "tags_json", "min_cost_usd", "min_iteration", "answer_within_seconds", "all_namespaces", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     MODE_FIELD_NUMBER: _ClassVar[int]
     ENABLED_FIELD_NUMBER: _ClassVar[int]
@@ -159,13 +159,13 @@ class SetApprovalPolicyRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., mode: _Optional[str] = ..., enabled: _Optional[bool] = ..., queue: _Optional[str] = ..., tag_key: _Optional[str] = ..., tag_value: _Optional[str] = ..., tags_json: _Optional[str] = ..., min_cost_usd: _Optional[float] = ..., min_iteration: _Optional[int] = ..., answer_within_seconds: _Optional[int] = ..., all_namespaces: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetApprovalPolicyResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("policy",)
     POLICY_FIELD_NUMBER: _ClassVar[int]
     policy: ApprovalPolicy
     def __init__(self, policy: _Optional[_Union[ApprovalPolicy, _Mapping]] = ...) -> None: ...
 
 class DeleteApprovalPolicyRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "request_id", "validate_only")
     ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -175,7 +175,7 @@ class DeleteApprovalPolicyRequest(_message.Message):
     def __init__(self, id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class DeleteApprovalPolicyResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...

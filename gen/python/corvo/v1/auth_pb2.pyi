@@ -12,13 +12,13 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class GetAuthStatusRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("min_index",)
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     min_index: int
     def __init__(self, min_index: _Optional[int] = ...) -> None: ...
 
 class GetAuthStatusResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("admin_password_set", "open", "log_index")
     ADMIN_PASSWORD_SET_FIELD_NUMBER: _ClassVar[int]
     OPEN_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -28,13 +28,13 @@ class GetAuthStatusResponse(_message.Message):
     def __init__(self, admin_password_set: _Optional[bool] = ..., open: _Optional[bool] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class WhoAmIRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("min_index",)
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     min_index: int
     def __init__(self, min_index: _Optional[int] = ...) -> None: ...
 
 class WhoAmIResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("principal", "credential", "role", "roles", "namespace", "queue_scope", "expires_at", "open", "capabilities", "protected_mode", "server_admin", "caller_id", "log_index")
     PRINCIPAL_FIELD_NUMBER: _ClassVar[int]
     CREDENTIAL_FIELD_NUMBER: _ClassVar[int]
     ROLE_FIELD_NUMBER: _ClassVar[int]
@@ -64,7 +64,7 @@ class WhoAmIResponse(_message.Message):
     def __init__(self, principal: _Optional[str] = ..., credential: _Optional[str] = ..., role: _Optional[str] = ..., roles: _Optional[_Iterable[str]] = ..., namespace: _Optional[str] = ..., queue_scope: _Optional[str] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., open: _Optional[bool] = ..., capabilities: _Optional[_Iterable[_Union[Capability, _Mapping]]] = ..., protected_mode: _Optional[bool] = ..., server_admin: _Optional[bool] = ..., caller_id: _Optional[str] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class Capability(_message.Message):
-    __slots__ = ()
+    __slots__ = ("method", "rest", "permission", "allowed")
     METHOD_FIELD_NUMBER: _ClassVar[int]
     REST_FIELD_NUMBER: _ClassVar[int]
     PERMISSION_FIELD_NUMBER: _ClassVar[int]
@@ -76,7 +76,7 @@ class Capability(_message.Message):
     def __init__(self, method: _Optional[str] = ..., rest: _Optional[str] = ..., permission: _Optional[str] = ..., allowed: _Optional[bool] = ...) -> None: ...
 
 class ApiKey(_message.Message):
-    __slots__ = ()
+    __slots__ = ("key_hash", "name", "namespace", "role", "queue_scope", "enabled", "created_at", "last_used_at", "expires_at")
     KEY_HASH_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
@@ -98,13 +98,13 @@ class ApiKey(_message.Message):
     def __init__(self, key_hash: _Optional[str] = ..., name: _Optional[str] = ..., namespace: _Optional[str] = ..., role: _Optional[str] = ..., queue_scope: _Optional[str] = ..., enabled: _Optional[bool] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_used_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class ListApiKeysRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("min_index",)
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     min_index: int
     def __init__(self, min_index: _Optional[int] = ...) -> None: ...
 
 class ListApiKeysResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("keys", "log_index")
     KEYS_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     keys: _containers.RepeatedCompositeFieldContainer[ApiKey]
@@ -112,7 +112,7 @@ class ListApiKeysResponse(_message.Message):
     def __init__(self, keys: _Optional[_Iterable[_Union[ApiKey, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class SetApiKeyRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "key", "namespace", "role", "queue_scope", "expires_at", "enabled", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
@@ -134,7 +134,7 @@ class SetApiKeyRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., key: _Optional[str] = ..., namespace: _Optional[str] = ..., role: _Optional[str] = ..., queue_scope: _Optional[str] = ..., expires_at: _Optional[str] = ..., enabled: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetApiKeyResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status", "api_key", "key_hash")
     STATUS_FIELD_NUMBER: _ClassVar[int]
     API_KEY_FIELD_NUMBER: _ClassVar[int]
     KEY_HASH_FIELD_NUMBER: _ClassVar[int]
@@ -144,7 +144,7 @@ class SetApiKeyResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ..., api_key: _Optional[str] = ..., key_hash: _Optional[str] = ...) -> None: ...
 
 class DeleteApiKeyRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("key_hash", "by_name", "request_id", "validate_only")
     KEY_HASH_FIELD_NUMBER: _ClassVar[int]
     BY_NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
@@ -156,13 +156,13 @@ class DeleteApiKeyRequest(_message.Message):
     def __init__(self, key_hash: _Optional[str] = ..., by_name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class DeleteApiKeyResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class Permission(_message.Message):
-    __slots__ = ()
+    __slots__ = ("resource", "actions")
     RESOURCE_FIELD_NUMBER: _ClassVar[int]
     ACTIONS_FIELD_NUMBER: _ClassVar[int]
     resource: str
@@ -170,7 +170,7 @@ class Permission(_message.Message):
     def __init__(self, resource: _Optional[str] = ..., actions: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class Role(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "permissions", "created_at", "updated_at", "locked")
     NAME_FIELD_NUMBER: _ClassVar[int]
     PERMISSIONS_FIELD_NUMBER: _ClassVar[int]
     CREATED_AT_FIELD_NUMBER: _ClassVar[int]
@@ -184,13 +184,13 @@ class Role(_message.Message):
     def __init__(self, name: _Optional[str] = ..., permissions: _Optional[_Iterable[_Union[Permission, _Mapping]]] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., updated_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., locked: _Optional[bool] = ...) -> None: ...
 
 class ListRolesRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("min_index",)
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     min_index: int
     def __init__(self, min_index: _Optional[int] = ...) -> None: ...
 
 class ListRolesResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("roles", "log_index")
     ROLES_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     roles: _containers.RepeatedCompositeFieldContainer[Role]
@@ -198,7 +198,7 @@ class ListRolesResponse(_message.Message):
     def __init__(self, roles: _Optional[_Iterable[_Union[Role, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class SetRoleRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "permissions", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     PERMISSIONS_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
@@ -210,13 +210,13 @@ class SetRoleRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., permissions: _Optional[_Iterable[_Union[Permission, _Mapping]]] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetRoleResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class DeleteRoleRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -226,13 +226,13 @@ class DeleteRoleRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class DeleteRoleResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class ListKeyRolesRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("key_hash", "min_index")
     KEY_HASH_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     key_hash: str
@@ -240,7 +240,7 @@ class ListKeyRolesRequest(_message.Message):
     def __init__(self, key_hash: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class ListKeyRolesResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("key_hash", "roles", "log_index")
     KEY_HASH_FIELD_NUMBER: _ClassVar[int]
     ROLES_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -250,7 +250,7 @@ class ListKeyRolesResponse(_message.Message):
     def __init__(self, key_hash: _Optional[str] = ..., roles: _Optional[_Iterable[str]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class AssignRoleRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("key_hash", "role", "request_id", "validate_only")
     KEY_HASH_FIELD_NUMBER: _ClassVar[int]
     ROLE_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
@@ -262,13 +262,13 @@ class AssignRoleRequest(_message.Message):
     def __init__(self, key_hash: _Optional[str] = ..., role: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class AssignRoleResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class UnassignRoleRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("key_hash", "role", "request_id", "validate_only")
     KEY_HASH_FIELD_NUMBER: _ClassVar[int]
     ROLE_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
@@ -280,19 +280,19 @@ class UnassignRoleRequest(_message.Message):
     def __init__(self, key_hash: _Optional[str] = ..., role: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class UnassignRoleResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class GetSsoSettingsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("min_index",)
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     min_index: int
     def __init__(self, min_index: _Optional[int] = ...) -> None: ...
 
 class GetSsoSettingsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("provider", "oidc_issuer_url", "oidc_client_id", "saml_enabled", "oidc_group_claim", "group_role_mappings_json", "updated_at", "log_index")
     PROVIDER_FIELD_NUMBER: _ClassVar[int]
     OIDC_ISSUER_URL_FIELD_NUMBER: _ClassVar[int]
     OIDC_CLIENT_ID_FIELD_NUMBER: _ClassVar[int]
@@ -312,7 +312,7 @@ class GetSsoSettingsResponse(_message.Message):
     def __init__(self, provider: _Optional[str] = ..., oidc_issuer_url: _Optional[str] = ..., oidc_client_id: _Optional[str] = ..., saml_enabled: _Optional[bool] = ..., oidc_group_claim: _Optional[str] = ..., group_role_mappings_json: _Optional[str] = ..., updated_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class SetSsoSettingsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("provider", "oidc_issuer_url", "oidc_client_id", "saml_enabled", "oidc_group_claim", "group_role_mappings_json", "request_id", "validate_only")
     PROVIDER_FIELD_NUMBER: _ClassVar[int]
     OIDC_ISSUER_URL_FIELD_NUMBER: _ClassVar[int]
     OIDC_CLIENT_ID_FIELD_NUMBER: _ClassVar[int]
@@ -332,13 +332,13 @@ class SetSsoSettingsRequest(_message.Message):
     def __init__(self, provider: _Optional[str] = ..., oidc_issuer_url: _Optional[str] = ..., oidc_client_id: _Optional[str] = ..., saml_enabled: _Optional[bool] = ..., oidc_group_claim: _Optional[str] = ..., group_role_mappings_json: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetSsoSettingsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class ListAuditLogsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("limit", "offset", "principal", "method", "path_prefix", "namespace", "since", "until", "subject", "min_index")
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     OFFSET_FIELD_NUMBER: _ClassVar[int]
     PRINCIPAL_FIELD_NUMBER: _ClassVar[int]
@@ -362,7 +362,7 @@ class ListAuditLogsRequest(_message.Message):
     def __init__(self, limit: _Optional[int] = ..., offset: _Optional[int] = ..., principal: _Optional[str] = ..., method: _Optional[str] = ..., path_prefix: _Optional[str] = ..., namespace: _Optional[str] = ..., since: _Optional[str] = ..., until: _Optional[str] = ..., subject: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class ListAuditLogsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("audit_logs", "total", "limit", "offset", "log_index")
     AUDIT_LOGS_FIELD_NUMBER: _ClassVar[int]
     TOTAL_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
@@ -376,7 +376,7 @@ class ListAuditLogsResponse(_message.Message):
     def __init__(self, audit_logs: _Optional[_Iterable[_Union[AuditLog, _Mapping]]] = ..., total: _Optional[int] = ..., limit: _Optional[int] = ..., offset: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class AuditLog(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "namespace", "principal", "role", "method", "path", "status_code", "metadata", "created_at", "subject", "note", "decision")
     ID_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     PRINCIPAL_FIELD_NUMBER: _ClassVar[int]
@@ -404,7 +404,7 @@ class AuditLog(_message.Message):
     def __init__(self, id: _Optional[int] = ..., namespace: _Optional[str] = ..., principal: _Optional[str] = ..., role: _Optional[str] = ..., method: _Optional[str] = ..., path: _Optional[str] = ..., status_code: _Optional[int] = ..., metadata: _Optional[_Union[AuditMetadata, _Mapping]] = ..., created_at: _Optional[str] = ..., subject: _Optional[str] = ..., note: _Optional[str] = ..., decision: _Optional[str] = ...) -> None: ...
 
 class AuditMetadata(_message.Message):
-    __slots__ = ()
+    __slots__ = ("duration_ms", "query")
     DURATION_MS_FIELD_NUMBER: _ClassVar[int]
     QUERY_FIELD_NUMBER: _ClassVar[int]
     duration_ms: int
@@ -412,13 +412,13 @@ class AuditMetadata(_message.Message):
     def __init__(self, duration_ms: _Optional[int] = ..., query: _Optional[str] = ...) -> None: ...
 
 class SignInRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("key",)
     KEY_FIELD_NUMBER: _ClassVar[int]
     key: str
     def __init__(self, key: _Optional[str] = ...) -> None: ...
 
 class SignInResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("principal", "expires_at")
     PRINCIPAL_FIELD_NUMBER: _ClassVar[int]
     EXPIRES_AT_FIELD_NUMBER: _ClassVar[int]
     principal: str
@@ -430,19 +430,19 @@ class SignOutRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class SignOutResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class GetIdentityProviderRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("min_index",)
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     min_index: int
     def __init__(self, min_index: _Optional[int] = ...) -> None: ...
 
 class GetIdentityProviderResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("issuer_url", "client_id", "scopes", "log_index")
     ISSUER_URL_FIELD_NUMBER: _ClassVar[int]
     CLIENT_ID_FIELD_NUMBER: _ClassVar[int]
     SCOPES_FIELD_NUMBER: _ClassVar[int]
@@ -454,25 +454,25 @@ class GetIdentityProviderResponse(_message.Message):
     def __init__(self, issuer_url: _Optional[str] = ..., client_id: _Optional[str] = ..., scopes: _Optional[str] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class BeginProviderSignInRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("page_url",)
     PAGE_URL_FIELD_NUMBER: _ClassVar[int]
     page_url: str
     def __init__(self, page_url: _Optional[str] = ...) -> None: ...
 
 class BeginProviderSignInResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("provider_url",)
     PROVIDER_URL_FIELD_NUMBER: _ClassVar[int]
     provider_url: str
     def __init__(self, provider_url: _Optional[str] = ...) -> None: ...
 
 class FinishProviderSignInRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("page_url",)
     PAGE_URL_FIELD_NUMBER: _ClassVar[int]
     page_url: str
     def __init__(self, page_url: _Optional[str] = ...) -> None: ...
 
 class FinishProviderSignInResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("principal", "expires_at")
     PRINCIPAL_FIELD_NUMBER: _ClassVar[int]
     EXPIRES_AT_FIELD_NUMBER: _ClassVar[int]
     principal: str

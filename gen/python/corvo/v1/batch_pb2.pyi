@@ -15,7 +15,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class CreateBatchRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("callback_queue", "callback_payload_json", "callback_options", "open_max", "request_id", "validate_only")
     CALLBACK_QUEUE_FIELD_NUMBER: _ClassVar[int]
     CALLBACK_PAYLOAD_JSON_FIELD_NUMBER: _ClassVar[int]
     CALLBACK_OPTIONS_FIELD_NUMBER: _ClassVar[int]
@@ -31,7 +31,7 @@ class CreateBatchRequest(_message.Message):
     def __init__(self, callback_queue: _Optional[str] = ..., callback_payload_json: _Optional[str] = ..., callback_options: _Optional[_Union[_worker_pb2.JobOptions, _Mapping]] = ..., open_max: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class CreateBatchResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("batch_id", "log_index")
     BATCH_ID_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     batch_id: str
@@ -39,7 +39,7 @@ class CreateBatchResponse(_message.Message):
     def __init__(self, batch_id: _Optional[str] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class SealBatchRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("batch_id", "request_id", "validate_only")
     BATCH_ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -49,7 +49,7 @@ class SealBatchRequest(_message.Message):
     def __init__(self, batch_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SealBatchResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status", "callback_job", "log_index")
     STATUS_FIELD_NUMBER: _ClassVar[int]
     CALLBACK_JOB_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -59,13 +59,13 @@ class SealBatchResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ..., callback_job: _Optional[_Union[CallbackJob, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class CallbackJob(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id",)
     ID_FIELD_NUMBER: _ClassVar[int]
     id: str
     def __init__(self, id: _Optional[str] = ...) -> None: ...
 
 class GetBatchRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("batch_id", "min_index")
     BATCH_ID_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     batch_id: str
@@ -73,7 +73,7 @@ class GetBatchRequest(_message.Message):
     def __init__(self, batch_id: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class GetBatchResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("batch", "log_index")
     BATCH_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     batch: Batch
@@ -81,7 +81,7 @@ class GetBatchResponse(_message.Message):
     def __init__(self, batch: _Optional[_Union[Batch, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class Batch(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "state", "total", "pending", "succeeded", "failed", "cancelled", "deleted", "callback_queue", "callback_payload_json", "callback_job_id", "created_at", "completed_at")
     ID_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     TOTAL_FIELD_NUMBER: _ClassVar[int]
@@ -111,7 +111,7 @@ class Batch(_message.Message):
     def __init__(self, id: _Optional[str] = ..., state: _Optional[str] = ..., total: _Optional[int] = ..., pending: _Optional[int] = ..., succeeded: _Optional[int] = ..., failed: _Optional[int] = ..., cancelled: _Optional[int] = ..., deleted: _Optional[int] = ..., callback_queue: _Optional[str] = ..., callback_payload_json: _Optional[str] = ..., callback_job_id: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class ListBatchesRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("limit", "cursor", "state", "min_index")
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     CURSOR_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -123,7 +123,7 @@ class ListBatchesRequest(_message.Message):
     def __init__(self, limit: _Optional[int] = ..., cursor: _Optional[str] = ..., state: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class ListBatchesResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("batches", "cursor", "log_index")
     BATCHES_FIELD_NUMBER: _ClassVar[int]
     CURSOR_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -133,7 +133,7 @@ class ListBatchesResponse(_message.Message):
     def __init__(self, batches: _Optional[_Iterable[_Union[Batch, _Mapping]]] = ..., cursor: _Optional[str] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class GetChainRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("chain_id", "min_index")
     CHAIN_ID_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     chain_id: str
@@ -141,7 +141,7 @@ class GetChainRequest(_message.Message):
     def __init__(self, chain_id: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class GetChainResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("chain", "log_index")
     CHAIN_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     chain: ChainInfo
@@ -149,7 +149,7 @@ class GetChainResponse(_message.Message):
     def __init__(self, chain: _Optional[_Union[ChainInfo, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class ChainInfo(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "state", "step", "steps", "on_failure", "on_exit", "created_at", "ended_at")
     ID_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     STEP_FIELD_NUMBER: _ClassVar[int]
@@ -169,7 +169,7 @@ class ChainInfo(_message.Message):
     def __init__(self, id: _Optional[str] = ..., state: _Optional[str] = ..., step: _Optional[int] = ..., steps: _Optional[_Iterable[_Union[ChainStepInfo, _Mapping]]] = ..., on_failure: _Optional[_Union[ChainStepInfo, _Mapping]] = ..., on_exit: _Optional[_Union[ChainStepInfo, _Mapping]] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., ended_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class ChainStepInfo(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queue", "job_id")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     queue: str
@@ -177,7 +177,7 @@ class ChainStepInfo(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., job_id: _Optional[str] = ...) -> None: ...
 
 class GetDependenciesRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "min_index")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     job_id: str
@@ -185,7 +185,7 @@ class GetDependenciesRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class GetDependenciesResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("depends_on", "waiting", "dependents", "log_index")
     DEPENDS_ON_FIELD_NUMBER: _ClassVar[int]
     WAITING_FIELD_NUMBER: _ClassVar[int]
     DEPENDENTS_FIELD_NUMBER: _ClassVar[int]
@@ -197,7 +197,7 @@ class GetDependenciesResponse(_message.Message):
     def __init__(self, depends_on: _Optional[_Iterable[_Union[_job_pb2.JobDependency, _Mapping]]] = ..., waiting: _Optional[int] = ..., dependents: _Optional[_Iterable[str]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class GetChildrenRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "limit", "cursor", "min_index")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     CURSOR_FIELD_NUMBER: _ClassVar[int]
@@ -209,7 +209,7 @@ class GetChildrenRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., limit: _Optional[int] = ..., cursor: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class GetChildrenResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("total", "pending", "succeeded", "failed", "cancelled", "deleted", "jobs", "cursor", "log_index")
     TOTAL_FIELD_NUMBER: _ClassVar[int]
     PENDING_FIELD_NUMBER: _ClassVar[int]
     SUCCEEDED_FIELD_NUMBER: _ClassVar[int]

@@ -12,7 +12,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class Budget(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "scope", "target", "daily_usd", "per_job_usd", "on_exceed", "created_at", "spent_usd", "exceeded", "resets_at", "namespace", "reserved_usd")
     ID_FIELD_NUMBER: _ClassVar[int]
     SCOPE_FIELD_NUMBER: _ClassVar[int]
     TARGET_FIELD_NUMBER: _ClassVar[int]
@@ -40,13 +40,13 @@ class Budget(_message.Message):
     def __init__(self, id: _Optional[str] = ..., scope: _Optional[str] = ..., target: _Optional[str] = ..., daily_usd: _Optional[float] = ..., per_job_usd: _Optional[float] = ..., on_exceed: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., spent_usd: _Optional[float] = ..., exceeded: _Optional[bool] = ..., resets_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., namespace: _Optional[str] = ..., reserved_usd: _Optional[float] = ...) -> None: ...
 
 class ListBudgetsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("min_index",)
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     min_index: int
     def __init__(self, min_index: _Optional[int] = ...) -> None: ...
 
 class ListBudgetsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("budgets", "held", "log_index")
     BUDGETS_FIELD_NUMBER: _ClassVar[int]
     HELD_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -56,7 +56,7 @@ class ListBudgetsResponse(_message.Message):
     def __init__(self, budgets: _Optional[_Iterable[_Union[Budget, _Mapping]]] = ..., held: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class SetBudgetRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("scope", "target", "daily_usd", "per_job_usd", "on_exceed", "remove_daily_usd", "remove_per_job_usd", "request_id", "namespace", "all_namespaces", "validate_only")
     SCOPE_FIELD_NUMBER: _ClassVar[int]
     TARGET_FIELD_NUMBER: _ClassVar[int]
     DAILY_USD_FIELD_NUMBER: _ClassVar[int]
@@ -82,13 +82,13 @@ class SetBudgetRequest(_message.Message):
     def __init__(self, scope: _Optional[str] = ..., target: _Optional[str] = ..., daily_usd: _Optional[float] = ..., per_job_usd: _Optional[float] = ..., on_exceed: _Optional[str] = ..., remove_daily_usd: _Optional[bool] = ..., remove_per_job_usd: _Optional[bool] = ..., request_id: _Optional[str] = ..., namespace: _Optional[str] = ..., all_namespaces: _Optional[bool] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetBudgetResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("budget",)
     BUDGET_FIELD_NUMBER: _ClassVar[int]
     budget: Budget
     def __init__(self, budget: _Optional[_Union[Budget, _Mapping]] = ...) -> None: ...
 
 class DeleteBudgetRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("scope", "target", "request_id", "namespace", "all_namespaces", "validate_only")
     SCOPE_FIELD_NUMBER: _ClassVar[int]
     TARGET_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
@@ -104,13 +104,13 @@ class DeleteBudgetRequest(_message.Message):
     def __init__(self, scope: _Optional[str] = ..., target: _Optional[str] = ..., request_id: _Optional[str] = ..., namespace: _Optional[str] = ..., all_namespaces: _Optional[bool] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class DeleteBudgetResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class UsageTotals(_message.Message):
-    __slots__ = ()
+    __slots__ = ("input_tokens", "output_tokens", "cache_creation_tokens", "cache_read_tokens", "cost_usd", "count")
     INPUT_TOKENS_FIELD_NUMBER: _ClassVar[int]
     OUTPUT_TOKENS_FIELD_NUMBER: _ClassVar[int]
     CACHE_CREATION_TOKENS_FIELD_NUMBER: _ClassVar[int]
@@ -126,7 +126,7 @@ class UsageTotals(_message.Message):
     def __init__(self, input_tokens: _Optional[int] = ..., output_tokens: _Optional[int] = ..., cache_creation_tokens: _Optional[int] = ..., cache_read_tokens: _Optional[int] = ..., cost_usd: _Optional[float] = ..., count: _Optional[int] = ...) -> None: ...
 
 class UsageGroup(_message.Message):
-    __slots__ = ()
+    __slots__ = ("key", "input_tokens", "output_tokens", "cache_creation_tokens", "cache_read_tokens", "cost_usd", "count")
     KEY_FIELD_NUMBER: _ClassVar[int]
     INPUT_TOKENS_FIELD_NUMBER: _ClassVar[int]
     OUTPUT_TOKENS_FIELD_NUMBER: _ClassVar[int]
@@ -144,7 +144,7 @@ class UsageGroup(_message.Message):
     def __init__(self, key: _Optional[str] = ..., input_tokens: _Optional[int] = ..., output_tokens: _Optional[int] = ..., cache_creation_tokens: _Optional[int] = ..., cache_read_tokens: _Optional[int] = ..., cost_usd: _Optional[float] = ..., count: _Optional[int] = ...) -> None: ...
 
 class GetUsageSummaryRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("period", "group_by", "min_index")
     PERIOD_FIELD_NUMBER: _ClassVar[int]
     GROUP_BY_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -154,7 +154,7 @@ class GetUsageSummaryRequest(_message.Message):
     def __init__(self, period: _Optional[str] = ..., group_by: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class GetUsageSummaryResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("period", "to", "totals", "groups", "log_index")
     PERIOD_FIELD_NUMBER: _ClassVar[int]
     FROM_FIELD_NUMBER: _ClassVar[int]
     TO_FIELD_NUMBER: _ClassVar[int]
@@ -169,7 +169,7 @@ class GetUsageSummaryResponse(_message.Message):
     def __init__(self, period: _Optional[str] = ..., to: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., totals: _Optional[_Union[UsageTotals, _Mapping]] = ..., groups: _Optional[_Iterable[_Union[UsageGroup, _Mapping]]] = ..., log_index: _Optional[int] = ..., **kwargs) -> None: ...
 
 class GetBillingSummaryRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("period", "min_index")
     PERIOD_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     period: str
@@ -177,7 +177,7 @@ class GetBillingSummaryRequest(_message.Message):
     def __init__(self, period: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class BillingRow(_message.Message):
-    __slots__ = ()
+    __slots__ = ("namespace", "rows", "input_tokens", "output_tokens", "cache_creation_tokens", "cache_read_tokens", "cost_usd")
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     ROWS_FIELD_NUMBER: _ClassVar[int]
     INPUT_TOKENS_FIELD_NUMBER: _ClassVar[int]
@@ -195,7 +195,7 @@ class BillingRow(_message.Message):
     def __init__(self, namespace: _Optional[str] = ..., rows: _Optional[int] = ..., input_tokens: _Optional[int] = ..., output_tokens: _Optional[int] = ..., cache_creation_tokens: _Optional[int] = ..., cache_read_tokens: _Optional[int] = ..., cost_usd: _Optional[float] = ...) -> None: ...
 
 class GetBillingSummaryResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("period", "summary", "log_index")
     PERIOD_FIELD_NUMBER: _ClassVar[int]
     SUMMARY_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]

@@ -13,7 +13,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class BulkRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("action", "job_ids", "filter", "move_to_queue", "priority", "token", "expected_count", "unchanged", "spread_ms", "note", "force", "request_id", "validate_only")
     ACTION_FIELD_NUMBER: _ClassVar[int]
     JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     FILTER_FIELD_NUMBER: _ClassVar[int]
@@ -44,9 +44,9 @@ class BulkRequest(_message.Message):
     def __init__(self, action: _Optional[str] = ..., job_ids: _Optional[_Iterable[str]] = ..., filter: _Optional[_Union[_search_pb2.SearchFilter, _Mapping]] = ..., move_to_queue: _Optional[str] = ..., priority: _Optional[str] = ..., token: _Optional[str] = ..., expected_count: _Optional[int] = ..., unchanged: _Optional[bool] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., force: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., **kwargs) -> None: ...
 
 class BulkResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("affected", "errors", "duration_ms", "bulk_operation_id", "status", "estimated_total", "progress_url", "queued", "skipped", "log_index", "damaged_job_ids")
     class SkippedEntry(_message.Message):
-        __slots__ = ()
+        __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
         VALUE_FIELD_NUMBER: _ClassVar[int]
         key: str
@@ -77,7 +77,7 @@ class BulkResponse(_message.Message):
     def __init__(self, affected: _Optional[int] = ..., errors: _Optional[int] = ..., duration_ms: _Optional[int] = ..., bulk_operation_id: _Optional[str] = ..., status: _Optional[str] = ..., estimated_total: _Optional[int] = ..., progress_url: _Optional[str] = ..., queued: _Optional[bool] = ..., skipped: _Optional[_Mapping[str, int]] = ..., log_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class PreviewBulkRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("action", "filter", "force", "min_index")
     ACTION_FIELD_NUMBER: _ClassVar[int]
     FILTER_FIELD_NUMBER: _ClassVar[int]
     FORCE_FIELD_NUMBER: _ClassVar[int]
@@ -89,7 +89,7 @@ class PreviewBulkRequest(_message.Message):
     def __init__(self, action: _Optional[str] = ..., filter: _Optional[_Union[_search_pb2.SearchFilter, _Mapping]] = ..., force: _Optional[bool] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class PreviewBulkResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("count", "eligible", "token", "expires_at", "groups", "sample", "log_index", "damaged_job_ids")
     COUNT_FIELD_NUMBER: _ClassVar[int]
     ELIGIBLE_FIELD_NUMBER: _ClassVar[int]
     TOKEN_FIELD_NUMBER: _ClassVar[int]
@@ -109,7 +109,7 @@ class PreviewBulkResponse(_message.Message):
     def __init__(self, count: _Optional[int] = ..., eligible: _Optional[int] = ..., token: _Optional[str] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., groups: _Optional[_Iterable[_Union[BulkGroup, _Mapping]]] = ..., sample: _Optional[_Iterable[str]] = ..., log_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class BulkGroup(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queue", "state", "count", "hold_kind")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     COUNT_FIELD_NUMBER: _ClassVar[int]
@@ -121,7 +121,7 @@ class BulkGroup(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., state: _Optional[str] = ..., count: _Optional[int] = ..., hold_kind: _Optional[str] = ...) -> None: ...
 
 class GetBulkTaskRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "min_index")
     ID_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     id: str
@@ -129,7 +129,7 @@ class GetBulkTaskRequest(_message.Message):
     def __init__(self, id: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class GetBulkTaskResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("task", "log_index")
     TASK_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     task: BulkTask
@@ -137,9 +137,9 @@ class GetBulkTaskResponse(_message.Message):
     def __init__(self, task: _Optional[_Union[BulkTask, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class BulkTask(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "status", "action", "total", "processed", "affected", "errors", "error", "created_at", "updated_at", "finished_at", "skipped", "move_to_queue", "priority", "principal", "note", "spread_ms", "force")
     class SkippedEntry(_message.Message):
-        __slots__ = ()
+        __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
         VALUE_FIELD_NUMBER: _ClassVar[int]
         key: str
@@ -184,13 +184,13 @@ class BulkTask(_message.Message):
     def __init__(self, id: _Optional[str] = ..., status: _Optional[str] = ..., action: _Optional[str] = ..., total: _Optional[int] = ..., processed: _Optional[int] = ..., affected: _Optional[int] = ..., errors: _Optional[int] = ..., error: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., updated_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., skipped: _Optional[_Mapping[str, int]] = ..., move_to_queue: _Optional[str] = ..., priority: _Optional[str] = ..., principal: _Optional[str] = ..., note: _Optional[str] = ..., spread_ms: _Optional[int] = ..., force: _Optional[bool] = ...) -> None: ...
 
 class ListBulkTasksRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("min_index",)
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     min_index: int
     def __init__(self, min_index: _Optional[int] = ...) -> None: ...
 
 class ListBulkTasksResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("tasks", "log_index")
     TASKS_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     tasks: _containers.RepeatedCompositeFieldContainer[BulkTask]
@@ -198,7 +198,7 @@ class ListBulkTasksResponse(_message.Message):
     def __init__(self, tasks: _Optional[_Iterable[_Union[BulkTask, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class ListBulkItemsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "outcome", "limit", "cursor", "min_index")
     ID_FIELD_NUMBER: _ClassVar[int]
     OUTCOME_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
@@ -212,7 +212,7 @@ class ListBulkItemsRequest(_message.Message):
     def __init__(self, id: _Optional[str] = ..., outcome: _Optional[str] = ..., limit: _Optional[int] = ..., cursor: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class ListBulkItemsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("items", "cursor", "log_index")
     ITEMS_FIELD_NUMBER: _ClassVar[int]
     CURSOR_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -222,7 +222,7 @@ class ListBulkItemsResponse(_message.Message):
     def __init__(self, items: _Optional[_Iterable[_Union[BulkItemOutcome, _Mapping]]] = ..., cursor: _Optional[str] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class BulkItemOutcome(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "outcome")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     OUTCOME_FIELD_NUMBER: _ClassVar[int]
     job_id: str
@@ -230,7 +230,7 @@ class BulkItemOutcome(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., outcome: _Optional[str] = ...) -> None: ...
 
 class CancelBulkTaskRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "request_id", "validate_only")
     ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -240,19 +240,19 @@ class CancelBulkTaskRequest(_message.Message):
     def __init__(self, id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class CancelBulkTaskResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class WatchBulkTaskRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id",)
     ID_FIELD_NUMBER: _ClassVar[int]
     id: str
     def __init__(self, id: _Optional[str] = ...) -> None: ...
 
 class WatchBulkTaskResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("type", "task")
     TYPE_FIELD_NUMBER: _ClassVar[int]
     TASK_FIELD_NUMBER: _ClassVar[int]
     type: str

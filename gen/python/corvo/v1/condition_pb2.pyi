@@ -131,7 +131,7 @@ CONDITION_KIND_WEBHOOK_FAILING: ConditionKind
 CONDITION_KIND_HELD_TOO_LONG: ConditionKind
 
 class Condition(_message.Message):
-    __slots__ = ()
+    __slots__ = ("kind", "severity", "area", "subject", "since", "message", "remedy", "runbook", "jobs", "error_group", "example")
     KIND_FIELD_NUMBER: _ClassVar[int]
     SEVERITY_FIELD_NUMBER: _ClassVar[int]
     AREA_FIELD_NUMBER: _ClassVar[int]

@@ -11,7 +11,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class AdvanceClockRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("duration_ms", "settle")
     DURATION_MS_FIELD_NUMBER: _ClassVar[int]
     SETTLE_FIELD_NUMBER: _ClassVar[int]
     duration_ms: int
@@ -19,7 +19,7 @@ class AdvanceClockRequest(_message.Message):
     def __init__(self, duration_ms: _Optional[int] = ..., settle: _Optional[bool] = ...) -> None: ...
 
 class AdvanceClockResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("now",)
     NOW_FIELD_NUMBER: _ClassVar[int]
     now: _timestamp_pb2.Timestamp
     def __init__(self, now: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...

@@ -98,7 +98,7 @@ EVENT_TYPE_ROLLING_BACK: EventType
 EVENT_TYPE_PARKED: EventType
 
 class ListEventsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("after_seq", "limit", "queues", "job_ids", "types", "min_index")
     AFTER_SEQ_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     QUEUES_FIELD_NUMBER: _ClassVar[int]
@@ -114,7 +114,7 @@ class ListEventsRequest(_message.Message):
     def __init__(self, after_seq: _Optional[int] = ..., limit: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., job_ids: _Optional[_Iterable[str]] = ..., types: _Optional[_Iterable[str]] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class ListEventsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("events", "next_after_seq", "first_seq", "last_seq", "log_index")
     EVENTS_FIELD_NUMBER: _ClassVar[int]
     NEXT_AFTER_SEQ_FIELD_NUMBER: _ClassVar[int]
     FIRST_SEQ_FIELD_NUMBER: _ClassVar[int]

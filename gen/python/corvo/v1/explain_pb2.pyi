@@ -111,7 +111,7 @@ REMEDY_ACTION_SET_LIMIT_CONCURRENCY: RemedyAction
 REMEDY_ACTION_SET_LIMIT_RATE: RemedyAction
 
 class ExplainReason(_message.Message):
-    __slots__ = ()
+    __slots__ = ("code", "message", "until", "job_ids", "workers", "name", "limit", "current", "actor", "at", "detail", "remedy", "key")
     CODE_FIELD_NUMBER: _ClassVar[int]
     MESSAGE_FIELD_NUMBER: _ClassVar[int]
     UNTIL_FIELD_NUMBER: _ClassVar[int]
@@ -141,7 +141,7 @@ class ExplainReason(_message.Message):
     def __init__(self, code: _Optional[_Union[ExplainReasonCode, str]] = ..., message: _Optional[str] = ..., until: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., job_ids: _Optional[_Iterable[str]] = ..., workers: _Optional[_Iterable[str]] = ..., name: _Optional[str] = ..., limit: _Optional[int] = ..., current: _Optional[int] = ..., actor: _Optional[str] = ..., at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., detail: _Optional[str] = ..., remedy: _Optional[_Union[Remedy, _Mapping]] = ..., key: _Optional[str] = ...) -> None: ...
 
 class Remedy(_message.Message):
-    __slots__ = ()
+    __slots__ = ("action", "job_id", "name", "key", "value", "namespace")
     ACTION_FIELD_NUMBER: _ClassVar[int]
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
@@ -157,7 +157,7 @@ class Remedy(_message.Message):
     def __init__(self, action: _Optional[_Union[RemedyAction, str]] = ..., job_id: _Optional[str] = ..., name: _Optional[str] = ..., key: _Optional[str] = ..., value: _Optional[int] = ..., namespace: _Optional[str] = ...) -> None: ...
 
 class RootCause(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "queue", "reason", "via_job_ids")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     REASON_FIELD_NUMBER: _ClassVar[int]
@@ -169,7 +169,7 @@ class RootCause(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., reason: _Optional[_Union[ExplainReason, _Mapping]] = ..., via_job_ids: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class ExplainJobRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "min_index")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     job_id: str
@@ -177,7 +177,7 @@ class ExplainJobRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class ExplainJobResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "queue", "state", "summary", "reasons", "place", "pending", "rate_per_second", "estimated_start_at", "root_cause", "log_index")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]

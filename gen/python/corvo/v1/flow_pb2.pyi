@@ -22,7 +22,7 @@ SEQUENCE_MODE_COLLECT: SequenceMode
 SEQUENCE_MODE_CANCEL: SequenceMode
 
 class Flow(_message.Message):
-    __slots__ = ()
+    __slots__ = ("limits", "group", "sequence")
     LIMITS_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     SEQUENCE_FIELD_NUMBER: _ClassVar[int]
@@ -32,7 +32,7 @@ class Flow(_message.Message):
     def __init__(self, limits: _Optional[_Iterable[_Union[LimitUse, _Mapping]]] = ..., group: _Optional[str] = ..., sequence: _Optional[_Union[Sequence, _Mapping]] = ...) -> None: ...
 
 class LimitUse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "key", "cost")
     NAME_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     COST_FIELD_NUMBER: _ClassVar[int]
@@ -42,7 +42,7 @@ class LimitUse(_message.Message):
     def __init__(self, name: _Optional[str] = ..., key: _Optional[str] = ..., cost: _Optional[int] = ...) -> None: ...
 
 class Sequence(_message.Message):
-    __slots__ = ()
+    __slots__ = ("key", "mode", "max_delay_ms", "size", "hold_on_failure")
     KEY_FIELD_NUMBER: _ClassVar[int]
     MODE_FIELD_NUMBER: _ClassVar[int]
     MAX_DELAY_MS_FIELD_NUMBER: _ClassVar[int]
@@ -56,7 +56,7 @@ class Sequence(_message.Message):
     def __init__(self, key: _Optional[str] = ..., mode: _Optional[_Union[SequenceMode, str]] = ..., max_delay_ms: _Optional[int] = ..., size: _Optional[int] = ..., hold_on_failure: _Optional[bool] = ...) -> None: ...
 
 class LimitReport(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "cost", "pause_ms")
     NAME_FIELD_NUMBER: _ClassVar[int]
     COST_FIELD_NUMBER: _ClassVar[int]
     PAUSE_MS_FIELD_NUMBER: _ClassVar[int]

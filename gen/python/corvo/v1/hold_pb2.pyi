@@ -44,7 +44,7 @@ HOLD_KIND_IMPORTED: HoldKind
 HOLD_KIND_UNDELETED: HoldKind
 
 class Hold(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "kind", "reason", "step", "policy", "amount_usd", "created_at")
     ID_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     REASON_FIELD_NUMBER: _ClassVar[int]

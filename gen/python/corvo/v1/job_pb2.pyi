@@ -84,7 +84,7 @@ CANCEL_CAUSE_PARENT: CancelCause
 CANCEL_CAUSE_DEADLOCK: CancelCause
 
 class JobError(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "job_id", "attempt", "error", "backtrace", "created_at", "worker_id", "started_at", "worker_version", "kind", "error_type")
     ID_FIELD_NUMBER: _ClassVar[int]
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
@@ -110,7 +110,7 @@ class JobError(_message.Message):
     def __init__(self, id: _Optional[int] = ..., job_id: _Optional[str] = ..., attempt: _Optional[int] = ..., error: _Optional[str] = ..., backtrace: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., worker_id: _Optional[str] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., worker_version: _Optional[str] = ..., kind: _Optional[_Union[FailureKind, str]] = ..., error_type: _Optional[str] = ...) -> None: ...
 
 class Job(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "queue", "state", "payload_json", "priority", "attempt", "max_retries", "retry_backoff", "retry_base_delay_ms", "retry_max_delay_ms", "unique_key", "worker_id", "hostname", "tags_json", "progress_json", "checkpoint_json", "result_json", "lease_expires_at", "scheduled_at", "expire_at", "parent_id", "created_at", "started_at", "completed_at", "failed_at", "errors", "agent", "hold_reason", "fence", "cancelled_at", "revision_note", "revisions", "cost_usd", "releases", "release_reason", "chain_id", "chain_step", "chain_config_json", "waiting_for", "batch_id", "schedule_id", "schedule_slot_at", "callback_url", "creator", "artifacts", "flow", "time_limit_ms", "step_count", "parent_step", "awaited", "holds", "idempotency_key", "callback_of", "result_error", "cancel_cause", "ending", "undo_count", "undone_count", "point_of_no_return", "undoing", "retried_as", "stable_key")
     ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -238,7 +238,7 @@ class Job(_message.Message):
     def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., payload_json: _Optional[str] = ..., priority: _Optional[int] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., unique_key: _Optional[str] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., tags_json: _Optional[str] = ..., progress_json: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., result_json: _Optional[str] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., parent_id: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., failed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., errors: _Optional[_Iterable[_Union[JobError, _Mapping]]] = ..., agent: _Optional[_Union[_worker_pb2.AgentState, _Mapping]] = ..., hold_reason: _Optional[str] = ..., fence: _Optional[int] = ..., cancelled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., revision_note: _Optional[str] = ..., revisions: _Optional[int] = ..., cost_usd: _Optional[float] = ..., releases: _Optional[int] = ..., release_reason: _Optional[str] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., waiting_for: _Optional[_Iterable[_Union[JobDependency, _Mapping]]] = ..., batch_id: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., callback_url: _Optional[str] = ..., creator: _Optional[str] = ..., artifacts: _Optional[_Iterable[_Union[_worker_pb2.JobArtifact, _Mapping]]] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., step_count: _Optional[int] = ..., parent_step: _Optional[str] = ..., awaited: _Optional[_Union[_queue_pb2.AwaitedStep, _Mapping]] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ..., idempotency_key: _Optional[str] = ..., callback_of: _Optional[_Union[_worker_pb2.JobBatch, _Mapping]] = ..., result_error: _Optional[str] = ..., cancel_cause: _Optional[_Union[CancelCause, str]] = ..., ending: _Optional[_Union[JobState, str]] = ..., undo_count: _Optional[int] = ..., undone_count: _Optional[int] = ..., point_of_no_return: _Optional[str] = ..., undoing: _Optional[_Union[_worker_pb2.Undoing, _Mapping]] = ..., retried_as: _Optional[str] = ..., stable_key: _Optional[str] = ...) -> None: ...
 
 class JobDependency(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "state", "met", "reason")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     MET_FIELD_NUMBER: _ClassVar[int]
@@ -250,7 +250,7 @@ class JobDependency(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., state: _Optional[str] = ..., met: _Optional[bool] = ..., reason: _Optional[str] = ...) -> None: ...
 
 class GetJobRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "min_index")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     job_id: str
@@ -258,7 +258,7 @@ class GetJobRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class GetJobResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job", "log_index")
     JOB_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     job: Job
@@ -266,7 +266,7 @@ class GetJobResponse(_message.Message):
     def __init__(self, job: _Optional[_Union[Job, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class FindJobRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("idempotency_key", "queue", "unique_key", "min_index")
     IDEMPOTENCY_KEY_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     UNIQUE_KEY_FIELD_NUMBER: _ClassVar[int]
@@ -278,7 +278,7 @@ class FindJobRequest(_message.Message):
     def __init__(self, idempotency_key: _Optional[str] = ..., queue: _Optional[str] = ..., unique_key: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class FindJobResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job", "log_index")
     JOB_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     job: Job
@@ -286,7 +286,7 @@ class FindJobResponse(_message.Message):
     def __init__(self, job: _Optional[_Union[Job, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class BulkGetJobsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_ids", "partial", "min_index")
     JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     PARTIAL_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -296,7 +296,7 @@ class BulkGetJobsRequest(_message.Message):
     def __init__(self, job_ids: _Optional[_Iterable[str]] = ..., partial: _Optional[bool] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class BulkGetJobsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("jobs", "log_index", "damaged_job_ids")
     JOBS_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     DAMAGED_JOB_IDS_FIELD_NUMBER: _ClassVar[int]
@@ -306,7 +306,7 @@ class BulkGetJobsResponse(_message.Message):
     def __init__(self, jobs: _Optional[_Iterable[_Union[Job, _Mapping]]] = ..., log_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class AwaitJobsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_ids", "states", "timeout_ms", "wait_id", "min_index")
     JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     STATES_FIELD_NUMBER: _ClassVar[int]
     TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
@@ -320,7 +320,7 @@ class AwaitJobsRequest(_message.Message):
     def __init__(self, job_ids: _Optional[_Iterable[str]] = ..., states: _Optional[_Iterable[_Union[JobState, str]]] = ..., timeout_ms: _Optional[int] = ..., wait_id: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class AwaitJobsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("jobs", "errors", "log_index")
     JOBS_FIELD_NUMBER: _ClassVar[int]
     ERRORS_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -330,7 +330,7 @@ class AwaitJobsResponse(_message.Message):
     def __init__(self, jobs: _Optional[_Iterable[_Union[Job, _Mapping]]] = ..., errors: _Optional[_Iterable[_Union[AwaitError, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class AwaitError(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "code", "reason", "message")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     CODE_FIELD_NUMBER: _ClassVar[int]
     REASON_FIELD_NUMBER: _ClassVar[int]
@@ -342,7 +342,7 @@ class AwaitError(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., code: _Optional[str] = ..., reason: _Optional[str] = ..., message: _Optional[str] = ...) -> None: ...
 
 class RetryJobRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "request_id", "validate_only", "if_state", "as_new", "from_step", "skip_undo")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -360,7 +360,7 @@ class RetryJobRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., if_state: _Optional[_Iterable[str]] = ..., as_new: _Optional[bool] = ..., from_step: _Optional[str] = ..., skip_undo: _Optional[bool] = ...) -> None: ...
 
 class RetryJobResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status", "hold_reason", "new_job_id")
     STATUS_FIELD_NUMBER: _ClassVar[int]
     HOLD_REASON_FIELD_NUMBER: _ClassVar[int]
     NEW_JOB_ID_FIELD_NUMBER: _ClassVar[int]
@@ -370,7 +370,7 @@ class RetryJobResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ..., hold_reason: _Optional[str] = ..., new_job_id: _Optional[str] = ...) -> None: ...
 
 class CancelJobRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "request_id", "validate_only", "note", "force", "undo_anyway", "if_state")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -388,13 +388,13 @@ class CancelJobRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., note: _Optional[str] = ..., force: _Optional[bool] = ..., undo_anyway: _Optional[bool] = ..., if_state: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class CancelJobResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class HoldJobRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "request_id", "validate_only", "note", "if_state")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -408,13 +408,13 @@ class HoldJobRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., note: _Optional[str] = ..., if_state: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class HoldJobResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class ApproveJobRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "request_id", "validate_only", "note", "hold_id")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -428,7 +428,7 @@ class ApproveJobRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., note: _Optional[str] = ..., hold_id: _Optional[str] = ...) -> None: ...
 
 class ApproveJobResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status", "decision")
     STATUS_FIELD_NUMBER: _ClassVar[int]
     DECISION_FIELD_NUMBER: _ClassVar[int]
     status: str
@@ -436,7 +436,7 @@ class ApproveJobResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ..., decision: _Optional[str] = ...) -> None: ...
 
 class RejectJobRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "request_id", "validate_only", "revise", "payload_json", "checkpoint_json", "note", "hold_id")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -456,7 +456,7 @@ class RejectJobRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., revise: _Optional[bool] = ..., payload_json: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., note: _Optional[str] = ..., hold_id: _Optional[str] = ...) -> None: ...
 
 class RejectJobResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status", "decision")
     STATUS_FIELD_NUMBER: _ClassVar[int]
     DECISION_FIELD_NUMBER: _ClassVar[int]
     status: str
@@ -464,7 +464,7 @@ class RejectJobResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ..., decision: _Optional[str] = ...) -> None: ...
 
 class MoveJobRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "queue", "request_id", "validate_only")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
@@ -476,13 +476,13 @@ class MoveJobRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class MoveJobResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class DeleteJobRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "request_id", "validate_only", "force", "if_state")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -496,13 +496,13 @@ class DeleteJobRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., force: _Optional[bool] = ..., if_state: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class DeleteJobResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class RequeueJobRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "request_id", "validate_only")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -512,13 +512,13 @@ class RequeueJobRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class RequeueJobResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class ChangeJobPriorityRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "priority", "request_id", "validate_only")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     PRIORITY_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
@@ -530,7 +530,7 @@ class ChangeJobPriorityRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., priority: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class ChangeJobPriorityResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...

@@ -26,7 +26,7 @@ LIMIT_KEY_STATE_RATE_LIMITED: LimitKeyState
 LIMIT_KEY_STATE_PAUSED: LimitKeyState
 
 class Limit(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "queues", "concurrency", "rate", "period_ms", "burst", "units_used", "pending", "open_keys", "full_keys", "paused_keys", "starts", "burst_is_set", "patterns")
     NAME_FIELD_NUMBER: _ClassVar[int]
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
@@ -58,7 +58,7 @@ class Limit(_message.Message):
     def __init__(self, name: _Optional[str] = ..., queues: _Optional[_Iterable[str]] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., units_used: _Optional[int] = ..., pending: _Optional[int] = ..., open_keys: _Optional[int] = ..., full_keys: _Optional[int] = ..., paused_keys: _Optional[int] = ..., starts: _Optional[int] = ..., burst_is_set: _Optional[bool] = ..., patterns: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class LimitKey(_message.Message):
-    __slots__ = ()
+    __slots__ = ("key", "state", "concurrency", "rate", "period_ms", "burst", "overridden", "units_used", "pending", "opens_at", "holders", "own")
     KEY_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
@@ -86,7 +86,7 @@ class LimitKey(_message.Message):
     def __init__(self, key: _Optional[str] = ..., state: _Optional[_Union[LimitKeyState, str]] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., overridden: _Optional[bool] = ..., units_used: _Optional[int] = ..., pending: _Optional[int] = ..., opens_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., holders: _Optional[_Iterable[_Union[LimitHolder, _Mapping]]] = ..., own: _Optional[_Union[LimitOverride, _Mapping]] = ...) -> None: ...
 
 class LimitOverride(_message.Message):
-    __slots__ = ()
+    __slots__ = ("concurrency", "rate", "period_ms", "burst")
     CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
     RATE_FIELD_NUMBER: _ClassVar[int]
     PERIOD_MS_FIELD_NUMBER: _ClassVar[int]
@@ -98,7 +98,7 @@ class LimitOverride(_message.Message):
     def __init__(self, concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ...) -> None: ...
 
 class LimitHolder(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "queue", "worker_id", "cost")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
@@ -110,7 +110,7 @@ class LimitHolder(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., worker_id: _Optional[str] = ..., cost: _Optional[int] = ...) -> None: ...
 
 class PutLimitRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "queues", "concurrency", "rate", "period_ms", "burst", "request_id", "validate_only", "patterns")
     NAME_FIELD_NUMBER: _ClassVar[int]
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
@@ -132,13 +132,13 @@ class PutLimitRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., queues: _Optional[_Iterable[str]] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., patterns: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class PutLimitResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("limit",)
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     limit: Limit
     def __init__(self, limit: _Optional[_Union[Limit, _Mapping]] = ...) -> None: ...
 
 class GetLimitRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "min_index")
     NAME_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     name: str
@@ -146,7 +146,7 @@ class GetLimitRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class GetLimitResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("limit", "log_index")
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     limit: Limit
@@ -154,13 +154,13 @@ class GetLimitResponse(_message.Message):
     def __init__(self, limit: _Optional[_Union[Limit, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class ListLimitsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("min_index",)
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     min_index: int
     def __init__(self, min_index: _Optional[int] = ...) -> None: ...
 
 class ListLimitsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("limits", "log_index")
     LIMITS_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     limits: _containers.RepeatedCompositeFieldContainer[Limit]
@@ -168,7 +168,7 @@ class ListLimitsResponse(_message.Message):
     def __init__(self, limits: _Optional[_Iterable[_Union[Limit, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class DeleteLimitRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -182,7 +182,7 @@ class DeleteLimitResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class SetLimitKeyRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "key", "concurrency", "rate", "period_ms", "burst", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
@@ -202,13 +202,13 @@ class SetLimitKeyRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., key: _Optional[str] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetLimitKeyResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("key",)
     KEY_FIELD_NUMBER: _ClassVar[int]
     key: LimitKey
     def __init__(self, key: _Optional[_Union[LimitKey, _Mapping]] = ...) -> None: ...
 
 class PauseLimitKeyRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "key", "duration_ms", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     DURATION_MS_FIELD_NUMBER: _ClassVar[int]
@@ -222,13 +222,13 @@ class PauseLimitKeyRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., key: _Optional[str] = ..., duration_ms: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class PauseLimitKeyResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("key",)
     KEY_FIELD_NUMBER: _ClassVar[int]
     key: LimitKey
     def __init__(self, key: _Optional[_Union[LimitKey, _Mapping]] = ...) -> None: ...
 
 class ResumeLimitKeyRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "key", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
@@ -240,13 +240,13 @@ class ResumeLimitKeyRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., key: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class ResumeLimitKeyResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("key",)
     KEY_FIELD_NUMBER: _ClassVar[int]
     key: LimitKey
     def __init__(self, key: _Optional[_Union[LimitKey, _Mapping]] = ...) -> None: ...
 
 class ListLimitKeysRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "key", "limit", "min_index")
     NAME_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
@@ -258,7 +258,7 @@ class ListLimitKeysRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., key: _Optional[str] = ..., limit: _Optional[int] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class ListLimitKeysResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("keys", "sampled", "log_index")
     KEYS_FIELD_NUMBER: _ClassVar[int]
     SAMPLED_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]

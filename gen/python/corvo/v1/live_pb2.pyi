@@ -35,7 +35,7 @@ LIVE_TOPIC_INBOX: LiveTopic
 LIVE_TOPIC_ERRORS: LiveTopic
 
 class LiveTotals(_message.Message):
-    __slots__ = ()
+    __slots__ = ("enqueued_per_second", "started_per_second", "completed_per_second", "failed_per_second", "pending", "active", "wait_median_ms", "wait_p95_ms", "spent_usd", "held", "open_error_groups")
     ENQUEUED_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     STARTED_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     COMPLETED_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
@@ -61,7 +61,7 @@ class LiveTotals(_message.Message):
     def __init__(self, enqueued_per_second: _Optional[float] = ..., started_per_second: _Optional[float] = ..., completed_per_second: _Optional[float] = ..., failed_per_second: _Optional[float] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., wait_median_ms: _Optional[int] = ..., wait_p95_ms: _Optional[int] = ..., spent_usd: _Optional[float] = ..., held: _Optional[int] = ..., open_error_groups: _Optional[int] = ...) -> None: ...
 
 class PollRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("topics", "job_ids", "allow_cached", "min_index")
     TOPICS_FIELD_NUMBER: _ClassVar[int]
     JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     ALLOW_CACHED_FIELD_NUMBER: _ClassVar[int]
@@ -73,7 +73,7 @@ class PollRequest(_message.Message):
     def __init__(self, topics: _Optional[_Iterable[_Union[LiveTopic, str]]] = ..., job_ids: _Optional[_Iterable[str]] = ..., allow_cached: _Optional[bool] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class PollResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("now", "server_version", "leader_id", "totals", "conditions", "server_conditions", "queues", "workers", "cluster", "held_jobs", "errors", "jobs", "log_index")
     NOW_FIELD_NUMBER: _ClassVar[int]
     SERVER_VERSION_FIELD_NUMBER: _ClassVar[int]
     LEADER_ID_FIELD_NUMBER: _ClassVar[int]

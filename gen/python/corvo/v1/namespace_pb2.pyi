@@ -12,7 +12,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class Namespace(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "created_at", "rate_limit", "memory_bytes", "shard", "leader_id")
     NAME_FIELD_NUMBER: _ClassVar[int]
     CREATED_AT_FIELD_NUMBER: _ClassVar[int]
     RATE_LIMIT_FIELD_NUMBER: _ClassVar[int]
@@ -28,7 +28,7 @@ class Namespace(_message.Message):
     def __init__(self, name: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., rate_limit: _Optional[_Union[RateLimit, _Mapping]] = ..., memory_bytes: _Optional[int] = ..., shard: _Optional[int] = ..., leader_id: _Optional[str] = ...) -> None: ...
 
 class RateLimit(_message.Message):
-    __slots__ = ()
+    __slots__ = ("read_rps", "read_burst", "write_rps", "write_burst")
     READ_RPS_FIELD_NUMBER: _ClassVar[int]
     READ_BURST_FIELD_NUMBER: _ClassVar[int]
     WRITE_RPS_FIELD_NUMBER: _ClassVar[int]
@@ -40,13 +40,13 @@ class RateLimit(_message.Message):
     def __init__(self, read_rps: _Optional[float] = ..., read_burst: _Optional[float] = ..., write_rps: _Optional[float] = ..., write_burst: _Optional[float] = ...) -> None: ...
 
 class ListNamespacesRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("min_index",)
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     min_index: int
     def __init__(self, min_index: _Optional[int] = ...) -> None: ...
 
 class ListNamespacesResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("namespaces", "log_index")
     NAMESPACES_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     namespaces: _containers.RepeatedCompositeFieldContainer[Namespace]
@@ -54,7 +54,7 @@ class ListNamespacesResponse(_message.Message):
     def __init__(self, namespaces: _Optional[_Iterable[_Union[Namespace, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class CreateNamespaceRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "shard", "restore", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     SHARD_FIELD_NUMBER: _ClassVar[int]
     RESTORE_FIELD_NUMBER: _ClassVar[int]
@@ -68,7 +68,7 @@ class CreateNamespaceRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., shard: _Optional[int] = ..., restore: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class CreateNamespaceResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "status", "shard")
     NAME_FIELD_NUMBER: _ClassVar[int]
     STATUS_FIELD_NUMBER: _ClassVar[int]
     SHARD_FIELD_NUMBER: _ClassVar[int]
@@ -78,7 +78,7 @@ class CreateNamespaceResponse(_message.Message):
     def __init__(self, name: _Optional[str] = ..., status: _Optional[str] = ..., shard: _Optional[int] = ...) -> None: ...
 
 class DeleteNamespaceRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -88,13 +88,13 @@ class DeleteNamespaceRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class DeleteNamespaceResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class GetNamespaceRateLimitRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "min_index")
     NAME_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     name: str
@@ -102,7 +102,7 @@ class GetNamespaceRateLimitRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class GetNamespaceRateLimitResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("using_defaults", "read_rps", "read_burst", "write_rps", "write_burst", "log_index")
     USING_DEFAULTS_FIELD_NUMBER: _ClassVar[int]
     READ_RPS_FIELD_NUMBER: _ClassVar[int]
     READ_BURST_FIELD_NUMBER: _ClassVar[int]
@@ -118,7 +118,7 @@ class GetNamespaceRateLimitResponse(_message.Message):
     def __init__(self, using_defaults: _Optional[bool] = ..., read_rps: _Optional[float] = ..., read_burst: _Optional[float] = ..., write_rps: _Optional[float] = ..., write_burst: _Optional[float] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class SetNamespaceRateLimitRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "read_rps", "read_burst", "write_rps", "write_burst", "keep_others", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     READ_RPS_FIELD_NUMBER: _ClassVar[int]
     READ_BURST_FIELD_NUMBER: _ClassVar[int]
@@ -138,7 +138,7 @@ class SetNamespaceRateLimitRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., read_rps: _Optional[float] = ..., read_burst: _Optional[float] = ..., write_rps: _Optional[float] = ..., write_burst: _Optional[float] = ..., keep_others: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetNamespaceRateLimitResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...

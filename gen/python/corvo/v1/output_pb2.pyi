@@ -33,7 +33,7 @@ OUTPUT_KIND_END: OutputKind
 OUTPUT_KIND_GAP: OutputKind
 
 class OutputEntry(_message.Message):
-    __slots__ = ()
+    __slots__ = ("seq", "kind", "at", "attempt", "step", "text", "data_json", "level", "reset", "state", "hold_id")
     SEQ_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     AT_FIELD_NUMBER: _ClassVar[int]
@@ -59,7 +59,7 @@ class OutputEntry(_message.Message):
     def __init__(self, seq: _Optional[int] = ..., kind: _Optional[_Union[OutputKind, str]] = ..., at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., step: _Optional[str] = ..., text: _Optional[str] = ..., data_json: _Optional[str] = ..., level: _Optional[str] = ..., reset: _Optional[bool] = ..., state: _Optional[str] = ..., hold_id: _Optional[str] = ...) -> None: ...
 
 class OutputChunk(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "fence", "offset", "entries")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     FENCE_FIELD_NUMBER: _ClassVar[int]
     OFFSET_FIELD_NUMBER: _ClassVar[int]
@@ -71,7 +71,7 @@ class OutputChunk(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., fence: _Optional[int] = ..., offset: _Optional[int] = ..., entries: _Optional[_Iterable[_Union[OutputEntry, _Mapping]]] = ...) -> None: ...
 
 class AppendOutputRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("chunks", "validate_only")
     CHUNKS_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     chunks: _containers.RepeatedCompositeFieldContainer[OutputChunk]
@@ -79,19 +79,19 @@ class AppendOutputRequest(_message.Message):
     def __init__(self, chunks: _Optional[_Iterable[_Union[OutputChunk, _Mapping]]] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class OutputChunkResult(_message.Message):
-    __slots__ = ()
+    __slots__ = ("error",)
     ERROR_FIELD_NUMBER: _ClassVar[int]
     error: _worker_pb2.FrameError
     def __init__(self, error: _Optional[_Union[_worker_pb2.FrameError, _Mapping]] = ...) -> None: ...
 
 class AppendOutputResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("results",)
     RESULTS_FIELD_NUMBER: _ClassVar[int]
     results: _containers.RepeatedCompositeFieldContainer[OutputChunkResult]
     def __init__(self, results: _Optional[_Iterable[_Union[OutputChunkResult, _Mapping]]] = ...) -> None: ...
 
 class ReadOutputRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "after", "follow")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     AFTER_FIELD_NUMBER: _ClassVar[int]
     FOLLOW_FIELD_NUMBER: _ClassVar[int]
@@ -101,13 +101,13 @@ class ReadOutputRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., after: _Optional[int] = ..., follow: _Optional[bool] = ...) -> None: ...
 
 class ReadOutputResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("entries",)
     ENTRIES_FIELD_NUMBER: _ClassVar[int]
     entries: _containers.RepeatedCompositeFieldContainer[OutputEntry]
     def __init__(self, entries: _Optional[_Iterable[_Union[OutputEntry, _Mapping]]] = ...) -> None: ...
 
 class CreateJobTokenRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "ttl_ms", "logs", "questions", "signals", "min_index")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     TTL_MS_FIELD_NUMBER: _ClassVar[int]
     LOGS_FIELD_NUMBER: _ClassVar[int]
@@ -123,7 +123,7 @@ class CreateJobTokenRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., ttl_ms: _Optional[int] = ..., logs: _Optional[bool] = ..., questions: _Optional[bool] = ..., signals: _Optional[_Iterable[str]] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class CreateJobTokenResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("token", "expires_at", "log_index")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     EXPIRES_AT_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]

@@ -31,7 +31,7 @@ WAIT_KIND_RACE: WaitKind
 WAIT_KIND_ATTEMPT: WaitKind
 
 class Queue(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "paused", "max_concurrency", "rate_limit", "rate_window_ms", "created_at", "pending", "active", "held", "completed", "dead", "scheduled", "retrying", "cancelled", "enqueued", "failed", "oldest_pending_at", "max_depth", "in_per_second", "out_per_second", "workers", "why", "trend", "max_group_depth", "ageing_ms", "retention", "text_index", "unfinished_bytes", "finished_bytes", "waiting", "rolling_back", "parked", "paused_by_pattern")
     NAME_FIELD_NUMBER: _ClassVar[int]
     PAUSED_FIELD_NUMBER: _ClassVar[int]
     MAX_CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
@@ -101,7 +101,7 @@ class Queue(_message.Message):
     def __init__(self, name: _Optional[str] = ..., paused: _Optional[bool] = ..., max_concurrency: _Optional[int] = ..., rate_limit: _Optional[int] = ..., rate_window_ms: _Optional[int] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., completed: _Optional[int] = ..., dead: _Optional[int] = ..., scheduled: _Optional[int] = ..., retrying: _Optional[int] = ..., cancelled: _Optional[int] = ..., enqueued: _Optional[int] = ..., failed: _Optional[int] = ..., oldest_pending_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., max_depth: _Optional[int] = ..., in_per_second: _Optional[float] = ..., out_per_second: _Optional[float] = ..., workers: _Optional[int] = ..., why: _Optional[_Union[_explain_pb2.ExplainReason, _Mapping]] = ..., trend: _Optional[_Iterable[int]] = ..., max_group_depth: _Optional[int] = ..., ageing_ms: _Optional[int] = ..., retention: _Optional[_Union[Retention, _Mapping]] = ..., text_index: _Optional[bool] = ..., unfinished_bytes: _Optional[int] = ..., finished_bytes: _Optional[int] = ..., waiting: _Optional[int] = ..., rolling_back: _Optional[int] = ..., parked: _Optional[int] = ..., paused_by_pattern: _Optional[str] = ...) -> None: ...
 
 class AwaitedStep(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "waiting_for")
     NAME_FIELD_NUMBER: _ClassVar[int]
     WAITING_FOR_FIELD_NUMBER: _ClassVar[int]
     name: str
@@ -109,7 +109,7 @@ class AwaitedStep(_message.Message):
     def __init__(self, name: _Optional[str] = ..., waiting_for: _Optional[_Union[WaitKind, str]] = ...) -> None: ...
 
 class WaitingStep(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queue", "step", "waiting_for", "jobs", "longest_wait_ms", "median_wait_ms")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     STEP_FIELD_NUMBER: _ClassVar[int]
     WAITING_FOR_FIELD_NUMBER: _ClassVar[int]
@@ -125,7 +125,7 @@ class WaitingStep(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., step: _Optional[str] = ..., waiting_for: _Optional[_Union[WaitKind, str]] = ..., jobs: _Optional[int] = ..., longest_wait_ms: _Optional[int] = ..., median_wait_ms: _Optional[int] = ...) -> None: ...
 
 class ListWaitingStepsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queue", "limit", "min_index")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -135,7 +135,7 @@ class ListWaitingStepsRequest(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., limit: _Optional[int] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class ListWaitingStepsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("steps", "jobs", "omitted", "log_index")
     STEPS_FIELD_NUMBER: _ClassVar[int]
     JOBS_FIELD_NUMBER: _ClassVar[int]
     OMITTED_FIELD_NUMBER: _ClassVar[int]
@@ -147,7 +147,7 @@ class ListWaitingStepsResponse(_message.Message):
     def __init__(self, steps: _Optional[_Iterable[_Union[WaitingStep, _Mapping]]] = ..., jobs: _Optional[int] = ..., omitted: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class Retention(_message.Message):
-    __slots__ = ()
+    __slots__ = ("completed_ms", "dead_ms", "cancelled_ms", "max_bytes")
     COMPLETED_MS_FIELD_NUMBER: _ClassVar[int]
     DEAD_MS_FIELD_NUMBER: _ClassVar[int]
     CANCELLED_MS_FIELD_NUMBER: _ClassVar[int]
@@ -159,7 +159,7 @@ class Retention(_message.Message):
     def __init__(self, completed_ms: _Optional[int] = ..., dead_ms: _Optional[int] = ..., cancelled_ms: _Optional[int] = ..., max_bytes: _Optional[int] = ...) -> None: ...
 
 class ListQueuesRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("trend", "min_index", "pattern")
     TREND_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     PATTERN_FIELD_NUMBER: _ClassVar[int]
@@ -169,7 +169,7 @@ class ListQueuesRequest(_message.Message):
     def __init__(self, trend: _Optional[bool] = ..., min_index: _Optional[int] = ..., pattern: _Optional[str] = ...) -> None: ...
 
 class ListQueuesResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queues", "log_index")
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     queues: _containers.RepeatedCompositeFieldContainer[Queue]
@@ -177,7 +177,7 @@ class ListQueuesResponse(_message.Message):
     def __init__(self, queues: _Optional[_Iterable[_Union[Queue, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class GetQueueRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "trend", "min_index")
     NAME_FIELD_NUMBER: _ClassVar[int]
     TREND_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -187,7 +187,7 @@ class GetQueueRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., trend: _Optional[bool] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class GetQueueResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queue", "log_index")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     queue: Queue
@@ -195,7 +195,7 @@ class GetQueueResponse(_message.Message):
     def __init__(self, queue: _Optional[_Union[Queue, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class PauseQueueRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "request_id", "validate_only", "note")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -207,13 +207,13 @@ class PauseQueueRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., note: _Optional[str] = ...) -> None: ...
 
 class PauseQueueResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class ResumeQueueRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -223,13 +223,13 @@ class ResumeQueueRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class ResumeQueueResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class DrainQueueRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -239,13 +239,13 @@ class DrainQueueRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class DrainQueueResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class ClearQueueRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "request_id", "validate_only", "include_workflows", "keep_delayed")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -259,7 +259,7 @@ class ClearQueueRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., include_workflows: _Optional[bool] = ..., keep_delayed: _Optional[bool] = ...) -> None: ...
 
 class ClearQueueResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status", "kept", "would_delete")
     STATUS_FIELD_NUMBER: _ClassVar[int]
     KEPT_FIELD_NUMBER: _ClassVar[int]
     WOULD_DELETE_FIELD_NUMBER: _ClassVar[int]
@@ -269,7 +269,7 @@ class ClearQueueResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ..., kept: _Optional[int] = ..., would_delete: _Optional[int] = ...) -> None: ...
 
 class DestroyQueueRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -279,13 +279,13 @@ class DestroyQueueRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class DestroyQueueResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class SetConcurrencyRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "max", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     MAX_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
@@ -297,13 +297,13 @@ class SetConcurrencyRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., max: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetConcurrencyResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class SetDepthLimitRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "max", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     MAX_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
@@ -315,13 +315,13 @@ class SetDepthLimitRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., max: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetDepthLimitResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class SetThrottleRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "rate", "window_ms", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     RATE_FIELD_NUMBER: _ClassVar[int]
     WINDOW_MS_FIELD_NUMBER: _ClassVar[int]
@@ -335,13 +335,13 @@ class SetThrottleRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., rate: _Optional[int] = ..., window_ms: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetThrottleResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class RemoveThrottleRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -351,13 +351,13 @@ class RemoveThrottleRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class RemoveThrottleResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class CountQueuesRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("pattern", "min_index")
     PATTERN_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     pattern: str
@@ -365,7 +365,7 @@ class CountQueuesRequest(_message.Message):
     def __init__(self, pattern: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class CountQueuesResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("matched", "paused", "paused_patterns", "pending", "active", "held", "scheduled", "retrying", "completed", "dead", "cancelled", "waiting", "rolling_back", "parked", "log_index")
     MATCHED_FIELD_NUMBER: _ClassVar[int]
     PAUSED_FIELD_NUMBER: _ClassVar[int]
     PAUSED_PATTERNS_FIELD_NUMBER: _ClassVar[int]
@@ -399,7 +399,7 @@ class CountQueuesResponse(_message.Message):
     def __init__(self, matched: _Optional[int] = ..., paused: _Optional[int] = ..., paused_patterns: _Optional[_Iterable[str]] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., scheduled: _Optional[int] = ..., retrying: _Optional[int] = ..., completed: _Optional[int] = ..., dead: _Optional[int] = ..., cancelled: _Optional[int] = ..., waiting: _Optional[int] = ..., rolling_back: _Optional[int] = ..., parked: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class PauseQueuesRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("pattern", "request_id", "validate_only", "note")
     PATTERN_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -411,13 +411,13 @@ class PauseQueuesRequest(_message.Message):
     def __init__(self, pattern: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., note: _Optional[str] = ...) -> None: ...
 
 class PauseQueuesResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("matched",)
     MATCHED_FIELD_NUMBER: _ClassVar[int]
     matched: int
     def __init__(self, matched: _Optional[int] = ...) -> None: ...
 
 class ResumeQueuesRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("pattern", "request_id", "validate_only")
     PATTERN_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -427,7 +427,7 @@ class ResumeQueuesRequest(_message.Message):
     def __init__(self, pattern: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class ResumeQueuesResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("matched", "still_paused")
     MATCHED_FIELD_NUMBER: _ClassVar[int]
     STILL_PAUSED_FIELD_NUMBER: _ClassVar[int]
     matched: int
@@ -435,7 +435,7 @@ class ResumeQueuesResponse(_message.Message):
     def __init__(self, matched: _Optional[int] = ..., still_paused: _Optional[int] = ...) -> None: ...
 
 class ClearQueuesRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("pattern", "confirm", "request_id", "validate_only", "include_workflows", "keep_delayed")
     PATTERN_FIELD_NUMBER: _ClassVar[int]
     CONFIRM_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
@@ -451,7 +451,7 @@ class ClearQueuesRequest(_message.Message):
     def __init__(self, pattern: _Optional[str] = ..., confirm: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., include_workflows: _Optional[bool] = ..., keep_delayed: _Optional[bool] = ...) -> None: ...
 
 class ClearQueuesResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("matched", "kept", "would_delete")
     MATCHED_FIELD_NUMBER: _ClassVar[int]
     KEPT_FIELD_NUMBER: _ClassVar[int]
     WOULD_DELETE_FIELD_NUMBER: _ClassVar[int]
@@ -461,7 +461,7 @@ class ClearQueuesResponse(_message.Message):
     def __init__(self, matched: _Optional[int] = ..., kept: _Optional[int] = ..., would_delete: _Optional[int] = ...) -> None: ...
 
 class DestroyQueuesRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("pattern", "confirm", "request_id", "validate_only")
     PATTERN_FIELD_NUMBER: _ClassVar[int]
     CONFIRM_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
@@ -473,7 +473,7 @@ class DestroyQueuesRequest(_message.Message):
     def __init__(self, pattern: _Optional[str] = ..., confirm: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class DestroyQueuesResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("matched",)
     MATCHED_FIELD_NUMBER: _ClassVar[int]
     matched: int
     def __init__(self, matched: _Optional[int] = ...) -> None: ...

@@ -38,7 +38,7 @@ CATCH_UP_POLICY_NONE: CatchUpPolicy
 CATCH_UP_POLICY_ALL: CatchUpPolicy
 
 class PutScheduleRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "cron", "timezone", "job", "overlap", "catch_up", "jitter", "paused", "description", "set", "principal", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     CRON_FIELD_NUMBER: _ClassVar[int]
     TIMEZONE_FIELD_NUMBER: _ClassVar[int]
@@ -68,7 +68,7 @@ class PutScheduleRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., cron: _Optional[str] = ..., timezone: _Optional[str] = ..., job: _Optional[_Union[_worker_pb2.EnqueueRequest, _Mapping]] = ..., overlap: _Optional[_Union[OverlapPolicy, str]] = ..., catch_up: _Optional[_Union[CatchUpPolicy, str]] = ..., jitter: _Optional[str] = ..., paused: _Optional[bool] = ..., description: _Optional[str] = ..., set: _Optional[str] = ..., principal: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class PutScheduleResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "name", "replaced", "log_index")
     ID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     REPLACED_FIELD_NUMBER: _ClassVar[int]
@@ -80,7 +80,7 @@ class PutScheduleResponse(_message.Message):
     def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., replaced: _Optional[bool] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class DeclareSchedulesRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "schedules", "force", "take_over", "allow_empty", "version", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     SCHEDULES_FIELD_NUMBER: _ClassVar[int]
     FORCE_FIELD_NUMBER: _ClassVar[int]
@@ -100,7 +100,7 @@ class DeclareSchedulesRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., schedules: _Optional[_Iterable[_Union[PutScheduleRequest, _Mapping]]] = ..., force: _Optional[bool] = ..., take_over: _Optional[bool] = ..., allow_empty: _Optional[bool] = ..., version: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class DeclareSchedulesResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("in_effect", "created", "updated", "deleted", "repeat_after_ms", "log_index")
     IN_EFFECT_FIELD_NUMBER: _ClassVar[int]
     CREATED_FIELD_NUMBER: _ClassVar[int]
     UPDATED_FIELD_NUMBER: _ClassVar[int]
@@ -116,7 +116,7 @@ class DeclareSchedulesResponse(_message.Message):
     def __init__(self, in_effect: _Optional[bool] = ..., created: _Optional[int] = ..., updated: _Optional[int] = ..., deleted: _Optional[int] = ..., repeat_after_ms: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class DeleteScheduleSetRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -126,13 +126,13 @@ class DeleteScheduleSetRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class DeleteScheduleSetResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("deleted",)
     DELETED_FIELD_NUMBER: _ClassVar[int]
     deleted: int
     def __init__(self, deleted: _Optional[int] = ...) -> None: ...
 
 class Schedule(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "id", "cron", "timezone", "job", "overlap", "catch_up", "jitter", "paused", "description", "created_at", "updated_at", "next_run_at", "last_slot_at", "last_job_id", "runs", "skipped", "missed", "buffered_slot_at", "principal", "set", "last_run_at", "recent_outcomes")
     NAME_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
     CRON_FIELD_NUMBER: _ClassVar[int]
@@ -182,7 +182,7 @@ class Schedule(_message.Message):
     def __init__(self, name: _Optional[str] = ..., id: _Optional[str] = ..., cron: _Optional[str] = ..., timezone: _Optional[str] = ..., job: _Optional[_Union[_worker_pb2.EnqueueRequest, _Mapping]] = ..., overlap: _Optional[_Union[OverlapPolicy, str]] = ..., catch_up: _Optional[_Union[CatchUpPolicy, str]] = ..., jitter: _Optional[str] = ..., paused: _Optional[bool] = ..., description: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., updated_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., next_run_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_slot_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_job_id: _Optional[str] = ..., runs: _Optional[int] = ..., skipped: _Optional[int] = ..., missed: _Optional[int] = ..., buffered_slot_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., principal: _Optional[str] = ..., set: _Optional[str] = ..., last_run_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., recent_outcomes: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class ListSchedulesRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("limit", "page_token", "min_index")
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -192,7 +192,7 @@ class ListSchedulesRequest(_message.Message):
     def __init__(self, limit: _Optional[int] = ..., page_token: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class ListSchedulesResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("schedules", "next_page_token", "log_index")
     SCHEDULES_FIELD_NUMBER: _ClassVar[int]
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -202,7 +202,7 @@ class ListSchedulesResponse(_message.Message):
     def __init__(self, schedules: _Optional[_Iterable[_Union[Schedule, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class GetScheduleRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "min_index")
     NAME_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     name: str
@@ -210,7 +210,7 @@ class GetScheduleRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class GetScheduleResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("schedule", "log_index")
     SCHEDULE_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     schedule: Schedule
@@ -218,7 +218,7 @@ class GetScheduleResponse(_message.Message):
     def __init__(self, schedule: _Optional[_Union[Schedule, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class DeleteScheduleRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -232,7 +232,7 @@ class DeleteScheduleResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class PauseScheduleRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -246,7 +246,7 @@ class PauseScheduleResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class ResumeScheduleRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -260,7 +260,7 @@ class ResumeScheduleResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class RunScheduleRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -270,7 +270,7 @@ class RunScheduleRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class RunScheduleResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "duplicate", "merged", "log_index")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     DUPLICATE_FIELD_NUMBER: _ClassVar[int]
     MERGED_FIELD_NUMBER: _ClassVar[int]
@@ -282,7 +282,7 @@ class RunScheduleResponse(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., duplicate: _Optional[bool] = ..., merged: _Optional[bool] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class NextRunsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "cron", "timezone", "count", "min_index")
     NAME_FIELD_NUMBER: _ClassVar[int]
     CRON_FIELD_NUMBER: _ClassVar[int]
     TIMEZONE_FIELD_NUMBER: _ClassVar[int]
@@ -296,7 +296,7 @@ class NextRunsRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., cron: _Optional[str] = ..., timezone: _Optional[str] = ..., count: _Optional[int] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class NextRunsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("runs", "log_index")
     RUNS_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     runs: _containers.RepeatedCompositeFieldContainer[_timestamp_pb2.Timestamp]

@@ -9,7 +9,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class Group(_message.Message):
-    __slots__ = ()
+    __slots__ = ("group", "weight", "pending", "active", "unfinished")
     GROUP_FIELD_NUMBER: _ClassVar[int]
     WEIGHT_FIELD_NUMBER: _ClassVar[int]
     PENDING_FIELD_NUMBER: _ClassVar[int]
@@ -23,7 +23,7 @@ class Group(_message.Message):
     def __init__(self, group: _Optional[str] = ..., weight: _Optional[int] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., unfinished: _Optional[int] = ...) -> None: ...
 
 class SetGroupWeightRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "group", "weight", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     WEIGHT_FIELD_NUMBER: _ClassVar[int]
@@ -41,7 +41,7 @@ class SetGroupWeightResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class SetGroupDepthLimitRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "max", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     MAX_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
@@ -57,7 +57,7 @@ class SetGroupDepthLimitResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class SetAgeingRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "ageing_ms", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     AGEING_MS_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
@@ -73,7 +73,7 @@ class SetAgeingResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class ListGroupsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "group", "limit", "min_index")
     NAME_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
@@ -85,7 +85,7 @@ class ListGroupsRequest(_message.Message):
     def __init__(self, name: _Optional[str] = ..., group: _Optional[str] = ..., limit: _Optional[int] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class ListGroupsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("groups", "sampled", "log_index")
     GROUPS_FIELD_NUMBER: _ClassVar[int]
     SAMPLED_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -95,7 +95,7 @@ class ListGroupsResponse(_message.Message):
     def __init__(self, groups: _Optional[_Iterable[_Union[Group, _Mapping]]] = ..., sampled: _Optional[bool] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class GetDemandRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queues", "max", "min_index")
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     MAX_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -105,7 +105,7 @@ class GetDemandRequest(_message.Message):
     def __init__(self, queues: _Optional[_Iterable[str]] = ..., max: _Optional[int] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class GetDemandResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("active", "runnable", "demand", "log_index")
     ACTIVE_FIELD_NUMBER: _ClassVar[int]
     RUNNABLE_FIELD_NUMBER: _ClassVar[int]
     DEMAND_FIELD_NUMBER: _ClassVar[int]

@@ -18,9 +18,9 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class SearchFilter(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queue", "state", "priority", "tags", "payload_contains", "payload_jq", "created_after", "created_before", "scheduled_after", "scheduled_before", "started_after", "started_before", "completed_after", "completed_before", "expire_after", "expire_before", "attempt_min", "attempt_max", "unique_key", "idempotency_key", "batch_id", "worker_id", "parent_id", "chain_id", "has_errors", "error_contains", "job_id_prefix", "error_group", "queue_prefix", "agent", "group", "sequence", "limit_name", "limit_key", "hold_kind", "waiting_step", "waiting_for", "waiting_since_after", "waiting_since_before")
     class TagsEntry(_message.Message):
-        __slots__ = ()
+        __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
         VALUE_FIELD_NUMBER: _ClassVar[int]
         key: str
@@ -107,9 +107,9 @@ class SearchFilter(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Iterable[str]] = ..., priority: _Optional[str] = ..., tags: _Optional[_Mapping[str, str]] = ..., payload_contains: _Optional[str] = ..., payload_jq: _Optional[str] = ..., created_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt_min: _Optional[int] = ..., attempt_max: _Optional[int] = ..., unique_key: _Optional[str] = ..., idempotency_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., has_errors: _Optional[bool] = ..., error_contains: _Optional[str] = ..., job_id_prefix: _Optional[str] = ..., error_group: _Optional[str] = ..., queue_prefix: _Optional[str] = ..., agent: _Optional[bool] = ..., group: _Optional[str] = ..., sequence: _Optional[str] = ..., limit_name: _Optional[str] = ..., limit_key: _Optional[str] = ..., hold_kind: _Optional[_Iterable[str]] = ..., waiting_step: _Optional[str] = ..., waiting_for: _Optional[_Iterable[str]] = ..., waiting_since_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., waiting_since_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class SearchJobsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queue", "state", "priority", "tags", "payload_contains", "payload_jq", "created_after", "created_before", "scheduled_after", "scheduled_before", "started_after", "started_before", "completed_after", "completed_before", "expire_after", "expire_before", "attempt_min", "attempt_max", "unique_key", "idempotency_key", "batch_id", "worker_id", "parent_id", "chain_id", "has_errors", "error_contains", "job_id_prefix", "error_group", "queue_prefix", "agent", "group", "sequence", "limit_name", "limit_key", "hold_kind", "waiting_step", "waiting_for", "waiting_since_after", "waiting_since_before", "sort", "order", "limit", "cursor", "min_index", "why", "allow_partial")
     class TagsEntry(_message.Message):
-        __slots__ = ()
+        __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
         VALUE_FIELD_NUMBER: _ClassVar[int]
         key: str
@@ -210,7 +210,7 @@ class SearchJobsRequest(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Iterable[str]] = ..., priority: _Optional[str] = ..., tags: _Optional[_Mapping[str, str]] = ..., payload_contains: _Optional[str] = ..., payload_jq: _Optional[str] = ..., created_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt_min: _Optional[int] = ..., attempt_max: _Optional[int] = ..., unique_key: _Optional[str] = ..., idempotency_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., has_errors: _Optional[bool] = ..., error_contains: _Optional[str] = ..., job_id_prefix: _Optional[str] = ..., error_group: _Optional[str] = ..., queue_prefix: _Optional[str] = ..., agent: _Optional[bool] = ..., group: _Optional[str] = ..., sequence: _Optional[str] = ..., limit_name: _Optional[str] = ..., limit_key: _Optional[str] = ..., hold_kind: _Optional[_Iterable[str]] = ..., waiting_step: _Optional[str] = ..., waiting_for: _Optional[_Iterable[str]] = ..., waiting_since_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., waiting_since_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., sort: _Optional[str] = ..., order: _Optional[str] = ..., limit: _Optional[int] = ..., cursor: _Optional[str] = ..., min_index: _Optional[int] = ..., why: _Optional[bool] = ..., allow_partial: _Optional[bool] = ...) -> None: ...
 
 class SearchJobsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("jobs", "total", "cursor", "has_more", "duration_ms", "total_at_least", "partial", "log_index", "damaged_job_ids")
     JOBS_FIELD_NUMBER: _ClassVar[int]
     TOTAL_FIELD_NUMBER: _ClassVar[int]
     CURSOR_FIELD_NUMBER: _ClassVar[int]
@@ -232,7 +232,7 @@ class SearchJobsResponse(_message.Message):
     def __init__(self, jobs: _Optional[_Iterable[_Union[JobSummary, _Mapping]]] = ..., total: _Optional[int] = ..., cursor: _Optional[str] = ..., has_more: _Optional[bool] = ..., duration_ms: _Optional[int] = ..., total_at_least: _Optional[bool] = ..., partial: _Optional[bool] = ..., log_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class JobSummary(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "queue", "state", "payload_json", "priority", "attempt", "max_retries", "unique_key", "batch_id", "worker_id", "tags_json", "parent_id", "chain_id", "chain_step", "scheduled_at", "created_at", "started_at", "completed_at", "failed_at", "error_group", "lease_expires_at", "last_error", "hold_reason", "held_at", "cost_usd", "why", "agent", "flow", "holds", "awaited", "undo_count", "undone_count")
     ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -300,7 +300,7 @@ class JobSummary(_message.Message):
     def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., payload_json: _Optional[str] = ..., priority: _Optional[int] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., unique_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., tags_json: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., failed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., error_group: _Optional[str] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_error: _Optional[str] = ..., hold_reason: _Optional[str] = ..., held_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., cost_usd: _Optional[float] = ..., why: _Optional[_Union[_explain_pb2.ExplainReason, _Mapping]] = ..., agent: _Optional[_Union[_worker_pb2.AgentState, _Mapping]] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ..., awaited: _Optional[_Union[_queue_pb2.AwaitedStep, _Mapping]] = ..., undo_count: _Optional[int] = ..., undone_count: _Optional[int] = ...) -> None: ...
 
 class SearchFulltextRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("q", "limit", "min_index")
     Q_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -310,7 +310,7 @@ class SearchFulltextRequest(_message.Message):
     def __init__(self, q: _Optional[str] = ..., limit: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class SearchFulltextResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("q", "results", "log_index", "damaged_job_ids")
     Q_FIELD_NUMBER: _ClassVar[int]
     RESULTS_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -322,7 +322,7 @@ class SearchFulltextResponse(_message.Message):
     def __init__(self, q: _Optional[str] = ..., results: _Optional[_Iterable[_Union[FulltextResult, _Mapping]]] = ..., log_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class FulltextResult(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "queue", "state", "payload", "tags", "created_at")
     ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -342,7 +342,7 @@ class RebuildViewRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class RebuildViewResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status", "rebuilt", "duration_ms", "jobs", "log_index")
     STATUS_FIELD_NUMBER: _ClassVar[int]
     REBUILT_FIELD_NUMBER: _ClassVar[int]
     DURATION_MS_FIELD_NUMBER: _ClassVar[int]
@@ -356,7 +356,7 @@ class RebuildViewResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ..., rebuilt: _Optional[bool] = ..., duration_ms: _Optional[int] = ..., jobs: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class CountJobsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("filter", "by", "prefix", "limit", "min_index")
     FILTER_FIELD_NUMBER: _ClassVar[int]
     BY_FIELD_NUMBER: _ClassVar[int]
     PREFIX_FIELD_NUMBER: _ClassVar[int]
@@ -370,7 +370,7 @@ class CountJobsRequest(_message.Message):
     def __init__(self, filter: _Optional[_Union[SearchFilter, _Mapping]] = ..., by: _Optional[_Iterable[str]] = ..., prefix: _Optional[str] = ..., limit: _Optional[int] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class CountJobsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("total", "counts", "at_least", "log_index")
     TOTAL_FIELD_NUMBER: _ClassVar[int]
     COUNTS_FIELD_NUMBER: _ClassVar[int]
     AT_LEAST_FIELD_NUMBER: _ClassVar[int]
@@ -382,7 +382,7 @@ class CountJobsResponse(_message.Message):
     def __init__(self, total: _Optional[int] = ..., counts: _Optional[_Iterable[_Union[JobCount, _Mapping]]] = ..., at_least: _Optional[bool] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class JobCount(_message.Message):
-    __slots__ = ()
+    __slots__ = ("by", "value", "count")
     BY_FIELD_NUMBER: _ClassVar[int]
     VALUE_FIELD_NUMBER: _ClassVar[int]
     COUNT_FIELD_NUMBER: _ClassVar[int]

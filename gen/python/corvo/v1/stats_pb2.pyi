@@ -13,13 +13,13 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class GetThroughputRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("min_index",)
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     min_index: int
     def __init__(self, min_index: _Optional[int] = ...) -> None: ...
 
 class GetThroughputResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("minutes", "log_index")
     MINUTES_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     minutes: _containers.RepeatedCompositeFieldContainer[ThroughputMinute]
@@ -27,7 +27,7 @@ class GetThroughputResponse(_message.Message):
     def __init__(self, minutes: _Optional[_Iterable[_Union[ThroughputMinute, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class ThroughputMinute(_message.Message):
-    __slots__ = ()
+    __slots__ = ("minute", "enqueued", "completed", "failed")
     MINUTE_FIELD_NUMBER: _ClassVar[int]
     ENQUEUED_FIELD_NUMBER: _ClassVar[int]
     COMPLETED_FIELD_NUMBER: _ClassVar[int]
@@ -39,7 +39,7 @@ class ThroughputMinute(_message.Message):
     def __init__(self, minute: _Optional[str] = ..., enqueued: _Optional[int] = ..., completed: _Optional[int] = ..., failed: _Optional[int] = ...) -> None: ...
 
 class GetStatsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queue", "to", "min_index")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     FROM_FIELD_NUMBER: _ClassVar[int]
     TO_FIELD_NUMBER: _ClassVar[int]
@@ -50,7 +50,7 @@ class GetStatsRequest(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., to: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., min_index: _Optional[int] = ..., **kwargs) -> None: ...
 
 class GetStatsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("points", "bounds_ms", "oldest_pending_ms", "log_index")
     POINTS_FIELD_NUMBER: _ClassVar[int]
     BOUNDS_MS_FIELD_NUMBER: _ClassVar[int]
     OLDEST_PENDING_MS_FIELD_NUMBER: _ClassVar[int]
@@ -62,7 +62,7 @@ class GetStatsResponse(_message.Message):
     def __init__(self, points: _Optional[_Iterable[_Union[StatsPoint, _Mapping]]] = ..., bounds_ms: _Optional[_Iterable[int]] = ..., oldest_pending_ms: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class StatsPoint(_message.Message):
-    __slots__ = ()
+    __slots__ = ("at", "seconds", "enqueued", "started", "completed", "failed", "dead", "cancelled", "pending", "active", "held", "retrying", "scheduled", "waiting", "rolling_back", "parked", "wait", "run")
     AT_FIELD_NUMBER: _ClassVar[int]
     SECONDS_FIELD_NUMBER: _ClassVar[int]
     ENQUEUED_FIELD_NUMBER: _ClassVar[int]
@@ -102,7 +102,7 @@ class StatsPoint(_message.Message):
     def __init__(self, at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., seconds: _Optional[int] = ..., enqueued: _Optional[int] = ..., started: _Optional[int] = ..., completed: _Optional[int] = ..., failed: _Optional[int] = ..., dead: _Optional[int] = ..., cancelled: _Optional[int] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., retrying: _Optional[int] = ..., scheduled: _Optional[int] = ..., waiting: _Optional[int] = ..., rolling_back: _Optional[int] = ..., parked: _Optional[int] = ..., wait: _Optional[_Iterable[int]] = ..., run: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class ListErrorGroupsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queue", "limit", "min_index")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -112,7 +112,7 @@ class ListErrorGroupsRequest(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., limit: _Optional[int] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class ListErrorGroupsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("groups", "total", "log_index")
     GROUPS_FIELD_NUMBER: _ClassVar[int]
     TOTAL_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -122,7 +122,7 @@ class ListErrorGroupsResponse(_message.Message):
     def __init__(self, groups: _Optional[_Iterable[_Union[ErrorGroup, _Mapping]]] = ..., total: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class ErrorGroup(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "queue", "words", "sample", "failures", "dead", "first_at", "last_at", "last_job_id", "trend", "state", "note", "kind")
     ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     WORDS_FIELD_NUMBER: _ClassVar[int]
@@ -152,7 +152,7 @@ class ErrorGroup(_message.Message):
     def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., words: _Optional[str] = ..., sample: _Optional[str] = ..., failures: _Optional[int] = ..., dead: _Optional[int] = ..., first_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_job_id: _Optional[str] = ..., trend: _Optional[_Iterable[int]] = ..., state: _Optional[str] = ..., note: _Optional[str] = ..., kind: _Optional[_Union[_job_pb2.FailureKind, str]] = ...) -> None: ...
 
 class CompareErrorGroupRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "min_index")
     ID_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     id: str
@@ -160,7 +160,7 @@ class CompareErrorGroupRequest(_message.Message):
     def __init__(self, id: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class CompareErrorGroupResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("facts", "failed", "completed", "log_index")
     FACTS_FIELD_NUMBER: _ClassVar[int]
     FAILED_FIELD_NUMBER: _ClassVar[int]
     COMPLETED_FIELD_NUMBER: _ClassVar[int]
@@ -172,7 +172,7 @@ class CompareErrorGroupResponse(_message.Message):
     def __init__(self, facts: _Optional[_Iterable[_Union[ErrorFact, _Mapping]]] = ..., failed: _Optional[int] = ..., completed: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class ErrorFact(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "value", "failed", "completed")
     NAME_FIELD_NUMBER: _ClassVar[int]
     VALUE_FIELD_NUMBER: _ClassVar[int]
     FAILED_FIELD_NUMBER: _ClassVar[int]
@@ -184,7 +184,7 @@ class ErrorFact(_message.Message):
     def __init__(self, name: _Optional[str] = ..., value: _Optional[str] = ..., failed: _Optional[float] = ..., completed: _Optional[float] = ...) -> None: ...
 
 class SetErrorGroupRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "state", "note", "request_id", "validate_only")
     ID_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
@@ -198,7 +198,7 @@ class SetErrorGroupRequest(_message.Message):
     def __init__(self, id: _Optional[str] = ..., state: _Optional[str] = ..., note: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetErrorGroupResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...

@@ -79,7 +79,7 @@ STEP_ACTION_SUSPENDED: StepAction
 STEP_ACTION_LEASE_LOST: StepAction
 
 class StepUndo(_message.Message):
-    __slots__ = ()
+    __slots__ = ("step", "queue", "state", "job_id")
     STEP_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -91,7 +91,7 @@ class StepUndo(_message.Message):
     def __init__(self, step: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[UndoState, str]] = ..., job_id: _Optional[str] = ...) -> None: ...
 
 class StepRecord(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "kind", "state", "result_json", "error", "reason", "branch", "created_version", "finished_version", "started_at", "finished_at", "key", "signals", "children", "question", "deadline", "signal", "child", "actor", "note", "child_job_id", "detached", "usage", "reserved_usd", "cost_estimated", "hold_id", "fingerprint", "failures", "max_attempts", "runs", "concurrency", "irreversible", "undos")
     NAME_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -161,7 +161,7 @@ class StepRecord(_message.Message):
     def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., reason: _Optional[_Union[_worker_pb2.FailureReason, str]] = ..., branch: _Optional[str] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., key: _Optional[str] = ..., signals: _Optional[_Iterable[str]] = ..., children: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., signal: _Optional[str] = ..., child: _Optional[str] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., fingerprint: _Optional[str] = ..., failures: _Optional[int] = ..., max_attempts: _Optional[int] = ..., runs: _Optional[int] = ..., concurrency: _Optional[int] = ..., irreversible: _Optional[bool] = ..., undos: _Optional[_Iterable[_Union[StepUndo, _Mapping]]] = ...) -> None: ...
 
 class StepStart(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "branch", "kind", "fingerprint", "max_attempts", "reserve_usd", "undo", "irreversible", "wait", "child", "detached", "concurrency")
     NAME_FIELD_NUMBER: _ClassVar[int]
     BRANCH_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
@@ -189,7 +189,7 @@ class StepStart(_message.Message):
     def __init__(self, name: _Optional[str] = ..., branch: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., fingerprint: _Optional[str] = ..., max_attempts: _Optional[int] = ..., reserve_usd: _Optional[float] = ..., undo: _Optional[_Union[_worker_pb2.EnqueueRequest, _Mapping]] = ..., irreversible: _Optional[bool] = ..., wait: _Optional[_Union[StepWait, _Mapping]] = ..., child: _Optional[_Union[_worker_pb2.EnqueueRequest, _Mapping]] = ..., detached: _Optional[bool] = ..., concurrency: _Optional[int] = ...) -> None: ...
 
 class StepFinish(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "run", "result_json", "error", "discard", "retry_after_ms", "usage", "cost_unknown")
     NAME_FIELD_NUMBER: _ClassVar[int]
     RUN_FIELD_NUMBER: _ClassVar[int]
     RESULT_JSON_FIELD_NUMBER: _ClassVar[int]
@@ -209,7 +209,7 @@ class StepFinish(_message.Message):
     def __init__(self, name: _Optional[str] = ..., run: _Optional[int] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., discard: _Optional[bool] = ..., retry_after_ms: _Optional[int] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., cost_unknown: _Optional[bool] = ...) -> None: ...
 
 class StepWait(_message.Message):
-    __slots__ = ()
+    __slots__ = ("signals", "children", "question", "timeout_ms", "deadline")
     SIGNALS_FIELD_NUMBER: _ClassVar[int]
     CHILDREN_FIELD_NUMBER: _ClassVar[int]
     QUESTION_FIELD_NUMBER: _ClassVar[int]
@@ -223,7 +223,7 @@ class StepWait(_message.Message):
     def __init__(self, signals: _Optional[_Iterable[str]] = ..., children: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., timeout_ms: _Optional[int] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class Suspension(_message.Message):
-    __slots__ = ()
+    __slots__ = ("count", "limits")
     COUNT_FIELD_NUMBER: _ClassVar[int]
     LIMITS_FIELD_NUMBER: _ClassVar[int]
     count: int
@@ -231,7 +231,7 @@ class Suspension(_message.Message):
     def __init__(self, count: _Optional[int] = ..., limits: _Optional[_Iterable[_Union[_flow_pb2.LimitReport, _Mapping]]] = ...) -> None: ...
 
 class StepUpdate(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "fence", "cursor", "finish", "start", "suspend", "park", "further_steps")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     FENCE_FIELD_NUMBER: _ClassVar[int]
     CURSOR_FIELD_NUMBER: _ClassVar[int]
@@ -251,7 +251,7 @@ class StepUpdate(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., fence: _Optional[int] = ..., cursor: _Optional[str] = ..., finish: _Optional[_Iterable[_Union[StepFinish, _Mapping]]] = ..., start: _Optional[_Iterable[_Union[StepStart, _Mapping]]] = ..., suspend: _Optional[_Union[Suspension, _Mapping]] = ..., park: _Optional[str] = ..., further_steps: _Optional[int] = ...) -> None: ...
 
 class WriteStepsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("updates", "force_replay", "validate_only")
     UPDATES_FIELD_NUMBER: _ClassVar[int]
     FORCE_REPLAY_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -261,7 +261,7 @@ class WriteStepsRequest(_message.Message):
     def __init__(self, updates: _Optional[_Iterable[_Union[StepUpdate, _Mapping]]] = ..., force_replay: _Optional[bool] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class StepUpdateResult(_message.Message):
-    __slots__ = ()
+    __slots__ = ("action", "error", "steps", "cursor", "has_more", "run", "retry_after_ms")
     ACTION_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
     STEPS_FIELD_NUMBER: _ClassVar[int]
@@ -279,13 +279,13 @@ class StepUpdateResult(_message.Message):
     def __init__(self, action: _Optional[_Union[StepAction, str]] = ..., error: _Optional[_Union[_worker_pb2.FrameError, _Mapping]] = ..., steps: _Optional[_Iterable[_Union[StepRecord, _Mapping]]] = ..., cursor: _Optional[str] = ..., has_more: _Optional[bool] = ..., run: _Optional[_Iterable[str]] = ..., retry_after_ms: _Optional[int] = ...) -> None: ...
 
 class WriteStepsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("results",)
     RESULTS_FIELD_NUMBER: _ClassVar[int]
     results: _containers.RepeatedCompositeFieldContainer[StepUpdateResult]
     def __init__(self, results: _Optional[_Iterable[_Union[StepUpdateResult, _Mapping]]] = ...) -> None: ...
 
 class ListStepsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "cursor", "min_index")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     CURSOR_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -295,7 +295,7 @@ class ListStepsRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., cursor: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class UnreadSignal(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "value_json", "sent_at")
     NAME_FIELD_NUMBER: _ClassVar[int]
     VALUE_JSON_FIELD_NUMBER: _ClassVar[int]
     SENT_AT_FIELD_NUMBER: _ClassVar[int]
@@ -305,7 +305,7 @@ class UnreadSignal(_message.Message):
     def __init__(self, name: _Optional[str] = ..., value_json: _Optional[str] = ..., sent_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class ListStepsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("steps", "cursor", "has_more", "restarted", "unread_signals", "log_index")
     STEPS_FIELD_NUMBER: _ClassVar[int]
     CURSOR_FIELD_NUMBER: _ClassVar[int]
     HAS_MORE_FIELD_NUMBER: _ClassVar[int]
@@ -321,7 +321,7 @@ class ListStepsResponse(_message.Message):
     def __init__(self, steps: _Optional[_Iterable[_Union[StepRecord, _Mapping]]] = ..., cursor: _Optional[str] = ..., has_more: _Optional[bool] = ..., restarted: _Optional[bool] = ..., unread_signals: _Optional[_Iterable[_Union[UnreadSignal, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class PreviewRetryRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "as_new", "from_step", "min_index")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     AS_NEW_FIELD_NUMBER: _ClassVar[int]
     FROM_STEP_FIELD_NUMBER: _ClassVar[int]
@@ -333,7 +333,7 @@ class PreviewRetryRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., as_new: _Optional[bool] = ..., from_step: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class PreviewedStep(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "kind", "state", "undone")
     NAME_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -345,7 +345,7 @@ class PreviewedStep(_message.Message):
     def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., undone: _Optional[bool] = ...) -> None: ...
 
 class PreviewRetryResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("repeated_steps", "kept_steps", "log_index")
     REPEATED_STEPS_FIELD_NUMBER: _ClassVar[int]
     KEPT_STEPS_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -355,7 +355,7 @@ class PreviewRetryResponse(_message.Message):
     def __init__(self, repeated_steps: _Optional[_Iterable[_Union[PreviewedStep, _Mapping]]] = ..., kept_steps: _Optional[_Iterable[_Union[PreviewedStep, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class SignalJobRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "name", "value_json", "from_token", "request_id", "validate_only")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     VALUE_JSON_FIELD_NUMBER: _ClassVar[int]
@@ -371,7 +371,7 @@ class SignalJobRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., name: _Optional[str] = ..., value_json: _Optional[str] = ..., from_token: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SignalJobResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "step")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     STEP_FIELD_NUMBER: _ClassVar[int]
     job_id: str
@@ -379,7 +379,7 @@ class SignalJobResponse(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., step: _Optional[str] = ...) -> None: ...
 
 class DeleteSignalsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "name", "request_id", "validate_only")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
@@ -391,7 +391,7 @@ class DeleteSignalsRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class DeleteSignalsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("deleted",)
     DELETED_FIELD_NUMBER: _ClassVar[int]
     deleted: int
     def __init__(self, deleted: _Optional[int] = ...) -> None: ...

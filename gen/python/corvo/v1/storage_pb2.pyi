@@ -7,7 +7,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class SetRetentionRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "completed_ms", "dead_ms", "cancelled_ms", "max_bytes", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     COMPLETED_MS_FIELD_NUMBER: _ClassVar[int]
     DEAD_MS_FIELD_NUMBER: _ClassVar[int]
@@ -29,7 +29,7 @@ class SetRetentionResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class RemoveRetentionRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -43,7 +43,7 @@ class RemoveRetentionResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class SetTextIndexRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "enabled", "request_id", "validate_only")
     NAME_FIELD_NUMBER: _ClassVar[int]
     ENABLED_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]

@@ -10,7 +10,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class BackedUpJob(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "queue", "state", "ended_ms")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -22,7 +22,7 @@ class BackedUpJob(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., ended_ms: _Optional[int] = ...) -> None: ...
 
 class FindMissingJobsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("jobs", "min_index")
     JOBS_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     jobs: _containers.RepeatedCompositeFieldContainer[BackedUpJob]
@@ -30,7 +30,7 @@ class FindMissingJobsRequest(_message.Message):
     def __init__(self, jobs: _Optional[_Iterable[_Union[BackedUpJob, _Mapping]]] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class FindMissingJobsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("missing", "expired", "cluster_id", "shard_log_indexes", "former_cluster_ids", "log_index")
     MISSING_FIELD_NUMBER: _ClassVar[int]
     EXPIRED_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
@@ -46,7 +46,7 @@ class FindMissingJobsResponse(_message.Message):
     def __init__(self, missing: _Optional[_Iterable[int]] = ..., expired: _Optional[_Iterable[int]] = ..., cluster_id: _Optional[str] = ..., shard_log_indexes: _Optional[_Iterable[int]] = ..., former_cluster_ids: _Optional[_Iterable[str]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class UndeleteJobsRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("copies", "request_id", "validate_only")
     COPIES_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -56,7 +56,7 @@ class UndeleteJobsRequest(_message.Message):
     def __init__(self, copies: _Optional[_Iterable[bytes]] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class UndeletedJob(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "state", "notes")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     NOTES_FIELD_NUMBER: _ClassVar[int]
@@ -66,7 +66,7 @@ class UndeletedJob(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., state: _Optional[str] = ..., notes: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class UndeleteJobsResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("handled", "jobs")
     HANDLED_FIELD_NUMBER: _ClassVar[int]
     JOBS_FIELD_NUMBER: _ClassVar[int]
     handled: int

@@ -12,7 +12,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class Webhook(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "url", "events", "queues", "has_secret", "enabled", "retry_limit", "created_at", "last_status_code", "last_error", "last_delivery_at", "delivered", "pending", "dead", "dropped", "namespace")
     ID_FIELD_NUMBER: _ClassVar[int]
     URL_FIELD_NUMBER: _ClassVar[int]
     EVENTS_FIELD_NUMBER: _ClassVar[int]
@@ -48,13 +48,13 @@ class Webhook(_message.Message):
     def __init__(self, id: _Optional[str] = ..., url: _Optional[str] = ..., events: _Optional[_Iterable[str]] = ..., queues: _Optional[_Iterable[str]] = ..., has_secret: _Optional[bool] = ..., enabled: _Optional[bool] = ..., retry_limit: _Optional[int] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_status_code: _Optional[int] = ..., last_error: _Optional[str] = ..., last_delivery_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., delivered: _Optional[int] = ..., pending: _Optional[int] = ..., dead: _Optional[int] = ..., dropped: _Optional[int] = ..., namespace: _Optional[str] = ...) -> None: ...
 
 class ListWebhooksRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("min_index",)
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     min_index: int
     def __init__(self, min_index: _Optional[int] = ...) -> None: ...
 
 class ListWebhooksResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("webhooks", "log_index")
     WEBHOOKS_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     webhooks: _containers.RepeatedCompositeFieldContainer[Webhook]
@@ -62,7 +62,7 @@ class ListWebhooksResponse(_message.Message):
     def __init__(self, webhooks: _Optional[_Iterable[_Union[Webhook, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class SetWebhookRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "url", "events", "secret", "enabled", "retry_limit", "queues", "generate_secret", "remove_secret", "all_queues", "all_namespaces", "request_id", "validate_only")
     ID_FIELD_NUMBER: _ClassVar[int]
     URL_FIELD_NUMBER: _ClassVar[int]
     EVENTS_FIELD_NUMBER: _ClassVar[int]
@@ -92,7 +92,7 @@ class SetWebhookRequest(_message.Message):
     def __init__(self, id: _Optional[str] = ..., url: _Optional[str] = ..., events: _Optional[_Iterable[str]] = ..., secret: _Optional[str] = ..., enabled: _Optional[bool] = ..., retry_limit: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., generate_secret: _Optional[bool] = ..., remove_secret: _Optional[bool] = ..., all_queues: _Optional[bool] = ..., all_namespaces: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetWebhookResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status", "id", "secret")
     STATUS_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
     SECRET_FIELD_NUMBER: _ClassVar[int]
@@ -102,7 +102,7 @@ class SetWebhookResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ..., id: _Optional[str] = ..., secret: _Optional[str] = ...) -> None: ...
 
 class DeleteWebhookRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "request_id", "validate_only")
     ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -112,7 +112,7 @@ class DeleteWebhookRequest(_message.Message):
     def __init__(self, id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class DeleteWebhookResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status", "id")
     STATUS_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
     status: str
@@ -120,7 +120,7 @@ class DeleteWebhookResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ..., id: _Optional[str] = ...) -> None: ...
 
 class ListWebhookDeliveriesRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "state", "limit", "min_index")
     ID_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
@@ -132,7 +132,7 @@ class ListWebhookDeliveriesRequest(_message.Message):
     def __init__(self, id: _Optional[str] = ..., state: _Optional[str] = ..., limit: _Optional[int] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class WebhookDelivery(_message.Message):
-    __slots__ = ()
+    __slots__ = ("event_id", "seq", "type", "job_id", "queue", "at", "state", "attempts", "last_status_code", "last_error", "dead_at")
     EVENT_ID_FIELD_NUMBER: _ClassVar[int]
     SEQ_FIELD_NUMBER: _ClassVar[int]
     TYPE_FIELD_NUMBER: _ClassVar[int]
@@ -158,7 +158,7 @@ class WebhookDelivery(_message.Message):
     def __init__(self, event_id: _Optional[str] = ..., seq: _Optional[int] = ..., type: _Optional[str] = ..., job_id: _Optional[str] = ..., queue: _Optional[str] = ..., at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., state: _Optional[str] = ..., attempts: _Optional[int] = ..., last_status_code: _Optional[int] = ..., last_error: _Optional[str] = ..., dead_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class ListWebhookDeliveriesResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("deliveries", "log_index")
     DELIVERIES_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     deliveries: _containers.RepeatedCompositeFieldContainer[WebhookDelivery]
@@ -166,7 +166,7 @@ class ListWebhookDeliveriesResponse(_message.Message):
     def __init__(self, deliveries: _Optional[_Iterable[_Union[WebhookDelivery, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class RedeliverWebhookRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "event_ids", "request_id", "validate_only")
     ID_FIELD_NUMBER: _ClassVar[int]
     EVENT_IDS_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
@@ -178,7 +178,7 @@ class RedeliverWebhookRequest(_message.Message):
     def __init__(self, id: _Optional[str] = ..., event_ids: _Optional[_Iterable[str]] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class RedeliverWebhookResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status", "redelivered")
     STATUS_FIELD_NUMBER: _ClassVar[int]
     REDELIVERED_FIELD_NUMBER: _ClassVar[int]
     status: str
@@ -186,7 +186,7 @@ class RedeliverWebhookResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ..., redelivered: _Optional[int] = ...) -> None: ...
 
 class TestWebhookRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "request_id", "validate_only")
     ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -196,7 +196,7 @@ class TestWebhookRequest(_message.Message):
     def __init__(self, id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class TestWebhookResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status", "event_id")
     STATUS_FIELD_NUMBER: _ClassVar[int]
     EVENT_ID_FIELD_NUMBER: _ClassVar[int]
     status: str
@@ -204,7 +204,7 @@ class TestWebhookResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ..., event_id: _Optional[str] = ...) -> None: ...
 
 class RevealCallbackSecretRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("initial_secret", "request_id", "validate_only")
     INITIAL_SECRET_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -214,13 +214,13 @@ class RevealCallbackSecretRequest(_message.Message):
     def __init__(self, initial_secret: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class RevealCallbackSecretResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("secret",)
     SECRET_FIELD_NUMBER: _ClassVar[int]
     secret: str
     def __init__(self, secret: _Optional[str] = ...) -> None: ...
 
 class SetCallbackSecretRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("secret", "request_id", "validate_only")
     SECRET_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -230,7 +230,7 @@ class SetCallbackSecretRequest(_message.Message):
     def __init__(self, secret: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetCallbackSecretResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...

@@ -80,7 +80,7 @@ STOP_CAUSE_HELD: StopCause
 STOP_CAUSE_DELETED: StopCause
 
 class AgentConfig(_message.Message):
-    __slots__ = ()
+    __slots__ = ("max_iterations", "max_cost_usd", "iteration_timeout")
     MAX_ITERATIONS_FIELD_NUMBER: _ClassVar[int]
     MAX_COST_USD_FIELD_NUMBER: _ClassVar[int]
     ITERATION_TIMEOUT_FIELD_NUMBER: _ClassVar[int]
@@ -90,7 +90,7 @@ class AgentConfig(_message.Message):
     def __init__(self, max_iterations: _Optional[int] = ..., max_cost_usd: _Optional[float] = ..., iteration_timeout: _Optional[str] = ...) -> None: ...
 
 class AgentState(_message.Message):
-    __slots__ = ()
+    __slots__ = ("max_iterations", "max_cost_usd", "iteration_timeout", "iteration", "total_cost_usd")
     MAX_ITERATIONS_FIELD_NUMBER: _ClassVar[int]
     MAX_COST_USD_FIELD_NUMBER: _ClassVar[int]
     ITERATION_TIMEOUT_FIELD_NUMBER: _ClassVar[int]
@@ -104,7 +104,7 @@ class AgentState(_message.Message):
     def __init__(self, max_iterations: _Optional[int] = ..., max_cost_usd: _Optional[float] = ..., iteration_timeout: _Optional[str] = ..., iteration: _Optional[int] = ..., total_cost_usd: _Optional[float] = ...) -> None: ...
 
 class Chain(_message.Message):
-    __slots__ = ()
+    __slots__ = ("steps", "on_failure", "on_exit", "raw")
     STEPS_FIELD_NUMBER: _ClassVar[int]
     ON_FAILURE_FIELD_NUMBER: _ClassVar[int]
     ON_EXIT_FIELD_NUMBER: _ClassVar[int]
@@ -116,7 +116,7 @@ class Chain(_message.Message):
     def __init__(self, steps: _Optional[_Iterable[_Union[ChainStep, _Mapping]]] = ..., on_failure: _Optional[_Union[ChainStep, _Mapping]] = ..., on_exit: _Optional[_Union[ChainStep, _Mapping]] = ..., raw: _Optional[bool] = ...) -> None: ...
 
 class ChainStep(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queue", "payload_json", "options")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     PAYLOAD_JSON_FIELD_NUMBER: _ClassVar[int]
     OPTIONS_FIELD_NUMBER: _ClassVar[int]
@@ -126,7 +126,7 @@ class ChainStep(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., options: _Optional[_Union[JobOptions, _Mapping]] = ...) -> None: ...
 
 class JobOptions(_message.Message):
-    __slots__ = ()
+    __slots__ = ("agent", "priority", "max_retries", "retry_backoff", "retry_base_delay", "retry_max_delay", "expire_after", "tags_json", "expire_after_ms", "retry_base_delay_ms", "retry_max_delay_ms", "delay_ms", "flow", "time_limit_ms")
     AGENT_FIELD_NUMBER: _ClassVar[int]
     PRIORITY_FIELD_NUMBER: _ClassVar[int]
     MAX_RETRIES_FIELD_NUMBER: _ClassVar[int]
@@ -158,7 +158,7 @@ class JobOptions(_message.Message):
     def __init__(self, agent: _Optional[_Union[AgentConfig, _Mapping]] = ..., priority: _Optional[str] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay: _Optional[str] = ..., retry_max_delay: _Optional[str] = ..., expire_after: _Optional[str] = ..., tags_json: _Optional[str] = ..., expire_after_ms: _Optional[int] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., delay_ms: _Optional[int] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ...) -> None: ...
 
 class EnqueueRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queue", "payload_json", "agent", "priority", "unique_key", "unique_period", "max_retries", "retry_backoff", "retry_base_delay", "retry_max_delay", "scheduled_at", "expire_after", "tags_json", "request_id", "traceparent", "schedule_id", "schedule_slot_ms", "imported_hold", "callback_of", "idempotency_fixed", "stable_key", "codeq_command", "codeq_trace_state", "codeq_max_attempts", "validate_only", "checkpoint_json", "parent_id", "expire_after_ms", "retry_base_delay_ms", "retry_max_delay_ms", "chain", "chain_id", "chain_step", "chain_config_json", "depends_on", "batch_id", "delay_ms", "idempotency_key", "callback_url", "creator", "ignore_missing_dependencies", "flow", "time_limit_ms")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     PAYLOAD_JSON_FIELD_NUMBER: _ClassVar[int]
     AGENT_FIELD_NUMBER: _ClassVar[int]
@@ -248,7 +248,7 @@ class EnqueueRequest(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., agent: _Optional[_Union[AgentConfig, _Mapping]] = ..., priority: _Optional[str] = ..., unique_key: _Optional[str] = ..., unique_period: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay: _Optional[str] = ..., retry_max_delay: _Optional[str] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[str] = ..., tags_json: _Optional[str] = ..., request_id: _Optional[str] = ..., traceparent: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_ms: _Optional[int] = ..., imported_hold: _Optional[str] = ..., callback_of: _Optional[_Union[JobBatch, _Mapping]] = ..., idempotency_fixed: _Optional[bool] = ..., stable_key: _Optional[str] = ..., codeq_command: _Optional[str] = ..., codeq_trace_state: _Optional[str] = ..., codeq_max_attempts: _Optional[int] = ..., validate_only: _Optional[bool] = ..., checkpoint_json: _Optional[str] = ..., parent_id: _Optional[str] = ..., expire_after_ms: _Optional[int] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., chain: _Optional[_Union[Chain, _Mapping]] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., depends_on: _Optional[_Iterable[str]] = ..., batch_id: _Optional[str] = ..., delay_ms: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., callback_url: _Optional[str] = ..., creator: _Optional[str] = ..., ignore_missing_dependencies: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ...) -> None: ...
 
 class EnqueueResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "status", "unique_existing", "log_index", "job", "unique_job_id", "merged")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     STATUS_FIELD_NUMBER: _ClassVar[int]
     UNIQUE_EXISTING_FIELD_NUMBER: _ClassVar[int]
@@ -266,7 +266,7 @@ class EnqueueResponse(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., status: _Optional[str] = ..., unique_existing: _Optional[bool] = ..., log_index: _Optional[int] = ..., job: _Optional[_Union[EnqueuedJob, _Mapping]] = ..., unique_job_id: _Optional[str] = ..., merged: _Optional[bool] = ...) -> None: ...
 
 class EnqueueBatchRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("jobs", "batch", "request_id", "validate_only")
     JOBS_FIELD_NUMBER: _ClassVar[int]
     BATCH_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
@@ -278,7 +278,7 @@ class EnqueueBatchRequest(_message.Message):
     def __init__(self, jobs: _Optional[_Iterable[_Union[EnqueueRequest, _Mapping]]] = ..., batch: _Optional[_Union[BatchCallback, _Mapping]] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class BatchCallback(_message.Message):
-    __slots__ = ()
+    __slots__ = ("callback_queue", "callback_payload_json", "callback_options")
     CALLBACK_QUEUE_FIELD_NUMBER: _ClassVar[int]
     CALLBACK_PAYLOAD_JSON_FIELD_NUMBER: _ClassVar[int]
     CALLBACK_OPTIONS_FIELD_NUMBER: _ClassVar[int]
@@ -288,7 +288,7 @@ class BatchCallback(_message.Message):
     def __init__(self, callback_queue: _Optional[str] = ..., callback_payload_json: _Optional[str] = ..., callback_options: _Optional[_Union[JobOptions, _Mapping]] = ...) -> None: ...
 
 class EnqueueBatchResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_ids", "jobs", "batch_id", "outcomes", "log_index")
     JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     JOBS_FIELD_NUMBER: _ClassVar[int]
     BATCH_ID_FIELD_NUMBER: _ClassVar[int]
@@ -302,7 +302,7 @@ class EnqueueBatchResponse(_message.Message):
     def __init__(self, job_ids: _Optional[_Iterable[str]] = ..., jobs: _Optional[_Iterable[_Union[EnqueuedJob, _Mapping]]] = ..., batch_id: _Optional[str] = ..., outcomes: _Optional[_Iterable[_Union[EnqueueOutcome, str]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class EnqueuedJob(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "queue", "state")
     ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -312,7 +312,7 @@ class EnqueuedJob(_message.Message):
     def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[str] = ...) -> None: ...
 
 class EnqueueWebhookRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queue", "payload_json", "priority", "unique_key", "max_retries", "scheduled_at", "tags", "request_id", "validate_only")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     PAYLOAD_JSON_FIELD_NUMBER: _ClassVar[int]
     PRIORITY_FIELD_NUMBER: _ClassVar[int]
@@ -334,7 +334,7 @@ class EnqueueWebhookRequest(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., priority: _Optional[str] = ..., unique_key: _Optional[str] = ..., max_retries: _Optional[int] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., tags: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class EnqueueWebhookResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "status", "unique_existing", "log_index")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     STATUS_FIELD_NUMBER: _ClassVar[int]
     UNIQUE_EXISTING_FIELD_NUMBER: _ClassVar[int]
@@ -346,7 +346,7 @@ class EnqueueWebhookResponse(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., status: _Optional[str] = ..., unique_existing: _Optional[bool] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class FetchRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queues", "worker_id", "hostname", "lease_duration", "request_id", "validate_only", "pattern", "stop_grace_ms", "job_defaults")
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     HOSTNAME_FIELD_NUMBER: _ClassVar[int]
@@ -368,7 +368,7 @@ class FetchRequest(_message.Message):
     def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pattern: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ..., job_defaults: _Optional[_Iterable[_Union[JobDefaults, _Mapping]]] = ...) -> None: ...
 
 class FetchResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("found", "job_id", "queue", "payload_json", "attempt", "max_retries", "lease_duration", "checkpoint_json", "tags_json", "agent", "fence", "revision_note", "releases", "traceparent", "flow", "time_limit_ms", "steps_cursor", "attempts_before", "idempotency_key", "unique_key", "batch", "due_ms", "retried", "undoing", "stable_key")
     FOUND_FIELD_NUMBER: _ClassVar[int]
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
@@ -422,7 +422,7 @@ class FetchResponse(_message.Message):
     def __init__(self, found: _Optional[bool] = ..., job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., unique_key: _Optional[str] = ..., batch: _Optional[_Union[JobBatch, _Mapping]] = ..., due_ms: _Optional[int] = ..., retried: _Optional[bool] = ..., undoing: _Optional[_Union[Undoing, _Mapping]] = ..., stable_key: _Optional[str] = ...) -> None: ...
 
 class FetchBatchRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queues", "worker_id", "hostname", "lease_duration", "count", "free_slots", "request_id", "validate_only", "pattern", "stop_grace_ms", "job_defaults")
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     HOSTNAME_FIELD_NUMBER: _ClassVar[int]
@@ -448,7 +448,7 @@ class FetchBatchRequest(_message.Message):
     def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., count: _Optional[int] = ..., free_slots: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., pattern: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ..., job_defaults: _Optional[_Iterable[_Union[JobDefaults, _Mapping]]] = ...) -> None: ...
 
 class FetchBatchJob(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "queue", "payload_json", "attempt", "max_retries", "lease_duration", "checkpoint_json", "tags_json", "agent", "fence", "revision_note", "releases", "traceparent", "start_now", "flow", "time_limit_ms", "steps_cursor", "attempts_before", "idempotency_key", "unique_key", "batch", "due_ms", "retried", "undoing", "stable_key")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     PAYLOAD_JSON_FIELD_NUMBER: _ClassVar[int]
@@ -502,13 +502,13 @@ class FetchBatchJob(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., start_now: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., unique_key: _Optional[str] = ..., batch: _Optional[_Union[JobBatch, _Mapping]] = ..., due_ms: _Optional[int] = ..., retried: _Optional[bool] = ..., undoing: _Optional[_Union[Undoing, _Mapping]] = ..., stable_key: _Optional[str] = ...) -> None: ...
 
 class FetchBatchResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("jobs",)
     JOBS_FIELD_NUMBER: _ClassVar[int]
     jobs: _containers.RepeatedCompositeFieldContainer[FetchBatchJob]
     def __init__(self, jobs: _Optional[_Iterable[_Union[FetchBatchJob, _Mapping]]] = ...) -> None: ...
 
 class UsageReport(_message.Message):
-    __slots__ = ()
+    __slots__ = ("input_tokens", "output_tokens", "cache_creation_tokens", "cache_read_tokens", "model", "provider", "cost_usd")
     INPUT_TOKENS_FIELD_NUMBER: _ClassVar[int]
     OUTPUT_TOKENS_FIELD_NUMBER: _ClassVar[int]
     CACHE_CREATION_TOKENS_FIELD_NUMBER: _ClassVar[int]
@@ -526,7 +526,7 @@ class UsageReport(_message.Message):
     def __init__(self, input_tokens: _Optional[int] = ..., output_tokens: _Optional[int] = ..., cache_creation_tokens: _Optional[int] = ..., cache_read_tokens: _Optional[int] = ..., model: _Optional[str] = ..., provider: _Optional[str] = ..., cost_usd: _Optional[float] = ...) -> None: ...
 
 class AckRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "result_json", "usage", "checkpoint_json", "agent_status", "hold_reason", "trace_json", "fence", "worker_id", "attempt", "request_id", "validate_only", "ack_status", "step_status", "exit_reason", "artifacts", "limits", "result_error", "codeq_error")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     RESULT_JSON_FIELD_NUMBER: _ClassVar[int]
     USAGE_FIELD_NUMBER: _ClassVar[int]
@@ -568,7 +568,7 @@ class AckRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., result_json: _Optional[str] = ..., usage: _Optional[_Union[UsageReport, _Mapping]] = ..., checkpoint_json: _Optional[str] = ..., agent_status: _Optional[str] = ..., hold_reason: _Optional[str] = ..., trace_json: _Optional[str] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., ack_status: _Optional[str] = ..., step_status: _Optional[str] = ..., exit_reason: _Optional[str] = ..., artifacts: _Optional[_Iterable[_Union[JobArtifact, _Mapping]]] = ..., limits: _Optional[_Iterable[_Union[_flow_pb2.LimitReport, _Mapping]]] = ..., result_error: _Optional[str] = ..., codeq_error: _Optional[str] = ...) -> None: ...
 
 class JobArtifact(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "url")
     NAME_FIELD_NUMBER: _ClassVar[int]
     URL_FIELD_NUMBER: _ClassVar[int]
     name: str
@@ -576,7 +576,7 @@ class JobArtifact(_message.Message):
     def __init__(self, name: _Optional[str] = ..., url: _Optional[str] = ...) -> None: ...
 
 class AckResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("state", "hold_reason", "iteration")
     STATE_FIELD_NUMBER: _ClassVar[int]
     HOLD_REASON_FIELD_NUMBER: _ClassVar[int]
     ITERATION_FIELD_NUMBER: _ClassVar[int]
@@ -586,7 +586,7 @@ class AckResponse(_message.Message):
     def __init__(self, state: _Optional[str] = ..., hold_reason: _Optional[str] = ..., iteration: _Optional[int] = ...) -> None: ...
 
 class AckBatchItem(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "result_json", "usage", "fence", "worker_id", "attempt", "checkpoint_json", "agent_status", "hold_reason", "step_status", "artifacts", "limits", "result_error")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     RESULT_JSON_FIELD_NUMBER: _ClassVar[int]
     USAGE_FIELD_NUMBER: _ClassVar[int]
@@ -616,7 +616,7 @@ class AckBatchItem(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., result_json: _Optional[str] = ..., usage: _Optional[_Union[UsageReport, _Mapping]] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., agent_status: _Optional[str] = ..., hold_reason: _Optional[str] = ..., step_status: _Optional[str] = ..., artifacts: _Optional[_Iterable[_Union[JobArtifact, _Mapping]]] = ..., limits: _Optional[_Iterable[_Union[_flow_pb2.LimitReport, _Mapping]]] = ..., result_error: _Optional[str] = ...) -> None: ...
 
 class AckBatchRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("items", "request_id", "validate_only")
     ITEMS_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -626,7 +626,7 @@ class AckBatchRequest(_message.Message):
     def __init__(self, items: _Optional[_Iterable[_Union[AckBatchItem, _Mapping]]] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class AckBatchResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("acked", "outcomes")
     ACKED_FIELD_NUMBER: _ClassVar[int]
     OUTCOMES_FIELD_NUMBER: _ClassVar[int]
     acked: int
@@ -634,7 +634,7 @@ class AckBatchResponse(_message.Message):
     def __init__(self, acked: _Optional[int] = ..., outcomes: _Optional[_Iterable[_Union[AckOutcome, str]]] = ...) -> None: ...
 
 class LifecycleStreamRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("request_id", "queues", "worker_id", "hostname", "lease_duration", "fetch_count", "acks", "enqueues", "wait_ms", "free_slots", "retry_id", "cancel_fetch", "watch_leases", "queue_set", "queue_set_id", "stop_grace_ms", "job_defaults")
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
@@ -672,7 +672,7 @@ class LifecycleStreamRequest(_message.Message):
     def __init__(self, request_id: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., fetch_count: _Optional[int] = ..., acks: _Optional[_Iterable[_Union[AckBatchItem, _Mapping]]] = ..., enqueues: _Optional[_Iterable[_Union[LifecycleEnqueueItem, _Mapping]]] = ..., wait_ms: _Optional[int] = ..., free_slots: _Optional[int] = ..., retry_id: _Optional[str] = ..., cancel_fetch: _Optional[str] = ..., watch_leases: _Optional[int] = ..., queue_set: _Optional[_Union[QueueSet, _Mapping]] = ..., queue_set_id: _Optional[str] = ..., stop_grace_ms: _Optional[int] = ..., job_defaults: _Optional[_Iterable[_Union[JobDefaults, _Mapping]]] = ...) -> None: ...
 
 class QueueSet(_message.Message):
-    __slots__ = ()
+    __slots__ = ("selectors", "strict")
     SELECTORS_FIELD_NUMBER: _ClassVar[int]
     STRICT_FIELD_NUMBER: _ClassVar[int]
     selectors: _containers.RepeatedCompositeFieldContainer[QueueSelector]
@@ -680,7 +680,7 @@ class QueueSet(_message.Message):
     def __init__(self, selectors: _Optional[_Iterable[_Union[QueueSelector, _Mapping]]] = ..., strict: _Optional[bool] = ...) -> None: ...
 
 class QueueSelector(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queue", "pattern", "weight", "exclude", "job_defaults")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     PATTERN_FIELD_NUMBER: _ClassVar[int]
     WEIGHT_FIELD_NUMBER: _ClassVar[int]
@@ -694,7 +694,7 @@ class QueueSelector(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., pattern: _Optional[str] = ..., weight: _Optional[int] = ..., exclude: _Optional[bool] = ..., job_defaults: _Optional[_Union[JobDefaults, _Mapping]] = ...) -> None: ...
 
 class JobDefaults(_message.Message):
-    __slots__ = ()
+    __slots__ = ("max_retries", "retry_backoff", "retry_base_delay", "retry_max_delay", "time_limit_ms")
     MAX_RETRIES_FIELD_NUMBER: _ClassVar[int]
     RETRY_BACKOFF_FIELD_NUMBER: _ClassVar[int]
     RETRY_BASE_DELAY_FIELD_NUMBER: _ClassVar[int]
@@ -708,7 +708,7 @@ class JobDefaults(_message.Message):
     def __init__(self, max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay: _Optional[str] = ..., retry_max_delay: _Optional[str] = ..., time_limit_ms: _Optional[int] = ...) -> None: ...
 
 class LifecycleEnqueueItem(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queue", "payload_json", "agent", "priority", "unique_key", "unique_period", "max_retries", "retry_backoff", "retry_base_delay", "retry_max_delay", "scheduled_at", "expire_after", "tags_json", "request_id", "checkpoint_json", "parent_id", "expire_after_ms", "retry_base_delay_ms", "retry_max_delay_ms", "traceparent", "schedule_id", "schedule_slot_ms", "imported_hold", "callback_of", "idempotency_fixed", "stable_key", "codeq_command", "codeq_trace_state", "codeq_max_attempts", "validate_only", "chain", "chain_id", "chain_step", "chain_config_json", "depends_on", "batch_id", "delay_ms", "idempotency_key", "callback_url", "creator", "ignore_missing_dependencies", "flow", "time_limit_ms")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     PAYLOAD_JSON_FIELD_NUMBER: _ClassVar[int]
     AGENT_FIELD_NUMBER: _ClassVar[int]
@@ -798,7 +798,7 @@ class LifecycleEnqueueItem(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., agent: _Optional[_Union[AgentConfig, _Mapping]] = ..., priority: _Optional[str] = ..., unique_key: _Optional[str] = ..., unique_period: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay: _Optional[str] = ..., retry_max_delay: _Optional[str] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[str] = ..., tags_json: _Optional[str] = ..., request_id: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., parent_id: _Optional[str] = ..., expire_after_ms: _Optional[int] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., traceparent: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_ms: _Optional[int] = ..., imported_hold: _Optional[str] = ..., callback_of: _Optional[_Union[JobBatch, _Mapping]] = ..., idempotency_fixed: _Optional[bool] = ..., stable_key: _Optional[str] = ..., codeq_command: _Optional[str] = ..., codeq_trace_state: _Optional[str] = ..., codeq_max_attempts: _Optional[int] = ..., validate_only: _Optional[bool] = ..., chain: _Optional[_Union[Chain, _Mapping]] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., depends_on: _Optional[_Iterable[str]] = ..., batch_id: _Optional[str] = ..., delay_ms: _Optional[int] = ..., idempotency_key: _Optional[str] = ..., callback_url: _Optional[str] = ..., creator: _Optional[str] = ..., ignore_missing_dependencies: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ...) -> None: ...
 
 class LifecycleStreamResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("request_id", "jobs", "acked", "error", "enqueued_job_ids", "leader_addr", "outcomes", "enqueue_outcomes", "enqueue_errors", "ack_errors", "fetch_error", "frame_error", "log_index", "lease_revision", "queue_set_id")
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     JOBS_FIELD_NUMBER: _ClassVar[int]
     ACKED_FIELD_NUMBER: _ClassVar[int]
@@ -832,7 +832,7 @@ class LifecycleStreamResponse(_message.Message):
     def __init__(self, request_id: _Optional[int] = ..., jobs: _Optional[_Iterable[_Union[FetchBatchJob, _Mapping]]] = ..., acked: _Optional[int] = ..., error: _Optional[str] = ..., enqueued_job_ids: _Optional[_Iterable[str]] = ..., leader_addr: _Optional[str] = ..., outcomes: _Optional[_Iterable[_Union[AckOutcome, str]]] = ..., enqueue_outcomes: _Optional[_Iterable[_Union[EnqueueOutcome, str]]] = ..., enqueue_errors: _Optional[_Iterable[_Union[FrameError, _Mapping]]] = ..., ack_errors: _Optional[_Iterable[_Union[FrameError, _Mapping]]] = ..., fetch_error: _Optional[_Union[FrameError, _Mapping]] = ..., frame_error: _Optional[_Union[FrameError, _Mapping]] = ..., log_index: _Optional[int] = ..., lease_revision: _Optional[int] = ..., queue_set_id: _Optional[str] = ...) -> None: ...
 
 class FrameError(_message.Message):
-    __slots__ = ()
+    __slots__ = ("code", "message", "reason", "field", "retry_after_ms")
     CODE_FIELD_NUMBER: _ClassVar[int]
     MESSAGE_FIELD_NUMBER: _ClassVar[int]
     REASON_FIELD_NUMBER: _ClassVar[int]
@@ -846,7 +846,7 @@ class FrameError(_message.Message):
     def __init__(self, code: _Optional[str] = ..., message: _Optional[str] = ..., reason: _Optional[str] = ..., field: _Optional[str] = ..., retry_after_ms: _Optional[int] = ...) -> None: ...
 
 class Undoing(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "name", "key", "completed", "result_json")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
@@ -860,7 +860,7 @@ class Undoing(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., name: _Optional[str] = ..., key: _Optional[str] = ..., completed: _Optional[bool] = ..., result_json: _Optional[str] = ...) -> None: ...
 
 class FailRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "error", "backtrace", "fence", "worker_id", "attempt", "request_id", "validate_only", "retry_after_ms", "final", "limits", "reason", "failed_steps", "error_type", "cancel")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
     BACKTRACE_FIELD_NUMBER: _ClassVar[int]
@@ -894,7 +894,7 @@ class FailRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., error: _Optional[str] = ..., backtrace: _Optional[str] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., retry_after_ms: _Optional[int] = ..., final: _Optional[bool] = ..., limits: _Optional[_Iterable[_Union[_flow_pb2.LimitReport, _Mapping]]] = ..., reason: _Optional[_Union[FailureReason, str]] = ..., failed_steps: _Optional[_Iterable[str]] = ..., error_type: _Optional[str] = ..., cancel: _Optional[bool] = ...) -> None: ...
 
 class FailResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status", "next_attempt_at", "attempts_remaining")
     STATUS_FIELD_NUMBER: _ClassVar[int]
     NEXT_ATTEMPT_AT_FIELD_NUMBER: _ClassVar[int]
     ATTEMPTS_REMAINING_FIELD_NUMBER: _ClassVar[int]
@@ -904,7 +904,7 @@ class FailResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ..., next_attempt_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempts_remaining: _Optional[int] = ...) -> None: ...
 
 class CommitRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "agent_status", "keep", "result_json", "checkpoint_json", "usage", "hold_reason", "step_status", "jobs", "fence", "worker_id", "attempt", "request_id", "validate_only", "limits", "result_error")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     AGENT_STATUS_FIELD_NUMBER: _ClassVar[int]
     KEEP_FIELD_NUMBER: _ClassVar[int]
@@ -940,7 +940,7 @@ class CommitRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., agent_status: _Optional[str] = ..., keep: _Optional[bool] = ..., result_json: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., usage: _Optional[_Union[UsageReport, _Mapping]] = ..., hold_reason: _Optional[str] = ..., step_status: _Optional[str] = ..., jobs: _Optional[_Iterable[_Union[EnqueueRequest, _Mapping]]] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., limits: _Optional[_Iterable[_Union[_flow_pb2.LimitReport, _Mapping]]] = ..., result_error: _Optional[str] = ...) -> None: ...
 
 class CommitResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("state", "job_ids", "hold_reason", "iteration", "outcomes", "log_index")
     STATE_FIELD_NUMBER: _ClassVar[int]
     JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     HOLD_REASON_FIELD_NUMBER: _ClassVar[int]
@@ -956,7 +956,7 @@ class CommitResponse(_message.Message):
     def __init__(self, state: _Optional[str] = ..., job_ids: _Optional[_Iterable[str]] = ..., hold_reason: _Optional[str] = ..., iteration: _Optional[int] = ..., outcomes: _Optional[_Iterable[_Union[EnqueueOutcome, str]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class ReleaseRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "checkpoint_json", "fence", "worker_id", "attempt", "request_id", "validate_only", "delay_ms", "cancel", "reason", "count_attempt", "unstarted", "limits", "artifacts", "codeq_error", "codeq_result_json")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     CHECKPOINT_JSON_FIELD_NUMBER: _ClassVar[int]
     FENCE_FIELD_NUMBER: _ClassVar[int]
@@ -992,13 +992,13 @@ class ReleaseRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., delay_ms: _Optional[int] = ..., cancel: _Optional[bool] = ..., reason: _Optional[str] = ..., count_attempt: _Optional[bool] = ..., unstarted: _Optional[bool] = ..., limits: _Optional[_Iterable[_Union[_flow_pb2.LimitReport, _Mapping]]] = ..., artifacts: _Optional[_Iterable[_Union[JobArtifact, _Mapping]]] = ..., codeq_error: _Optional[str] = ..., codeq_result_json: _Optional[str] = ...) -> None: ...
 
 class ReleaseResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status",)
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class HeartbeatJobUpdate(_message.Message):
-    __slots__ = ()
+    __slots__ = ("progress_json", "checkpoint_json", "usage", "stream_delta", "fence", "worker_id", "attempt", "lease_duration")
     PROGRESS_JSON_FIELD_NUMBER: _ClassVar[int]
     CHECKPOINT_JSON_FIELD_NUMBER: _ClassVar[int]
     USAGE_FIELD_NUMBER: _ClassVar[int]
@@ -1018,7 +1018,7 @@ class HeartbeatJobUpdate(_message.Message):
     def __init__(self, progress_json: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., usage: _Optional[_Union[UsageReport, _Mapping]] = ..., stream_delta: _Optional[str] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., lease_duration: _Optional[int] = ...) -> None: ...
 
 class WorkerFacts(_message.Message):
-    __slots__ = ()
+    __slots__ = ("worker_id", "hostname", "sdk", "sdk_version", "slots", "queues", "capabilities", "leaving", "version")
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     HOSTNAME_FIELD_NUMBER: _ClassVar[int]
     SDK_FIELD_NUMBER: _ClassVar[int]
@@ -1040,9 +1040,9 @@ class WorkerFacts(_message.Message):
     def __init__(self, worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., sdk: _Optional[str] = ..., sdk_version: _Optional[str] = ..., slots: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., capabilities: _Optional[_Iterable[str]] = ..., leaving: _Optional[bool] = ..., version: _Optional[str] = ...) -> None: ...
 
 class HeartbeatRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("jobs", "worker", "validate_only")
     class JobsEntry(_message.Message):
-        __slots__ = ()
+        __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
         VALUE_FIELD_NUMBER: _ClassVar[int]
         key: str
@@ -1057,7 +1057,7 @@ class HeartbeatRequest(_message.Message):
     def __init__(self, jobs: _Optional[_Mapping[str, HeartbeatJobUpdate]] = ..., worker: _Optional[_Union[WorkerFacts, _Mapping]] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class HeartbeatJobResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("status", "reason", "budget_exceeded", "lease_expires_at", "steps_cursor", "stop")
     STATUS_FIELD_NUMBER: _ClassVar[int]
     REASON_FIELD_NUMBER: _ClassVar[int]
     BUDGET_EXCEEDED_FIELD_NUMBER: _ClassVar[int]
@@ -1073,9 +1073,9 @@ class HeartbeatJobResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ..., reason: _Optional[str] = ..., budget_exceeded: _Optional[bool] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., steps_cursor: _Optional[str] = ..., stop: _Optional[_Union[StopCause, str]] = ...) -> None: ...
 
 class HeartbeatResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("jobs", "lease_expires_at", "order")
     class JobsEntry(_message.Message):
-        __slots__ = ()
+        __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
         VALUE_FIELD_NUMBER: _ClassVar[int]
         key: str
@@ -1090,7 +1090,7 @@ class HeartbeatResponse(_message.Message):
     def __init__(self, jobs: _Optional[_Mapping[str, HeartbeatJobResponse]] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., order: _Optional[str] = ...) -> None: ...
 
 class SubscribeRequest(_message.Message):
-    __slots__ = ()
+    __slots__ = ("queues", "job_ids", "types", "last_event_id", "from_now")
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     TYPES_FIELD_NUMBER: _ClassVar[int]
@@ -1104,7 +1104,7 @@ class SubscribeRequest(_message.Message):
     def __init__(self, queues: _Optional[_Iterable[str]] = ..., job_ids: _Optional[_Iterable[str]] = ..., types: _Optional[_Iterable[str]] = ..., last_event_id: _Optional[int] = ..., from_now: _Optional[bool] = ...) -> None: ...
 
 class SubscribeEvent(_message.Message):
-    __slots__ = ()
+    __slots__ = ("seq", "type", "job_id", "queue", "at_ns", "data_json", "index", "actor", "reason", "attempt", "worker_id")
     SEQ_FIELD_NUMBER: _ClassVar[int]
     TYPE_FIELD_NUMBER: _ClassVar[int]
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
@@ -1134,7 +1134,7 @@ class GetServerInfoRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class GetServerInfoResponse(_message.Message):
-    __slots__ = ()
+    __slots__ = ("server_version", "api_version", "payload_bytes_max", "cluster_id", "features")
     SERVER_VERSION_FIELD_NUMBER: _ClassVar[int]
     API_VERSION_FIELD_NUMBER: _ClassVar[int]
     PAYLOAD_BYTES_MAX_FIELD_NUMBER: _ClassVar[int]
@@ -1148,7 +1148,7 @@ class GetServerInfoResponse(_message.Message):
     def __init__(self, server_version: _Optional[str] = ..., api_version: _Optional[str] = ..., payload_bytes_max: _Optional[int] = ..., cluster_id: _Optional[str] = ..., features: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class ErrorDetail(_message.Message):
-    __slots__ = ()
+    __slots__ = ("reason", "field", "retry_after_ms")
     REASON_FIELD_NUMBER: _ClassVar[int]
     FIELD_FIELD_NUMBER: _ClassVar[int]
     RETRY_AFTER_MS_FIELD_NUMBER: _ClassVar[int]
@@ -1158,7 +1158,7 @@ class ErrorDetail(_message.Message):
     def __init__(self, reason: _Optional[str] = ..., field: _Optional[str] = ..., retry_after_ms: _Optional[int] = ...) -> None: ...
 
 class JobBatch(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "counts")
     ID_FIELD_NUMBER: _ClassVar[int]
     COUNTS_FIELD_NUMBER: _ClassVar[int]
     id: str
@@ -1166,7 +1166,7 @@ class JobBatch(_message.Message):
     def __init__(self, id: _Optional[str] = ..., counts: _Optional[_Union[BatchCounts, _Mapping]] = ...) -> None: ...
 
 class BatchCounts(_message.Message):
-    __slots__ = ()
+    __slots__ = ("total", "succeeded", "failed", "cancelled", "deleted")
     TOTAL_FIELD_NUMBER: _ClassVar[int]
     SUCCEEDED_FIELD_NUMBER: _ClassVar[int]
     FAILED_FIELD_NUMBER: _ClassVar[int]

@@ -82,7 +82,7 @@ async function newestEvents(
 ): Promise<ApiResponse> {
   const { first_seq, last_seq } = (await call(1, undefined)).body as ListEventsResponse;
   let events: string[] = [];
-  for (let from: string | undefined = String(filtered ? 0 : Math.max(first_seq - 1, last_seq - limit)); ; ) {
+  for (let from: string | undefined = String(filtered ? 0 : Math.max(first_seq - 1, last_seq - limit)); ;) {
     const response = await call(1000, from);
     const all = objectFields(response.text) ?? new Map<string, string>();
     events = [...events, ...(elements(all.get("events") ?? "[]") ?? [])].slice(-limit);
@@ -134,7 +134,7 @@ async function follow(session: Session, flags: Flags): Promise<number> {
       : integerFlag("--limit", flagValue(flags, "limit")!, 1, 1_000_000);
   const interrupted = session.io.interruption();
   let connected = false;
-  for (let failures = 0; !interrupted.aborted; ) {
+  for (let failures = 0; !interrupted.aborted;) {
     const position = after === undefined ? { from: "now" } : { last_event_id: after };
     try {
       const stream = await openEvents(session.client, { ...filter, ...position }, interrupted);

@@ -44,7 +44,7 @@ export const logs: CommandSpec = {
 /** Yields each entry as JSON text. With `follow`, it reconnects until the server reports that the output is complete. */
 async function* entriesOf(session: Session, id: string, { after = 0, follow = false }, interrupted: AbortSignal) {
   let hasConnected = false;
-  for (let emptyTries = 0; !interrupted.aborted; ) {
+  for (let emptyTries = 0; !interrupted.aborted;) {
     emptyTries++;
     try {
       const stream = await openOutput(session.client, id, { after, follow }, interrupted);

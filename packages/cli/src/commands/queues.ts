@@ -133,7 +133,7 @@ export const drain: CommandSpec = {
 /** Waits until no job of the queue is active, and reports how many are left whenever that changes. */
 async function untilIdle(session: Session, name: string, endMs: number): Promise<number> {
   const interrupted = session.io.interruption();
-  for (let reported = 0; ; ) {
+  for (let reported = 0; ;) {
     const active = (await listQueues(session)).find((queue) => queue.name === name)?.active ?? 0;
     if (active === 0) {
       if (reported > 0) session.note("no active jobs left");

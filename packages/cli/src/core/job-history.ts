@@ -14,7 +14,7 @@ interface Steps {
 export async function readSteps(client: Client, jobId: string): Promise<ApiResponse<Steps>> {
   // Each record keeps its JSON text, because parsing would round large numbers in its result.
   const records = new Map<string, { order: number; json: RawJson }>();
-  for (let cursor: string | undefined; ; ) {
+  for (let cursor: string | undefined; ;) {
     const { body, text } = await client.call("listSteps", { job_id: jobId, cursor });
     const fields = objectFields(text)!;
     if (body.restarted) records.clear();

@@ -57,7 +57,7 @@ export class SequenceOrder {
   }
 
   private async readSequences(rows: RowSummary[]): Promise<void> {
-    for (let at = 0; at < rows.length; ) {
+    for (let at = 0; at < rows.length;) {
       let bytes = 0;
       const part = rows
         .slice(at, at + rowsReadMax)

@@ -49,7 +49,7 @@ export async function printPages<Row>(session: Session, flags: Flags, listing: P
   const whole = documentOf(session, listing);
   const rows = new RowPrinter<Row>(session, listing);
   let from = listing.fromFlag && flagValue(flags, listing.fromFlag.slice(2));
-  for (let count = 0, first = true; ; ) {
+  for (let count = 0, first = true; ;) {
     const response = await listing.call(
       limit === undefined ? undefined : Math.min(listing.pageMax, limit - count),
       from,

@@ -5,15 +5,7 @@ import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { msOf } from "./time.js";
 
 export type Outcome =
-  | "running"
-  | "completed"
-  | "failed"
-  | "cancelled"
-  | "held"
-  | "continued"
-  | "released"
-  | "suspended"
-  | "ended";
+  "running" | "completed" | "failed" | "cancelled" | "held" | "continued" | "released" | "suspended" | "ended";
 
 export interface Attempt {
   number: number;

@@ -169,7 +169,7 @@ export class Table<R extends AnyRow> {
 
   /** Yields the rows from oldest to newest, starting at `from`. The loop may remove the current row. */
   *rows(s: State, from?: R): Generator<R, undefined> {
-    for (let at = from?.at ?? s.entities.first(this.kind); at !== -1; ) {
+    for (let at = from?.at ?? s.entities.first(this.kind); at !== -1;) {
       const row = this.wrap(s.entities, at);
       at = s.entities.following(at);
       yield row;

@@ -91,7 +91,7 @@ export function tagFields(s: State, json: Uint8Array): Map<string, TagField> | u
   if (json[at] !== openBrace) return trimAscii(textOf(json)) === "null" ? fields : undefined;
   try {
     const values = JSON.parse(textOf(json));
-    for (at = afterSpace(json, at + 1, end); json[at] === quote; ) {
+    for (at = afterSpace(json, at + 1, end); json[at] === quote;) {
       const keyEnd = afterText(json, at, end);
       const next = jsonFieldEnd(json, keyEnd, end);
       const key = JSON.parse(textOf(json, at, keyEnd));

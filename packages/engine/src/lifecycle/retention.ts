@@ -262,7 +262,7 @@ class Deletion {
     const { archive } = this.s;
     const bytesMin = maxBytes - maxBytes / cohortsPerLimit;
     let last: Ledger | undefined;
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       const queue = archive.purgeIndex.oldestQueue(namespace, this.mayRemove);
       if (queue === undefined) return;
       const cohort = archive.oldestCohort(queue, this.mayRemove)!;

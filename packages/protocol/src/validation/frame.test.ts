@@ -4,7 +4,7 @@ import {
   FetchRequestSchema,
   LifecycleStreamRequestSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { checkProperty } from "../../test/property.js";
 import { formatJobId } from "../ids.js";

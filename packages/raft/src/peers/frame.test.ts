@@ -1,5 +1,5 @@
 import { PeerFrame, PeerLane } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { seedOr } from "../../../../tools/scale.js";
 import { BadFrame, bodyBytesMax, FrameReader, frameHead, limitOf } from "./frame.js";
@@ -8,11 +8,11 @@ const readAll = (reader: FrameReader, parts: readonly Uint8Array[]) => parts.fla
 const onLane = (lane?: PeerLane.CONTROL | PeerLane.LOG) => new FrameReader((kind) => limitOf(kind, lane));
 
 describe("frames", () => {
-  test("come out as they went in, however the stream is cut into pieces", () => {
+  test("come out as they went in, however the stream is cut into pieces", async () => {
     const frames = fc.array(
       fc.record({ kind: fc.constantFrom(PeerFrame.RAFT, PeerFrame.REPORT), body: fc.uint8Array({ maxLength: 40 }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(frames, fc.array(fc.nat(300)), (sent, places) => {
         const stream = Buffer.concat(sent.flatMap(({ kind, body }) => [frameHead(kind, body.length), body]));
         const cuts = [0, ...places.filter((at) => at < stream.length).sort((a, b) => a - b), stream.length];

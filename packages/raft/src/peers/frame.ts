@@ -59,7 +59,7 @@ export class FrameReader {
 
   /** Yields the frames that `part` completes. Their bodies are copies. Throws BadFrame. */
   *read(part: Uint8Array): Generator<{ kind: number; body: Uint8Array }, void> {
-    for (let at = 0; at < part.length; ) {
+    for (let at = 0; at < part.length;) {
       if (this.#body === undefined) {
         this.#head[this.#filled++] = part[at++];
         if (this.#filled < frameHeadBytes) continue;

@@ -25,7 +25,7 @@ export class TlsLink implements Link {
       isRejected = error.code === "ECONNREFUSED";
     });
     socket.on("close", () => this.#events?.closed(isRejected));
-    socket.on("data", (part) => this.#events?.bytes(part));
+    socket.on("data", (part: Buffer) => this.#events?.bytes(part));
     const events = join(this);
     if (!this.#isClosing) this.#events = events;
   }

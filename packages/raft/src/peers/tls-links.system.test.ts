@@ -232,7 +232,7 @@ describe("links with certificates", () => {
     const server = tls.createServer({ ...stranger, ALPNProtocols: ["corvo-raft"] }, (socket) =>
       socket
         .on("error", () => {})
-        .on("data", (part) => received.push(part))
+        .on("data", (part: Buffer) => received.push(part))
         .end("forged"),
     );
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));

@@ -25,7 +25,7 @@ export class VirtualClock implements Clock {
   after(delayMs: number, run: () => void): () => void {
     const timer: Timer = { dueMs: this.#nowMs + delayMs, order: this.#order++, run, cancelled: false };
     let low = 0;
-    for (let high = this.#timers.length; low < high; ) {
+    for (let high = this.#timers.length; low < high;) {
       const middle = (low + high) >> 1;
       if (this.#timers[middle].dueMs <= timer.dueMs) low = middle + 1;
       else high = middle;

@@ -81,7 +81,7 @@ export class CoreNet {
   }
 
   settle(): void {
-    for (let moved = true; moved; ) {
+    for (let moved = true; moved;) {
       moved = false;
       for (const [id, peer] of this.peers)
         for (let ready = peer.core.ready(); ready !== undefined; ready = peer.core.ready()) {

@@ -380,14 +380,7 @@ export interface Grant {
 export type EnqueueStatus = "held" | "pending" | "scheduled" | "duplicate" | "merged" | "refused";
 /** The outcome of one ack in a batch or frame. `refused` means that the item was invalid. */
 export type AckStatus =
-  | "continued"
-  | "held"
-  | "budget_exceeded"
-  | "acked"
-  | "not_found"
-  | "not_active"
-  | "stale_fence"
-  | "refused";
+  "continued" | "held" | "budget_exceeded" | "acked" | "not_found" | "not_active" | "stale_fence" | "refused";
 
 export type Outcome =
   | { kind: "refused"; code: string; reason: string; message?: string }

@@ -15,7 +15,7 @@ function neededIds(job: Job): string[] {
 /** Returns the unfinished jobs with these IDs and all that they wait for, as if the job `without` did not exist. */
 function reachedFrom(state: State, ids: string[], without?: Job): Job[] {
   const reached: Job[] = [];
-  for (const pending = [...ids]; pending.length > 0; ) {
+  for (const pending = [...ids]; pending.length > 0;) {
     const job = state.jobs.get(pending.pop()!);
     if (!job || ended(job) || job === without || reached.includes(job)) continue;
     reached.push(job);

@@ -48,7 +48,7 @@ class Execution {
     if (queue === undoQueue) return this.#goesWrong(4) ? this.#misbehave() : this.#end("complete", []);
     const handler = handlerOf(payload);
     let isStopping = false;
-    for (let update: StepUpdate = {}; ; ) {
+    for (let update: StepUpdate = {}; ;) {
       const result = await this.#write(update);
       if (result.action === "park") return this.#write({ park: `INVALID_STEP: ${result.error?.message}` });
       if (result.action === "suspended" && this.#goesWrong(30)) return this.#write({ park: "OVERLAPPING_CALLS" });

@@ -84,7 +84,7 @@ export async function readEntries(
     return damaged(offset, end, isMissing ? recordsMissing : "the checksum of the record's header is wrong", header);
   };
 
-  for (let offset = from; offset < limit; ) {
+  for (let offset = from; offset < limit;) {
     const at = offset - from;
     const header = at + recordHeaderBytes <= window.length ? getRecordHeader(view, at, seed) : undefined;
     const type = types.get(header?.kind ?? 0);

@@ -140,7 +140,7 @@ function isInGap(open: OpenSegment, offset: number): boolean {
 function walksIntoGap({ file, seed }: OpenSegment, wanted: number): boolean {
   let window: Uint8Array = new Uint8Array(0);
   let view = viewOf(window);
-  for (let offset = 0, start = 0; offset <= wanted; ) {
+  for (let offset = 0, start = 0; offset <= wanted;) {
     if (offset + recordHeaderBytes > start + window.length) {
       start = offset;
       window = file.readSync(segmentHeaderBytes + offset, 16 * 1024);

@@ -108,7 +108,7 @@ async function readIntact(disk: Disk, location: ArchiveLocation, segment: number
     const limit = (await file.size()) - segmentHeaderBytes;
     const patches: ArchivePatch[] = [];
     let chain: number | undefined = seed;
-    for (let from = 0; from < limit; )
+    for (let from = 0; from < limit;)
       for (const entry of await readEntries(file, seed, { from, limit, chain, values: true })) {
         const { offset, end } = entry;
         if (entry.type === "gap") patches.push({ offset, end: erasedUntil(entry) });

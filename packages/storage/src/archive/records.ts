@@ -115,7 +115,7 @@ interface IndexedJob {
 async function indexedJobs({ index, footer, seed }: Segment, file: ReadableFile): Promise<IndexedJob[] | undefined> {
   const jobs: IndexedJob[] = [];
   if (footer === undefined)
-    for (const cursor = index!.merge(); cursor.next(); ) jobs.push({ seq: cursor.seq, offset: cursor.offset });
+    for (const cursor = index!.merge(); cursor.next();) jobs.push({ seq: cursor.seq, offset: cursor.offset });
   else {
     const firsts = await readFirstSeqs(file, footer, seed);
     for (let number = 0; number < footer.blocks; number++) {

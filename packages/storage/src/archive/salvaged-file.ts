@@ -28,7 +28,7 @@ export class SalvagedFile implements ReadableFile {
   private async readBlocks(position: number, length: number, into: Uint8Array = new Uint8Array(length)) {
     const end = Math.max(position, Math.min(position + length, await this.size()));
     const bytes = into.subarray(0, end - position).fill(0);
-    for (let at = position; at < end; ) {
+    for (let at = position; at < end;) {
       const next = Math.min(end, at - (at % blockBytes) + blockBytes);
       try {
         bytes.set(await this.file.read(at, next - at), at - position);

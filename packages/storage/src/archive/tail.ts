@@ -115,7 +115,7 @@ export class ArchiveTail implements SegmentContent {
   async flush(all: boolean, write: WriteBuffers): Promise<void> {
     if (all) this.#current = undefined;
     const slabs = this.#slabs;
-    for (let left = slabs.length - (this.#current === undefined ? 0 : 1); left > 0; ) {
+    for (let left = slabs.length - (this.#current === undefined ? 0 : 1); left > 0;) {
       let count = 1;
       while (count < left && slabs[count].offset === slabs[count - 1].offset + slabs[count - 1].used) count++;
       await write(

@@ -23,10 +23,8 @@ export interface DiskSpace {
 
 /** Measures the file system that holds a path. */
 export async function diskSpace(fullPath: string): Promise<DiskSpace> {
-  const { blocks, bavail, bfree, bsize, frsize, type } = await fs.promises.statfs(fullPath);
-  // Blocks are counted in `frsize`, which early releases of Node 24 lack. In a folder that a Mac shares with a
-  // container, `bsize` is 256 times as large.
-  const unit = frsize || bsize;
+  const { blocks, bavail, bfree, frsize: unit, type } = await fs.promises.statfs(fullPath);
+  // Blocks are counted in `frsize`. In a folder that a Mac shares with a container, `bsize` is 256 times as large.
   return { totalBytes: blocks * unit, freeBytes: bavail * unit, reservedBytes: (bfree - bavail) * unit, type };
 }
 

@@ -196,7 +196,7 @@ export class SegmentLog implements LogStore, SpaceReserve {
       );
     // Running appends can also replace existing entries.
     if (!this.#commits.idle) await this.#commits.alone(async () => {});
-    for (let next = from; next <= to; ) {
+    for (let next = from; next <= to;) {
       const slice = await readEntries(this.#segments, this.#index, this.#written.index, next, to);
       yield slice;
       next = slice[slice.length - 1].index + 1;

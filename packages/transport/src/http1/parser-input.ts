@@ -35,7 +35,7 @@ export class ParserInput {
   readonly #feed = (chunk: Buffer): void => {
     const { connection } = this;
     connection.keptBytes = 0;
-    for (let at = 0; at < chunk.length && !connection.socket.destroyed; ) {
+    for (let at = 0; at < chunk.length && !connection.socket.destroyed;) {
       if (isPausedByServer(connection.socket) || this.#mustWait()) return this.#putBack(chunk.subarray(at));
       if (at === 0) this.#lines++;
       const from = at;

@@ -35,9 +35,7 @@ export interface ThreadRequest {
 }
 
 export type ThreadResponse =
-  | { result: TaskResult }
-  | { rejection: ConstructorParameters<typeof RpcError> }
-  | { bug: unknown };
+  { result: TaskResult } | { rejection: ConstructorParameters<typeof RpcError> } | { bug: unknown };
 
 interface Job {
   request: Omit<ThreadRequest, "bytes">;

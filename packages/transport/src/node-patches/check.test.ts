@@ -11,5 +11,5 @@ it("names the property that another Node lacks", () => {
   const { _addHeaderLines } = prototype;
   onTestFinished(() => void Object.assign(prototype, { _addHeaderLines }));
   prototype._addHeaderLines = undefined;
-  expect(assertNodeInternals).toThrow("its connections: _addHeaderLines of IncomingMessage. Use the Node 24");
+  expect(assertNodeInternals).toThrow("its connections: _addHeaderLines of IncomingMessage. Use the Node 26");
 });

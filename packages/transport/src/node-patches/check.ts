@@ -39,7 +39,7 @@ export function assertNodeInternals(): void {
   if (missing.length === 0) return;
   throw new Error(
     `The Corvo server cannot run on Node ${process.versions.node}, because it lacks internals that Corvo needs to ` +
-      `protect its connections: ${missing.join(", ")}. Use the Node 24 that is installed with Corvo.`,
+      `protect its connections: ${missing.join(", ")}. Use the Node 26 that is installed with Corvo.`,
   );
 }
 

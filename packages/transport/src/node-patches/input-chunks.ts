@@ -34,7 +34,7 @@ export function chunksIn(stream: Readable): number {
   return stream.readableLength === 0 ? 0 : (stream as WithBuffer).readableBuffer.length;
 }
 
-/** The copy does not come from Node's pool, where it would keep 8 KiB alive. */
+/** The copy does not come from Node's pool, where it would keep 64 KiB alive. */
 function copyOf(chunk: Buffer): Buffer {
   const copy = Buffer.allocUnsafeSlow(chunk.length);
   copy.set(chunk);

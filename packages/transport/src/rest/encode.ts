@@ -235,7 +235,7 @@ export class ProtoToJson extends ProtoValues {
     };
     this.each(field, first, end, count, (from, to, wire) => {
       if (wire === field.wireType) return one(from, to);
-      for (let p = from; p < to; ) {
+      for (let p = from; p < to;) {
         this.pos = p;
         if (field.wireType === 0) this.skipVarint(to);
         else this.pos += field.wireType === 1 ? 8 : 4;

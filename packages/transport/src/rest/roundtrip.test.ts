@@ -17,7 +17,7 @@ import {
   FetchBatchResponseSchema,
   HeartbeatRequestSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { scaled, seedOr } from "../../../../tools/scale.js";
 import { JsonToProto } from "./decode.js";
@@ -221,8 +221,8 @@ const schemas: DescMessage[] = [
 ];
 
 describe(`seed ${seed}: CORVO_SEED=${seed} npx vitest run packages/transport/src/rest/roundtrip.test.ts`, () => {
-  test.each(schemas.map((s) => [s.typeName, s] as const))("%s through REST and back", (_, desc) => {
-    fc.assert(
+  test.each(schemas.map((s) => [s.typeName, s] as const))("%s through REST and back", async (_, desc) => {
+    await fc.assert(
       fc.property(messageOf(desc, 0), (init) => {
         const message = fromBinary(desc, toBinary(desc, create(desc, init as never)));
         encoder.open(planOf(desc), toBinary(desc, message));
@@ -243,8 +243,8 @@ describe(`seed ${seed}: CORVO_SEED=${seed} npx vitest run packages/transport/src
     );
   });
 
-  test("protobuf-es's own JSON is read too", () => {
-    fc.assert(
+  test("protobuf-es's own JSON is read too", async () => {
+    await fc.assert(
       fc.property(messageOf(every, 0), fc.boolean(), (init, useProtoFieldName) => {
         const message = fromBinary(every, toBinary(every, create(every, init as never)));
         decoder.begin();

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { scaled, seedOr } from "../../../../tools/scale.js";
 import { EnvelopeReader, envelopeBytes, MessageEnds } from "./envelope.js";
@@ -51,8 +51,8 @@ describe("envelopes", () => {
     }
   });
 
-  it("are read alike in chunks of any sizes, and nothing is held in the end", () => {
-    fc.assert(
+  it("are read alike in chunks of any sizes, and nothing is held in the end", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 400 }), { maxLength: 20 }),
         fc.array(fc.integer({ min: 1, max: 90 }), { minLength: 1 }),

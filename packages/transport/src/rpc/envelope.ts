@@ -127,7 +127,7 @@ export class MessageEnds {
   /** Follows a chunk, and reports whether a message ended in it. */
   add(chunk: Uint8Array): boolean {
     let ended = false;
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#header < envelopeBytes) {
         if (this.#header > 0) this.#left = this.#left * 256 + chunk[at]!;
         this.#header++;

@@ -1,5 +1,7 @@
 import { context, propagation, SpanKind, trace } from "@opentelemetry/api";
-import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-node";
+import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
+import { W3CTraceContextPropagator } from "@opentelemetry/core";
+import { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider } from "@opentelemetry/sdk-trace";
 import { afterAll, expect, it, onTestFinished } from "vitest";
 import { serveInRealTime } from "../../../../server/test/harness.js";
 import { connect, Worker } from "../index.js";
@@ -32,8 +34,10 @@ it("a backup is complete, and a dry run of its restore says what is in it", asyn
 
 it("a worker continues the trace of whoever enqueued", async () => {
   const exporter = new InMemorySpanExporter();
-  const provider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
-  provider.register();
+  const provider = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] });
+  trace.setGlobalTracerProvider(provider);
+  context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
+  propagation.setGlobalPropagator(new W3CTraceContextPropagator());
   onTestFinished(() => {
     for (const api of [trace, context, propagation]) api.disable();
     Reflect.deleteProperty(globalThis, Symbol.for("opentelemetry.js.api.1")); // the SDK looks for this symbol

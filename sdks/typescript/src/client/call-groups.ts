@@ -53,10 +53,7 @@ export class Batches extends BatchesBase {
  * budget that `budgets.list` returned, which also says whose budget it is.
  */
 export type BudgetScope =
-  | { queue: string }
-  | { tag: string }
-  | "global"
-  | Pick<BudgetInfo, "scope" | "target" | "namespace">;
+  { queue: string } | { tag: string } | "global" | Pick<BudgetInfo, "scope" | "target" | "namespace">;
 
 /** The options for setting or deleting a budget. */
 export interface BudgetOptions extends ChangeOptions {

@@ -334,7 +334,7 @@ export class CorvoClient extends ClientBase {
     open: (signal: AbortSignal) => AsyncIterable<Message>,
     { signal, isEndless, tries = Infinity }: { signal?: AbortSignal; isEndless?: boolean; tries?: number },
   ): AsyncGenerator<Message, void, undefined> {
-    for (let failures = 0; !signal?.aborted && !this.life.signal.aborted; ) {
+    for (let failures = 0; !signal?.aborted && !this.life.signal.aborted;) {
       // The stream ends when the caller's signal fires or the client is closed.
       const stream = new AbortController();
       const end = (): void => stream.abort();

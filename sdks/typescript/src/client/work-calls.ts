@@ -420,8 +420,7 @@ type Tuple = readonly [unknown, ...unknown[]];
 
 /** A list of jobs of one kind, or an array literal in which each payload matches its own job. */
 type JobList<Payload, Payloads extends Tuple> =
-  | readonly JobToAdd<Payload>[]
-  | { readonly [I in keyof Payloads]: JobToAdd<Payloads[I]> };
+  readonly JobToAdd<Payload>[] | { readonly [I in keyof Payloads]: JobToAdd<Payloads[I]> };
 
 /** Heartbeats are split into calls of this size, so that one call does not delay others on a busy server. */
 const heartbeatsPerCall = 1_000;

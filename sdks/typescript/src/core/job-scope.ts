@@ -1,5 +1,4 @@
-// Tells loggers and step calls which job and step their caller belongs to. Before Node 24, `AsyncLocalStorage` slows down
-// every promise of the process, so a handler then gets a scope only inside a step, or if a logger needs it.
+// Tells loggers and step calls which job and step their caller belongs to.
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { HasOutput } from "./job-output.js";
 
@@ -10,16 +9,16 @@ export interface Scope {
   step: string;
 }
 
-export const scopes = { storage: new AsyncLocalStorage<Scope | undefined>(), coverHandlers: false };
+export const scopes = new AsyncLocalStorage<Scope | undefined>();
 
 /** Returns the name of this job's step whose function is the caller, or an empty string. */
 export function currentStep(delivery: HasOutput): string {
-  const scope = scopes.storage.getStore();
+  const scope = scopes.getStore();
   return scope?.delivery === delivery ? scope.step : "";
 }
 
 /** Starts work that serves all jobs. It must not inherit the caller's scope, or its warnings would go to that job's log. */
 export function outsideOfJobs(start: () => void): void {
-  if (scopes.storage.getStore()) scopes.storage.run(undefined, start);
+  if (scopes.getStore()) scopes.run(undefined, start);
   else start();
 }

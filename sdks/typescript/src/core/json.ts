@@ -103,41 +103,22 @@ export function objectText(value: unknown, field: string): string {
 
 /** Parses JSON that a program in another language may have written. Throws a `RangeError` if an integer would be rounded. */
 export function parseExactly(text: string, what: string): unknown {
-  const value: unknown = JSON.parse(text);
-  if (!hasLargeNumber(value)) return value;
-  for (const [token] of roundedIntegers(text))
+  return parseWithIntegers(text, (digits) => {
     throw new RangeError(
-      `The ${what} contains the integer ${token.slice(0, 40)}, which JavaScript would round. Send it as a string.`,
+      `The ${what} contains the integer ${digits.slice(0, 40)}, which JavaScript would round. Send it as a string.`,
     );
-  return value;
+  });
 }
 
 /** Parses JSON, and returns a `bigint` for each integer that would be rounded. */
-export function parseWithBigInts(text: string): unknown {
+export const parseWithBigInts = (text: string): unknown => parseWithIntegers(text, BigInt);
+
+function parseWithIntegers(text: string, replaceRounded: (digits: string) => unknown): unknown {
   const value: unknown = JSON.parse(text);
   if (!hasLargeNumber(value)) return value;
-  // A reviver cannot see a number's digits in Node.js 20, so the text is parsed again with these integers in quotes.
-  let quoted = "";
-  let end = 0;
-  for (const { 0: token, index } of roundedIntegers(text)) {
-    quoted += `${text.slice(end, index)}"${token}"`;
-    end = index + token.length;
-  }
-  return withBigInts(value, JSON.parse(quoted + text.slice(end)));
-}
-
-function withBigInts(value: unknown, quoted: unknown): unknown {
-  if (typeof value === "number" && typeof quoted === "string") return BigInt(quoted);
-  if (typeof value !== "object" || value === null) return value;
-  const parts = value as Record<string, unknown>;
-  for (const [name, part] of Object.entries(quoted as object)) parts[name] = withBigInts(parts[name], part);
-  return parts;
-}
-
-function* roundedIntegers(text: string): Generator<RegExpExecArray> {
-  // Hide escape sequences first, so that the pattern can skip each string up to its closing quote.
-  for (const match of text.replace(/\\./g, "__").matchAll(/"[^"]*"|[\d.eE+-]+/g))
-    if (/^-?\d{16,}$/.test(match[0]) && String(Number(match[0])) !== match[0]) yield match;
+  return JSON.parse(text, (_, part, { source = "" }) =>
+    /^-?\d{16,}$/.test(source) && String(part) !== source ? replaceRounded(source) : part,
+  );
 }
 
 /** Returns whether a parsed value has a number of 16 digits or more. This is much faster than searching its text. */

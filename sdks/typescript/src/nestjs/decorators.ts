@@ -25,8 +25,7 @@ type DecoratorFor<Signature> = <Method extends Signature>(
 ) => void;
 
 export type Decoration =
-  | { job: HandledJob; options: JobHandlerOptions }
-  | { event: WorkerEvent["type"]; queue: string | undefined };
+  { job: HandledJob; options: JobHandlerOptions } | { event: WorkerEvent["type"]; queue: string | undefined };
 
 /** A decorated method of one provider. */
 export interface DecoratedMethod {

@@ -111,7 +111,7 @@ export class StepFunction {
         };
         if (host.stoppedBy) this.abort(host.stoppedBy);
         if (options.timeoutMs) timers.push(setTimeout(() => this.abort(this.timeoutError()), options.timeoutMs));
-        Promise.resolve(scopes.storage.run(scope, this.body, step)).then(resolve, reject);
+        Promise.resolve(scopes.run(scope, this.body, step)).then(resolve, reject);
       });
     } finally {
       scope.step = "";

@@ -89,7 +89,7 @@ export class Journal {
 
   private async list(): Promise<void> {
     const { job, backend } = this.host;
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       const page = await backend.list(job.id, this.records.cursor);
       if (page.restarted && this.records.cursor !== "") {
         // The handler has already used records that may no longer exist, for example after a restore from a backup.

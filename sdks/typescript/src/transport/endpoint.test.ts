@@ -28,7 +28,7 @@ function clientOf(answer: Answer, options?: Partial<Connecting>) {
   const server = createServer();
   let socket: Socket;
   server.on("connection", (opened) => (socket = opened));
-  server.on("stream", (stream, headers) => {
+  server.on("stream", (stream: ServerHttp2Stream, headers) => {
     stream.on("error", () => {});
     stream.resume().on("end", () => answer(stream, headers, socket));
   });
@@ -147,7 +147,7 @@ test("a connection stays usable after long requests were cancelled", async () =>
     cancel.abort();
     await call;
   }
-  server.on("stream", (stream) => stream.resume().respond(proto, { endStream: true }));
+  server.on("stream", (stream: ServerHttp2Stream) => stream.resume().respond(proto, { endStream: true }));
   expect(await reasonOf(client.ack({}))).toBe("none");
 });
 

@@ -1,6 +1,6 @@
 // Frames against the real server, through a small HTTP/2 proxy that shows how each one travelled.
 import { once } from "node:events";
-import { constants, createServer, connect as dial } from "node:http2";
+import { constants, createServer, connect as dial, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { serveInRealTime } from "../../../../server/test/harness.js";
@@ -13,7 +13,7 @@ afterAll(() => server.stop());
 async function throughProxy(options: ConnectOptions = {}) {
   const seen = { calls: 0, streamBytes: [] as number[], buffers: false, cutsNextResponse: false, rejectsCalls: false };
   const upstream = dial(server.url);
-  const proxy = createServer().on("stream", (near, headers) => {
+  const proxy = createServer().on("stream", (near: ServerHttp2Stream, headers) => {
     near.on("error", () => {});
     const isStream = headers["content-type"] === "application/connect+proto";
     if (!isStream) seen.calls++;

@@ -1,5 +1,5 @@
 // Forward proxies, as the variables HTTP_PROXY, HTTPS_PROXY and NO_PROXY name them. The rules are those of Go's standard
-// library, so that all SDKs choose the same route. Node 20 does not read these variables itself.
+// library, so that all SDKs choose the same route. Node does not read these variables by default.
 import { BlockList, isIP } from "node:net";
 
 /** Returns the host of a URL without the brackets of an IPv6 address. */

@@ -17,12 +17,17 @@ import { type Middleware, through } from "./middleware.js";
  * Runs one attempt: validates the payload, calls the middleware and the handler, and decides what to report. Never
  * rejects.
  */
-export async function attempt(
+export function attempt(
   delivery: Delivery,
   handling: Handling | undefined,
   middleware: readonly Middleware[],
 ): Promise<Verdict> {
   delivery.handling = handling;
+  return scopes.run({ delivery, step: "" }, attemptInScope, delivery, middleware);
+}
+
+async function attemptInScope(delivery: Delivery, middleware: readonly Middleware[]): Promise<Verdict> {
+  const { handling } = delivery;
   if (delivery.job.stepsCursor !== "") {
     delivery.execution = new Execution(delivery);
     await delivery.execution.load();
@@ -30,7 +35,7 @@ export async function attempt(
   }
   try {
     // Most attempts need no wrapper, and each one costs promises.
-    const isPlain = handling && !handling.schema && middleware.length === 0 && !isTracing() && !scopes.coverHandlers;
+    const isPlain = handling && !handling.schema && middleware.length === 0 && !isTracing();
     const result = await (isPlain ? delivery.run(handling.handler) : runWrapped(delivery, middleware));
     return delivery.execution?.halt ?? verdictOnResult(result);
   } catch (thrown) {
@@ -64,11 +69,9 @@ function runWrapped(delivery: Delivery, middleware: readonly Middleware[]): Prom
       if (delivery.isShuttingDown && !meaningOf(thrown)) cutOff = { thrown };
       throw thrown;
     });
-  const run = () =>
-    inTrace(delivery.job, () =>
-      through(middleware, delivery.job, handle).finally(() => cutOff && Promise.reject(cutOff.thrown)),
-    );
-  return scopes.coverHandlers ? scopes.storage.run({ delivery, step: "" }, run) : run();
+  return inTrace(delivery.job, () =>
+    through(middleware, delivery.job, handle).finally(() => cutOff && Promise.reject(cutOff.thrown)),
+  );
 }
 
 async function validateAndHandle(delivery: Delivery): Promise<unknown> {

@@ -34,9 +34,6 @@ const turnMsMax = 10;
 /** Parsing a few payloads of this length takes as long as a round trip to the server. */
 const largePayloadText = 32 * 1024;
 
-/** Where a scope costs next to nothing, every handler gets one, so that `Worker.stop` knows its caller. */
-const areScopesCheap = Number.parseInt(process.versions.node, 10) >= 24;
-
 const copyOfContext = (): AsyncResource => new AsyncResource("corvo.attempt");
 
 /** The state that the components of a worker share. */
@@ -109,7 +106,7 @@ export class Deliveries {
 
   /** Whether the caller is one of this worker's running handlers. It is false if the handler has no scope. */
   get isCalledByHandler(): boolean {
-    const delivery = scopes.storage.getStore()?.delivery;
+    const delivery = scopes.getStore()?.delivery;
     return delivery instanceof Delivery && delivery.hasSlot && delivery.backend === this.backend;
   }
 
@@ -218,10 +215,7 @@ export class Deliveries {
       delivery.timer = setTimeout(() => delivery.askToStop("handler_timeout"), timeoutMs);
     const startMs = performance.now();
     delivery.hasSlot = true;
-    const { middleware } = this.worker;
-    const verdict = await (areScopesCheap
-      ? scopes.storage.run({ delivery, step: "" }, attempt, delivery, handling, middleware)
-      : attempt(delivery, handling, middleware));
+    const verdict = await attempt(delivery, handling, this.worker.middleware);
     const nowMs = performance.now();
     this.prefetch.recordHandler(nowMs - startMs);
     if (delivery.timer) clearTimeout(delivery.timer);

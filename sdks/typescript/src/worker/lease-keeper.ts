@@ -267,7 +267,7 @@ function heartbeatThread(): Thread | undefined {
   });
   shared.unref();
   // Its ports close with it, and the workers send their heartbeats themselves.
-  shared.on("error", (error) => {
+  shared.on("error", (error: Error) => {
     broken = true;
     shared = undefined;
     process.emitWarning(

@@ -19,7 +19,7 @@ export async function watchLeases({ client, keeper, options, handlings }: Worker
   let revision = 0n;
   let frame: Frame | undefined;
   signal.addEventListener("abort", () => frame?.cancel());
-  for (let failures = 0; ; ) {
+  for (let failures = 0; ;) {
     await pause(slowMs + (failures > 0 ? jitteredMs(failures, client.backoff) : 0), signal);
     if (signal.aborted) return;
     if (!keeper.holdsJobSince(performance.now() - slowMs)) continue;

@@ -9,17 +9,16 @@ let restoreConsole: (() => void) | undefined;
 
 /**
  * Copies what handlers print with `console.log`, `debug`, `info`, `warn` and `error` to their job's output. The console
- * still prints everything. Call it before your worker runs. It returns a function that restores the console.
+ * still prints everything. It returns a function that restores the console.
  */
 export function captureConsole(): () => void {
   if (restoreConsole) return restoreConsole;
-  scopes.coverHandlers = true;
   const originals: Partial<Console> = {};
   for (const method of Object.keys(consoleLevels) as (keyof typeof consoleLevels)[]) {
     const print = console[method];
     originals[method] = print;
     console[method] = (...values: unknown[]) => {
-      const scope = scopes.storage.getStore();
+      const scope = scopes.getStore();
       scope?.delivery.openOutput().log(scope.step, consoleLevels[method], format(...values));
       print.apply(console, values);
     };
@@ -33,20 +32,19 @@ export function captureConsole(): () => void {
 
 /**
  * Returns a stream that writes log lines to the output of the job that logged them, and ignores lines from outside of
- * handlers. It keeps the levels and fields of pino and winston. Create it before your worker runs.
+ * handlers. It keeps the levels and fields of pino and winston.
  *
  * The logger must write to it synchronously. A winston logger does not if it also has a slow transport, such as `File`.
  *
  * @example const logger = pino({}, pino.multistream([process.stdout, jobLogStream()]));
  */
 export function jobLogStream(): Writable {
-  scopes.coverHandlers = true;
   return new Writable({
     objectMode: true,
     // A stream that buffered lines would pass them on in the scope of another job.
     highWaterMark: Number.MAX_SAFE_INTEGER,
     write(line: unknown, _encoding, done) {
-      const scope = scopes.storage.getStore();
+      const scope = scopes.getStore();
       if (scope) {
         const { level, msg, message, time: _time, pid: _pid, hostname: _hostname, ...rest } = fieldsOf(line);
         const fields = Object.keys(rest).length > 0 ? rest : undefined;

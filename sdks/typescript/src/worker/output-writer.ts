@@ -51,7 +51,7 @@ export class Output implements JobOutput {
 
   write(step: string, text: string): void {
     if (text === "" && step !== "" && !this.started.has(step)) this.add({ kind: OutputKind.TEXT, step, text });
-    for (let rest = text; rest !== ""; ) {
+    for (let rest = text; rest !== "";) {
       const piece = prefix(rest);
       this.add({ kind: OutputKind.TEXT, step, text: piece });
       rest = rest.slice(piece.length);

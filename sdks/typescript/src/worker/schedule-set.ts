@@ -40,7 +40,7 @@ export class ScheduleSet {
         job.schedules!.map((one) => scheduleRequest(one.name ?? job.queue, one.cron, job, one.payload, one)),
       ),
     );
-    for (let wasAccepted = false; !signal.aborted; ) {
+    for (let wasAccepted = false; !signal.aborted;) {
       try {
         const { repeatAfterMs } = await client.schedules.declare({ name: this.name, schedules }, { signal });
         wasAccepted = true;

@@ -231,8 +231,7 @@ export class Worker {
    * and the worker has stopped. It never rejects. You can pass this function on as it is:
    * `signal.addEventListener("abort", worker.stop)`.
    *
-   * A handler cannot wait for its own end, so there the promise resolves at once. That needs Node 24: with earlier
-   * versions, a handler must neither await nor return it.
+   * A handler cannot wait for its own end, so there the promise resolves at once.
    */
   readonly stop = (): Promise<void> => {
     this.schedules.stop();

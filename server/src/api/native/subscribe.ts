@@ -85,7 +85,7 @@ export function subscribeHandler(deps: NativeDeps): ServerStreamHandler {
 function sendAll(out: MessageSink, envelopes: Buffer): void | Promise<void> {
   if (out.sendEnvelopes !== undefined) return out.sendEnvelopes(envelopes, 1);
   let last: Promise<void> | undefined;
-  for (let at = 0; at < envelopes.length; ) {
+  for (let at = 0; at < envelopes.length;) {
     const end = at + envelopeBytes + envelopes.readUInt32BE(at + 1);
     const room = out.send(envelopes.subarray(at + envelopeBytes, end));
     if (room instanceof Promise) last = room;

@@ -165,7 +165,7 @@ async function nextRuns(reads: Reads, request: pb.NextRunsRequest, nowMs: number
   // Finding the next run can be slow, because it may be decades away. We therefore yield to other requests between
   // runs.
   const turn = new Turn();
-  for (let at = fromMs; runs.length < count; ) {
+  for (let at = fromMs; runs.length < count;) {
     at =
       interval > 0
         ? anchorMs + (Math.floor((at - anchorMs) / interval) + 1) * interval

@@ -275,7 +275,7 @@ export const hasCommands = ({ type, data }: LoggedEntry): boolean => type === 0 
 export function decodeLog({ first }: LogObject, bytes: Buffer): LogContent {
   const start = bytes.indexOf("\n") + 1;
   const entries: LoggedEntry[] = [];
-  for (let at = start; at < bytes.length; ) {
+  for (let at = start; at < bytes.length;) {
     const end = at + entryHeadBytes + bytes.readUInt32LE(at + 12);
     const data = bytes.subarray(at + entryHeadBytes, end);
     entries.push({

@@ -144,7 +144,7 @@ export class CollectedJobs {
       SELECT seq, jobId, queue, state, endedMs, workflow, size, bytes FROM jobs
       WHERE namespace = ? AND (endedMs = 0) = ? AND workflow > ? AND isChosen ORDER BY workflow, rank`);
     for (const isUnfinished of [0, 1])
-      for (let after = 0; ; ) {
+      for (let after = 0; ;) {
         const batch: CollectedJob[] = [];
         let bytes = 0;
         for (const job of page.iterate(namespace, isUnfinished, after) as Iterable<Row>) {

@@ -136,7 +136,7 @@ export class Undelete {
     const { live, signal } = this.options;
     for (const namespace of this.jobs.namespaces())
       for (const batch of this.jobs.batches(namespace)) {
-        for (const copies = this.jobs.copiesOf(batch); copies.length > 0; ) {
+        for (const copies = this.jobs.copiesOf(batch); copies.length > 0;) {
           await setImmediate(undefined, { signal });
           const { handled, jobs } = await live.sendCopies(namespace, copies);
           for (const outcome of jobs) this.jobs.setOutcome(outcome);

@@ -88,10 +88,10 @@ export async function runChunk(
   const outcomes = new Map<number, number>();
   let left = work.places;
   let commands = 0;
-  for (let tries = 0; left.length > 0 && tries < triesMax; ) {
+  for (let tries = 0; left.length > 0 && tries < triesMax;) {
     const items = await ((left === work.places && prepared) || itemsOf(replica, archive, work, left));
     const known = outcomes.size;
-    for (let from = 0; from < items.length; ) {
+    for (let from = 0; from < items.length;) {
       let to = from;
       for (let bytes = 0; to < items.length && (to === from || bytes + items[to].body.length <= chunkBytesMax); to++)
         bytes += items[to].body.length;

@@ -24,7 +24,7 @@ export function* sortSteps<T>(items: readonly T[], compare: (a: T, b: T) => numb
 
 function* mergeSteps<T>(a: readonly T[], b: readonly T[], compare: (a: T, b: T) => number): Generator<void, T[]> {
   const merged: T[] = [];
-  for (let i = 0, k = 0; i < a.length || k < b.length; ) {
+  for (let i = 0, k = 0; i < a.length || k < b.length;) {
     merged.push(k === b.length || (i < a.length && compare(a[i], b[k]) <= 0) ? a[i++] : b[k++]);
     if (merged.length % stepItems === 0) yield;
   }

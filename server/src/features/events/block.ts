@@ -172,7 +172,7 @@ function merged<K>(groups: ReadonlyMap<K, number[]>, keys: ReadonlySet<K>): numb
  */
 export function withoutChunks(bytes: Buffer): Buffer {
   const parts: Buffer[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = Number.parseInt(bytes.toString("latin1", at, at + 6), 16);
     parts.push(bytes.subarray(at + chunkHeadBytes, at + chunkHeadBytes + length));
     at += chunkHeadBytes + length + chunkTailBytes;

@@ -56,7 +56,7 @@ export class WebhookSender {
   private start(): Worker {
     const thread = new Worker(threadUrl, { workerData: this.options });
     let cause = new Error("it was stopped");
-    thread.on("error", (error) => (cause = error));
+    thread.on("error", (error: Error) => (cause = error));
     thread.on("message", ([id, result]: FromThread) => {
       this.waiting.get(id)?.(result);
       this.waiting.delete(id);

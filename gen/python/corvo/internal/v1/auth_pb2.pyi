@@ -8,7 +8,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class ApiKeyCommand(_message.Message):
-    __slots__ = ()
+    __slots__ = ("key_hash", "name", "namespace", "role", "queue_scope", "disabled", "expires_at_ms", "request_id")
     KEY_HASH_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
@@ -28,7 +28,7 @@ class ApiKeyCommand(_message.Message):
     def __init__(self, key_hash: _Optional[str] = ..., name: _Optional[str] = ..., namespace: _Optional[str] = ..., role: _Optional[str] = ..., queue_scope: _Optional[str] = ..., disabled: _Optional[bool] = ..., expires_at_ms: _Optional[int] = ..., request_id: _Optional[str] = ...) -> None: ...
 
 class AuditEntry(_message.Message):
-    __slots__ = ()
+    __slots__ = ("namespace", "principal", "role", "method", "path", "status_code", "duration_ms", "query", "subject", "note", "decision")
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     PRINCIPAL_FIELD_NUMBER: _ClassVar[int]
     ROLE_FIELD_NUMBER: _ClassVar[int]
@@ -54,19 +54,19 @@ class AuditEntry(_message.Message):
     def __init__(self, namespace: _Optional[str] = ..., principal: _Optional[str] = ..., role: _Optional[str] = ..., method: _Optional[str] = ..., path: _Optional[str] = ..., status_code: _Optional[int] = ..., duration_ms: _Optional[int] = ..., query: _Optional[str] = ..., subject: _Optional[str] = ..., note: _Optional[str] = ..., decision: _Optional[str] = ...) -> None: ...
 
 class KeysUsedCommand(_message.Message):
-    __slots__ = ()
+    __slots__ = ("key_hashes",)
     KEY_HASHES_FIELD_NUMBER: _ClassVar[int]
     key_hashes: _containers.RepeatedScalarFieldContainer[str]
     def __init__(self, key_hashes: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class AuthSecretCommand(_message.Message):
-    __slots__ = ()
+    __slots__ = ("secret",)
     SECRET_FIELD_NUMBER: _ClassVar[int]
     secret: bytes
     def __init__(self, secret: _Optional[bytes] = ...) -> None: ...
 
 class EndSessionCommand(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "expires_at_ms", "user")
     ID_FIELD_NUMBER: _ClassVar[int]
     EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
     USER_FIELD_NUMBER: _ClassVar[int]

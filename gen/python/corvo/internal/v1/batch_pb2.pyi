@@ -8,7 +8,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class BatchFacts(_message.Message):
-    __slots__ = ()
+    __slots__ = ("callback_queue", "callback_payload", "callback_job_id", "callback_options")
     CALLBACK_QUEUE_FIELD_NUMBER: _ClassVar[int]
     CALLBACK_PAYLOAD_FIELD_NUMBER: _ClassVar[int]
     CALLBACK_JOB_ID_FIELD_NUMBER: _ClassVar[int]
@@ -20,7 +20,7 @@ class BatchFacts(_message.Message):
     def __init__(self, callback_queue: _Optional[str] = ..., callback_payload: _Optional[bytes] = ..., callback_job_id: _Optional[str] = ..., callback_options: _Optional[bytes] = ...) -> None: ...
 
 class ChainFacts(_message.Message):
-    __slots__ = ()
+    __slots__ = ("chain", "jobs")
     CHAIN_FIELD_NUMBER: _ClassVar[int]
     JOBS_FIELD_NUMBER: _ClassVar[int]
     chain: bytes
@@ -28,7 +28,7 @@ class ChainFacts(_message.Message):
     def __init__(self, chain: _Optional[bytes] = ..., jobs: _Optional[_Iterable[_Union[ChainJob, _Mapping]]] = ...) -> None: ...
 
 class ChainJob(_message.Message):
-    __slots__ = ()
+    __slots__ = ("step", "seq", "created_ms")
     STEP_FIELD_NUMBER: _ClassVar[int]
     SEQ_FIELD_NUMBER: _ClassVar[int]
     CREATED_MS_FIELD_NUMBER: _ClassVar[int]

@@ -8,7 +8,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class JobCopy(_message.Message):
-    __slots__ = ()
+    __slots__ = ("record", "values", "due_ms", "expire_ms", "suspicion", "unmet_dependencies", "sequence_position", "workflow_jobs")
     RECORD_FIELD_NUMBER: _ClassVar[int]
     VALUES_FIELD_NUMBER: _ClassVar[int]
     DUE_MS_FIELD_NUMBER: _ClassVar[int]

@@ -9,7 +9,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class JobDocument(_message.Message):
-    __slots__ = ()
+    __slots__ = ("checkpoint_json", "progress_json", "result_json", "failures", "failures_total", "artifacts", "codeq_error", "codeq_result_json", "iteration", "agent_cost_nanos", "cost_nanos", "attempts_before", "iterations_kept", "iterations_total", "iteration_bytes", "revision_note", "revisions", "lease_lost", "releases", "release_reason", "cancel_cause", "result_error", "parent_step", "detached", "holds", "holds_total", "holds_index", "approved_step", "approved_nanos", "lineage", "exceeded_limits", "totals", "ending", "undo_count", "undone_count", "point_of_no_return", "undoing", "retried_as", "jobs_committed")
     CHECKPOINT_JSON_FIELD_NUMBER: _ClassVar[int]
     PROGRESS_JSON_FIELD_NUMBER: _ClassVar[int]
     RESULT_JSON_FIELD_NUMBER: _ClassVar[int]
@@ -91,7 +91,7 @@ class JobDocument(_message.Message):
     def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., codeq_error: _Optional[bytes] = ..., codeq_result_json: _Optional[bytes] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., cancel_cause: _Optional[int] = ..., result_error: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., detached: _Optional[int] = ..., holds: _Optional[bytes] = ..., holds_total: _Optional[int] = ..., holds_index: _Optional[int] = ..., approved_step: _Optional[bytes] = ..., approved_nanos: _Optional[int] = ..., lineage: _Optional[bytes] = ..., exceeded_limits: _Optional[bytes] = ..., totals: _Optional[bytes] = ..., ending: _Optional[int] = ..., undo_count: _Optional[int] = ..., undone_count: _Optional[int] = ..., point_of_no_return: _Optional[bytes] = ..., undoing: _Optional[bytes] = ..., retried_as: _Optional[bytes] = ..., jobs_committed: _Optional[int] = ...) -> None: ...
 
 class WorkflowFacts(_message.Message):
-    __slots__ = ()
+    __slots__ = ("reason", "failed_steps", "ack", "holds", "has_undone", "ignores_pins", "earlier_pin")
     REASON_FIELD_NUMBER: _ClassVar[int]
     FAILED_STEPS_FIELD_NUMBER: _ClassVar[int]
     ACK_FIELD_NUMBER: _ClassVar[int]
@@ -109,7 +109,7 @@ class WorkflowFacts(_message.Message):
     def __init__(self, reason: _Optional[int] = ..., failed_steps: _Optional[_Iterable[str]] = ..., ack: _Optional[bytes] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ..., has_undone: _Optional[bool] = ..., ignores_pins: _Optional[bool] = ..., earlier_pin: _Optional[str] = ...) -> None: ...
 
 class StepFacts(_message.Message):
-    __slots__ = ()
+    __slots__ = ("timeout_ms", "reserve_nanos", "child_pin", "child_ended_ms", "child_ended_version", "child_reason", "child_error", "child_result_json", "child_obstacle")
     TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
     RESERVE_NANOS_FIELD_NUMBER: _ClassVar[int]
     CHILD_PIN_FIELD_NUMBER: _ClassVar[int]
@@ -131,7 +131,7 @@ class StepFacts(_message.Message):
     def __init__(self, timeout_ms: _Optional[int] = ..., reserve_nanos: _Optional[int] = ..., child_pin: _Optional[str] = ..., child_ended_ms: _Optional[int] = ..., child_ended_version: _Optional[int] = ..., child_reason: _Optional[int] = ..., child_error: _Optional[str] = ..., child_result_json: _Optional[str] = ..., child_obstacle: _Optional[str] = ...) -> None: ...
 
 class StoredUndo(_message.Message):
-    __slots__ = ()
+    __slots__ = ("holder", "request", "undoing", "state", "job_id")
     HOLDER_FIELD_NUMBER: _ClassVar[int]
     REQUEST_FIELD_NUMBER: _ClassVar[int]
     UNDOING_FIELD_NUMBER: _ClassVar[int]
@@ -145,7 +145,7 @@ class StoredUndo(_message.Message):
     def __init__(self, holder: _Optional[str] = ..., request: _Optional[bytes] = ..., undoing: _Optional[bytes] = ..., state: _Optional[int] = ..., job_id: _Optional[str] = ...) -> None: ...
 
 class ArchivedTotals(_message.Message):
-    __slots__ = ()
+    __slots__ = ("namespace", "descendant_nanos", "is_unknown", "has_independent")
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     DESCENDANT_NANOS_FIELD_NUMBER: _ClassVar[int]
     IS_UNKNOWN_FIELD_NUMBER: _ClassVar[int]
@@ -157,19 +157,19 @@ class ArchivedTotals(_message.Message):
     def __init__(self, namespace: _Optional[str] = ..., descendant_nanos: _Optional[float] = ..., is_unknown: _Optional[bool] = ..., has_independent: _Optional[bool] = ...) -> None: ...
 
 class CoveringBudgets(_message.Message):
-    __slots__ = ()
+    __slots__ = ("keys",)
     KEYS_FIELD_NUMBER: _ClassVar[int]
     keys: _containers.RepeatedScalarFieldContainer[str]
     def __init__(self, keys: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class HoldList(_message.Message):
-    __slots__ = ()
+    __slots__ = ("holds",)
     HOLDS_FIELD_NUMBER: _ClassVar[int]
     holds: _containers.RepeatedCompositeFieldContainer[_hold_pb2.Hold]
     def __init__(self, holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ...) -> None: ...
 
 class Lineage(_message.Message):
-    __slots__ = ()
+    __slots__ = ("ancestors", "queues", "tags", "max_cost_nanos")
     ANCESTORS_FIELD_NUMBER: _ClassVar[int]
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     TAGS_FIELD_NUMBER: _ClassVar[int]
@@ -181,7 +181,7 @@ class Lineage(_message.Message):
     def __init__(self, ancestors: _Optional[_Iterable[float]] = ..., queues: _Optional[_Iterable[str]] = ..., tags: _Optional[_Iterable[str]] = ..., max_cost_nanos: _Optional[float] = ...) -> None: ...
 
 class IterationRecord(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "iteration", "status", "checkpoint_json", "hold_reason", "result_json", "usage", "at_ms")
     ID_FIELD_NUMBER: _ClassVar[int]
     ITERATION_FIELD_NUMBER: _ClassVar[int]
     STATUS_FIELD_NUMBER: _ClassVar[int]
@@ -201,7 +201,7 @@ class IterationRecord(_message.Message):
     def __init__(self, id: _Optional[int] = ..., iteration: _Optional[int] = ..., status: _Optional[int] = ..., checkpoint_json: _Optional[bytes] = ..., hold_reason: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., usage: _Optional[bytes] = ..., at_ms: _Optional[int] = ...) -> None: ...
 
 class JobFailure(_message.Message):
-    __slots__ = ()
+    __slots__ = ("attempt", "error", "backtrace", "at_ms", "worker_id", "started_at_ms", "worker_version", "kind", "error_type")
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
     BACKTRACE_FIELD_NUMBER: _ClassVar[int]
@@ -223,7 +223,7 @@ class JobFailure(_message.Message):
     def __init__(self, attempt: _Optional[int] = ..., error: _Optional[bytes] = ..., backtrace: _Optional[bytes] = ..., at_ms: _Optional[int] = ..., worker_id: _Optional[bytes] = ..., started_at_ms: _Optional[int] = ..., worker_version: _Optional[bytes] = ..., kind: _Optional[int] = ..., error_type: _Optional[bytes] = ...) -> None: ...
 
 class RevokedLease(_message.Message):
-    __slots__ = ()
+    __slots__ = ("parent_seq", "worker_id", "sequence", "units")
     PARENT_SEQ_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     SEQUENCE_FIELD_NUMBER: _ClassVar[int]
@@ -235,7 +235,7 @@ class RevokedLease(_message.Message):
     def __init__(self, parent_seq: _Optional[float] = ..., worker_id: _Optional[bytes] = ..., sequence: _Optional[float] = ..., units: _Optional[_Iterable[_Union[HeldUnits, _Mapping]]] = ...) -> None: ...
 
 class HeldUnits(_message.Message):
-    __slots__ = ()
+    __slots__ = ("limit", "key", "cost")
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     COST_FIELD_NUMBER: _ClassVar[int]
@@ -245,7 +245,7 @@ class HeldUnits(_message.Message):
     def __init__(self, limit: _Optional[float] = ..., key: _Optional[bytes] = ..., cost: _Optional[int] = ...) -> None: ...
 
 class ArchivedJob(_message.Message):
-    __slots__ = ()
+    __slots__ = ("seq", "created_ms", "state", "queue", "request", "document", "attempt", "started_ms", "ended_ms", "failed_ms", "expire_ms", "worker_id", "hostname", "fence", "ended_index", "namespace", "job_flags", "records")
     SEQ_FIELD_NUMBER: _ClassVar[int]
     CREATED_MS_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -285,7 +285,7 @@ class ArchivedJob(_message.Message):
     def __init__(self, seq: _Optional[int] = ..., created_ms: _Optional[int] = ..., state: _Optional[int] = ..., queue: _Optional[bytes] = ..., request: _Optional[bytes] = ..., document: _Optional[bytes] = ..., attempt: _Optional[int] = ..., started_ms: _Optional[int] = ..., ended_ms: _Optional[int] = ..., failed_ms: _Optional[int] = ..., expire_ms: _Optional[int] = ..., worker_id: _Optional[bytes] = ..., hostname: _Optional[bytes] = ..., fence: _Optional[int] = ..., ended_index: _Optional[int] = ..., namespace: _Optional[bytes] = ..., job_flags: _Optional[int] = ..., records: _Optional[_Iterable[_Union[OwnedRecord, _Mapping]]] = ...) -> None: ...
 
 class OwnedRecord(_message.Message):
-    __slots__ = ()
+    __slots__ = ("kind", "content")
     KIND_FIELD_NUMBER: _ClassVar[int]
     CONTENT_FIELD_NUMBER: _ClassVar[int]
     kind: int
@@ -293,7 +293,7 @@ class OwnedRecord(_message.Message):
     def __init__(self, kind: _Optional[int] = ..., content: _Optional[bytes] = ...) -> None: ...
 
 class PausedPattern(_message.Message):
-    __slots__ = ()
+    __slots__ = ("actor", "reason")
     ACTOR_FIELD_NUMBER: _ClassVar[int]
     REASON_FIELD_NUMBER: _ClassVar[int]
     actor: str

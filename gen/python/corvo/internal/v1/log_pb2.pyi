@@ -58,7 +58,7 @@ INTERNAL_VERB_ERASE_QUOTES: InternalVerb
 INTERNAL_VERB_CONTINUE_CALL: InternalVerb
 
 class LogEntry(_message.Message):
-    __slots__ = ()
+    __slots__ = ("version", "engine_level", "log_time_ms", "commands", "clock_step_ms", "free_memory_bytes")
     VERSION_FIELD_NUMBER: _ClassVar[int]
     ENGINE_LEVEL_FIELD_NUMBER: _ClassVar[int]
     LOG_TIME_MS_FIELD_NUMBER: _ClassVar[int]
@@ -74,7 +74,7 @@ class LogEntry(_message.Message):
     def __init__(self, version: _Optional[int] = ..., engine_level: _Optional[int] = ..., log_time_ms: _Optional[int] = ..., commands: _Optional[_Iterable[_Union[Command, _Mapping]]] = ..., clock_step_ms: _Optional[int] = ..., free_memory_bytes: _Optional[int] = ...) -> None: ...
 
 class Command(_message.Message):
-    __slots__ = ()
+    __slots__ = ("verb", "flags", "namespace", "principal", "request_hash", "body", "queue_scope")
     VERB_FIELD_NUMBER: _ClassVar[int]
     FLAGS_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
@@ -92,7 +92,7 @@ class Command(_message.Message):
     def __init__(self, verb: _Optional[int] = ..., flags: _Optional[int] = ..., namespace: _Optional[str] = ..., principal: _Optional[str] = ..., request_hash: _Optional[bytes] = ..., body: _Optional[bytes] = ..., queue_scope: _Optional[str] = ...) -> None: ...
 
 class ServerSettingsCommand(_message.Message):
-    __slots__ = ()
+    __slots__ = ("settings", "version")
     SETTINGS_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
     settings: _containers.RepeatedCompositeFieldContainer[ServerSetting]
@@ -100,7 +100,7 @@ class ServerSettingsCommand(_message.Message):
     def __init__(self, settings: _Optional[_Iterable[_Union[ServerSetting, _Mapping]]] = ..., version: _Optional[int] = ...) -> None: ...
 
 class ServerSetting(_message.Message):
-    __slots__ = ()
+    __slots__ = ("kind", "serial", "id", "content", "enabled", "created_ms")
     KIND_FIELD_NUMBER: _ClassVar[int]
     SERIAL_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
@@ -116,13 +116,13 @@ class ServerSetting(_message.Message):
     def __init__(self, kind: _Optional[int] = ..., serial: _Optional[int] = ..., id: _Optional[str] = ..., content: _Optional[bytes] = ..., enabled: _Optional[bool] = ..., created_ms: _Optional[int] = ...) -> None: ...
 
 class LeadershipCommand(_message.Message):
-    __slots__ = ()
+    __slots__ = ("pause_ms",)
     PAUSE_MS_FIELD_NUMBER: _ClassVar[int]
     pause_ms: int
     def __init__(self, pause_ms: _Optional[int] = ...) -> None: ...
 
 class ContinueCallCommand(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_id", "parent_id", "step", "after_step")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     PARENT_ID_FIELD_NUMBER: _ClassVar[int]
     STEP_FIELD_NUMBER: _ClassVar[int]
@@ -134,7 +134,7 @@ class ContinueCallCommand(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., step: _Optional[str] = ..., after_step: _Optional[str] = ...) -> None: ...
 
 class ForgetWorkerCommand(_message.Message):
-    __slots__ = ()
+    __slots__ = ("worker_id", "hostname")
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     HOSTNAME_FIELD_NUMBER: _ClassVar[int]
     worker_id: str
@@ -142,13 +142,13 @@ class ForgetWorkerCommand(_message.Message):
     def __init__(self, worker_id: _Optional[str] = ..., hostname: _Optional[str] = ...) -> None: ...
 
 class FailDependentsCommand(_message.Message):
-    __slots__ = ()
+    __slots__ = ("serial",)
     SERIAL_FIELD_NUMBER: _ClassVar[int]
     serial: int
     def __init__(self, serial: _Optional[int] = ...) -> None: ...
 
 class StateHashCommand(_message.Message):
-    __slots__ = ()
+    __slots__ = ("index", "hash_low", "hash_high")
     INDEX_FIELD_NUMBER: _ClassVar[int]
     HASH_LOW_FIELD_NUMBER: _ClassVar[int]
     HASH_HIGH_FIELD_NUMBER: _ClassVar[int]
@@ -158,7 +158,7 @@ class StateHashCommand(_message.Message):
     def __init__(self, index: _Optional[int] = ..., hash_low: _Optional[int] = ..., hash_high: _Optional[int] = ...) -> None: ...
 
 class PurgeCommand(_message.Message):
-    __slots__ = ()
+    __slots__ = ("ended_before_ms", "retention", "forget_after_ms", "erase", "checked_deletions")
     ENDED_BEFORE_MS_FIELD_NUMBER: _ClassVar[int]
     RETENTION_FIELD_NUMBER: _ClassVar[int]
     FORGET_AFTER_MS_FIELD_NUMBER: _ClassVar[int]
@@ -172,7 +172,7 @@ class PurgeCommand(_message.Message):
     def __init__(self, ended_before_ms: _Optional[int] = ..., retention: _Optional[_Union[ServerRetention, _Mapping]] = ..., forget_after_ms: _Optional[int] = ..., erase: _Optional[bool] = ..., checked_deletions: _Optional[int] = ...) -> None: ...
 
 class EraseQuotesCommand(_message.Message):
-    __slots__ = ()
+    __slots__ = ("job_seqs", "first_event_seq", "audit_serials")
     JOB_SEQS_FIELD_NUMBER: _ClassVar[int]
     FIRST_EVENT_SEQ_FIELD_NUMBER: _ClassVar[int]
     AUDIT_SERIALS_FIELD_NUMBER: _ClassVar[int]
@@ -182,7 +182,7 @@ class EraseQuotesCommand(_message.Message):
     def __init__(self, job_seqs: _Optional[_Iterable[int]] = ..., first_event_seq: _Optional[int] = ..., audit_serials: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class ServerRetention(_message.Message):
-    __slots__ = ()
+    __slots__ = ("completed_ms", "dead_ms", "cancelled_ms", "max_bytes", "shard_max_bytes", "general_ms")
     COMPLETED_MS_FIELD_NUMBER: _ClassVar[int]
     DEAD_MS_FIELD_NUMBER: _ClassVar[int]
     CANCELLED_MS_FIELD_NUMBER: _ClassVar[int]
@@ -198,7 +198,7 @@ class ServerRetention(_message.Message):
     def __init__(self, completed_ms: _Optional[int] = ..., dead_ms: _Optional[int] = ..., cancelled_ms: _Optional[int] = ..., max_bytes: _Optional[int] = ..., shard_max_bytes: _Optional[int] = ..., general_ms: _Optional[int] = ...) -> None: ...
 
 class PurgeResult(_message.Message):
-    __slots__ = ()
+    __slots__ = ("completed", "dead", "cancelled")
     COMPLETED_FIELD_NUMBER: _ClassVar[int]
     DEAD_FIELD_NUMBER: _ClassVar[int]
     CANCELLED_FIELD_NUMBER: _ClassVar[int]
@@ -208,19 +208,19 @@ class PurgeResult(_message.Message):
     def __init__(self, completed: _Optional[int] = ..., dead: _Optional[int] = ..., cancelled: _Optional[int] = ...) -> None: ...
 
 class ScheduleSlotsCommand(_message.Message):
-    __slots__ = ()
+    __slots__ = ("slots",)
     SLOTS_FIELD_NUMBER: _ClassVar[int]
     slots: _containers.RepeatedCompositeFieldContainer[ScheduleSlots]
     def __init__(self, slots: _Optional[_Iterable[_Union[ScheduleSlots, _Mapping]]] = ...) -> None: ...
 
 class ScheduleSlot(_message.Message):
-    __slots__ = ()
+    __slots__ = ("at_ms",)
     AT_MS_FIELD_NUMBER: _ClassVar[int]
     at_ms: int
     def __init__(self, at_ms: _Optional[int] = ...) -> None: ...
 
 class ScheduleSlots(_message.Message):
-    __slots__ = ()
+    __slots__ = ("serial", "revision", "after_ms", "past", "past_total", "until_ms", "next_ms")
     SERIAL_FIELD_NUMBER: _ClassVar[int]
     REVISION_FIELD_NUMBER: _ClassVar[int]
     AFTER_MS_FIELD_NUMBER: _ClassVar[int]
@@ -238,7 +238,7 @@ class ScheduleSlots(_message.Message):
     def __init__(self, serial: _Optional[int] = ..., revision: _Optional[int] = ..., after_ms: _Optional[int] = ..., past: _Optional[_Iterable[_Union[ScheduleSlot, _Mapping]]] = ..., past_total: _Optional[int] = ..., until_ms: _Optional[int] = ..., next_ms: _Optional[int] = ...) -> None: ...
 
 class FinishedJobCommand(_message.Message):
-    __slots__ = ()
+    __slots__ = ("request", "archived_job", "segment", "offset", "others", "values", "damaged", "lost")
     REQUEST_FIELD_NUMBER: _ClassVar[int]
     ARCHIVED_JOB_FIELD_NUMBER: _ClassVar[int]
     SEGMENT_FIELD_NUMBER: _ClassVar[int]
@@ -258,7 +258,7 @@ class FinishedJobCommand(_message.Message):
     def __init__(self, request: _Optional[bytes] = ..., archived_job: _Optional[bytes] = ..., segment: _Optional[int] = ..., offset: _Optional[int] = ..., others: _Optional[_Iterable[_Union[FinishedJobFact, _Mapping]]] = ..., values: _Optional[_Iterable[_Union[AttachedValue, _Mapping]]] = ..., damaged: _Optional[bool] = ..., lost: _Optional[bool] = ...) -> None: ...
 
 class AttachedValue(_message.Message):
-    __slots__ = ()
+    __slots__ = ("reference", "content")
     REFERENCE_FIELD_NUMBER: _ClassVar[int]
     CONTENT_FIELD_NUMBER: _ClassVar[int]
     reference: bytes
@@ -266,7 +266,7 @@ class AttachedValue(_message.Message):
     def __init__(self, reference: _Optional[bytes] = ..., content: _Optional[bytes] = ...) -> None: ...
 
 class FinishedJobFact(_message.Message):
-    __slots__ = ()
+    __slots__ = ("seq", "state", "created_ms", "queue", "segment", "offset")
     SEQ_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     CREATED_MS_FIELD_NUMBER: _ClassVar[int]

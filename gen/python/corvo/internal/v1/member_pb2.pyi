@@ -8,9 +8,9 @@ from typing import ClassVar as _ClassVar, Optional as _Optional
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class MemberCommand(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id", "name", "peer_address", "client_url", "version", "engine_level_max", "settings", "drained")
     class SettingsEntry(_message.Message):
-        __slots__ = ()
+        __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
         VALUE_FIELD_NUMBER: _ClassVar[int]
         key: str
@@ -35,7 +35,7 @@ class MemberCommand(_message.Message):
     def __init__(self, id: _Optional[int] = ..., name: _Optional[str] = ..., peer_address: _Optional[str] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., engine_level_max: _Optional[int] = ..., settings: _Optional[_Mapping[str, str]] = ..., drained: _Optional[bool] = ...) -> None: ...
 
 class RemoveMemberCommand(_message.Message):
-    __slots__ = ()
+    __slots__ = ("id",)
     ID_FIELD_NUMBER: _ClassVar[int]
     id: int
     def __init__(self, id: _Optional[int] = ...) -> None: ...

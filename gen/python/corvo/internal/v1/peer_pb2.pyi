@@ -33,9 +33,9 @@ PEER_LANE_CONTROL: PeerLane
 PEER_LANE_LOG: PeerLane
 
 class PeerHello(_message.Message):
-    __slots__ = ()
+    __slots__ = ("protocol", "lane", "cluster_id", "shard", "shard_count", "sender", "receiver", "boot_id", "name", "peer_address", "client_url", "version", "engine_level", "engine_level_max", "acknowledged", "election_timeout_ms", "settings", "wall_time_ms")
     class SettingsEntry(_message.Message):
-        __slots__ = ()
+        __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
         VALUE_FIELD_NUMBER: _ClassVar[int]
         key: str
@@ -80,7 +80,7 @@ class PeerHello(_message.Message):
     def __init__(self, protocol: _Optional[int] = ..., lane: _Optional[_Union[PeerLane, str]] = ..., cluster_id: _Optional[str] = ..., shard: _Optional[int] = ..., shard_count: _Optional[int] = ..., sender: _Optional[int] = ..., receiver: _Optional[int] = ..., boot_id: _Optional[bytes] = ..., name: _Optional[str] = ..., peer_address: _Optional[str] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., acknowledged: _Optional[_Union[PeerAcknowledged, _Mapping]] = ..., election_timeout_ms: _Optional[int] = ..., settings: _Optional[_Mapping[str, str]] = ..., wall_time_ms: _Optional[int] = ...) -> None: ...
 
 class PeerAcknowledged(_message.Message):
-    __slots__ = ()
+    __slots__ = ("term", "index", "member")
     TERM_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     MEMBER_FIELD_NUMBER: _ClassVar[int]
@@ -90,7 +90,7 @@ class PeerAcknowledged(_message.Message):
     def __init__(self, term: _Optional[int] = ..., index: _Optional[int] = ..., member: _Optional[int] = ...) -> None: ...
 
 class PeerGoodbye(_message.Message):
-    __slots__ = ()
+    __slots__ = ("reason", "message")
     class Reason(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = ()
         REASON_UNSPECIFIED: _ClassVar[PeerGoodbye.Reason]
@@ -116,7 +116,7 @@ class PeerGoodbye(_message.Message):
     def __init__(self, reason: _Optional[_Union[PeerGoodbye.Reason, str]] = ..., message: _Optional[str] = ...) -> None: ...
 
 class PeerReport(_message.Message):
-    __slots__ = ()
+    __slots__ = ("wall_time_ms", "applied_index", "state_hashes", "engine_level", "engine_level_max", "disk_full", "slowest_sync_us", "acknowledged", "disk_free_bytes", "disk_bytes", "sent_us", "echoes", "snapshot_at_ms", "backup_at_ms", "sync_p99_us", "resigned", "behind", "certificate_expires_ms", "typical_sync_us", "sync_p50_us", "copied_bytes", "copy_total_bytes", "archive", "disk_forecast", "continuous_backup", "conditions")
     WALL_TIME_MS_FIELD_NUMBER: _ClassVar[int]
     APPLIED_INDEX_FIELD_NUMBER: _ClassVar[int]
     STATE_HASHES_FIELD_NUMBER: _ClassVar[int]
@@ -172,7 +172,7 @@ class PeerReport(_message.Message):
     def __init__(self, wall_time_ms: _Optional[int] = ..., applied_index: _Optional[int] = ..., state_hashes: _Optional[_Iterable[_Union[PeerStateHash, _Mapping]]] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., disk_full: _Optional[bool] = ..., slowest_sync_us: _Optional[int] = ..., acknowledged: _Optional[_Iterable[_Union[PeerAcknowledged, _Mapping]]] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., sent_us: _Optional[int] = ..., echoes: _Optional[_Iterable[_Union[PeerEcho, _Mapping]]] = ..., snapshot_at_ms: _Optional[int] = ..., backup_at_ms: _Optional[int] = ..., sync_p99_us: _Optional[int] = ..., resigned: _Optional[bool] = ..., behind: _Optional[bool] = ..., certificate_expires_ms: _Optional[int] = ..., typical_sync_us: _Optional[int] = ..., sync_p50_us: _Optional[int] = ..., copied_bytes: _Optional[int] = ..., copy_total_bytes: _Optional[int] = ..., archive: _Optional[_Union[_cluster_pb2.ArchiveStatus, _Mapping]] = ..., disk_forecast: _Optional[_Union[_cluster_pb2.DiskForecast, _Mapping]] = ..., continuous_backup: _Optional[_Union[_cluster_pb2.ContinuousBackupStatus, _Mapping]] = ..., conditions: _Optional[_Iterable[_Union[_condition_pb2.Condition, _Mapping]]] = ...) -> None: ...
 
 class PeerEcho(_message.Message):
-    __slots__ = ()
+    __slots__ = ("member", "sent_us", "held_us")
     MEMBER_FIELD_NUMBER: _ClassVar[int]
     SENT_US_FIELD_NUMBER: _ClassVar[int]
     HELD_US_FIELD_NUMBER: _ClassVar[int]
@@ -182,7 +182,7 @@ class PeerEcho(_message.Message):
     def __init__(self, member: _Optional[int] = ..., sent_us: _Optional[int] = ..., held_us: _Optional[int] = ...) -> None: ...
 
 class PeerStateHash(_message.Message):
-    __slots__ = ()
+    __slots__ = ("index", "hash")
     INDEX_FIELD_NUMBER: _ClassVar[int]
     HASH_FIELD_NUMBER: _ClassVar[int]
     index: int

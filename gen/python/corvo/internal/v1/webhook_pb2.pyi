@@ -8,7 +8,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class WebhookText(_message.Message):
-    __slots__ = ()
+    __slots__ = ("url", "events", "queues", "secret", "retry_limit", "created_ms", "last_error")
     URL_FIELD_NUMBER: _ClassVar[int]
     EVENTS_FIELD_NUMBER: _ClassVar[int]
     QUEUES_FIELD_NUMBER: _ClassVar[int]
@@ -26,7 +26,7 @@ class WebhookText(_message.Message):
     def __init__(self, url: _Optional[str] = ..., events: _Optional[_Iterable[str]] = ..., queues: _Optional[_Iterable[str]] = ..., secret: _Optional[str] = ..., retry_limit: _Optional[int] = ..., created_ms: _Optional[int] = ..., last_error: _Optional[str] = ...) -> None: ...
 
 class WebhookDeliveryText(_message.Message):
-    __slots__ = ()
+    __slots__ = ("seq", "type", "job_seq", "job_created_ms", "queue", "at_ms", "index", "actor", "reason", "data_json", "attempt", "worker_id", "last_error", "url")
     SEQ_FIELD_NUMBER: _ClassVar[int]
     TYPE_FIELD_NUMBER: _ClassVar[int]
     JOB_SEQ_FIELD_NUMBER: _ClassVar[int]
@@ -58,13 +58,13 @@ class WebhookDeliveryText(_message.Message):
     def __init__(self, seq: _Optional[int] = ..., type: _Optional[str] = ..., job_seq: _Optional[int] = ..., job_created_ms: _Optional[int] = ..., queue: _Optional[str] = ..., at_ms: _Optional[int] = ..., index: _Optional[int] = ..., actor: _Optional[str] = ..., reason: _Optional[str] = ..., data_json: _Optional[str] = ..., attempt: _Optional[int] = ..., worker_id: _Optional[str] = ..., last_error: _Optional[str] = ..., url: _Optional[str] = ...) -> None: ...
 
 class WebhookDeliveredCommand(_message.Message):
-    __slots__ = ()
+    __slots__ = ("outcomes",)
     OUTCOMES_FIELD_NUMBER: _ClassVar[int]
     outcomes: _containers.RepeatedCompositeFieldContainer[WebhookOutcome]
     def __init__(self, outcomes: _Optional[_Iterable[_Union[WebhookOutcome, _Mapping]]] = ...) -> None: ...
 
 class WebhookOutcome(_message.Message):
-    __slots__ = ()
+    __slots__ = ("delivery", "attempts", "status_code", "error", "dead", "at_ms")
     DELIVERY_FIELD_NUMBER: _ClassVar[int]
     ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
     STATUS_CODE_FIELD_NUMBER: _ClassVar[int]

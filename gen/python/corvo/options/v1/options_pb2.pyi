@@ -154,7 +154,7 @@ SDK_ENUM_FIELD_NUMBER: _ClassVar[int]
 sdk_enum: _descriptor.FieldDescriptor
 
 class FieldRules(_message.Message):
-    __slots__ = ()
+    __slots__ = ("json_text", "rest_name", "always", "hidden", "json_object", "unit", "keep_null", "names", "list_key", "known_only", "required", "max_length", "min_items", "max_items", "min", "max", "above", "words", "pattern", "format", "items", "refusal", "free_text", "rest_alias", "known_words", "expects_object", "max_bytes", "payload", "truncate_bytes", "ignore_case", "rest_max_items", "not_empty", "overrides")
     JSON_TEXT_FIELD_NUMBER: _ClassVar[int]
     REST_NAME_FIELD_NUMBER: _ClassVar[int]
     ALWAYS_FIELD_NUMBER: _ClassVar[int]
@@ -224,7 +224,7 @@ class FieldRules(_message.Message):
     def __init__(self, json_text: _Optional[bool] = ..., rest_name: _Optional[str] = ..., always: _Optional[bool] = ..., hidden: _Optional[bool] = ..., json_object: _Optional[bool] = ..., unit: _Optional[str] = ..., keep_null: _Optional[bool] = ..., names: _Optional[_Union[Names, str]] = ..., list_key: _Optional[str] = ..., known_only: _Optional[bool] = ..., required: _Optional[bool] = ..., max_length: _Optional[int] = ..., min_items: _Optional[int] = ..., max_items: _Optional[int] = ..., min: _Optional[float] = ..., max: _Optional[float] = ..., above: _Optional[float] = ..., words: _Optional[_Iterable[str]] = ..., pattern: _Optional[str] = ..., format: _Optional[_Union[Format, str]] = ..., items: _Optional[_Union[FieldRules, _Mapping]] = ..., refusal: _Optional[str] = ..., free_text: _Optional[bool] = ..., rest_alias: _Optional[str] = ..., known_words: _Optional[str] = ..., expects_object: _Optional[bool] = ..., max_bytes: _Optional[int] = ..., payload: _Optional[bool] = ..., truncate_bytes: _Optional[int] = ..., ignore_case: _Optional[bool] = ..., rest_max_items: _Optional[int] = ..., not_empty: _Optional[bool] = ..., overrides: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class MethodRules(_message.Message):
-    __slots__ = ()
+    __slots__ = ("success_status", "flag_field", "flagged_status", "empty_unless", "status_word", "error_code", "raw_body", "body_optional", "error_code_always", "refused_with_400", "plain_errors", "known_only", "ignores_unknown")
     SUCCESS_STATUS_FIELD_NUMBER: _ClassVar[int]
     FLAG_FIELD_FIELD_NUMBER: _ClassVar[int]
     FLAGGED_STATUS_FIELD_NUMBER: _ClassVar[int]
@@ -254,7 +254,7 @@ class MethodRules(_message.Message):
     def __init__(self, success_status: _Optional[int] = ..., flag_field: _Optional[str] = ..., flagged_status: _Optional[int] = ..., empty_unless: _Optional[str] = ..., status_word: _Optional[str] = ..., error_code: _Optional[str] = ..., raw_body: _Optional[str] = ..., body_optional: _Optional[bool] = ..., error_code_always: _Optional[bool] = ..., refused_with_400: _Optional[bool] = ..., plain_errors: _Optional[str] = ..., known_only: _Optional[bool] = ..., ignores_unknown: _Optional[bool] = ...) -> None: ...
 
 class Access(_message.Message):
-    __slots__ = ()
+    __slots__ = ("resource", "action", "caller", "scope", "cost", "unlimited", "daily", "app")
     RESOURCE_FIELD_NUMBER: _ClassVar[int]
     ACTION_FIELD_NUMBER: _ClassVar[int]
     CALLER_FIELD_NUMBER: _ClassVar[int]
@@ -274,7 +274,7 @@ class Access(_message.Message):
     def __init__(self, resource: _Optional[str] = ..., action: _Optional[str] = ..., caller: _Optional[_Union[Caller, str]] = ..., scope: _Optional[_Union[Scope, str]] = ..., cost: _Optional[str] = ..., unlimited: _Optional[bool] = ..., daily: _Optional[bool] = ..., app: _Optional[bool] = ...) -> None: ...
 
 class Command(_message.Message):
-    __slots__ = ()
+    __slots__ = ("verb", "name", "adds_jobs", "may_need_archive")
     VERB_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     ADDS_JOBS_FIELD_NUMBER: _ClassVar[int]
@@ -286,7 +286,7 @@ class Command(_message.Message):
     def __init__(self, verb: _Optional[int] = ..., name: _Optional[str] = ..., adds_jobs: _Optional[bool] = ..., may_need_archive: _Optional[bool] = ...) -> None: ...
 
 class CliCommand(_message.Message):
-    __slots__ = ()
+    __slots__ = ("command", "example", "summary", "note", "flags", "omit", "confirm", "success", "name", "columns", "empty", "alias")
     COMMAND_FIELD_NUMBER: _ClassVar[int]
     EXAMPLE_FIELD_NUMBER: _ClassVar[int]
     SUMMARY_FIELD_NUMBER: _ClassVar[int]
@@ -314,13 +314,13 @@ class CliCommand(_message.Message):
     def __init__(self, command: _Optional[str] = ..., example: _Optional[_Iterable[str]] = ..., summary: _Optional[str] = ..., note: _Optional[_Iterable[str]] = ..., flags: _Optional[str] = ..., omit: _Optional[str] = ..., confirm: _Optional[str] = ..., success: _Optional[_Iterable[str]] = ..., name: _Optional[str] = ..., columns: _Optional[str] = ..., empty: _Optional[str] = ..., alias: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class MessageRules(_message.Message):
-    __slots__ = ()
+    __slots__ = ("fast",)
     FAST_FIELD_NUMBER: _ClassVar[int]
     fast: bool
     def __init__(self, fast: _Optional[bool] = ...) -> None: ...
 
 class SdkCall(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "args", "result", "skip", "doc")
     NAME_FIELD_NUMBER: _ClassVar[int]
     ARGS_FIELD_NUMBER: _ClassVar[int]
     RESULT_FIELD_NUMBER: _ClassVar[int]
@@ -334,7 +334,7 @@ class SdkCall(_message.Message):
     def __init__(self, name: _Optional[str] = ..., args: _Optional[_Iterable[str]] = ..., result: _Optional[str] = ..., skip: _Optional[bool] = ..., doc: _Optional[str] = ...) -> None: ...
 
 class SdkGroup(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "doc", "extended")
     NAME_FIELD_NUMBER: _ClassVar[int]
     DOC_FIELD_NUMBER: _ClassVar[int]
     EXTENDED_FIELD_NUMBER: _ClassVar[int]
@@ -344,7 +344,7 @@ class SdkGroup(_message.Message):
     def __init__(self, name: _Optional[str] = ..., doc: _Optional[str] = ..., extended: _Optional[bool] = ...) -> None: ...
 
 class SdkField(_message.Message):
-    __slots__ = ()
+    __slots__ = ("name", "skip", "doc", "conversion", "type", "words", "extra_words", "max", "lift", "default_number", "positional", "zero_is_unset", "go_disabled_doc")
     NAME_FIELD_NUMBER: _ClassVar[int]
     SKIP_FIELD_NUMBER: _ClassVar[int]
     DOC_FIELD_NUMBER: _ClassVar[int]

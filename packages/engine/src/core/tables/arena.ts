@@ -331,7 +331,7 @@ export class Arena {
     for (const segment of this.segments) {
       if (segment === undefined) continue;
       let live = 0;
-      for (let at = 0; at < segment.used; ) {
+      for (let at = 0; at < segment.used;) {
         const lengthAndKind = segment.words[(at >>> 2) + 1];
         const size = (headerBytes + (lengthAndKind >>> 2) + 7) & ~7;
         const owner = segment.words[at >>> 2];

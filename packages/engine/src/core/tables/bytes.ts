@@ -48,7 +48,7 @@ export function encode<D extends DescMessage>(schema: D, message: MessageInitSha
 /** Returns a copy of a well-formed message in which a string or bytes field has a new value. It decodes nothing else. */
 export function replaceField(message: Uint8Array, tag: number, value: string | Uint8Array): Uint8Array {
   const w = new Writer(message.length + value.length + 16);
-  for (let at = 0; at < message.length; ) {
+  for (let at = 0; at < message.length;) {
     const end = fieldEnd(message, at, message.length);
     if (varintAt(message, at) !== tag) putRaw(w, message, at, end);
     at = end;

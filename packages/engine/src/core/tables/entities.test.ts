@@ -87,7 +87,7 @@ test("a cut has entities as they were, whatever happens meanwhile, with their ti
   expect(contentDigest(restored)).toBe(digest);
   const cut = cutState(s, 1, 2);
   const first = cut.next()!;
-  for (let row = s.entities.first(40); row !== -1; ) {
+  for (let row = s.entities.first(40); row !== -1;) {
     const next = s.entities.following(row);
     s.entities.setText(row, bytes("other"), 0, 5);
     if (row % 2 === 0) s.entities.remove(row);

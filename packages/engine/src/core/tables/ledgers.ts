@@ -132,7 +132,7 @@ export class Ledgers {
   }
 
   restore(saved: readonly number[]): void {
-    for (let at = 0; at < saved.length; ) {
+    for (let at = 0; at < saved.length;) {
       const [id, group, firstMs, isOpen, newestMs, unplacedBytes, segments] = saved.slice(at, (at += 7));
       const ledger = this.add(id, group, firstMs, isOpen === 1);
       ledger.newestMs = newestMs;

@@ -114,7 +114,7 @@ export function removeChain(s: State, chain: ChainRow): void {
 
 function jobRows(s: State, chain: ChainRow): RowIn<typeof chainJobTable>[] {
   const rows = [];
-  for (let next = chain.nextJob; next !== 0; ) {
+  for (let next = chain.nextJob; next !== 0;) {
     const row = chainJobTable.bySerial(s, next);
     ensure(row !== undefined && rows.length < limits.chainStepsMax + 2, "a chain has a wrong list of jobs");
     rows.push(row);

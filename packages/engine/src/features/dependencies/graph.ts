@@ -49,7 +49,7 @@ export function removeEdge(s: State, edge: Edge): void {
 
 /** Yields the edges of a target, oldest first. The loop may remove the current edge. */
 export function* edgesTo(s: State, target: Target | undefined): Generator<Edge> {
-  for (let serial = target?.first ?? 0; serial !== 0; ) {
+  for (let serial = target?.first ?? 0; serial !== 0;) {
     const edge = edges.bySerial(s, serial);
     ensure(edge !== undefined, `dependency ${serial} does not exist`);
     serial = edge.next;

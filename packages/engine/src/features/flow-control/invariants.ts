@@ -227,7 +227,7 @@ function checkTree(flow: FlowState): void {
 function checkHeap({ tree, nodes }: FlowState, parent: number): number {
   const spineOf = (node: number): number => (node === none ? 0 : nodes.spine.get(node));
   let size = 0;
-  for (const rest = [[nodes.best.get(parent), none]]; rest.length > 0; ) {
+  for (const rest = [[nodes.best.get(parent), none]]; rest.length > 0;) {
     const [node, up] = rest.pop()!;
     if (node === none) continue;
     ensure(

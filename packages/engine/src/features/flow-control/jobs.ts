@@ -157,7 +157,7 @@ export function removeTicket(s: State, row: number): void {
   const { keys, tickets, uses } = flow;
   const ticket = flow.ticketOf(row);
   if (tickets.state.get(ticket) !== 0) leaveState(flow, ticket);
-  for (let use = tickets.firstUse.get(ticket); use !== none; ) {
+  for (let use = tickets.firstUse.get(ticket); use !== none;) {
     const key = uses.key.get(use);
     const next = uses.next.get(use);
     uses.rows.remove(use);

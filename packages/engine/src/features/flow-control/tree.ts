@@ -224,7 +224,7 @@ export class Tree {
   /** Recomputes the rank of a node and of its ancestors, and wakes the queue when it gets a job that can start. */
   private update(from: number): void {
     const { nodes, heaps, s } = this;
-    for (let node = from, parent = nodes.parent.get(node); parent !== none; ) {
+    for (let node = from, parent = nodes.parent.get(node); parent !== none;) {
       this.updates++;
       s.work.schedulerUpdates++;
       const arrival = this.bestArrival(node);

@@ -93,7 +93,7 @@ export class ThrottleLog {
   /** Returns how many leases are allowed at this time. */
   room(nowMs: number): number {
     let low = 0;
-    for (let high = this.count; low < high; ) {
+    for (let high = this.count; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.at(middle) + this.windowMs < nowMs) low = middle + 1;
       else high = middle;

@@ -83,7 +83,7 @@ function pinOfStep(step: Step): string {
 
 /** Call this when a job may have got or lost its pin or its undos. It stops at the first ancestor that knows already. */
 export function reportToAncestors(run: Run): void {
-  for (let child: Run | undefined = run; child !== undefined; ) {
+  for (let child: Run | undefined = run; child !== undefined;) {
     const origin = findOrigin(run.s, child.row);
     if (origin === undefined || origin.isDetached || !origin.step.hasChild) return;
     run.s.work.archivedBytes += workOfRow;

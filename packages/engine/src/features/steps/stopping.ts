@@ -94,7 +94,7 @@ function stopChild(s: State, seq: number, manner: Manner): void {
 export function isAboutToBeStopped(s: State, row: number): boolean {
   if (stopTable.count(s) === 0) return false;
   const { namespace } = s.queueOfJob(row);
-  for (let one: number | undefined = row; one !== undefined; ) {
+  for (let one: number | undefined = row; one !== undefined;) {
     if (stopTable.find(s, namespace, numericKey(s.jobs.seq(one))) !== undefined) return true;
     s.work.archivedBytes += workOfRow;
     const origin = findOrigin(s, one);

@@ -168,7 +168,7 @@ export class UniqueLocks extends Pages implements PagedTable {
       const nowMs = heap === this.periods ? s.logTimeMs : s.servingMs;
       const max = !isRemembered ? Infinity : s.freeBytes === Infinity ? rememberedMax : rememberedMaxWithLowMemory;
       const countMax = forgetMax + (isRemembered ? Math.max(0, heap.size - rememberedMax) : 0);
-      for (let count = 0; count < countMax && (heap.nextMs <= nowMs || heap.size > max); ) {
+      for (let count = 0; count < countMax && (heap.nextMs <= nowMs || heap.size > max);) {
         // Replicas can order the locks of one job and time differently, so these are handled together.
         const { nextMs } = heap;
         for (const seq = this.seq(heap.next); heap.nextMs === nextMs && this.seq(heap.next) === seq; count++)

@@ -152,7 +152,7 @@ async function* runStream(
     send: (message) => {
       server.observe.frames?.(route, "out", 1, message.length);
       noteResponse(message.length);
-      // Copy into a plain array, because a Buffer from Node's pool would keep 8 KiB alive.
+      // Copy into a plain array, because a Buffer from Node's pool would keep 64 KiB alive.
       return responses.push(new Uint8Array(message), message.length + chunkOverheadBytes);
     },
     end: (error) => (error === undefined ? responses.end() : responses.fail(error)),

@@ -20,7 +20,7 @@ const envelope = (message: Uint8Array, flags = 0): Buffer =>
 function messagesIn(passed: readonly Uint8Array[]): Buffer[] {
   const bytes = Buffer.concat(passed);
   const messages: Buffer[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = at + 5 + bytes.readUInt32BE(at + 1);
     expect(bytes[at]).toBe(0);
     messages.push(Buffer.from(fromBinary(BytesValueSchema, bytes.subarray(at + 5, end)).value));

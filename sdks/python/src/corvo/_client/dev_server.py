@@ -36,7 +36,7 @@ def _program() -> str:
         raise RuntimeError(
             "Cannot find the corvo executable. Install the corvo-server package with pip, "
             "or set CORVO_BIN to the path of the executable. That package does not exist for macOS and Alpine: "
-            "there, install Node.js 24 and run `npm install --global @corvo/cli`. On Windows, run the tests in WSL."
+            "there, install Node.js 26 and run `npm install --global @corvo/cli`. On Windows, run the tests in WSL."
         )
     return found
 

@@ -1,1 +1,0 @@
-export function prepareNode20(): Promise<string>;
