@@ -129,7 +129,7 @@ test("a line that cannot be understood: code 2, what was meant, where to read", 
     ],
     [
       "pause a b",
-      'error: too many arguments for "pause". Expected 1 argument but got 2: a, b\nhint:  corvo queue pause --help\n',
+      'error: too many arguments for "pause". Expected 1 argument but got 2\nhint:  corvo queue pause --help\n',
     ],
     [
       "queues -o xml",

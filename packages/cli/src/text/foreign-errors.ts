@@ -14,6 +14,7 @@ export function usageMistake(text: string): { message: string; unknown?: string;
   return {
     message: first
       .replace(/^error: /, "")
+      .replace(/(but got \d+): .*/, "$1") // An argument in the wrong place may be a secret.
       .replace(/'([^']*)'/g, '"$1"')
       .replace(/\.$/, ""),
     unknown: /unknown command '(.*)'$/.exec(first)?.[1],
