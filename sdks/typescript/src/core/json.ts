@@ -121,9 +121,9 @@ function parseWithIntegers(text: string, replaceRounded: (digits: string) => unk
   );
 }
 
-/** Returns whether a parsed value has a number of 16 digits or more. This is much faster than searching its text. */
+/** Returns whether a parsed value has a number beyond the safe integers. This is much faster than searching its text. */
 function hasLargeNumber(value: unknown): boolean {
-  if (typeof value === "number") return Math.abs(value) >= 1e15;
+  if (typeof value === "number") return Math.abs(value) > Number.MAX_SAFE_INTEGER;
   if (typeof value !== "object" || value === null) return false;
   if (Array.isArray(value)) return value.some(hasLargeNumber);
   for (const name in value) if (hasLargeNumber((value as Record<string, unknown>)[name])) return true;

@@ -104,7 +104,7 @@ export class Deliveries {
     return this.waiting.length > 0 && this.waiting[0].job.payloadJson.length >= largePayloadText;
   }
 
-  /** Whether the caller is one of this worker's running handlers. It is false if the handler has no scope. */
+  /** Whether the caller is one of this worker's running handlers. */
   get isCalledByHandler(): boolean {
     const delivery = scopes.getStore()?.delivery;
     return delivery instanceof Delivery && delivery.hasSlot && delivery.backend === this.backend;
