@@ -261,8 +261,7 @@ describe.runIf(isLinuxX64)("the packages", () => {
     });
 
     test.each([
-      ["darwin", /needs Node.js 26 or newer on this machine, but this is Node.js 24.*\nhint: +Upgrade Node.js \(/],
-      ["linux", /needs Node.js 26.*\nhint: .* or install @corvo\/cli-linux-x64/],
+      ["darwin", /needs Node.js 26 or newer, but this is Node.js 24.*\nhint: +Upgrade Node.js \(/],
       ["win32", /do not run on Windows itself.\nhint: .*WSL 2/],
       ["freebsd", /does not run on freebsd-x64. It supports Linux and macOS/],
     ])("says what to do with Node 24 on %s", async (platform, message) => {

@@ -2,7 +2,7 @@
 // package manager installs the matching package as an optional dependency, so no install script is needed. Without
 // an executable, the launcher runs the portable build on the user's own Node. That build is part of `@corvo/cli`,
 // because a package cannot ask to be installed only where the others are not.
-const { accessSync, constants: fileModes, existsSync, readFileSync } = require("node:fs");
+const { existsSync, readFileSync } = require("node:fs");
 const { dirname, join } = require("node:path");
 const platforms = require("./platforms.json");
 
@@ -15,29 +15,31 @@ module.exports = function launch(program) {
   else runExecutable(executable, program);
 };
 
-/** Exits with an error unless the executable has the launcher's version and may be run. */
-function checkExecutable(executable) {
+function runExecutable(executable, program) {
+  checkNode();
   const [own, found] = [__dirname, dirname(executable)].map((folder) => require(join(folder, "package.json")).version);
   if (found !== own)
     fail(
       `@corvo/cli has version ${own}, but its executable ${executable} has version ${found}.`,
       `Install @corvo/cli again, or install @corvo/cli-${platformName}@${own}.`,
     );
-  // A failure of `process.execve` cannot be caught, because it aborts the process.
   try {
-    accessSync(executable, fileModes.X_OK);
+    // The executable replaces this process, so it receives every signal directly.
+    process.execve(executable, [program, ...process.argv.slice(2)], process.env);
   } catch (error) {
     fail(
-      `Cannot start ${executable}, because it is not executable (${error.code}).`,
+      `Cannot start ${executable} (${error.code}).`,
       "Run chmod +x on that file, or install @corvo/cli again. Its file system must not be mounted with noexec.",
     );
   }
 }
 
-function runExecutable(executable, program) {
-  checkExecutable(executable);
-  // The executable replaces this process, so it receives every signal directly.
-  process.execve(executable, [program, ...process.argv.slice(2)], process.env);
+function checkNode() {
+  if (Number.parseInt(process.versions.node, 10) < 26)
+    fail(
+      `Corvo needs Node.js 26 or newer, but this is Node.js ${process.versions.node}.`,
+      "Upgrade Node.js (https://nodejs.org/en/download).",
+    );
 }
 
 function runPortable(program) {
@@ -52,13 +54,7 @@ function runPortable(program) {
       `Corvo does not run on ${platformName}. It supports Linux and macOS, on x64 and ARM64.`,
       "Run the server on another machine. The SDK can connect to it from here.",
     );
-  if (Number.parseInt(process.versions.node, 10) < 26)
-    fail(
-      `Corvo needs Node.js 26 or newer on this machine, but this is Node.js ${process.versions.node}.`,
-      canRunExecutable()
-        ? `Upgrade Node.js, or install @corvo/cli-${platformName}, which has its own Node.js. npm leaves that package out with --omit=optional.`
-        : "Upgrade Node.js (https://nodejs.org/en/download).",
-    );
+  checkNode();
   require("./unpack.cjs")(program, (asset) => readFileSync(join(__dirname, "portable", asset)));
 }
 
