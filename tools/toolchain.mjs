@@ -7,9 +7,9 @@ import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-const goVersionMin = [1, 26];
+const goVersionMin = [1, 27];
 const pythonVersionMin = [3, 11];
-const goBin = "1.26.6";
+const goBin = "1.27.5";
 const here = fileURLToPath(new URL(".", import.meta.url));
 const goFolder = join(here, "../.cache", `go-${goBin}`);
 
@@ -44,7 +44,7 @@ export const goEnvironment = () => ({
 });
 
 /**
- * Version of Go, such as `go1.26.8`: from PATH if it is new enough, otherwise the one installed earlier, which is added
+ * Version of Go, such as `go1.27.5`: from PATH if it is new enough, otherwise the one installed earlier, which is added
  * to PATH. Undefined: neither.
  */
 export function findGo() {
