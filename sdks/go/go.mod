@@ -1,14 +1,14 @@
 module corvo.dev/corvo
 
-go 1.24.0
+go 1.27.0
 
 require (
-	connectrpc.com/connect v1.19.2
+	connectrpc.com/connect v1.21.1
 	corvo.dev/corvo/gen v0.5.0
 	google.golang.org/protobuf v1.36.12
 )
 
-require google.golang.org/genproto/googleapis/api v0.0.0-20251202230838-ff82c1b0f217 // indirect
+require google.golang.org/genproto/googleapis/api v0.0.0-20261221170044-6871568f69e5 // indirect
 
 // Only for work in this repository: Go ignores it in modules that import this one.
 replace corvo.dev/corvo/gen => ../../gen

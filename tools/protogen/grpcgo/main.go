@@ -39,8 +39,8 @@ func move(file *pluginpb.CodeGeneratorResponse_File) {
 	folder, name := path.Split(file.GetName())
 	own := packageClause.FindStringSubmatch(file.GetContent())[1] + "grpc"
 	head := fmt.Sprintf("package %s\n\nimport . %q", own, path.Join(module, folder))
-	file.Name = proto.String(path.Join(folder, own, name))
-	file.Content = proto.String(packageClause.ReplaceAllLiteralString(file.GetContent(), head))
+	file.Name = new(path.Join(folder, own, name))
+	file.Content = new(packageClause.ReplaceAllLiteralString(file.GetContent(), head))
 }
 
 func must(err error) {

@@ -1,13 +1,13 @@
 module corvo.dev/corvo/conformance/sdks/go
 
-go 1.24.0
+go 1.27.0
 
 require corvo.dev/corvo v0.5.0
 
 require (
-	connectrpc.com/connect v1.19.2 // indirect
+	connectrpc.com/connect v1.21.1 // indirect
 	corvo.dev/corvo/gen v0.5.0 // indirect
-	google.golang.org/genproto/googleapis/api v0.0.0-20251202230838-ff82c1b0f217 // indirect
+	google.golang.org/genproto/googleapis/api v0.0.0-20261221170044-6871568f69e5 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 )
 
