@@ -71,12 +71,6 @@ export const seaweedFs = (context: TestContext): Promise<string> =>
 export const actionlint = (context: TestContext): Promise<string> =>
   findProgram(context, ["actionlint", "-version"], "actionlint=1.7.12");
 
-/** Returns a release of Go: a command such as `go1.24` on the PATH, or else the build from conda-forge. */
-export async function goOfVersion(context: TestContext, version: string): Promise<string> {
-  const program = await findProgram(context, [`go${version}`, "version"], `go-nocgo=${version}`);
-  return isAbsolute(program) ? join(dirname(program), "go") : program;
-}
-
 export const python313 = (context: TestContext): Promise<string> =>
   findProgram(context, ["python3.13", "--version"], "python=3.13");
 

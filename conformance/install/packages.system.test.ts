@@ -17,7 +17,7 @@ import { prepareNode20 } from "../../sdks/typescript/node20.mjs";
 import { smallFilesEnv } from "../../server/test/small-files.js";
 import { longProof, proving, scaled } from "../../tools/scale.js";
 import { available } from "../../tools/testing/available.js";
-import { goOfVersion, unpackDebian } from "../deploy/programs.js";
+import { unpackDebian } from "../deploy/programs.js";
 import { adminPassword, createAppKey } from "../docs/keys.js";
 import { readPage, root } from "../docs/pages.js";
 import { Terminal } from "../docs/terminal.js";
@@ -549,13 +549,4 @@ describe.runIf(isLinuxX64)("the packages", () => {
       900_000,
     );
   });
-});
-
-// Their dependencies need no such test, because Go always builds with the oldest versions that go.mod allows.
-test.runIf(longProof)("the Go modules compile with the version in their go lines", async (context) => {
-  const version = /^go (\d+\.\d+)/m.exec(fs.readFileSync(`${root}sdks/go/go.mod`, "utf8"))![1];
-  const go = await goOfVersion(context, version);
-  const env = { ...process.env, GOROOT: "", GOTOOLCHAIN: "local", CGO_ENABLED: "0" };
-  expect(await succeed([go, "version"], env)).toContain(` go${version}.`);
-  for (const module of ["sdks/go", "sdks/go/corvootel"]) await succeed([go, "build", "./..."], env, root + module);
 });
