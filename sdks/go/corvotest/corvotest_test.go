@@ -149,7 +149,7 @@ func TestWorkPassesTheUndoneStepAndShowsTheOutput(t *testing.T) {
 	})
 	var got string
 	for _, e := range corvotest.WorkWith(t, worker, order{}, corvotest.Given{Undoing: &corvo.Undoing{Key: "k"}}).Output {
-		got += fmt.Sprintf("%s|%s|%d|%s|%v\n", e.Kind, e.Level, len(e.Text), e.Data, e.Reset)
+		got += fmt.Sprintf("%s|%s|%d|%s|%v\n", e.Kind, e.Level, len(e.Text), string(e.Data), e.Reset)
 	}
 	const want = `log|error|6|{"msg":"own","order":{"key":"k"}}|false
 text||65535||true
