@@ -53,7 +53,7 @@ print(found.results[0].id, found.damaged_job_ids)
   const go = snippet(`
 jobs, err := client.Jobs(ctx, "${lost}", "${kept}")
 fmt.Println(err, jobs[0].ID)
-for job, err := range admin.New(client).Search.Jobs(ctx, admin.JobFilter{PayloadContains: corvo.Ptr("order")}) { fmt.Println(job.ID, err) }
+for job, err := range admin.New(client).Search.Jobs(ctx, admin.JobFilter{PayloadContains: new("order")}) { fmt.Println(job.ID, err) }
 found, err := admin.New(client).Search.Fulltext(ctx, "order", admin.FulltextOptions{})
 fmt.Println(found.Results[0].ID, found.DamagedJobIDs, err)
 `);

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -247,8 +248,8 @@ func (w *Worker) callHandler(ctx context.Context, d *Delivery) error {
 	kept := &keptHandler{do: d.handler.do, err: errHandlerSkipped}
 	err := recoverPanic(func() error {
 		do := kept.call
-		for i := len(w.middleware) - 1; i >= 0; i-- {
-			do = w.middleware[i](do)
+		for _, wrap := range slices.Backward(w.middleware) {
+			do = wrap(do)
 		}
 		return do(ctx, d)
 	})

@@ -69,7 +69,7 @@ func Connect(options ...ClientOption) (*Client, error) {
 		return nil, err
 	}
 	c := &Client{
-		o: o, conn: conn, rpc: Ptr(transport.Service(conn, newStubs)), waiters: enqueue.NewWaiters(conn), enqueuer: enqueue.NewEnqueuer(conn),
+		o: o, conn: conn, rpc: new(transport.Service(conn, newStubs)), waiters: enqueue.NewWaiters(conn), enqueuer: enqueue.NewEnqueuer(conn),
 	}
 	return c.with(readMode{}), nil
 }

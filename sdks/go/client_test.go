@@ -20,8 +20,7 @@ func TestConnectRefusesOptions(t *testing.T) {
 		"transport": corvo.WithTransport("http3"), "namespace": corvo.WithNamespace(""),
 	} {
 		_, err := corvo.Connect(option)
-		var refused *corvo.Error
-		if !errors.As(err, &refused) || refused.Field != field || !errors.Is(err, corvo.InvalidArgument) {
+		if refused, ok := errors.AsType[*corvo.Error](err); !ok || refused.Field != field || !errors.Is(err, corvo.InvalidArgument) {
 			t.Errorf("%s: %v", field, err)
 		}
 	}
@@ -38,14 +37,12 @@ func TestEnqueueRefusesBeforeSending(t *testing.T) {
 		"parent_id": {corvo.WithParentID("\xff")},
 	} {
 		_, err := client.Enqueue(Within(t), corvo.To("q", 1), options...)
-		var refused *corvo.Error
-		if !errors.As(err, &refused) || refused.Field != field || refused.OutcomeUnknown() {
+		if refused, ok := errors.AsType[*corvo.Error](err); !ok || refused.Field != field || refused.OutcomeUnknown() {
 			t.Errorf("%s: %v", field, err)
 		}
 	}
 	_, err = client.EnqueueMany(Within(t), corvo.Add(corvo.To("q", 1)), corvo.Add(corvo.To("", 1)))
-	var refused *corvo.Error
-	if !errors.As(err, &refused) || refused.Field != "jobs[1].queue" {
+	if refused, ok := errors.AsType[*corvo.Error](err); !ok || refused.Field != "jobs[1].queue" {
 		t.Error(err)
 	}
 }
@@ -71,12 +68,11 @@ func TestAListWithWrongRawJSONAddsNothing(t *testing.T) {
 	good := corvo.Add(corvo.To(queue, json.RawMessage(`{"a":1}`)))
 	for _, text := range []string{`{`, `{"a":1}}`, `{"a":01}`, "{\"a\":\"\n\"}", `[`, ` `} {
 		_, err := client.EnqueueMany(Within(t), good, corvo.Add(corvo.To(queue, json.RawMessage(text))))
-		var refused *corvo.Error
-		if !errors.As(err, &refused) || refused.Reason != corvo.InvalidArgument || refused.Field != "jobs[1].payload" {
+		if refused, ok := errors.AsType[*corvo.Error](err); !ok || refused.Reason != corvo.InvalidArgument || refused.Field != "jobs[1].payload" {
 			t.Errorf("%q: %#v", text, err)
 		}
 	}
-	for job, err := range admin.New(client).Search.Jobs(Within(t), admin.JobFilter{Queue: corvo.Ptr(queue)}) {
+	for job, err := range admin.New(client).Search.Jobs(Within(t), admin.JobFilter{Queue: new(queue)}) {
 		t.Error(job, err)
 	}
 }
@@ -85,8 +81,7 @@ func TestAServerThatIsAway(t *testing.T) {
 	client, err := corvo.Connect(corvo.WithURL("http://127.0.0.1:1"), corvo.WithTries(2))
 	Must(t, err)
 	_, err = client.Enqueue(Within(t), corvo.To("q", 1))
-	var lost *corvo.Error
-	if !errors.As(err, &lost) || lost.Reason != corvo.Unavailable || !lost.OutcomeUnknown() || !strings.Contains(err.Error(), "refused") {
+	if lost, ok := errors.AsType[*corvo.Error](err); !ok || lost.Reason != corvo.Unavailable || !lost.OutcomeUnknown() || !strings.Contains(err.Error(), "refused") {
 		t.Fatalf("%#v", err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -108,8 +103,7 @@ func TestAListOfMoreThan15MiBIsRejected(t *testing.T) {
 		jobs = append(jobs, corvo.Add(corvo.To(queue, text)))
 	}
 	_, err := client.EnqueueMany(Within(t), jobs...)
-	var refused *corvo.Error
-	if !errors.As(err, &refused) || refused.Reason != corvo.TooLarge || refused.Field != "jobs" {
+	if refused, ok := errors.AsType[*corvo.Error](err); !ok || refused.Reason != corvo.TooLarge || refused.Field != "jobs" {
 		t.Fatal(err)
 	}
 }
@@ -130,7 +124,7 @@ func TestABulkActionTakesItsPreview(t *testing.T) {
 func TestAListedBudgetIsDeletedByItsScope(t *testing.T) {
 	client, queue := Connect(t)
 	budgets := admin.New(client).Budgets
-	Must(t, budgets.Set(Within(t), admin.QueueBudget(queue), admin.Budget{DailyUSD: corvo.Ptr(5.0)}))
+	Must(t, budgets.Set(Within(t), admin.QueueBudget(queue), admin.Budget{DailyUSD: new(5.0)}))
 	listed, err := budgets.List(Within(t))
 	Must(t, err)
 	Must(t, budgets.Delete(Within(t), listed[0].BudgetScope()))

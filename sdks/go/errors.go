@@ -65,8 +65,7 @@ const (
 
 // Error is the error of a failed call. Test for a [Reason] with errors.Is, or read its fields:
 //
-//	var failure *corvo.Error
-//	if errors.As(err, &failure) { log.Print(failure.Field) }
+//	if failure, ok := errors.AsType[*corvo.Error](err); ok { log.Print(failure.Field) }
 //
 // It has these fields:
 //

@@ -98,8 +98,7 @@ func ExampleError() {
 	}
 	defer client.Close()
 	_, err = client.Job(context.Background(), "job_00000000000000000000000000")
-	var refused *corvo.Error
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*corvo.Error](err); ok {
 		fmt.Println(string(refused.Reason), errors.Is(err, corvo.NotFound), refused.OutcomeUnknown())
 	}
 	// Output: NOT_FOUND true false

@@ -41,7 +41,7 @@ func WithLimit(name, key string, cost int) EnqueueOption {
 		if at < 0 {
 			at, flow.Limits = len(flow.Limits), append(flow.Limits, nil)
 		}
-		flow.Limits[at] = &corvov1.LimitUse{Name: name, Key: key, Cost: Ptr(uint32(cost))}
+		flow.Limits[at] = &corvov1.LimitUse{Name: name, Key: key, Cost: new(uint32(cost))}
 		if at == limitsMax {
 			return invalid("flow.limits", fmt.Sprintf("can have at most %d limits; remove a WithLimit option", limitsMax))
 		}

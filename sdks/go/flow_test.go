@@ -86,8 +86,7 @@ func TestInvalidFlowOptionsNameTheirField(t *testing.T) {
 		{"time_limit", corvo.WithTimeLimit(25 * time.Hour)},
 	} {
 		_, _, err := outbox.Row(corvo.To("q", 1), c.option)
-		var rejected *corvo.Error
-		if !errors.As(err, &rejected) || rejected.Reason != corvo.InvalidArgument || rejected.Field != c.field {
+		if rejected, ok := errors.AsType[*corvo.Error](err); !ok || rejected.Reason != corvo.InvalidArgument || rejected.Field != c.field {
 			t.Errorf("%s: got %v", c.field, err)
 		}
 	}

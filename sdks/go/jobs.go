@@ -45,7 +45,7 @@ func (c *Client) Job(ctx context.Context, id string) (*JobInfo, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Ptr(decodeJobInfo(answer.Job)), nil
+	return new(decodeJobInfo(answer.Job)), nil
 }
 
 // Jobs returns several jobs in the order of their IDs. Jobs that do not exist are left out. If some jobs are damaged on
@@ -61,7 +61,7 @@ func (c *Client) Jobs(ctx context.Context, ids ...string) ([]*JobInfo, error) {
 		}
 		damaged = append(damaged, answer.DamagedJobIds...)
 		for _, job := range answer.Jobs {
-			found = append(found, Ptr(decodeJobInfo(job)))
+			found = append(found, new(decodeJobInfo(job)))
 		}
 	}
 	return found, core.DamagedError(damaged)
@@ -96,7 +96,7 @@ func (c *Client) Finished(ctx context.Context, id string) (*JobInfo, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Ptr(decodeJobInfo(job)), nil
+	return new(decodeJobInfo(job)), nil
 }
 
 // Call enqueues a job, waits for it to finish, and decodes its result into the value that result points to. Pass nil if

@@ -31,7 +31,7 @@ func encodeLimitReports(reports []LimitReport) (messages []*corvov1.LimitReport,
 		err = spanWithinDay("pause", report.Pause)
 		message := &corvov1.LimitReport{Name: report.Name, PauseMs: core.Milliseconds(report.Pause)}
 		if report.Cost != nil {
-			message.Cost, err = Ptr(uint32(*report.Cost)), cmp.Or(err, checkCost(*report.Cost, 0))
+			message.Cost, err = new(uint32(*report.Cost)), cmp.Or(err, checkCost(*report.Cost, 0))
 		}
 		if err != nil {
 			return nil, nested(fmt.Sprintf("limits[%d]", i), err)

@@ -23,13 +23,13 @@ func TestSortedPages(t *testing.T) {
 		ids = append(ids, added.ID)
 	}
 	options := admin.PageOptions{Sort: "priority", Ascending: true, Limit: 2}
-	first, err := admin.New(CaughtUp(t, client)).Search.Page(ctx, admin.JobFilter{Queue: corvo.Ptr(queue)}, options)
+	first, err := admin.New(CaughtUp(t, client)).Search.Page(ctx, admin.JobFilter{Queue: new(queue)}, options)
 	Must(t, err)
 	if len(first.Jobs) != 2 || first.Jobs[0].ID != ids[2] || first.Jobs[1].ID != ids[0] || first.Total != 3 || first.LogIndex == 0 {
 		t.Errorf("%+v", first)
 	}
 	options.Cursor = first.Cursor
-	last, err := admin.New(client).Search.Page(ctx, admin.JobFilter{Queue: corvo.Ptr(queue)}, options)
+	last, err := admin.New(client).Search.Page(ctx, admin.JobFilter{Queue: new(queue)}, options)
 	if err != nil || len(last.Jobs) != 1 || last.Jobs[0].ID != ids[1] || last.Cursor != "" {
 		t.Errorf("%+v %v", last, err)
 	}
@@ -40,8 +40,8 @@ func TestSortedPages(t *testing.T) {
 
 func TestNamespacesAndTheirRateLimits(t *testing.T) {
 	access, ctx := admin.New(ConnectTo(t, servertest.Start(t).URL)).Access, Within(t)
-	Must(t, access.CreateNamespace(ctx, "shop", admin.NamespaceOptions{Shard: corvo.Ptr(0)}))
-	ExpectReason(t, access.CreateNamespace(ctx, "second", admin.NamespaceOptions{Shard: corvo.Ptr(1)}), corvo.InvalidValue) // the server has one shard
+	Must(t, access.CreateNamespace(ctx, "shop", admin.NamespaceOptions{Shard: new(0)}))
+	ExpectReason(t, access.CreateNamespace(ctx, "second", admin.NamespaceOptions{Shard: new(1)}), corvo.InvalidValue) // the server has one shard
 	if all, err := access.Namespaces(ctx); err != nil || len(all) != 2 || all[1].Name != "shop" {
 		t.Errorf("%+v: %v", all, err)
 	}

@@ -33,21 +33,19 @@ type clientOptions struct {
 func defaultClientOptions() *clientOptions {
 	namespace, hasNamespace := os.LookupEnv("CORVO_NAMESPACE")
 	return &clientOptions{
-		Options: transport.Options{
-			URL:           cmp.Or(os.Getenv("CORVO_SERVER"), "http://localhost:8080"),
-			HasDefaultURL: os.Getenv("CORVO_SERVER") == "",
-			APIKey:        os.Getenv("CORVO_API_KEY"),
-			Namespace:     namespace,
-			Timeout:       30 * time.Second,
-			Tries:         30,
-			Backoff:       core.Backoff{Base: 50 * time.Millisecond, Max: 5 * time.Second},
-			PingAfter:     6 * time.Second,
-			PingTimeout:   5 * time.Second,
-			AnswerTime:    30 * time.Second,
-		},
-		hasNamespace: hasNamespace,
-		transport:    Transport(cmp.Or(os.Getenv("CORVO_TRANSPORT"), string(TransportAuto))),
-		followLeader: cmp.Or(os.Getenv("CORVO_FOLLOW_LEADER"), "true"),
+		URL:           cmp.Or(os.Getenv("CORVO_SERVER"), "http://localhost:8080"),
+		HasDefaultURL: os.Getenv("CORVO_SERVER") == "",
+		APIKey:        os.Getenv("CORVO_API_KEY"),
+		Namespace:     namespace,
+		Timeout:       30 * time.Second,
+		Tries:         30,
+		Backoff:       core.Backoff{Base: 50 * time.Millisecond, Max: 5 * time.Second},
+		PingAfter:     6 * time.Second,
+		PingTimeout:   5 * time.Second,
+		AnswerTime:    30 * time.Second,
+		hasNamespace:  hasNamespace,
+		transport:     Transport(cmp.Or(os.Getenv("CORVO_TRANSPORT"), string(TransportAuto))),
+		followLeader:  cmp.Or(os.Getenv("CORVO_FOLLOW_LEADER"), "true"),
 	}
 }
 
@@ -234,6 +232,7 @@ func WithRequestID(id string) RequestIDOption { return RequestIDOption(id) }
 
 func (id RequestIDOption) applyToCall(o *callOptions) { o.requestID = string(id) }
 
-// Ptr returns a pointer to a value. Use it for options that distinguish a zero value from "not set", as in
-// corvo.Schedule{Paused: corvo.Ptr(false)}.
-func Ptr[T any](value T) *T { return &value }
+// Ptr returns a pointer to a value, as the built-in function new does.
+//
+//go:fix inline
+func Ptr[T any](value T) *T { return new(value) }

@@ -258,8 +258,7 @@ func (p *panicError) Unwrap() error {
 }
 
 func backtrace(err error) string {
-	var p *panicError
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*panicError](err); ok {
 		return p.stack
 	}
 	return ""

@@ -178,7 +178,7 @@ func First(ctx context.Context, name string, timeout time.Duration, contenders .
 
 // waitUpTo converts a timeout. One that is too long stays too long for the server, but cannot overflow.
 func waitUpTo(timeout time.Duration) *corvov1.StepWait {
-	return &corvov1.StepWait{TimeoutMs: Ptr(core.Milliseconds(min(max(0, timeout), 2*MaxWait)))}
+	return &corvov1.StepWait{TimeoutMs: new(core.Milliseconds(min(max(0, timeout), 2*MaxWait)))}
 }
 
 // wait returns the record of a wait together with its failure. The record is nil only after an interruption.

@@ -266,10 +266,10 @@ func describeFailure(finish *corvov1.StepFinish, o *outcome) error {
 	case outcomeBroken:
 		return fmt.Errorf("has returned an invalid outcome: %w", o)
 	case outcomeRetry, outcomeSnooze, outcomeRelease, outcomeRateLimited:
-		finish.RetryAfterMs = Ptr(core.Milliseconds(o.delay))
+		finish.RetryAfterMs = new(core.Milliseconds(o.delay))
 	}
 	if o.isFailure() {
-		finish.Error, finish.Discard = Ptr(cmp.Or(fit(o.Error()), "the error has no message")), o.kind == outcomeDiscard
+		finish.Error, finish.Discard = new(cmp.Or(fit(o.Error()), "the error has no message")), o.kind == outcomeDiscard
 	}
 	return nil
 }
@@ -369,7 +369,7 @@ func newCall(ctx context.Context, kind corvov1.StepKind, name string) (*stepCall
 // invalid parks the job because of an argument.
 func (c *stepCall) invalid(err error) error {
 	problem := err.Error()
-	if rejected := new(Error); errors.As(err, &rejected) {
+	if rejected, ok := errors.AsType[*Error](err); ok {
 		problem = rejected.Message
 	}
 	return c.branch.Invalid(c.ctx, c.start.Name, errors.New("has an invalid argument: "+problem))

@@ -129,7 +129,7 @@ func (w withDefaults) Defaults() []corvo.EnqueueOption { return w.options }
 func TestADefaultThatABatchCallbackCannotHaveIsRejected(t *testing.T) {
 	client, queue := Connect(t)
 	_, err := client.Batches.Create(Within(t), withDefaults{queue, []corvo.EnqueueOption{corvo.WithUniqueKey("k")}})
-	if refused := new(corvo.Error); !errors.As(err, &refused) || refused.Field != "callback.unique_key" {
+	if refused, ok := errors.AsType[*corvo.Error](err); !ok || refused.Field != "callback.unique_key" {
 		t.Error(err)
 	}
 }
@@ -168,7 +168,7 @@ func TestAPreviewRejectsVariablesThatWereNeverSet(t *testing.T) {
 func TestBulkRejectsAnIncompleteTargetButNotAnEmptyList(t *testing.T) {
 	client, queue := Connect(t)
 	search := admin.New(client).Search
-	negative := admin.BulkTarget{Jobs: admin.JobFilter{Queue: &queue}, ExpectedCount: corvo.Ptr[int64](-1)}
+	negative := admin.BulkTarget{Jobs: admin.JobFilter{Queue: &queue}, ExpectedCount: new(int64(-1))}
 	for _, target := range []admin.BulkTarget{negative, {Jobs: admin.BulkPreview{}}, {}} {
 		_, err := search.Bulk(Within(t), admin.BulkCancel, target)
 		ExpectReason(t, err, corvo.InvalidArgument)
@@ -181,7 +181,7 @@ func TestBulkRejectsAnIncompleteTargetButNotAnEmptyList(t *testing.T) {
 
 func TestNoKeyIsCreatedWithAnEmptyRestriction(t *testing.T) {
 	client := ConnectTo(t, "http://127.0.0.1:1") // no server is there
-	for _, options := range []admin.KeyOptions{{Namespace: corvo.Ptr("")}, {QueueScope: corvo.Ptr("")}} {
+	for _, options := range []admin.KeyOptions{{Namespace: new("")}, {QueueScope: new("")}} {
 		_, err := admin.New(client).Access.CreateKey(Within(t), "ada", options)
 		ExpectReason(t, err, corvo.InvalidArgument)
 	}
@@ -197,7 +197,7 @@ func TestInvalidArgumentsAreRejectedByName(t *testing.T) {
 		"state":    ofState,
 		"events":   ofEvents,
 	} {
-		if known := new(corvo.Error); !errors.As(err, &known) || known.Field != field {
+		if known, ok := errors.AsType[*corvo.Error](err); !ok || known.Field != field {
 			t.Errorf("%s: %v", field, err)
 		}
 	}
@@ -224,7 +224,7 @@ func TestAJobCompletesWithoutAResultThatTheServerRejects(t *testing.T) {
 
 func TestABudgetStopsAHandlerAndIsNamed(t *testing.T) {
 	client, queue := Connect(t)
-	Must(t, admin.New(client).Budgets.Set(Within(t), admin.QueueBudget(queue), admin.Budget{PerJobUSD: corvo.Ptr(1.0)}))
+	Must(t, admin.New(client).Budgets.Set(Within(t), admin.QueueBudget(queue), admin.Budget{PerJobUSD: new(1.0)}))
 	t.Cleanup(func() { Must(t, admin.New(client).Budgets.Delete(context.Background(), admin.QueueBudget(queue))) })
 	losses := make(chan error, 10)
 	worker := corvo.NewWorker(client, corvo.WithOnEvent(func(e corvo.WorkerEvent) {

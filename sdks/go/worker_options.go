@@ -31,17 +31,15 @@ type workerOptions struct {
 func defaultWorkerOptions() workerOptions {
 	hostname, _ := os.Hostname()
 	return workerOptions{
-		Options: worker.Options{
-			Concurrency:     10,
-			Prefetch:        worker.AdaptivePrefetch,
-			StuckGrace:      30 * time.Second,
-			Lease:           time.Minute,
-			Wait:            20 * time.Second,
-			ShutdownTimeout: 25 * time.Second,
-			WorkerID:        defaultWorkerID(hostname),
-			Hostname:        hostname,
-		},
-		onEvent: warnings(),
+		Concurrency:     10,
+		Prefetch:        worker.AdaptivePrefetch,
+		StuckGrace:      30 * time.Second,
+		Lease:           time.Minute,
+		Wait:            20 * time.Second,
+		ShutdownTimeout: 25 * time.Second,
+		WorkerID:        defaultWorkerID(hostname),
+		Hostname:        hostname,
+		onEvent:         warnings(),
 	}
 }
 

@@ -408,7 +408,7 @@ func (c *Case) CheckResults() {
 	taskID := c.addTask("", asynq.Retention(day))
 	c.reach(taskID, jobID, "completed completed")
 	same(string(c.task(taskID).Result), string(c.job(jobID).Result), 7)
-	ok(admin.New(c.client).SetRetention(ctx, "q", admin.SetRetentionOptions{Completed: corvo.Ptr(day)}))
+	ok(admin.New(c.client).SetRetention(ctx, "q", admin.SetRetentionOptions{Completed: new(day)}))
 	c.advance(time.Hour)
 	becomes(func() any { return errors.Is(errorOf(c.client.Job(ctx, jobID)), corvo.NotFound) }, true)
 }

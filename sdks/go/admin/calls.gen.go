@@ -788,7 +788,7 @@ func (g *Agents) AddPolicy(ctx context.Context, name string, o PolicyOptions, op
 	check, request := new(convert.Check), new(corvov1.SetApprovalPolicyRequest)
 	request.Name = name
 	request.Mode = o.Mode
-	request.Enabled = corvo.Ptr(!o.Disabled)
+	request.Enabled = new(!o.Disabled)
 	request.Queue = o.Queue
 	request.TagsJson = check.StringMap("tags", o.Tags)
 	request.MinCostUsd = o.MinCostUSD
@@ -3068,7 +3068,7 @@ type ServerInfo struct {
 // JobFilter holds conditions for selecting jobs. A job must meet all of the conditions that you set. Times are
 // compared to the millisecond.
 //
-// Set the pointer fields with [corvo.Ptr]. A field that is nil or false, or has the zero time, restricts nothing. A string,
+// Set the pointer fields with new(value). A field that is nil or false, or has the zero time, restricts nothing. A string,
 // slice or map that is empty but not nil is rejected with [corvo.InvalidArgument].
 type JobFilter struct {
 	// Queue matches jobs in this queue.

@@ -130,7 +130,7 @@ type BulkTarget struct {
 	// Jobs selects the jobs, and is required.
 	Jobs Selection
 	// ExpectedCount is the number of jobs that you expect to select, and is required with a [JobFilter]. Set it with
-	// [corvo.Ptr]. The call fails with [corvo.ScopeChanged] if the number differs.
+	// new(count). The call fails with [corvo.ScopeChanged] if the number differs.
 	ExpectedCount *int64
 	// MoveTo is the new queue of [BulkMove].
 	MoveTo string
@@ -166,7 +166,7 @@ func (s *Search) Bulk(
 	target.Jobs.addTo(check, request)
 	check.Report(core.CheckPriority(request.Priority))
 	if target.ExpectedCount != nil {
-		request.ExpectedCount = corvo.Ptr(check.Between("expected_count", *target.ExpectedCount, 0, math.MaxInt32))
+		request.ExpectedCount = new(check.Between("expected_count", *target.ExpectedCount, 0, math.MaxInt32))
 	}
 	response, err := checkedCall(ctx, s.c, check, s.c.rpc.bulk.Bulk, request, options...)
 	return decodeBulkResult(response), err

@@ -89,8 +89,7 @@ func TestEachCall(t *testing.T) {
 	})
 	t.Run("Enqueue too much", func(t *testing.T) {
 		_, err := c.Enqueue("large", strings.Repeat("x", 300<<10))
-		var large *client.PayloadTooLargeError
-		if !errors.As(err, &large) {
+		if _, ok := errors.AsType[*client.PayloadTooLargeError](err); !ok {
 			t.Fatal(err)
 		}
 	})

@@ -131,8 +131,7 @@ func TestCalls(t *testing.T) {
 		t.Fatal(found, err)
 	}
 	_, err = c.Enqueue("calls", strings.Repeat("x", 300<<10))
-	var large *client.PayloadTooLargeError
-	if !errors.As(err, &large) {
+	if _, ok := errors.AsType[*client.PayloadTooLargeError](err); !ok {
 		t.Fatal(err)
 	}
 }

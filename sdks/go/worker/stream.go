@@ -87,8 +87,7 @@ func (s *LifecycleStream) Exchange(request LifecycleRequest) (*LifecycleResponse
 		return nil, s.client.err
 	}
 	answer, err := s.exchange(frameOf(request))
-	var elsewhere *ErrNotLeader
-	if s.resilient && errors.As(err, &elsewhere) && elsewhere.LeaderAddr != "" {
+	if elsewhere, ok := errors.AsType[*ErrNotLeader](err); ok && s.resilient && elsewhere.LeaderAddr != "" {
 		s.url = elsewhere.LeaderAddr
 		return s.exchange(frameOf(request))
 	}

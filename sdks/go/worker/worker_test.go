@@ -179,8 +179,7 @@ func TestStreamsAndTheLeader(t *testing.T) {
 	stream := c.OpenLifecycleStream(within(t))
 	defer stream.Close()
 	_, err := stream.Exchange(frame)
-	var elsewhere *worker.ErrNotLeader
-	if !errors.As(err, &elsewhere) || elsewhere.LeaderAddr != leader {
+	if elsewhere, ok := errors.AsType[*worker.ErrNotLeader](err); !ok || elsewhere.LeaderAddr != leader {
 		t.Fatal(err)
 	}
 

@@ -17,7 +17,7 @@ const stubName = ({ name }) => name[0].toLowerCase() + name.slice(1, -"Service".
 const lowerFirst = (text) => text[0].toLowerCase() + text.slice(1);
 
 const emptyConditionsNote = `//
-// Set the pointer fields with [Ptr]. A field that is nil or false, or has the zero time, restricts nothing. A string,
+// Set the pointer fields with new(value). A field that is nil or false, or has the zero time, restricts nothing. A string,
 // slice or map that is empty but not nil is rejected with [InvalidArgument].`;
 
 const clientDoc = `// Client offers the administrative calls of a Corvo server or cluster. Create one with [New]. It is safe for concurrent
@@ -39,10 +39,7 @@ export function goFiles(model) {
   const admin = [client, packageCode(administrative, model)];
   return {
     "sdks/go/calls.gen.go": file("corvo", packageCode(everyday, model)),
-    "sdks/go/admin/calls.gen.go": file(
-      "admin",
-      qualified(admin, [...sharedNames, "Ptr", "CallOption", "InvalidArgument"]),
-    ),
+    "sdks/go/admin/calls.gen.go": file("admin", qualified(admin, [...sharedNames, "CallOption", "InvalidArgument"])),
   };
 }
 
@@ -221,7 +218,7 @@ function converted(value, isInput, given) {
   // A list is checked as a whole, because gofmt would break a long function literal into several lines.
   const check = value.shape === "list" ? value.checks.go?.replace("CheckedWord", "CheckedWords") : value.checks?.go;
   const source = isInput ? apply(check, present, name) : given;
-  if (value.goDisabledDoc) return isInput ? `Ptr(!${source})` : `!${source}`;
+  if (value.goDisabledDoc) return isInput ? `new(!${source})` : `!${source}`;
   const each = (item) => apply(value.codec.go[isInput ? 2 : 1], item, name);
   if (isInput && value.rejectsUnset) return `requireStates(check, ${each(source)})`;
   const isScalarPointer = isPointer(value, isInput) && !value.codec.isMessage;

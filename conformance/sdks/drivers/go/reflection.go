@@ -33,9 +33,9 @@ func plainName(name string) string {
 // member returns the field or method of a struct that has this name in the protocol. The result is invalid if there is none.
 func member(owner reflect.Value, name string) reflect.Value {
 	matches := func(other string) bool { return plainName(other) == plainName(name) }
-	for i := range owner.NumMethod() {
-		if matches(owner.Type().Method(i).Name) {
-			return owner.Method(i)
+	for method, bound := range owner.Methods() {
+		if matches(method.Name) {
+			return bound
 		}
 	}
 	return reflect.Indirect(owner).FieldByNameFunc(func(other string) bool {
@@ -47,7 +47,7 @@ func member(owner reflect.Value, name string) reflect.Value {
 func methodAt(c *corvo.Client, path string) reflect.Value {
 	for _, client := range []any{c, admin.New(c)} {
 		found := reflect.ValueOf(client)
-		for _, name := range strings.Split(path, ".") {
+		for name := range strings.SplitSeq(path, ".") {
 			if found.IsValid() {
 				found = member(found, name)
 			}
@@ -125,12 +125,12 @@ func encode(v reflect.Value) any {
 		return items
 	case reflect.Struct:
 		fields := object{}
-		for i := range v.NumField() {
-			name := capitals.ReplaceAllStringFunc(v.Type().Field(i).Name, func(s string) string { return s[:1] + strings.ToLower(s[1:]) })
-			if t := v.Field(i).Type(); t == reflect.TypeFor[time.Duration]() || t == reflect.TypeFor[*time.Duration]() {
+		for field, value := range v.Fields() {
+			name := capitals.ReplaceAllStringFunc(field.Name, func(s string) string { return s[:1] + strings.ToLower(s[1:]) })
+			if t := field.Type; t == reflect.TypeFor[time.Duration]() || t == reflect.TypeFor[*time.Duration]() {
 				name += "Ms"
 			}
-			fields[strings.ToLower(name[:1])+name[1:]] = encode(v.Field(i))
+			fields[strings.ToLower(name[:1])+name[1:]] = encode(value)
 		}
 		return clean(fields)
 	}

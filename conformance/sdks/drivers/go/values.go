@@ -81,7 +81,7 @@ func withFlow(raw json.RawMessage) corvo.EnqueueOption {
 	}
 	for _, name := range slices.Sorted(maps.Keys(flow.Limits)) {
 		use := flow.Limits[name]
-		options = append(options, corvo.WithLimit(name, use.Key, int(math.Ceil(*cmp.Or(use.Cost, corvo.Ptr(1.0))))))
+		options = append(options, corvo.WithLimit(name, use.Key, int(math.Ceil(*cmp.Or(use.Cost, new(1.0))))))
 	}
 	if flow.Sequence != nil {
 		options = append(options, callWith(corvo.WithSequence, "sequence", flow.Sequence).Interface().(corvo.EnqueueOption))

@@ -422,8 +422,7 @@ func (d *driver) outcomeOf(worker string, r *run) (o outcome) {
 	case o = <-r.outcome:
 	case <-r.ctx.Done():
 		reason := object{"event": "cancelled", "worker": worker, "run": r.name, "reason": "LEASE_LOST"}
-		var cause *corvo.Error
-		if errors.As(context.Cause(r.ctx), &cause) {
+		if cause, ok := errors.AsType[*corvo.Error](context.Cause(r.ctx)); ok {
 			reason["reason"] = string(cause.Reason)
 		}
 		d.write(reason)

@@ -165,8 +165,7 @@ func DamagedError(ids []string) error {
 // ContextError is the reason why a context has ended.
 func ContextError(ctx context.Context) *Error {
 	cause := context.Cause(ctx)
-	var known *Error
-	if errors.As(cause, &known) {
+	if known, ok := errors.AsType[*Error](cause); ok {
 		return known
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {

@@ -191,8 +191,7 @@ func TestAFrameWhoseStreamBrokeIsNotSplit(t *testing.T) {
 		one, two := joinGroup(t, Within(t), client, corvo.To("q", 1)), joinGroup(t, Within(t), client, corvo.To("q", 2))
 		resume()
 		for _, got := range []enqueueResult{Receive(t, one), Receive(t, two)} {
-			var failed *corvo.Error
-			if !errors.As(got.err, &failed) || failed.Reason != corvo.OutcomeUnknown || !failed.OutcomeUnknown() {
+			if failed, ok := errors.AsType[*corvo.Error](got.err); !ok || failed.Reason != corvo.OutcomeUnknown || !failed.OutcomeUnknown() {
 				t.Errorf("%s: %#v", reason, got.err)
 			}
 		}

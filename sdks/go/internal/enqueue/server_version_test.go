@@ -49,13 +49,11 @@ func TestAnOldServerGetsNoJobAndANewOneIsAskedOnce(t *testing.T) {
 	server.lookups.Store(0)
 	var calls sync.WaitGroup
 	for range 20 {
-		calls.Add(1)
-		go func() {
-			defer calls.Done()
+		calls.Go(func() {
 			if _, err := client.Enqueue(ctx, job); err != nil {
 				t.Error(err)
 			}
-		}()
+		})
 	}
 	calls.Wait()
 	ExpectEqual(t, server.lookups.Load(), int64(1))
@@ -78,7 +76,7 @@ func (s *cutOffServer) GetServerInfo(
 
 func TestAnEmptyResponseIsNotTakenForAnOldServer(t *testing.T) {
 	enqueue := func(tries int) error {
-		server := &cutOffServer{FakeServer: FakeServer{Answer: AddedByPayload}}
+		server := &cutOffServer{Answer: AddedByPayload}
 		_, err := ConnectToHandler(t, server.Serve(server), corvo.WithTries(tries)).Enqueue(Within(t), corvo.To("q", 1))
 		return err
 	}

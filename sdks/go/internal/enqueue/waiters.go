@@ -124,7 +124,7 @@ func (ws *Waiters) send(g *callerGroup) {
 
 // call returns the outcomes of the jobs whose wait is over, by their IDs.
 func (ws *Waiters) call(waitID string, waiters []*waiter) map[string]waitOutcome {
-	request := &corvov1.AwaitJobsRequest{WaitId: waitID, TimeoutMs: proto.Uint32(uint32(awaitTime.Milliseconds()))}
+	request := &corvov1.AwaitJobsRequest{WaitId: waitID, TimeoutMs: new(uint32(awaitTime.Milliseconds()))}
 	for _, w := range waiters {
 		request.JobIds = append(request.JobIds, w.id)
 	}

@@ -19,15 +19,14 @@ var errNoResponse = &core.Error{Reason: core.Unavailable, Code: "unavailable", M
 
 // ToError converts what a call returned. If the caller's context has ended, that is the reason.
 func ToError(ctx context.Context, err error) *core.Error {
-	var known *core.Error
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[*core.Error](err); ok {
 		return known
 	}
 	if ctx.Err() != nil {
 		return core.ContextError(ctx)
 	}
-	var wire *connect.Error
-	if !errors.As(err, &wire) {
+	wire, ok := errors.AsType[*connect.Error](err)
+	if !ok {
 		return core.CausedBy(err, core.Error{Reason: core.Unavailable, Code: "unavailable", Message: rootMessage(err)})
 	}
 	e := core.CausedBy(err, core.Error{Code: wire.Code().String(), Message: wire.Message()})
@@ -77,14 +76,13 @@ func ownReason(err *connect.Error) core.Reason {
 
 // isDial reports whether no connection could be opened.
 func isDial(err error) bool {
-	var dial *net.OpError
-	return errors.As(err, &dial) && dial.Op == "dial"
+	dial, ok := errors.AsType[*net.OpError](err)
+	return ok && dial.Op == "dial"
 }
 
 // rootMessage leaves out the code that Connect puts before the message of a network error.
 func rootMessage(err error) string {
-	var wire *connect.Error
-	if errors.As(err, &wire) {
+	if wire, ok := errors.AsType[*connect.Error](err); ok {
 		return wire.Message()
 	}
 	return err.Error()

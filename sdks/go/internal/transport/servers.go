@@ -69,7 +69,7 @@ func onto(ctx context.Context, t target) context.Context {
 
 func newServers(list string) (*servers, error) {
 	s := &servers{watches: map[string]*silenceWatch{}}
-	for _, one := range strings.Split(list, ",") {
+	for one := range strings.SplitSeq(list, ",") {
 		one = strings.TrimRight(strings.TrimSpace(one), "/")
 		if !isBaseURL(one) {
 			withoutPassword := one[strings.LastIndex(one, "@")+1:]

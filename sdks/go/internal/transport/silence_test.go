@@ -77,13 +77,13 @@ func TestAnAcknowledgementMovesFromANodeThatIsCutOff(t *testing.T) {
 	jobs := make(chan *FrameAnswer, 1)
 	jobs <- Leased(1)
 	close(jobs)
-	cutOff := namedNode{cutOff: true, FakeServer: FakeServer{Answer: func(*Frame) *FrameAnswer { return <-jobs }}}
-	other := namedNode{FakeServer: FakeServer{Answer: func(f *Frame) *FrameAnswer {
+	cutOff := namedNode{cutOff: true, Answer: func(*Frame) *FrameAnswer { return <-jobs }}
+	other := namedNode{Answer: func(f *Frame) *FrameAnswer {
 		if len(f.Acks) == 0 {
 			return nil
 		}
 		return Acked(f)
-	}}}
+	}}
 	done := make(chan struct{})
 	worker := corvo.NewWorker(ConnectTo(t, cutOff.start(t)+","+other.start(t)), corvo.WithOnEvent(func(event corvo.WorkerEvent) {
 		if event.Type == corvo.EventAcked {

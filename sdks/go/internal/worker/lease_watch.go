@@ -12,7 +12,6 @@ import (
 
 	"corvo.dev/corvo/internal/core"
 	"corvo.dev/corvo/internal/transport"
-	"google.golang.org/protobuf/proto"
 )
 
 const (
@@ -32,7 +31,7 @@ func (w *Worker) watchLeases(ctx context.Context) {
 		w.mu.Unlock()
 		f := transport.NewFrame()
 		f.RetryId = "" // the poll changes nothing, so the server need not remember its response
-		f.WorkerId, f.Queues, f.WaitMs, f.WatchLeases = w.o.WorkerID, queues, uint32(core.Milliseconds(w.o.Wait)), proto.Uint64(revision)
+		f.WorkerId, f.Queues, f.WaitMs, f.WatchLeases = w.o.WorkerID, queues, uint32(core.Milliseconds(w.o.Wait)), new(revision)
 		response, err := w.client.Exchange(ctx, f)
 		switch {
 		case err != nil && !core.IsFinal(err):

@@ -16,7 +16,6 @@ import (
 	"corvo.dev/corvo/internal/convert"
 	"corvo.dev/corvo/internal/core"
 	"corvo.dev/corvo/internal/transport"
-	"google.golang.org/protobuf/proto"
 )
 
 const (
@@ -144,8 +143,8 @@ func (w *Worker) fetchCapacity(ahead, acks int) (count, free int) {
 func (w *Worker) addFetch(f *transport.Frame, count, free int) {
 	w.queues.fill(f)
 	f.WorkerId, f.Hostname, f.LeaseDuration = w.o.WorkerID, w.o.Hostname, core.Seconds(w.o.Lease)
-	f.FetchCount, f.FreeSlots = int32(count), proto.Uint32(uint32(free))
-	f.StopGraceMs = proto.Uint32(uint32(core.Milliseconds(w.o.StuckGrace)))
+	f.FetchCount, f.FreeSlots = int32(count), new(uint32(free))
+	f.StopGraceMs = new(uint32(core.Milliseconds(w.o.StuckGrace)))
 	w.fetching = f
 }
 

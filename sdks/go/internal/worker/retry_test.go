@@ -11,7 +11,7 @@ import (
 
 // longestRetryWait returns the longest of many random waits after a long outage.
 func longestRetryWait(lease time.Duration, isStopping bool) (longest time.Duration) {
-	client := &transport.Client{Options: transport.Options{Backoff: core.Backoff{Base: time.Second, Max: time.Minute}}}
+	client := &transport.Client{Backoff: core.Backoff{Base: time.Second, Max: time.Minute}}
 	for range 100 {
 		ctx, cancel := context.WithCancel(context.Background())
 		w := New(client, Options{Lease: lease}, nil, func(event Event) {

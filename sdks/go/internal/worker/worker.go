@@ -296,11 +296,7 @@ func (w *Worker) taskLocked(do func()) {
 	if w.isClosed {
 		return
 	}
-	w.tasks.Add(1)
-	go func() {
-		defer w.tasks.Done()
-		do()
-	}()
+	w.tasks.Go(do)
 }
 
 // Forget removes jobs whose outcome the server knows, or that no longer belong to this worker.
