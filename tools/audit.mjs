@@ -27,7 +27,7 @@ async function installAuditors() {
   requireGo();
   await run("python3", ["-m", "venv", tools]);
   await run(join(tools, "bin/pip"), ["install", "--quiet", "--disable-pip-version-check", "pip-audit==2.10.1"]);
-  await run("go", ["install", "golang.org/x/vuln/cmd/govulncheck@v1.10.0"], { env: { GOBIN: join(tools, "bin") } });
+  await run("go", ["install", "golang.org/x/vuln/cmd/govulncheck@v1.11.0"], { env: { GOBIN: join(tools, "bin") } });
 }
 
 main(

@@ -11,7 +11,7 @@ import { parseArgs } from "node:util";
 import { build } from "esbuild";
 import { goTestEnvironment, requireGo } from "./toolchain.mjs";
 
-const version = "v1.0.6";
+const version = "v1.0.7";
 const moduleName = "connectrpc.com/conformance";
 const root = fileURLToPath(new URL("..", import.meta.url));
 const cache = join(root, "node_modules", ".cache", `connectconformance-${version}`);

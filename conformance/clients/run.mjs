@@ -34,7 +34,7 @@ Object.assign(process.env, goTestEnvironment);
 /** Tools that are compiled from their modules, once. */
 const goTools = {
   grpcurl: "github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.4",
-  ghz: "github.com/bojand/ghz/cmd/ghz@v0.120.0",
+  ghz: "github.com/bojand/ghz/cmd/ghz@v0.121.0",
 };
 
 async function goTool(name) {

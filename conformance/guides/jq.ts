@@ -11,7 +11,7 @@ const folder = fileURLToPath(new URL("../../node_modules/.cache/corvo-jq/", impo
 export async function jqFolder(): Promise<string> {
   if (existsSync(join(folder, "jq"))) return folder;
   if (await exec("jq", ["--version"]).catch(() => undefined)) return "";
-  await exec("go", ["install", "github.com/itchyny/gojq/cmd/gojq@v0.12.17"], {
+  await exec("go", ["install", "github.com/itchyny/gojq/cmd/gojq@v0.12.21"], {
     env: { ...process.env, GOBIN: folder },
   });
   renameSync(join(folder, "gojq"), join(folder, "jq"));
