@@ -18,8 +18,7 @@ PAYLOAD = '{"from":"python"}'
 
 
 def blocking(url, queue):
-    # These clients compress their requests by default, and the server accepts that only with --no-compression=false.
-    with WorkerServiceClientSync(url, send_compression=None) as client:
+    with WorkerServiceClientSync(url) as client:
         added = client.enqueue(pb.EnqueueRequest(queue=queue, payload_json=PAYLOAD), headers=HEADERS)
         job = client.fetch(pb.FetchRequest(queues=[queue], worker_id="python"), headers=HEADERS)
         assert (job.job_id, job.payload_json) == (added.job_id, PAYLOAD), job
@@ -34,7 +33,7 @@ def blocking(url, queue):
 
 
 async def asynchronous(url, queue):
-    async with WorkerServiceClient(url, send_compression=None) as client:
+    async with WorkerServiceClient(url) as client:
         added = await client.enqueue(pb.EnqueueRequest(queue=queue, payload_json=PAYLOAD), headers=HEADERS)
         job = await client.fetch(pb.FetchRequest(queues=[queue], worker_id="python"), headers=HEADERS)
         assert (job.job_id, job.payload_json) == (added.job_id, PAYLOAD), job
