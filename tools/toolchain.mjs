@@ -8,7 +8,7 @@ import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const goVersionMin = [1, 26];
-const pythonVersionMin = [3, 11];
+const pythonVersionMin = [3, 15];
 const goBin = "1.26.6";
 const here = fileURLToPath(new URL(".", import.meta.url));
 const goFolder = join(here, "../.cache", `go-${goBin}`);

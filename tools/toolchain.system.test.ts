@@ -64,16 +64,16 @@ test("an installation that fails leaves nothing behind and says what pip said", 
 
 test("without Go and Python a sentence names both", async () => {
   expect(await evaluate("tools.requireGo()")).toMatch(
-    /^the tests need Go 1\.26 or newer, and this machine has none; .*Python 3\.11 with pip is missing, too: install Go .* or Python/,
+    /^the tests need Go 1\.26 or newer, and this machine has none; .*Python 3\.15 with pip is missing, too: install Go .* or Python/,
   );
 });
 
 test("Python that is missing or too old is named with its version", async () => {
   expect(await evaluate('tools.requirePython("npm test")')).toMatch(
-    /^npm test needs Python 3\.11 or newer as python3, and this machine has none/,
+    /^npm test needs Python 3\.15 or newer as python3, and this machine has none/,
   );
-  program("python3", "echo Python 3.9.2");
-  expect(await evaluate('tools.requirePython("npm test")')).toMatch(/this machine has Python 3\.9\.2/);
-  program("python3", "echo Python 3.13.1");
+  program("python3", "echo Python 3.14.8");
+  expect(await evaluate('tools.requirePython("npm test")')).toMatch(/this machine has Python 3\.14\.8/);
+  program("python3", "echo Python 3.15.1");
   expect(await evaluate('tools.requirePython("npm test")')).toBe("undefined");
 });

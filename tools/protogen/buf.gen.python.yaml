@@ -2,8 +2,8 @@
 version: v2
 clean: true
 plugins:
-  # Generated code needs a runtime that is at least as new as its compiler, so this older compiler matches the oldest
-  # protobuf in sdks/python/pyproject.toml. tools/generate.mjs installs it.
+  # Generated code needs a runtime that is at least as new as its compiler, so this older compiler suits every
+  # protobuf that sdks/python/pyproject.toml allows. tools/generate.mjs installs it.
   - protoc_builtin: python
     protoc_path: node_modules/.cache/protoc-25.9.0/node_modules/.bin/protoc
     out: gen/python
