@@ -77,9 +77,6 @@ export async function goOfVersion(context: TestContext, version: string): Promis
   return isAbsolute(program) ? join(dirname(program), "go") : program;
 }
 
-export const python313 = (context: TestContext): Promise<string> =>
-  findProgram(context, ["python3.13", "--version"], "python=3.13");
-
 /**
  * Finds `prometheus` or `promtool` on the PATH, or takes it from Debian's package. The package is only unpacked into the
  * cache, because installing it would start a service. Without apt, the test is skipped.

@@ -112,8 +112,8 @@ export const suites = {
     files: /^conformance\/test\/cluster\/celery\./,
   },
   adapters: {
-    about: "the adapters for Celery, Django, NestJS and the AI SDK",
-    files: /^sdks\/python\/.*(celery|django)|^sdks\/typescript\/src\/(ai|nestjs)\b/,
+    about: "the adapters for Celery, NestJS and the AI SDK",
+    files: /^sdks\/python\/.*celery|^sdks\/typescript\/src\/(ai|nestjs)\b/,
     stage: 4,
   },
   shards: {

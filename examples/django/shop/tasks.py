@@ -1,9 +1,5 @@
 from django.contrib.auth.models import User
-
-try:
-    from django.tasks import task  # Django 6
-except ImportError:
-    from django_tasks import task  # Django 5.2
+from django.tasks import task
 
 
 @task

@@ -2,13 +2,8 @@ from django.test import TestCase, override_settings
 
 from shop.tasks import send_welcome
 
-try:
-    from django.tasks.backends import dummy  # Django 6
-except ImportError:
-    from django_tasks.backends import dummy  # Django 5.2
 
-
-@override_settings(TASKS={"default": {"BACKEND": f"{dummy.__name__}.DummyBackend"}})
+@override_settings(TASKS={"default": {"BACKEND": "django.tasks.backends.dummy.DummyBackend"}})
 class SignUpTest(TestCase):
     def test_a_new_user_is_welcomed(self):
         self.client.post("/sign-up", {"name": "ada"})

@@ -1,15 +1,11 @@
 from django.contrib.auth.models import User
 from django.http import Http404, JsonResponse
+from django.tasks.exceptions import TaskResultDoesNotExist, TaskResultMismatch
 from django.urls import path
 from django.views.decorators.csrf import csrf_exempt
 from django.views.decorators.http import require_POST
 
 from shop.tasks import send_welcome
-
-try:
-    from django.tasks.exceptions import TaskResultDoesNotExist, TaskResultMismatch  # Django 6
-except ImportError:
-    from django_tasks.exceptions import TaskResultDoesNotExist, TaskResultMismatch  # Django 5.2
 
 
 @csrf_exempt  # so that you can try it with curl

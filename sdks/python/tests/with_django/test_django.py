@@ -22,6 +22,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.core.management import CommandError, call_command
 from django.core.management.base import SystemCheckError
 from django.db import connection, transaction
+from django.tasks import exceptions
 from django.test import override_settings
 from programs import EXAMPLES, python, request
 from real_server import RealServer
@@ -29,10 +30,9 @@ from scale import scaled
 from watching import stopped
 
 import corvo
-from corvo.django import add_to_outbox, framework
+from corvo.django import add_to_outbox
 
 SITE = Path(__file__).parent / "site"
-exceptions = framework.module("exceptions")
 
 
 @pytest.fixture(scope="module")
@@ -91,10 +91,6 @@ def test_an_enqueue_gives_up_after_ten_seconds_by_default(tasks, monkeypatch, op
         backend.client.enqueue("q", 1)
     assert len(limits) == 1
     assert limit / 3 < limits[0] <= limit
-
-
-def test_the_expected_framework_is_used() -> None:
-    assert os.environ.get("TASKS_FRAMEWORK", "django_tasks") == framework.PACKAGE
 
 
 def test_a_task_returns_its_value(tasks, finish, log: Path) -> None:
@@ -313,13 +309,11 @@ def test_errors_of_the_command(tasks, arguments: list[str], queues: list[str], m
         call_command("corvo_worker", *arguments)
 
 
-async def test_a_project_without_the_tasks_framework(server: RealServer, client: corvo.Client, tmp_path, queue) -> None:
+async def test_a_project_with_only_corvo_jobs(server: RealServer, client: corvo.Client, tmp_path, queue) -> None:
     (tmp_path / "plain.py").write_text("SECRET_KEY = 'test'\nINSTALLED_APPS = ['corvo.django']")
     (tmp_path / "jobs.py").write_text(f"import corvo\n@corvo.job({queue!r})\ndef one(): return 1")
-    hide = "import sys; sys.modules['django_tasks'] = None"
-    program = f"{hide}; from django.core.management import execute_from_command_line as main; main()"
     variables = {"DJANGO_SETTINGS_MODULE": "plain", "CORVO_SERVER": server.url}
-    async with python(tmp_path, "-c", program, "corvo_worker", "jobs", **variables):
+    async with python(tmp_path, "-m", "django", "corvo_worker", "jobs", **variables):
         assert await client.call(queue, None) == 1
 
 

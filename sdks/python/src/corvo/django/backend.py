@@ -14,7 +14,12 @@ from django.apps import apps
 from django.conf import settings
 from django.core import checks
 from django.core.exceptions import ImproperlyConfigured
+from django.tasks import Task, TaskResult, TaskResultStatus as Status, signals
+from django.tasks.backends.base import BaseTaskBackend
+from django.tasks.base import TaskError
+from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist
 from django.utils import timezone
+from django.utils.json import normalize_json
 
 from corvo import (
     EnqueueOptions,
@@ -30,13 +35,7 @@ from corvo import (
 )
 
 from .._jobs.job import WORKER_OPTIONS, soft_limit
-from . import framework
 from .task_options import options_of
-
-base, exceptions, signals = map(framework.module, ("base", "exceptions", "signals"))
-BaseTaskBackend: Any = framework.module("backends.base").BaseTaskBackend
-InvalidTask: type[Exception] = getattr(exceptions, "InvalidTask", None) or exceptions.InvalidTaskError
-Status = base.TaskResultStatus
 
 _CONNECTION_OPTIONS = tuple(inspect.signature(connect_sync).parameters)
 _POOL_OPTIONS = ("process", "soft_time_limit")
@@ -114,8 +113,8 @@ class Backend(BaseTaskBackend):
         _find_task(task.module_path)  # fails here, rather than in the worker
         payload = {
             "task": task.module_path,
-            "args": base.normalize_json(args),
-            "kwargs": base.normalize_json(kwargs),
+            "args": normalize_json(args),
+            "kwargs": normalize_json(kwargs),
             "backend": self.alias,
             "priority": task.priority,
             "enqueued_at": datetime.now(UTC).isoformat(),
@@ -132,16 +131,16 @@ class Backend(BaseTaskBackend):
             job = self.client.job(str(result_id))
             result = self.result_for(job.id, job.queue, job.payload)
         except (NotFoundError, InvalidRequestError, InvalidTask) as error:
-            raise exceptions.TaskResultDoesNotExist(result_id) from error
+            raise TaskResultDoesNotExist(result_id) from error
         add_history(result, job)
         update(result, status=_STATUSES.get(job.state, Status.READY), _return_value=job.result)
         if _STATUSES.get(job.state) in (Status.SUCCESSFUL, Status.FAILED):
             update(result, finished_at=_local(job.completed_at or job.cancelled_at or job.failed_at))
         if job.result_error:
             text = f"the task has succeeded, but its result could not be stored: {job.result_error}"
-            result.errors.append(base.TaskError(exception_class_path=_OTHER_FAILURE, traceback=text))
+            result.errors.append(TaskError(exception_class_path=_OTHER_FAILURE, traceback=text))
         if result.status == Status.FAILED and not result.errors:
-            result.errors.append(base.TaskError(exception_class_path=_OTHER_FAILURE, traceback=f"job is {job.state}"))
+            result.errors.append(TaskError(exception_class_path=_OTHER_FAILURE, traceback=f"job is {job.state}"))
         return result
 
     def result_for(self, job_id: str, queue: str, payload: Any, task: Any = None) -> Any:
@@ -164,7 +163,7 @@ class Backend(BaseTaskBackend):
         except (AttributeError, KeyError, TypeError, ValueError) as error:
             shape = '{"task": "myapp.tasks.add", "args": [], "kwargs": {}}'
             raise InvalidTask(f"The payload must look like {shape}: {error!r}") from error
-        return base.TaskResult(
+        return TaskResult(
             task=task,
             id=job_id,
             status=Status.READY,
@@ -264,8 +263,8 @@ def _find_task(path: str) -> Any:
         task = vars(import_module(module)).get(name)
     except ImportError as error:
         raise InvalidTask(f"{path} cannot be imported: {error}") from error
-    if not issubclass(type(task), base.Task):
-        raise InvalidTask(f"{path} is not a function with the @task decorator of {framework.PACKAGE}.")
+    if not issubclass(type(task), Task):
+        raise InvalidTask(f"{path} is not a function with the @task decorator of django.tasks.")
     return task
 
 
@@ -292,7 +291,7 @@ def add_history(result: Any, job: JobInfo) -> None:
 
 def _task_error(error: JobError) -> Any:
     path = error.error_type or _OTHER_FAILURE
-    return base.TaskError(exception_class_path=path, traceback=error.backtrace or error.error)
+    return TaskError(exception_class_path=path, traceback=error.backtrace or error.error)
 
 
 def _parsed_time(text: str | None) -> datetime | None:

@@ -13,7 +13,11 @@ from importlib import import_module
 from typing import Any
 
 from django.conf import settings
+from django.tasks import Task, TaskContext, TaskResultStatus as Status, signals, task_backends
+from django.tasks.base import TaskError
+from django.tasks.exceptions import InvalidTask
 from django.utils import timezone
+from django.utils.json import normalize_json
 
 from corvo import (
     Cancel,
@@ -31,8 +35,7 @@ from .._core.conversions import Duration
 from .._jobs.failures import outcome_in
 from .._jobs.job import OnError
 from .._jobs.outcome import Failed, Final
-from . import framework
-from .backend import Backend, InvalidTask, Status, _find_task, add_history, base, signals, update
+from .backend import Backend, _find_task, add_history, update
 from .cleanup import _close_all
 from .task_options import options_of, pool_options_of, running_job
 
@@ -60,7 +63,7 @@ class TaskRunner:
 
         # If this misses a task, the worker finds out that the queue needs the pool when the first such job arrives.
         values = (value for name in self._modules for value in vars(sys.modules[name]).values())
-        tasks = [one for one in values if issubclass(type(one), base.Task) and one.queue_name == queue]
+        tasks = [one for one in values if issubclass(type(one), Task) and one.queue_name == queue]
         needs_pool = any(self._pool_options(task, getattr(task, "backend", None))[0] for task in (None, *tasks))
         definition = self._definition(queue, needs_pool, None)
         definition._variant = choose
@@ -87,7 +90,7 @@ class TaskRunner:
         self._start(result, delivery)
         running_job.set(delivery)  # each job runs in a context of its own
         task, sender = result.task, type(self._backend)
-        context = [base.TaskContext(task_result=result)] if task.takes_context else []
+        context = [TaskContext(task_result=result)] if task.takes_context else []
         signals.task_started.send_robust(sender, task_result=result)
         try:
             value = task.call(*context, *result.args, **result.kwargs)
@@ -97,7 +100,7 @@ class TaskRunner:
             signals.task_finished.send_robust(sender, task_result=result)  # here, receivers can use `sys.exc_info`
             raise outcome from outcome.__cause__
         with suppress(TypeError, ValueError):  # The task has done its work, so its job completes anyway.
-            value = base.normalize_json(value)
+            value = normalize_json(value)
         update(result, status=Status.SUCCESSFUL, finished_at=timezone.now(), _return_value=value)
         signals.task_finished.send_robust(sender, task_result=result)
         return value
@@ -135,7 +138,7 @@ def _load(
     for name in modules:
         import_module(name)
     _close_all()
-    return job(queue)(TaskRunner(framework.module().task_backends[alias], worker_id, on_error, modules)._run)
+    return job(queue)(TaskRunner(task_backends[alias], worker_id, on_error, modules)._run)
 
 
 def _flow_of(payload: Any) -> Any:
@@ -150,7 +153,7 @@ def _record(result: Any, outcome: Outcome, *, is_last_attempt: bool) -> None:
     if isinstance(outcome, (Retry, Discard, Failed)):
         error = outcome.__cause__ or outcome
         text = "".join(traceback.format_exception(error))
-        result.errors.append(base.TaskError(exception_class_path=_class_path(error), traceback=text))
+        result.errors.append(TaskError(exception_class_path=_class_path(error), traceback=text))
     if isinstance(outcome, (Discard, Cancel, Final)) or (isinstance(outcome, Retry) and is_last_attempt):
         update(result, status=Status.FAILED, finished_at=timezone.now())
     else:

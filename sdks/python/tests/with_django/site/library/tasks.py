@@ -6,11 +6,10 @@ from asgiref.sync import sync_to_async
 from django.contrib.contenttypes.models import ContentType  # noqa: F401 - a model needs `django.setup`
 from django.db import connection, transaction
 from django.dispatch import receiver
+from django.tasks import signals, task
 
 import corvo
-from corvo.django import current_job, framework, job_options
-
-task, signals = framework.module().task, framework.module("signals")
+from corvo.django import current_job, job_options
 
 
 @receiver([signals.task_started, signals.task_finished])

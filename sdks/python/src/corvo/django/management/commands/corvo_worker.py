@@ -13,12 +13,14 @@ from typing import Any
 from django.apps import apps
 from django.conf import settings
 from django.core.management.base import BaseCommand, CommandError
+from django.tasks import task_backends
 from django.utils.module_loading import module_has_submodule
 
 from corvo import FetchedJob, command
 from corvo._worker.command_log import queue_and_id
-from corvo.django import framework
+from corvo.django.backend import Backend
 from corvo.django.cleanup import DatabaseCleanup
+from corvo.django.runner import TaskRunner
 
 
 class Command(BaseCommand):
@@ -66,8 +68,6 @@ def _load(options: Namespace) -> command.Application:
             )
         return command.Application(jobs, {}, cleanup)
 
-    from corvo.django.runner import TaskRunner  # noqa: PLC0415 - it needs the tasks framework
-
     if not backend.queues and not options.queues:
         raise command.CommandError("The QUEUES setting is empty, so list the queues to work on with --queues.", 2)
     of_jobs = {job.queue for job in jobs}
@@ -82,18 +82,12 @@ def _load(options: Namespace) -> command.Application:
     except ValueError as error:
         raise command.CommandError(str(error), 2) from error
     describe = partial(_describe, queues)
-    return command.Application(jobs, backend.connection_options, cleanup, describe, [str(framework.PACKAGE)])
+    return command.Application(jobs, backend.connection_options, cleanup, describe, ["django.tasks"])
 
 
 def _corvo_backend(alias: str) -> Any:
     """Returns the backend with this alias if it is Corvo's, and otherwise None."""
-    if alias not in getattr(settings, "TASKS", {}):
-        return None
-    try:
-        from corvo.django.backend import Backend  # noqa: PLC0415 - it needs the tasks framework
-    except ImportError as error:
-        raise command.CommandError(str(error)) from error
-    backend = framework.module().task_backends[alias]
+    backend = task_backends[alias] if alias in settings.TASKS else None
     return backend if isinstance(backend, Backend) else None
 
 
