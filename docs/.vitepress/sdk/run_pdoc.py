@@ -1,12 +1,10 @@
 """Writes the reference of the Python SDK with pdoc. It takes the output folder and the names of the modules."""
 
-import inspect
 import re
 import sys
 import warnings
 from importlib import import_module
 from pathlib import Path
-from typing import Unpack
 
 import corvo
 import django.conf
@@ -19,8 +17,6 @@ from pdoc import doc, render
 
 # pdoc warns of annotations that it cannot evaluate, but it still shows them as they are written.
 warnings.filterwarnings("ignore", "Error parsing type annotation|Cannot determine where")
-# Python 3.11 would print `Unpack[Options]` as `*<class 'Options'>`.
-type(Unpack[JobOptions]).__repr__ = lambda self: f"Unpack[{inspect.formatannotation(self.__args__[0])}]"
 django.conf.settings.configure()
 for name in sys.argv[2:]:
     import_module(name)

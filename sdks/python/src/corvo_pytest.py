@@ -1,7 +1,5 @@
 """Fixtures for pytest. They are outside of the package, because pytest loads them in each run, and it loads slowly."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """A support agent. As a program, it runs the agent's worker in a process, and starts another when that is killed."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

@@ -1,7 +1,5 @@
 """A server that answers what a test wants, for faults that a real one has seldom."""
 
-from __future__ import annotations
-
 import json
 import socket
 import threading

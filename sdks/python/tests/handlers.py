@@ -1,7 +1,5 @@
 """Handlers that run in processes of their own: they must stand at the top of a module."""
 
-from __future__ import annotations
-
 import os
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """A local server with OpenAI's chat API, and the support agent's script, for the tests of `corvo.pydantic_ai`."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator, Awaitable, Callable

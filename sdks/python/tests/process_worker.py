@@ -1,7 +1,5 @@
 """A worker as a program of its own, for tests that signal or kill it. Its argument begins the names of its queues."""
 
-from __future__ import annotations
-
 import asyncio
 import ctypes
 import multiprocessing

@@ -1,7 +1,5 @@
 """Runs commands and the example applications as a user would."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

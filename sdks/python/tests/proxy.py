@@ -1,7 +1,5 @@
 """A TCP proxy whose connections can go silent without ending, as when a firewall forgets them."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from typing import Self

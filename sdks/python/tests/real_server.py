@@ -1,7 +1,5 @@
 """`corvo server` with real time and a data directory, which can be killed."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

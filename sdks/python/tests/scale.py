@@ -1,7 +1,5 @@
 """The sizes of tests, as in `tools/scale.ts`."""
 
-from __future__ import annotations
-
 import os
 
 

@@ -1,7 +1,5 @@
 """Calls of operators and admins."""
 
-from __future__ import annotations
-
 import io
 import os
 from collections.abc import Iterator

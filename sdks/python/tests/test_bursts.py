@@ -1,7 +1,5 @@
 """Many calls at once on an asynchronous client."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from http import HTTPStatus

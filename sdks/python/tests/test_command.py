@@ -1,7 +1,5 @@
 """`corvo-worker` in a real process, and the guide for FastAPI."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

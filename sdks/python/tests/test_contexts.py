@@ -1,7 +1,5 @@
 """What attempts on one event loop must not share, and what they leave as it is."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from contextvars import ContextVar

@@ -1,7 +1,5 @@
 """The SDK offers every option of the API. A new field in one of these requests fails here until the SDK can set it."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import Any, get_args
 

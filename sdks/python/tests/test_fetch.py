@@ -1,7 +1,5 @@
 """How many jobs a worker fetches, and from which queue."""
 
-from __future__ import annotations
-
 import threading
 from typing import Any
 

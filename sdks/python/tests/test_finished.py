@@ -1,7 +1,5 @@
 """What `call` and `finished` do with threads and tasks. conformance/sdks/cases/results.yaml has the rest."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 

@@ -1,7 +1,5 @@
 """What the conformance cases for flow control do not cover, such as definitions, processes and the outbox."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import urllib.request

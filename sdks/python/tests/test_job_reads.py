@@ -1,7 +1,5 @@
 """How threads and credentials affect combined reads. conformance/sdks/cases/reads.yaml has the rest."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor

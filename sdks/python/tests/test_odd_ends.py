@@ -1,7 +1,5 @@
 """However a handler ends, the server hears of it: otherwise the worker would renew its lease for ever."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

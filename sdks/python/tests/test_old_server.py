@@ -1,7 +1,5 @@
 """What the shared case of an old server does not cover: workers, and the lookup that concurrent calls share."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import threading

@@ -1,7 +1,5 @@
 """Only the handler decides how its job ends: hooks cannot drop its outcome, and a bad result does not fail it."""
 
-from __future__ import annotations
-
 import asyncio
 import typing
 from collections.abc import Callable, Iterator

@@ -1,17 +1,14 @@
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime
 from decimal import Decimal
 from functools import wraps
 from types import ModuleType
-from typing import Any, Literal, NotRequired
+from typing import Any, Literal, NotRequired, TypedDict
 from zoneinfo import ZoneInfo
 
 import pytest
 from pydantic import BaseModel, Field, SecretStr, field_serializer
-from typing_extensions import TypedDict
 
 import corvo
 from corvo._core.payload import Codec

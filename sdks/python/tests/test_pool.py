@@ -1,7 +1,5 @@
 """The process pool's limits, set-up and failures, through `corvo-worker`."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import select

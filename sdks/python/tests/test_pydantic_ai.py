@@ -1,7 +1,5 @@
 """Pydantic AI agents in real workers, with scripted models and with the OpenAI provider against a local server."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -1,7 +1,5 @@
 """Outages in which nothing closes or refuses a connection, as when a machine freezes or is cut off."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import threading

@@ -1,7 +1,5 @@
 """Durable steps in real workers. The conformance cases cover what all SDKs share, with `async def` handlers."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from contextlib import suppress

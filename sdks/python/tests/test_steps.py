@@ -1,10 +1,9 @@
 """What is special about steps in Python. The conformance cases cover the rules that all SDKs share."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import gc
+import inspect
 import logging
 import sqlite3
 import threading
@@ -270,7 +269,7 @@ async def test_an_async_handler_behind_a_plain_decorator_is_awaited(play: Play) 
 
 
 def test_a_mock_of_a_job_has_async_steps() -> None:
-    assert asyncio.iscoroutinefunction(create_autospec(corvo.Job, instance=True).step)
+    assert inspect.iscoroutinefunction(create_autospec(corvo.Job, instance=True).step)
 
 
 async def test_the_log_handler_finds_the_job_and_the_step(play: Play, corvo_server: DevServer) -> None:

@@ -1,7 +1,5 @@
 """A server with a private authority, which also wants a certificate of its clients."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 import subprocess

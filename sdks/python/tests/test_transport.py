@@ -1,7 +1,5 @@
 """HTTP as peers speak it, and the life of connections. Real proxies are in the conformance cases."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import threading

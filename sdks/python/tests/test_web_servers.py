@@ -1,7 +1,5 @@
 """The SDK inside uvicorn and gunicorn."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -1,7 +1,5 @@
 """Signals, and the processes that handlers start. They all inherit the worker's output: it ends with the last one."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -1,7 +1,5 @@
 """What tests need to follow a worker, whose threads can be late at any line."""
 
-from __future__ import annotations
-
 import asyncio
 
 import corvo

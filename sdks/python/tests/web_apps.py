@@ -1,7 +1,5 @@
 """Applications for real web servers. `QUEUE` names their queue."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import Callable

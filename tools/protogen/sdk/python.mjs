@@ -46,10 +46,9 @@ export function pythonFiles(model) {
   };
   const modules = [...new Set([...model.services, ...types.map(({ message }) => message)].map(fileName))].sort();
   const imports = [
-    "from __future__ import annotations\n\nimport builtins",
+    "import builtins",
     "from collections.abc import AsyncIterator, Iterator, Mapping, Sequence\nfrom dataclasses import dataclass",
-    "from datetime import UTC, datetime\nfrom functools import cached_property\nfrom typing import Any, Generic, Literal\n",
-    "from typing_extensions import TypeVar\n",
+    "from datetime import UTC, datetime\nfrom functools import cached_property\nfrom typing import Any, Literal\n",
     `from corvo.v1 import ${modules.map((name) => `${name}_pb2`).join(", ")}\n`,
     "from .._core import conversions as convert\nfrom .._core.conversions import Duration\nfrom .flow_types import Flow, decode_flow",
   ];
@@ -108,7 +107,6 @@ export function pythonFiles(model) {
       '"""The generated types, with their converters. Import them from `corvo` or `corvo.admin`."""\n',
       imports,
       everydayList(everyday.types),
-      '\nResult = TypeVar("Result", default=Any)',
       types.map((type) => [dataclass(type, doc), type.output && decoder(type), type.input && encoder(type)]),
     ],
     "sdks/python/src/corvo/_gen/calls_gen.py": [
@@ -172,7 +170,7 @@ function dataclass({ name, values, output, ...type }, doc) {
   };
   return [
     `\n\n@dataclass(frozen=True, slots=True${output ? "" : ", kw_only=True"})`,
-    `class ${name}${isGeneric ? "(Generic[Result])" : ""}:`,
+    `class ${name}${isGeneric ? "[Result = Any]" : ""}:`,
     doc(type, "    ", { Attributes: values.filter((value) => !isLazy(value)) }),
     "",
     values.map(declaration),

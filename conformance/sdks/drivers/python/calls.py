@@ -1,7 +1,5 @@
 """Verbs of a client."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from operator import attrgetter

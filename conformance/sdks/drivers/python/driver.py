@@ -1,7 +1,5 @@
 """Does with the Python SDK what the runner of the conformance suite says. See ../../DRIVER.md."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

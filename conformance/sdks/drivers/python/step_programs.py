@@ -1,7 +1,5 @@
 """Executes the programs with which the cases test durable steps. See "Programs" in ../../DRIVER.md."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

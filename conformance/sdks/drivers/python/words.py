@@ -1,7 +1,5 @@
 """Between the words of the protocol and those of the SDK."""
 
-from __future__ import annotations
-
 import math
 import re
 import traceback

@@ -1,7 +1,5 @@
 """Verbs of a worker."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable

@@ -3,8 +3,6 @@
 Django's `manage.py corvo_worker` shares the options and `run`, and differs only in how it loads its `Application`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import importlib

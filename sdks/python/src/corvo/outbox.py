@@ -4,13 +4,11 @@ These functions insert a row into the table `corvo_outbox`, and `corvo outbox re
 `corvo outbox schema` prints the SQL that creates the table. This module imports no database driver.
 """
 
-from __future__ import annotations
-
 import inspect
 import json
 import sys
 import uuid
-from typing import Any, NamedTuple, TypeVar, Unpack
+from typing import Any, NamedTuple, Unpack
 
 from google.protobuf.json_format import MessageToDict
 
@@ -19,7 +17,6 @@ from ._jobs.job_options import EnqueueOptions
 
 __all__ = ["Row", "add", "add_async", "row"]
 
-In = TypeVar("In")
 
 _INSERT = "INSERT INTO corvo_outbox (key, job) VALUES "
 _PLACEHOLDERS = {"qmark": "(?, ?)", "format": "(%s, %s)", "pyformat": "(%s, %s)"}
@@ -42,7 +39,7 @@ class Row(NamedTuple):
     job: str
 
 
-def add(tx: Any, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]) -> str:
+def add[In](tx: Any, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]) -> str:
     """Inserts a job through your transaction, and returns the key of its row. It never commits or rolls back.
 
     Args:
@@ -64,7 +61,9 @@ def add(tx: Any, job: JobDefinition[In, Any] | str, payload: In, **options: Unpa
     return values.key
 
 
-async def add_async(tx: Any, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]) -> str:
+async def add_async[In](
+    tx: Any, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]
+) -> str:
     """Like `add`, for a connection of psycopg or asyncpg, or SQLAlchemy's `AsyncSession` or `AsyncConnection`."""
     values = row(job, payload, **options)
     result = _insert(tx, values)
@@ -73,7 +72,7 @@ async def add_async(tx: Any, job: JobDefinition[In, Any] | str, payload: In, **o
     return values.key
 
 
-def row(job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]) -> Row:
+def row[In](job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]) -> Row:
     """Returns the values of a row, so that you can insert it with any library. Arguments and errors are as in `add`."""
     request = enqueue_request(job, payload, options)
     if request.request_id:

@@ -12,8 +12,6 @@ anyway, `wrap_tool_execute` puts each call off by asking for approval. `handle_d
 list and runs it as one group, and Pydantic AI's second pass collects the results.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import json
@@ -26,7 +24,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 from weakref import WeakKeyDictionary
 
 from pydantic_ai import CallToolsNode, capabilities, durable_exec as durable, exceptions as errors, messages
@@ -41,7 +39,6 @@ import corvo
 
 __all__ = ["CorvoDurability"]
 
-_T = TypeVar("_T")
 _log = logging.getLogger("corvo")
 _NAME_BYTES_MAX = 80
 """A full name has up to three parts, and many services accept keys of only 255 bytes."""
@@ -266,7 +263,7 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
                     return True
                 except errors.ApprovalRequired:
                     pass  # The tool or its toolset wants a real approval.
-                except (corvo.StepFailed, corvo.Outcome):
+                except corvo.StepFailed, corvo.Outcome:
                     raise
                 except Exception as error:  # noqa: BLE001 - Pydantic AI handles it in its second pass
                     run.kept[call.tool_call_id] = partial(_replay, None, error)
@@ -355,7 +352,7 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
         if not self._price:
             try:
                 return float(response.cost().total_price)
-            except (LookupError, ValueError):
+            except LookupError, ValueError:
                 raise LookupError("The model has no known price. Pass price= to CorvoDurability.") from None
         cost = self._price(response)
         if cost is None or not 0 <= float(cost) < math.inf:
@@ -417,7 +414,7 @@ class _Operation(durable.BoundDurableOperation[Any, Any, Any]):
                 if isinstance(kind, durable.ModelRequestId) and kind.streaming:
                     _require_complete(getattr(result, "response", result))
                     step.write("")  # A response without text must still replace the text of a failed attempt.
-            except (Exception, asyncio.CancelledError):
+            except Exception, asyncio.CancelledError:
                 if is_paid and step is corvo.current_step() and _roots.get(step, _Run()).streams:
                     step.usage(_UNKNOWN_COST)
                 raise
@@ -476,7 +473,7 @@ def _require_approved_arguments(tool: str, call_id: str, arguments: Mapping[str,
         raise errors.UserError(f'The arguments of the tool "{tool}" are not the approved ones. {cause}')
 
 
-async def _with_outcomes(step: corvo.StepRun, work: Awaitable[_T], is_model: bool) -> _T:
+async def _with_outcomes[T](step: corvo.StepRun, work: Awaitable[T], is_model: bool) -> T:
     """Awaits an operation, and snoozes its step after a 429. No error discards, since a wrong key must undo nothing."""
     try:
         return await work

@@ -4,15 +4,13 @@
 The pytest fixture `corvo_server` starts a real server with a clock that the test controls. Use it to test steps.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Iterator, Sequence
 from contextlib import closing
 from dataclasses import asdict, dataclass, field, replace
 from datetime import datetime
 from functools import partial
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from google.protobuf.json_format import MessageToDict
 from google.protobuf.message import Message
@@ -45,9 +43,6 @@ from .steps.context import StepContext
 from .steps.host import StepHost
 
 __all__ = ["Added", "DevServer", "Recorder", "Worked", "recorder", "work"]
-
-In = TypeVar("In")
-Response = TypeVar("Response", bound=Message)
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,7 +91,7 @@ class _Recording:
             pb.GetServerInfoRequest: lambda _: pb.GetServerInfoResponse(features=["flow"]),
         }
 
-    async def unary(
+    async def unary[Response: Message](
         self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
     ) -> Response:
         """Serves the calls in `methods`, and rejects the others."""
@@ -107,13 +102,13 @@ class _Recording:
         said: Response = answer(request)
         return said
 
-    def stream(
+    def stream[Response: Message](
         self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
-    ) -> AsyncGenerator[Response, None]:
+    ) -> AsyncGenerator[Response]:
         """There are no events."""
         raise error_of("events need a server: use the fixture corvo_server", reason="UNSUPPORTED", code="unimplemented")
 
-    async def upload(
+    async def upload[Response: Message](
         self, path: str, requests: Iterator[Message], response: type[Response], metadata: Metadata
     ) -> Response:
         """There is nothing to restore."""
@@ -283,7 +278,7 @@ class Worked:
     output: list[OutputEntry]
 
 
-async def work(
+async def work[In](
     job: JobDefinition[In, Any],
     payload: In | list[In],
     *,

@@ -1,9 +1,7 @@
 """mypy and pyright must report each line that ends in `# wrong`, and no other line. See python.system.test.ts."""
 
 from dataclasses import dataclass
-from typing import assert_type
-
-from typing_extensions import TypedDict
+from typing import TypedDict, assert_type
 
 import corvo
 from corvo import outbox, testing

@@ -1,7 +1,5 @@
 """The Celery application of test_celery.py. Its tasks print what they do, which lets the tests wait for that."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

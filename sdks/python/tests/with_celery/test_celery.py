@@ -1,7 +1,5 @@
 """Real Celery workers with Corvo as their broker."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import math

@@ -1,7 +1,5 @@
 """The backend and its worker, with a real Corvo server and the PostgreSQL at DATABASE_URL."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -3,8 +3,6 @@
 Each class extends the generated class of its group. Searches and schedules have modules of their own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, fields
 

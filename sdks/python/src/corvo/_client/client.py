@@ -1,14 +1,10 @@
 """The asynchronous client, which combines the calls of producers, workers and operators, and `connect`."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import Any, Literal, Self, Unpack, get_args, overload
-
-from typing_extensions import TypeVar
 
 from .._core.conversions import Duration, one_of, seconds, whole
 from .._core.foreign_errors import DEFAULT_URL
@@ -26,9 +22,6 @@ from .search import Search
 from .step_calls import StepCalls
 from .work_calls import WorkCalls
 
-In = TypeVar("In")
-Out = TypeVar("Out")
-Result = TypeVar("Result", default=Any)
 Transport = Literal["auto", "http1"]
 _TRANSPORTS = get_args(Transport)
 
@@ -111,7 +104,7 @@ class Client(WorkCalls, JobCalls, StepCalls):
         self, job: str, payload: Any, *, timeout: Duration | None = None, **options: Unpack[EnqueueOptions]
     ) -> Any: ...
     @overload
-    async def call(
+    async def call[In, Out](
         self,
         job: JobDefinition[In, Out],
         payload: In,
@@ -144,7 +137,7 @@ class Client(WorkCalls, JobCalls, StepCalls):
             raise JobFailedError(info)
         return info.result
 
-    async def finished(
+    async def finished[Result = Any](
         self, job_id: str, job: JobDefinition[Any, Result] | None = None, *, timeout: Duration | None = None
     ) -> JobInfo[Result]:
         """Waits until a job is completed, dead or cancelled, and returns it with its `state`, `result` and `errors`.

@@ -1,7 +1,5 @@
 """A real server for tests, with a clock that the test moves."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

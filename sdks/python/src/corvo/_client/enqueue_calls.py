@@ -1,11 +1,9 @@
 """The calls that enqueue jobs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from functools import cached_property, partial
-from typing import Any, TypeVar, Unpack
+from typing import Any, Unpack
 
 from corvo.v1 import batch_pb2, worker_pb2 as pb
 
@@ -20,10 +18,8 @@ from .._transport.connection import Connection
 from .._transport.wire import Awaiting
 from .enqueue_merger import EnqueueMerger, enqueue_alone, enqueued
 
-In = TypeVar("In")
 
-
-def add(job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]) -> NewJob:
+def add[In](job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]) -> NewJob:
     """Prepares a job for `enqueue_many`, `enqueue_batch` or `commit` without sending it. See `EnqueueOptions`."""
     return NewJob(enqueue_request(job, payload, options))
 
@@ -36,7 +32,7 @@ class Callback:
     payload: Any
 
     # If the class were generic, type checkers would infer `Any` from the call that takes it.
-    def __init__(self, job: JobDefinition[In, Any] | str, payload: In = MISSING) -> None:
+    def __init__[In](self, job: JobDefinition[In, Any] | str, payload: In = MISSING) -> None:
         object.__setattr__(self, "job", job)
         object.__setattr__(self, "payload", payload)
 
@@ -54,7 +50,7 @@ class EnqueueCalls(Calls):
 
     _connection: Connection
 
-    async def enqueue(
+    async def enqueue[In](
         self, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]
     ) -> Enqueued:
         """Enqueues a job, and returns when the server has stored it on disk.

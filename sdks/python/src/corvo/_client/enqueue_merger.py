@@ -5,8 +5,6 @@ request, together with the jobs that arrive meanwhile. Each caller still gets it
 be cancelled alone.
 """
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import time
@@ -51,7 +49,7 @@ class _Rejected:
     error: CorvoError | None
 
 
-_Outcome = Enqueued | _Rejected | Exception
+type _Outcome = Enqueued | _Rejected | Exception
 
 
 @dataclass(slots=True)

@@ -1,7 +1,5 @@
 """Waits for jobs to finish. The callers of a client wait in groups, and each group has one `AwaitJobs` call open."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -1,7 +1,5 @@
 """The calls on the client itself that are written by hand, because they stream or combine several requests."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import IO, Any, get_args

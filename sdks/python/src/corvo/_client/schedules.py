@@ -1,8 +1,6 @@
 """Creating schedules, which is written by hand because a schedule contains a whole job."""
 
-from __future__ import annotations
-
-from typing import Any, TypeVar, Unpack
+from typing import Any, Unpack
 
 from corvo.v1 import schedule_pb2 as pb
 
@@ -15,15 +13,13 @@ from .._jobs.job import JobDefinition, enqueue_request
 from .._jobs.job_options import JobOptions
 from .._transport.connection import Connection
 
-In = TypeVar("In")
-
 
 class Schedules(SchedulesBase):
     """Manages schedules, which enqueue jobs at recurring times. Use it as `client.schedules`."""
 
     _connection: Connection
 
-    async def put(
+    async def put[In](
         self,
         name: str,
         cron: str,

@@ -1,7 +1,5 @@
 """The calls of `client.search` that are written by hand, because they take a job filter in a form of their own."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from typing import Literal, get_args
 

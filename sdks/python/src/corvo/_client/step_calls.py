@@ -1,7 +1,5 @@
 """The client's calls that send a signal to a job and read its steps and output, with the types that they return."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import aclosing
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """A copy of a job's step records, which the client reads page by page and a worker also keeps up to date."""
 
-from __future__ import annotations
-
 from corvo.v1 import step_pb2 as pb
 
 from .._transport.connection import Connection

@@ -3,11 +3,9 @@
 The generated base classes provide the administrative calls, and this module wraps the hand-written calls.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
 from functools import cached_property, update_wrapper
-from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, Unpack, overload
+from typing import Any, Concatenate, Self, Unpack, overload
 
 from .._core.calls import SyncCalls
 from .._core.conversions import Duration
@@ -27,17 +25,12 @@ from .._jobs.job import JobDefinition
 from .._jobs.job_options import EnqueueOptions, JobOptions
 from .._transport.servers import Tls
 from .admin_calls import Access, Batches, Budgets
-from .client import Client, Result, Transport, connection
+from .client import Client, Transport, connection
 from .schedules import Schedules
 from .search import Search
 
-P = ParamSpec("P")
-R = TypeVar("R")
-In = TypeVar("In")
-Out = TypeVar("Out")
 
-
-class blocking(Generic[P, R]):  # noqa: N801 - used like a function
+class blocking[**P, R]:  # noqa: N801 - used like a function
     """A method that runs a coroutine of the client to its end."""
 
     def __init__(self, method: Callable[Concatenate[Any, P], Coroutine[Any, Any, R]]) -> None:
@@ -52,7 +45,7 @@ class blocking(Generic[P, R]):  # noqa: N801 - used like a function
         return bound
 
 
-class iterating(Generic[P, R]):  # noqa: N801 - used like a function
+class iterating[**P, R]:  # noqa: N801 - used like a function
     """A method that yields what an asynchronous generator of the client yields."""
 
     def __init__(self, method: Callable[Concatenate[Any, P], AsyncIterator[R]]) -> None:
@@ -79,7 +72,7 @@ class SyncSchedules(SyncSchedulesBase):
 
     _calls: Schedules
 
-    def put(
+    def put[In](
         self,
         name: str,
         cron: str,
@@ -165,7 +158,9 @@ class SyncClient(SyncClientBase):
         """Closes the connections. Running and later calls raise `CorvoError` with the reason `CANCELLED`."""
         self._calls.close()
 
-    def enqueue(self, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]) -> Enqueued:
+    def enqueue[In](
+        self, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]
+    ) -> Enqueued:
         """Enqueues a job, and returns when the server has stored it on disk.
 
         Args:
@@ -186,7 +181,7 @@ class SyncClient(SyncClientBase):
         self, job: str, payload: Any, *, timeout: Duration | None = None, **options: Unpack[EnqueueOptions]
     ) -> Any: ...
     @overload
-    def call(
+    def call[In, Out](
         self,
         job: JobDefinition[In, Out],
         payload: In,
@@ -215,7 +210,7 @@ class SyncClient(SyncClientBase):
         """
         return run(self._calls.call(job, payload, timeout=timeout, **options))
 
-    def finished(
+    def finished[Result = Any](
         self, job_id: str, job: JobDefinition[Any, Result] | None = None, *, timeout: Duration | None = None
     ) -> JobInfo[Result]:
         """Waits until a job is completed, dead or cancelled, and returns it with its `state`, `result` and `errors`.

@@ -1,7 +1,5 @@
 """The calls that fetch jobs, renew their leases and report their outcomes."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field

@@ -1,19 +1,17 @@
 """The base classes of the client's groups of methods, both the generated and the hand-written ones."""
 
-from __future__ import annotations
-
 import uuid
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from google.protobuf.message import Message
-
-Response = TypeVar("Response", bound=Message)
 
 
 class Caller(Protocol):
     """What the generated calls need from a `Connection`. A group that needs more declares `_connection` again."""
 
-    async def call(self, request: Message, response: type[Response], *, timeout: float | None = None) -> Response: ...
+    async def call[Response: Message](
+        self, request: Message, response: type[Response], *, timeout: float | None = None
+    ) -> Response: ...
 
 
 def fill(message: Message, **fields: object) -> None:
@@ -28,7 +26,9 @@ class Calls:
     def __init__(self, connection: Caller) -> None:
         self._connection = connection
 
-    async def _change(self, request: Message, response: type[Response], request_id: str | None) -> Response:
+    async def _change[Response: Message](
+        self, request: Message, response: type[Response], request_id: str | None
+    ) -> Response:
         """Sends a request that changes something, with a request ID so that it takes effect only once."""
         fill(request, request_id=request_id or uuid.uuid4().hex)
         return await self._connection.call(request, response)

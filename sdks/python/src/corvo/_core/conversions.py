@@ -4,13 +4,11 @@ The generated calls use these functions, as tools/protogen/sdk/codecs.mjs specif
 function that takes an option's name raises `ValueError` with that name if the value is invalid.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
-from typing import Any, TypeVar
+from typing import Any
 
 from google.protobuf.timestamp_pb2 import Timestamp
 
@@ -20,7 +18,6 @@ from .payload import (  # The generated code uses these functions.
     parsed as parsed,  # noqa: PLC0414
 )
 
-T = TypeVar("T")
 Duration = float | timedelta
 """A number of seconds, or a `timedelta`."""
 
@@ -68,7 +65,7 @@ def short(name: str, value: str, most: int = 255, least: int = 0) -> str:
     """Checks the length of a string in bytes."""
     try:
         size = len(value.encode())
-    except (AttributeError, UnicodeError):
+    except AttributeError, UnicodeError:
         raise ValueError(f"{name} must be a string of valid Unicode, not {value!r:.40}") from None
     if least <= size <= most:
         return value
@@ -102,7 +99,7 @@ def duration_in(name: str, value: Duration, per_second: float) -> int:
     return math.ceil(round(seconds(name, value) * per_second, 6))
 
 
-def items(name: str, values: Sequence[T]) -> Sequence[T]:
+def items[T](name: str, values: Sequence[T]) -> Sequence[T]:
     """Rejects a string or a dict in place of a list. Python would otherwise use its characters or its keys."""
     if isinstance(values, str):
         raise TypeError(f"{name} must be a list, not a string; put the value in brackets")
@@ -111,7 +108,7 @@ def items(name: str, values: Sequence[T]) -> Sequence[T]:
     return values
 
 
-def not_empty(name: str, value: T) -> T:
+def not_empty[T](name: str, value: T) -> T:
     """Rejects False and an empty string, list or dict as a restriction, because the server would ignore it."""
     if not value:
         given = "False" if isinstance(value, bool) else "empty"

@@ -1,7 +1,5 @@
 """The result of enqueuing a job, which an error also carries if it has interrupted a long list of jobs."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

@@ -1,13 +1,9 @@
 """The exceptions that the client raises."""
 
-from __future__ import annotations
+from collections.abc import Callable, Sequence
+from typing import Any
 
-from typing import TYPE_CHECKING, Any
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
-    from corvo.v1.worker_pb2 import ErrorDetail, FrameError
+from corvo.v1.worker_pb2 import ErrorDetail, FrameError
 
 _UNKNOWN = frozenset({"OUTCOME_UNKNOWN", "UNAVAILABLE", "TIMEOUT", "CANCELLED"})
 _LATER = frozenset({"OVERLOADED", "NOT_LEADER", "SHUTTING_DOWN", "TOO_MANY_STREAMS"})

@@ -1,7 +1,5 @@
 """Translates the errors of the network and of pydantic. Some have only text, and no other module reads that text."""
 
-from __future__ import annotations
-
 import ssl
 
 from .errors import CorvoError, unavailable

@@ -4,8 +4,6 @@ pydantic validates declared types (see typed_json.py). This module adds the rule
 payload that would not reach its handler unchanged is rejected before it is sent.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import math
@@ -14,42 +12,26 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from datetime import datetime, timedelta
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Annotated, Any, Generic, TypeVar, cast
+from typing import Annotated, Any, cast
 
 from .errors import error_of
 from .foreign_errors import is_about_binary_data
+lazy from .typed_json import TypedJson, base64_schema
 
-if TYPE_CHECKING:
-    from .typed_json import TypedJson
-
-T = TypeVar("T")
 _MASK = "**********"
 """What pydantic writes in place of a secret."""
 _SCALARS = frozenset({str, int, bool, type(None)})
 _CONVERTED_KEY = re.compile(r'"(?:[-\d][-+.e\d]*|true|false|null)":')
 """Matches the keys that may have been numbers, booleans or None."""
 _SURROGATE = re.compile(r"[\ud800-\udfff]")
-
-
-class _Missing:
-    """The default of an omitted argument, where None would mean the JSON value null."""
-
-    def __repr__(self) -> str:
-        return "MISSING"
-
-    def __reduce__(self) -> str:
-        return "MISSING"  # the same one in another process
-
-
-MISSING: Any = _Missing()
+MISSING: Any = sentinel("MISSING")
+"""The default of an omitted argument, where None would mean the JSON value null."""
 
 
 class _Base64:
     """Gives a field of a pydantic model the encoding that bytes have in all other types."""
 
     def __get_pydantic_core_schema__(self, source: Any, handler: Callable[[Any], Any]) -> Any:
-        from .typed_json import base64_schema  # noqa: PLC0415
-
         return base64_schema(handler(source))
 
 
@@ -91,7 +73,7 @@ def parsed(text: str, empty: Any = None) -> Any:
     return json.loads(text) if text else empty
 
 
-class Codec(Generic[T]):
+class Codec[T]:
     """Turns values of one type into JSON text and back."""
 
     def __init__(self, declared: Any, what: str, *, stays_in_python: bool = False) -> None:
@@ -107,8 +89,6 @@ class Codec(Generic[T]):
 
     @cached_property
     def _typed(self) -> TypedJson:
-        from .typed_json import TypedJson  # noqa: PLC0415
-
         return TypedJson(self.declared, self.what, stays_in_python=self._stays_in_python)
 
     def checked(self, value: T) -> str:
@@ -312,5 +292,5 @@ def _is_same(sent: Any, received: Any) -> bool:
         return math.isnan(received)
     try:
         return bool(sent == received)
-    except (TypeError, ValueError):  # arrays compare element by element
+    except TypeError, ValueError:  # arrays compare element by element
         return type(sent) is type(received)

@@ -1,7 +1,5 @@
 """How long to wait before another try."""
 
-from __future__ import annotations
-
 import random
 from dataclasses import dataclass
 

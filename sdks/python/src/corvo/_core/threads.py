@@ -1,7 +1,5 @@
 """Helpers for code that runs on event loops and in threads."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import queue
@@ -11,12 +9,10 @@ from collections import deque
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
 from contextlib import suppress
 from functools import partial
-from typing import Any, Generic, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 
-def run(coroutine: Coroutine[Any, Any, T]) -> T:
+def run[T](coroutine: Coroutine[Any, Any, T]) -> T:
     """The result of a coroutine that uses a `Blocking` wire."""
     try:
         coroutine.send(None)
@@ -27,7 +23,7 @@ def run(coroutine: Coroutine[Any, Any, T]) -> T:
     raise RuntimeError("internal error: a synchronous call tried to wait on an event loop")
 
 
-def iterate(items: AsyncIterator[T]) -> Iterator[T]:
+def iterate[T](items: AsyncIterator[T]) -> Iterator[T]:
     """What an asynchronous generator that uses a `Blocking` wire yields."""
 
     async def following() -> T:
@@ -46,7 +42,7 @@ def iterate(items: AsyncIterator[T]) -> Iterator[T]:
             run(close())
 
 
-class PerLoop(Generic[T]):
+class PerLoop[T]:
     """Holds one value for each event loop, because a client can serve several loops, and can outlive one."""
 
     def __init__(self, make: Callable[[], T]) -> None:
@@ -129,7 +125,7 @@ class Threads:
         self._results: deque[Callable[[], None]] = deque()
         self._is_loop_woken = False
 
-    async def run(self, function: Callable[..., T], *arguments: Any) -> T:
+    async def run[T](self, function: Callable[..., T], *arguments: Any) -> T:
         """The result of a function that runs in a thread, with the context variables of the caller."""
         result: asyncio.Future[T] = asyncio.get_running_loop().create_future()
 

@@ -4,8 +4,6 @@ Validation is strict, and bytes are standard base64, which is what Go reads and 
 settings for both, because its application also uses it elsewhere.
 """
 
-from __future__ import annotations
-
 from base64 import b64decode, b64encode
 from typing import Any
 

@@ -3,8 +3,6 @@
 They are written by hand, because applications construct them for every job. `_jobs.flow` checks and encodes them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import KW_ONLY, dataclass, field
 

@@ -2,16 +2,12 @@
 
 """The generated types, with their converters. Import them from `corvo` or `corvo.admin`."""
 
-from __future__ import annotations
-
 import builtins
 from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import cached_property
-from typing import Any, Generic, Literal
-
-from typing_extensions import TypeVar
+from typing import Any, Literal
 
 from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, condition_pb2, dev_pb2, event_pb2, explain_pb2, hold_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, undelete_pb2, webhook_pb2, worker_pb2
 
@@ -60,8 +56,6 @@ __all__ = [
     "Undoing",
 ]
 """The types that `corvo` exports. The others are in `corvo.admin`."""
-
-Result = TypeVar("Result", default=Any)
 
 
 @dataclass(frozen=True, slots=True)
@@ -1217,7 +1211,7 @@ def decode_worker_info(message: cluster_pb2.Worker) -> WorkerInfo:
 
 
 @dataclass(frozen=True, slots=True)
-class IterationInfo(Generic[Result]):
+class IterationInfo[Result = Any]:
     """The record of one iteration of an agent job.
 
     Attributes:
@@ -1740,7 +1734,7 @@ def decode_server_info(message: worker_pb2.GetServerInfoResponse) -> ServerInfo:
 
 
 @dataclass(frozen=True, slots=True)
-class JobInfo(Generic[Result]):
+class JobInfo[Result = Any]:
     """A job with all its details.
 
     Attributes:
@@ -2215,7 +2209,7 @@ def decode_batch_counts(message: worker_pb2.BatchCounts) -> BatchCounts:
 
 
 @dataclass(frozen=True, slots=True)
-class Undoing(Generic[Result]):
+class Undoing[Result = Any]:
     """The step that an undo job reverses.
 
     Attributes:

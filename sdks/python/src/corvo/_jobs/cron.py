@@ -1,7 +1,5 @@
 """The schedule that a job's definition can carry."""
 
-from __future__ import annotations
-
 from dataclasses import KW_ONLY, dataclass
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Turns the exception of a handler or a step into an outcome, and an outcome into the text that the server stores."""
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Iterator, Sequence
 from subprocess import CalledProcessError

@@ -1,20 +1,17 @@
 """A job that a worker has fetched, whose payload is decoded on first use."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from .._core.payload import parsed
 from .._gen.flow_types import Flow, decode_flow
 from .._gen.types_gen import AgentPosition, JobBatch, Undoing, decode_agent_position, decode_job_batch, decode_undoing
 
-In = TypeVar("In")
 _EPOCH = datetime.fromtimestamp(0, UTC)
 
 
-class FetchedJob(Generic[In]):
+class FetchedJob[In]:
     """A job that a worker has fetched."""
 
     __slots__ = ("_message", "_read", "_value")

@@ -1,22 +1,15 @@
 """Flow control: checks and encodes a job's limits, group and sequence, and what an attempt reports to its limits."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import KW_ONLY, dataclass
-from typing import Any, Generic
-
-from typing_extensions import TypeVar
+from typing import Any
 
 from corvo.v1 import flow_pb2 as pb
 
 from .._core.conversions import Duration, millis, one_of, seconds, short, whole
 from .._gen.flow_types import MODE_PREFIX, Flow, Sequence, Use
-
-T = TypeVar("T")
-Item = TypeVar("Item", default=Any)
 
 DAY = 86_400
 """The longest time limit and the longest pause, in seconds."""
@@ -27,7 +20,7 @@ _MODES = [name.removeprefix(MODE_PREFIX).lower() for name, number in pb.Sequence
 
 
 @dataclass(frozen=True, slots=True)
-class Collect(Generic[Item]):
+class Collect[Item = Any]:
     """Makes a job definition collect its payloads, so that `enqueue` takes one item and the handler gets a list.
 
     A job runs as soon as it is full, or else when the definition's `delay` has passed since its first item. Jobs with
@@ -150,7 +143,7 @@ def _key(name: str, value: str, least: int = 0) -> str:
     return short(name, value, least=least)
 
 
-def _of_type(name: str, value: T, kind: type[T]) -> T:
+def _of_type[T](name: str, value: T, kind: type[T]) -> T:
     if not isinstance(value, kind):
         raise TypeError(f"{name} must be a corvo.{kind.__name__}, not {type(value).__name__}")
     return value

@@ -3,15 +3,13 @@
 This module also builds the request for a job from its definition and the options of a call.
 """
 
-from __future__ import annotations
-
 import copy
 import sys
 import types
 import typing
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Generic, TypeVar, Union, Unpack, overload
+from typing import Any, Union, Unpack, overload
 
 from corvo.v1 import worker_pb2 as pb
 
@@ -26,8 +24,6 @@ from .outcome import Outcome
 from .pattern import Pattern
 from .trace import active_traceparent
 
-In = TypeVar("In")
-Out = TypeVar("Out")
 OnError = Callable[[Exception], Outcome | None]
 """Turns a handler's exception into an outcome, or returns None to fail the attempt as usual."""
 _LATER_FIELDS = pb.JobOptions.DESCRIPTOR.fields_by_name
@@ -46,7 +42,7 @@ class NewJob:
     _request: pb.EnqueueRequest
 
 
-class JobDefinition(Generic[In, Out]):
+class JobDefinition[In, Out]:
     """Describes a kind of job: its queue, its default options, and the types of its payload and result.
 
     Create it with `@corvo.job` or `define_job`. Calling it runs the handler directly, without a server:
@@ -113,11 +109,11 @@ def define_job(
     queue: str, *, collect: Collect | None = None, **options: Unpack[JobOptions]
 ) -> JobDefinition[Any, Any]: ...
 @overload
-def define_job(
+def define_job[In](
     queue: str, payload: type[In], *, collect: Collect[In] | None = None, **options: Unpack[JobOptions[In]]
 ) -> JobDefinition[In, Any]: ...
 @overload
-def define_job(
+def define_job[In, Out](
     queue: str,
     payload: type[In],
     result: type[Out],
@@ -167,14 +163,9 @@ def result_codec(declared: Any) -> Codec[Any]:
 
 def without_outcomes(declared: Any) -> Any:
     """Returns the result type in a return annotation such as `str | Snooze`."""
-    members = typing.get_args(declared) if is_union(declared) else (declared,)
+    members = typing.get_args(declared) if isinstance(declared, types.UnionType) else (declared,)
     kept = tuple(one for one in members if not (isinstance(one, type) and issubclass(one, Outcome)))
     return Union[kept] if kept else Any  # noqa: UP007 - made at run time
-
-
-def is_union(declared: Any) -> bool:
-    """Whether an annotation is a union, in either of its spellings."""
-    return typing.get_origin(declared) in (Union, types.UnionType)
 
 
 def queue_of(job: JobDefinition[Any, Any] | str) -> str:

@@ -4,16 +4,12 @@ To add an option, add it to `JobOptions` and to `OPTION_FIELDS`. Definitions, sc
 use that table.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import partial
-from typing import Any, Generic, TypedDict, get_args
-
-from typing_extensions import TypeVar
+from typing import Any, TypedDict, get_args
 
 from corvo.v1 import worker_pb2 as pb
 
@@ -23,13 +19,11 @@ from .._gen.flow_types import Flow
 from .._gen.words_gen import Backoff, Priority
 from .flow import DAY, encode_flow
 
-In = TypeVar("In", default=Any)
-
 DEFAULT_BACKOFF = "auto"
 """It means `equal_jitter` unless the worker's definition has another. The server's own default has no jitter."""
 
 
-class JobOptions(TypedDict, Generic[In], total=False):
+class JobOptions[In = Any](TypedDict, total=False):
     """The options of a job. Durations are seconds or a `timedelta`, up to 366 days.
 
     Attributes:

@@ -1,7 +1,5 @@
 """Turns what the client returns into plain JSON values."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import fields, is_dataclass
 from datetime import datetime

@@ -1,7 +1,5 @@
 """What a worker, a handler and its steps share about the lease of one job."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import datetime

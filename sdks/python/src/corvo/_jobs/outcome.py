@@ -1,7 +1,5 @@
 """Outcomes, which a handler raises to choose what happens to its job."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Patterns, which select related queues by their names."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

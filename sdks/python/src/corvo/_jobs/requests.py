@@ -1,7 +1,5 @@
 """Parts that several requests have in common, and the limits on the size of a request."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from dataclasses import fields

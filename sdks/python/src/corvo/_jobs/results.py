@@ -1,7 +1,5 @@
 """Converts a handler's result to JSON. A result that cannot be stored does not fail a job that has done its work."""
 
-from __future__ import annotations
-
 import inspect
 import logging
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Continues traces across jobs, if the application uses OpenTelemetry (`corvo-sdk[otel]`)."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import AbstractContextManager, nullcontext
 from typing import Any

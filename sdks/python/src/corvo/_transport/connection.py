@@ -1,7 +1,5 @@
 """Sends the client's requests. It retries them, and adds request IDs so that each change takes effect only once."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncGenerator, Callable, Iterator
@@ -20,7 +18,7 @@ from corvo.v1.worker_pb2 import (
     LifecycleStreamResponse,
 )
 
-from .._core.calls import Response, fill
+from .._core.calls import fill
 from .._core.errors import CorvoError, error_of, is_temporary, unavailable
 from .._core.retry import Backoff
 from .._core.threads import PerLoop
@@ -100,7 +98,9 @@ class Connection:
         except Exception as error:
             raise unavailable(f"the bearer_token function raised an error: {error}") from error
 
-    async def call(self, request: Message, response: type[Response], *, timeout: float | None = None) -> Response:
+    async def call[Response: Message](
+        self, request: Message, response: type[Response], *, timeout: float | None = None
+    ) -> Response:
         """Sends a request with retries. The request must only read, or have a request ID or a fencing token."""
         path = method_path(request.DESCRIPTOR)
         if self.min_index or self.validate_only:
@@ -171,16 +171,16 @@ class Connection:
         """Sends one frame as a call. Its `retry_id` makes it safe to repeat."""
         return await self.call(frame, LifecycleStreamResponse, timeout=timeout)
 
-    def stream(
+    def stream[Response: Message](
         self, request: Message, response: type[Response], timeout: float | None = None
-    ) -> AsyncGenerator[Response, None]:
+    ) -> AsyncGenerator[Response]:
         """Calls a method that streams its responses. It is not retried."""
         path = method_path(request.DESCRIPTOR)
         if self.validate_only:
             raise _not_checkable(path)
         return self.wire.stream(path, request, response, timeout, self.metadata())
 
-    async def upload(self, requests: Iterator[Message], response: type[Response]) -> Response:
+    async def upload[Response: Message](self, requests: Iterator[Message], response: type[Response]) -> Response:
         """Calls a method that streams its requests. It is not retried, and errors from `requests` pass through."""
         raised: list[Exception] = []
 

@@ -4,8 +4,6 @@ Each call has a connection to itself while it runs, and the calling thread or ta
 again for every new connection.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import socket
@@ -16,7 +14,7 @@ from collections.abc import AsyncGenerator, Callable
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from urllib.parse import quote, urlsplit
 
 from corvo.v1.worker_pb2 import ErrorDetail, GetServerInfoRequest
@@ -26,9 +24,7 @@ from .._core.foreign_errors import CHECK_ADDRESS, unreachable
 from .http1 import Body, Http1, Metadata, OnlyHttp2Error
 from .proxies import proxy_for
 from .sockets import DeadlineError, Socket, WaitPolicy
-
-if TYPE_CHECKING:
-    from .http2 import Http2
+lazy from .http2 import Http2  # Few programs need it.
 
 
 @cache
@@ -86,9 +82,7 @@ class Endpoint:
         finally:
             self._release(connection)
 
-    async def stream(
-        self, path: str, body: Body, metadata: Metadata, policy: WaitPolicy
-    ) -> AsyncGenerator[bytes, None]:
+    async def stream(self, path: str, body: Body, metadata: Metadata, policy: WaitPolicy) -> AsyncGenerator[bytes]:
         """Sends messages that are wrapped by `envelope`, and then yields the messages of the response."""
         if not isinstance(body, bytes) and self._may_use_http2:
             await self.unary(SERVER_INFO, b"", metadata, policy)  # finds the HTTP version: the body can go only once
@@ -209,8 +203,6 @@ class Endpoint:
         if tls:
             await sock.start_tls(tls, self._host, policy)
         if self._uses_http2:
-            from .http2 import Http2  # noqa: PLC0415 - few programs need it
-
             return Http2(sock, self._authority)
         return Http1(sock, self._authority)
 

@@ -4,16 +4,14 @@ This code runs once for every job, and general HTTP libraries cost more than the
 what a client of the Connect protocol needs.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import AsyncIterator
 from functools import lru_cache
 
 from .sockets import Socket, WaitPolicy
 
-Metadata = tuple[tuple[str, str], ...]
-Body = bytes | AsyncIterator[bytes]
+type Metadata = tuple[tuple[str, str], ...]
+type Body = bytes | AsyncIterator[bytes]
 _HEAD_BYTES_MAX = 65_536
 _USED_HEADERS = re.compile(
     r"\r\n(content-type|content-length|transfer-encoding|connection|corvo-leader):([^\r]*)", re.I

@@ -3,8 +3,6 @@
 A connection carries one request at a time, exactly like `Http1`, so the rest of the client treats both alike.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Any
 

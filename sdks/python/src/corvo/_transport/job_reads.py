@@ -4,8 +4,6 @@ The first caller of a batch sends it for all. Whoever does not get a job from it
 and so gets the error of a single read.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import threading
@@ -25,7 +23,7 @@ _OPEN_MAX = 2
 _COLLECT_S = 0.05
 _BATCH_SIZE_MAX = 200
 _GET, _BULK_GET = method_path(GetJobRequest.DESCRIPTOR), method_path(BulkGetJobsRequest.DESCRIPTOR)
-_Event = threading.Event | asyncio.Event
+type _Event = threading.Event | asyncio.Event
 
 
 class _Batch:

@@ -4,8 +4,6 @@ A node advertises the URL at which it expects clients to reach it, but behind a 
 proxy, that URL may be unreachable or belong to another server.
 """
 
-from __future__ import annotations
-
 import time
 
 from corvo.v1.auth_pb2 import WhoAmIRequest, WhoAmIResponse

@@ -1,7 +1,5 @@
 """Chooses a forward proxy from `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`, by the same rules as the other SDKs."""
 
-from __future__ import annotations
-
 import base64
 import os
 from contextlib import suppress

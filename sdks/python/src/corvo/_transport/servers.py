@@ -1,7 +1,5 @@
 """The servers of a cluster, and which of them gets the calls."""
 
-from __future__ import annotations
-
 import logging
 import os
 import ssl

@@ -5,8 +5,6 @@ client leaves a node only if another one serves a call while this one does not. 
 same, with the same times.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Sequence

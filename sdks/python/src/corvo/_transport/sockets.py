@@ -4,8 +4,6 @@ The socket never blocks. Whenever it has to wait, it asks the caller's `Waiter`,
 blocks the thread. The socket belongs to no event loop, so threads and loops can share one pool of connections.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import math
@@ -21,12 +19,11 @@ from collections.abc import Callable
 from contextlib import closing, suppress
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from .._core.errors import CorvoError
 from .._core.threads import Threads
 
-T = TypeVar("T")
 _KEEPALIVE = {"TCP_KEEPIDLE": 5, "TCP_KEEPINTVL": 1, "TCP_KEEPCNT": 5}
 """With these settings, the kernel notices within 10 s that a host has vanished while a call waits for its response."""
 _RESET_ON_CLOSE = struct.pack("hh" if sys.platform == "win32" else "ii", 1, 0)
@@ -39,7 +36,7 @@ class Waiter:
         """Waits until the socket can be read or written. Returns False if the time is up first."""
         return connection.poll(writing, seconds)
 
-    async def call(self, function: Callable[[], T], deadline: float = math.inf) -> T:
+    async def call[T](self, function: Callable[[], T], deadline: float = math.inf) -> T:
         """Calls a function that may block. Only an event loop can stop waiting for it at the deadline."""
         return function()
 
@@ -62,7 +59,7 @@ class LoopWaiter(Waiter):
             if timer:
                 timer.cancel()
 
-    async def call(self, function: Callable[[], T], deadline: float = math.inf) -> T:
+    async def call[T](self, function: Callable[[], T], deadline: float = math.inf) -> T:
         # The application can occupy all threads of the loop's default executor for as long as its jobs run.
         with closing(Threads("corvo-io")) as threads:
             try:

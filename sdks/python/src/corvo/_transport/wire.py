@@ -4,8 +4,6 @@ The client is written once, as coroutines. With `Blocking` they never suspend, s
 an event loop.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import threading
@@ -13,7 +11,7 @@ import time
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator
 from contextlib import aclosing, nullcontext
 from functools import partial
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from google.protobuf.message import DecodeError, Message
 
@@ -30,7 +28,6 @@ from .sockets import LoopWaiter, Socket, Waiter, WaitPolicy
 
 MESSAGE_BYTES_MAX = 16 * 1024 * 1024
 """The largest message that the server reads."""
-Response = TypeVar("Response", bound=Message)
 _WORKER_SERVICE = "/corvo.v1.WorkerService/"
 _IDLE_TIMEOUT_S = 12.0
 """Calls of producers and workers are quick, so after this time without a response they go again on a new connection.
@@ -53,19 +50,19 @@ _LEASE_METHODS = frozenset(
 class Wire(Protocol):
     """Carries the client's calls. Tests and handler processes have implementations without a network."""
 
-    async def unary(
+    async def unary[Response: Message](
         self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
     ) -> Response:
         """Sends a request and returns its response. Raises `CorvoError`."""
         ...
 
-    def stream(
+    def stream[Response: Message](
         self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
-    ) -> AsyncGenerator[Response, None]:
+    ) -> AsyncGenerator[Response]:
         """Sends a request and yields its responses. Raises `CorvoError`."""
         ...
 
-    async def upload(
+    async def upload[Response: Message](
         self, path: str, requests: Iterator[Message], response: type[Response], metadata: Metadata
     ) -> Response:
         """Sends a stream of requests and returns the response, without a time limit. Raises `CorvoError`."""
@@ -87,7 +84,7 @@ class _HttpWire:
         self._servers = servers
         self._waiter = waiter
 
-    async def unary(
+    async def unary[Response: Message](
         self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
     ) -> Response:
         servers, body, wait = self._servers, request.SerializeToString(), _long_poll_seconds(request)
@@ -118,15 +115,15 @@ class _HttpWire:
             servers.follow(endpoint, leader, metadata)
         return answer
 
-    def stream(
+    def stream[Response: Message](
         self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
-    ) -> AsyncGenerator[Response, None]:
+    ) -> AsyncGenerator[Response]:
         deadline = math.inf if timeout is None else time.monotonic() + timeout
         idle_timeout = _EVENTS_IDLE_TIMEOUT_S if type(request) in (SubscribeRequest, ReadOutputRequest) else math.inf
         policy = WaitPolicy(self._waiter, deadline, idle_timeout)
         return self._stream(path, envelope(request.SerializeToString()), response, metadata, policy)
 
-    async def upload(
+    async def upload[Response: Message](
         self, path: str, requests: Iterator[Message], response: type[Response], metadata: Metadata
     ) -> Response:
         async def body() -> AsyncIterator[bytes]:
@@ -138,9 +135,9 @@ class _HttpWire:
             raise unavailable("the server closed the stream without a response")
         return answers[0]
 
-    async def _stream(
+    async def _stream[Response: Message](
         self, path: str, body: Body, response: type[Response], metadata: Metadata, policy: WaitPolicy
-    ) -> AsyncGenerator[Response, None]:
+    ) -> AsyncGenerator[Response]:
         endpoint = self._servers.current()
         try:
             async with aclosing(endpoint.stream(path, body, metadata, policy)) as messages:
@@ -158,7 +155,7 @@ def _long_poll_seconds(request: Message) -> float:
     return request.wait_ms / 1000 if isinstance(request, LifecycleStreamRequest) else 0.0
 
 
-def _decode(kind: type[Response], data: bytes) -> Response:
+def _decode[Response: Message](kind: type[Response], data: bytes) -> Response:
     try:
         return kind.FromString(data)
     except DecodeError:
@@ -182,7 +179,7 @@ class Awaiting(_HttpWire):
         self._lease_calls = PerLoop(lambda: asyncio.Semaphore(_IN_FLIGHT_MAX))
         self._other_calls = PerLoop(lambda: asyncio.Semaphore(_IN_FLIGHT_MAX))
 
-    async def unary(
+    async def unary[Response: Message](
         self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
     ) -> Response:
         if _long_poll_seconds(request):
@@ -251,7 +248,7 @@ class Cancellable(Blocking):
     def __init__(self, servers: Servers) -> None:
         super().__init__(servers, _InterruptibleWaiter())
 
-    async def unary(
+    async def unary[Response: Message](
         self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
     ) -> Response:
         if self.ended:

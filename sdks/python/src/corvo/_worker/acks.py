@@ -1,7 +1,5 @@
 """Turns the outcome of a handler into an acknowledgement."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Runs one attempt: calls the handler, and turns what it returns or raises into an outcome."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
@@ -25,7 +23,7 @@ AroundJob = Callable[
     [Job[Any, Any] | SyncJob[Any, Any]], AbstractContextManager[Any] | AbstractAsyncContextManager[Any]
 ]
 """Makes a context manager that is entered around a handler, on the handler's own thread. See `Worker`."""
-Execute = Callable[[JobDefinition[Any, Any], Job[Any, Any]], Awaitable[Any]]
+type Execute = Callable[[JobDefinition[Any, Any], Job[Any, Any]], Awaitable[Any]]
 """Calls a handler: on the loop, in a thread or in a process."""
 _FINAL = (Done, Continue, Hold, Discard, Cancel)
 _NEW_VALUE = (

@@ -1,7 +1,5 @@
 """The log of `corvo-worker`: a line for each job, and a few lines for each outage of the server."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import math

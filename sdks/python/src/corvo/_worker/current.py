@@ -1,7 +1,5 @@
 """Finds the running job and step for code that does not get them as arguments, such as a framework's callbacks."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ..steps import context

@@ -1,7 +1,5 @@
 """The jobs that a worker holds. Each waits for a slot, runs, or has finished and is being reported to the server."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import math

@@ -1,14 +1,10 @@
 """The job object that a handler gets as its second argument."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from datetime import datetime
-from typing import Any, Generic, Literal, get_args
-
-from typing_extensions import TypeVar
+from typing import Any, Literal, get_args
 
 from .._client.work_calls import Committed, Heartbeat, WorkCalls
 from .._core.conversions import one_of
@@ -35,12 +31,10 @@ from ..steps.output import LogLevel, data_entry, log_entry, text_entries
 from ..steps.sync_calls import SyncSteps
 from ..steps.turns import Branch
 
-In = TypeVar("In", default=Any)
-State = TypeVar("State", default=Any)
 log = logging.getLogger("corvo")
 
 
-class _Held(FetchedJob[In], Generic[In, State]):
+class _Held[In = Any, State = Any](FetchedJob[In]):
     """The shared base of `Job` and `SyncJob`."""
 
     __slots__ = ("__weakref__", "_context", "_lease_state", "_own_branch", "connection", "state")
@@ -184,7 +178,7 @@ class _Held(FetchedJob[In], Generic[In, State]):
         return lease.over_budget
 
 
-class SyncJob(_Held[In, State], SyncSteps):
+class SyncJob[In = Any, State = Any](_Held[In, State], SyncSteps):
     """The second argument of a `def` handler, typed as `SyncJob[Payload, State]`.
 
     `state` is the value that the worker's `lifespan` yields. Methods that call the server raise `JobCancelledError` if
@@ -225,7 +219,7 @@ class SyncJob(_Held[In, State], SyncSteps):
         return run(self._commit(add=add, checkpoint=checkpoint, usage=usage, result=result, keep=keep, **end))
 
 
-class Job(_Held[In, State], Steps):
+class Job[In = Any, State = Any](_Held[In, State], Steps):
     """The second argument of an `async def` handler, typed as `Job[Payload, State]`.
 
     `state` is the value that the worker's `lifespan` yields. If the handler should stop, it gets a `CancelledError`,

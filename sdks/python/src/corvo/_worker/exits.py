@@ -3,8 +3,6 @@
 asyncio lets a `SystemExit` of any task end the event loop, with all other jobs. Only a task factory can come between.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable
 from contextvars import ContextVar

@@ -5,8 +5,6 @@ server, and acknowledgements go past it on another connection. The loop decides 
 threads do the sending, so that a handler that blocks the event loop cannot make the worker miss a job it was granted.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import deque

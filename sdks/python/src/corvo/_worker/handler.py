@@ -1,25 +1,20 @@
 """The decorator `corvo.job`, which reads a handler's signature and turns the handler into a job definition."""
 
-from __future__ import annotations
-
 import inspect
 import sys
 import typing
-from collections.abc import Awaitable, Callable, Sequence
-from typing import Any, Protocol, TypeVar, Unpack, overload
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from typing import Any, Protocol, Unpack, overload
 
 from .._core.conversions import Duration, seconds, whole
 from .._core.payload import Codec
 from .._jobs.cron import Cron
 from .._jobs.flow import Collect
-from .._jobs.job import JobDefinition, OnError, is_union, result_codec, soft_limit, without_outcomes
+from .._jobs.job import JobDefinition, OnError, result_codec, soft_limit, without_outcomes
 from .._jobs.job_options import JobOptions
 from .._jobs.outcome import Outcome
 from .._jobs.pattern import Pattern
 from .delivery import Job, SyncJob
-
-In = TypeVar("In")
-Out = TypeVar("Out")
 
 
 class Handles(Protocol):
@@ -29,32 +24,36 @@ class Handles(Protocol):
 
     # With `Job[In, ...]`, a handler that takes a plain `Job` would turn the payload's type into `Any`.
     @overload
-    def __call__(self, f: Callable[[In], Awaitable[Out | Outcome]], /) -> JobDefinition[In, Out]: ...
+    def __call__[In, Out](self, f: Callable[[In], Awaitable[Out | Outcome]], /) -> JobDefinition[In, Out]: ...
     @overload
-    def __call__(self, f: Callable[[In, Job[Any, Any]], Awaitable[Out | Outcome]], /) -> JobDefinition[In, Out]: ...
+    def __call__[In, Out](
+        self, f: Callable[[In, Job[Any, Any]], Awaitable[Out | Outcome]], /
+    ) -> JobDefinition[In, Out]: ...
     @overload
-    def __call__(self, f: Callable[[In], Out | Outcome], /) -> JobDefinition[In, Out]: ...
+    def __call__[In, Out](self, f: Callable[[In], Out | Outcome], /) -> JobDefinition[In, Out]: ...
     @overload
-    def __call__(self, f: Callable[[In, SyncJob[Any, Any]], Out | Outcome], /) -> JobDefinition[In, Out]: ...
+    def __call__[In, Out](self, f: Callable[[In, SyncJob[Any, Any]], Out | Outcome], /) -> JobDefinition[In, Out]: ...
     @overload
-    def __call__(self, f: Callable[[], Awaitable[Out | Outcome]], /) -> JobDefinition[None, Out]: ...
+    def __call__[Out](self, f: Callable[[], Awaitable[Out | Outcome]], /) -> JobDefinition[None, Out]: ...
     @overload
-    def __call__(self, f: Callable[[], Out | Outcome], /) -> JobDefinition[None, Out]: ...
+    def __call__[Out](self, f: Callable[[], Out | Outcome], /) -> JobDefinition[None, Out]: ...
 
 
 class HandlesItems(Protocol):
     """The decorator that `job` returns for a job that collects items. The handler takes a list of them."""
 
     @overload
-    def __call__(self, f: Callable[[list[In]], Awaitable[Out | Outcome]], /) -> JobDefinition[In, Out]: ...
+    def __call__[In, Out](self, f: Callable[[list[In]], Awaitable[Out | Outcome]], /) -> JobDefinition[In, Out]: ...
     @overload
-    def __call__(
+    def __call__[In, Out](
         self, f: Callable[[list[In], Job[Any, Any]], Awaitable[Out | Outcome]], /
     ) -> JobDefinition[In, Out]: ...
     @overload
-    def __call__(self, f: Callable[[list[In]], Out | Outcome], /) -> JobDefinition[In, Out]: ...
+    def __call__[In, Out](self, f: Callable[[list[In]], Out | Outcome], /) -> JobDefinition[In, Out]: ...
     @overload
-    def __call__(self, f: Callable[[list[In], SyncJob[Any, Any]], Out | Outcome], /) -> JobDefinition[In, Out]: ...
+    def __call__[In, Out](
+        self, f: Callable[[list[In], SyncJob[Any, Any]], Out | Outcome], /
+    ) -> JobDefinition[In, Out]: ...
 
 
 @overload
@@ -167,7 +166,7 @@ def _codec_for_handler(shared: Codec[Any], hint: Any) -> Codec[Any]:
     return shared if hint in fitting else Codec(hint, shared.what)
 
 
-def signature_of(handler: Callable[..., Any], local: dict[str, Any]) -> tuple[Any, Any, int]:
+def signature_of(handler: Callable[..., Any], local: Mapping[str, Any]) -> tuple[Any, Any, int]:
     """Returns a handler's payload type, result type and number of arguments. `local` resolves its annotations."""
     kinds = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
     parameters = inspect.signature(handler).parameters
@@ -193,8 +192,8 @@ def _takes_job(parameter: inspect.Parameter, hint: Any) -> bool:
     if hint in (Any, object):
         return parameter.default is parameter.empty
     origin = typing.get_origin(hint) or hint
-    if is_union(hint) or origin is typing.Annotated:
+    if origin is typing.Union or origin is typing.Annotated:
         return any(_takes_job(parameter, one) for one in typing.get_args(hint))
-    if hasattr(origin, "__value__"):  # It is an alias from a `type` statement.
+    if isinstance(origin, typing.TypeAliasType):
         return _takes_job(parameter, origin.__value__)
     return origin in Job.__mro__ or origin in SyncJob.__mro__ or Protocol in getattr(origin, "__bases__", ())

@@ -1,7 +1,5 @@
 """Liveness, readiness and metrics of a worker over HTTP, for Kubernetes and Prometheus."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from collections import Counter

@@ -1,7 +1,5 @@
 """The thread that renews leases, and notices when the event loop is blocked."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import sysconfig
@@ -32,7 +30,7 @@ _LEASES = 10
 """If the event loop is blocked for this many lease durations, its leases are left to expire."""
 _LEAVE_S = 1.0
 
-Held = tuple[int, LeaseState]
+type Held = tuple[int, LeaseState]
 """The fencing token and the lease state of a job."""
 
 

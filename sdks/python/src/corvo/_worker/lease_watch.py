@@ -4,8 +4,6 @@ While a job runs for longer than a moment, a thread keeps a long poll open. The 
 changed, and an early heartbeat then finds out for which jobs.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace

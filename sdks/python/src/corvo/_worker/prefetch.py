@@ -4,8 +4,6 @@ Fetching ahead hides the round trip to the server when handlers are fast. With s
 away from idle workers, so by default the number follows the measured handler time.
 """
 
-from __future__ import annotations
-
 import math
 import time
 

@@ -1,7 +1,5 @@
 """Checks that a worker can run its job definitions, and that the processes of its pool can find theirs."""
 
-from __future__ import annotations
-
 import importlib
 import pickle
 import sys

@@ -4,8 +4,6 @@ Several queues and patterns are sent once, as a queue set, and later fetches sen
 which order they are served.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable
 from typing import Any
 

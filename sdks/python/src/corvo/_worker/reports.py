@@ -1,7 +1,5 @@
 """Tells the server about attempts that did not complete their job."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 from typing import Any

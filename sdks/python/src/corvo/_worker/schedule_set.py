@@ -4,8 +4,6 @@ The worker repeats the declaration for as long as it runs, which is how the serv
 application are alive during a deploy or a rollback.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager

@@ -4,8 +4,6 @@ A worker often runs beside a web server, whose own reaction to the signal must n
 from a worker does not inherit its handlers.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -4,8 +4,6 @@ The supervisor runs its own command line again as a child process, and passes si
 the jobs, so an error in an edited file cannot end the supervisor. The child asks for a restart with its exit code.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import mmap
@@ -30,7 +28,7 @@ RESTART = 75
 _VARIABLE = "CORVO_SUPERVISOR_PID"
 _POLL_S = 0.1
 
-Changes = Iterator[list[str]]
+type Changes = Iterator[list[str]]
 """Yields the paths of changed files several times a second, and an empty list if there are none."""
 
 

@@ -1,7 +1,5 @@
 """The worker as applications see it: its handlers, its life cycle and its shutdown signals."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Generator, Iterable
@@ -31,7 +29,7 @@ class _Stopped:
     def __init__(self, ended: asyncio.Event | None) -> None:
         self._ended = ended
 
-    def __await__(self) -> Generator[Any, None, None]:
+    def __await__(self) -> Generator[Any]:
         if self._ended:
             yield from self._ended.wait().__await__()
 

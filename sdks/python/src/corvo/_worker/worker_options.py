@@ -1,7 +1,5 @@
 """A worker's events and its validated options."""
 
-from __future__ import annotations
-
 import inspect
 import logging
 import math

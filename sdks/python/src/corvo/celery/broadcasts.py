@@ -4,8 +4,6 @@ Each listener of an exchange fetches from its own queue, whose name contains the
 queues, and enqueues a copy in each one that has a worker. Listeners also delete the queues that others have abandoned.
 """
 
-from __future__ import annotations
-
 import hashlib
 import logging
 import re

@@ -1,7 +1,5 @@
 """Makes revocations durable. Celery's workers keep them only in memory, and forget them when they restart."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The thread that fetches jobs for the consumers of one channel."""
 
-from __future__ import annotations
-
 import random
 import threading
 import time

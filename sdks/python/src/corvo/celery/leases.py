@@ -4,8 +4,6 @@ An outage therefore never blocks Celery's event loop. The jobs belong to the pro
 their tasks keep running when Celery reconnects.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import socket
@@ -30,7 +28,7 @@ _ERROR_CHARACTERS_MAX = 30_000
 _FLUSH_S = 30.0
 """How long a process that is closing its connection waits for the server to confirm outcomes."""
 
-Report = Callable[..., object]
+type Report = Callable[..., object]
 """Sends a job's outcome. It gets the keyword arguments `fence` and `request_id`."""
 
 

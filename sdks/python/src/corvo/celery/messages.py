@@ -1,7 +1,5 @@
 """Converts between kombu's messages and Corvo's jobs. Nothing here deserializes a message's body."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Turns Celery's broker URL and transport options into a client."""
 
-from __future__ import annotations
-
 import logging
 import os
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The kombu transport. It routes published messages to queues, and passes fetched jobs to consumers."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import socket

@@ -5,8 +5,6 @@ would not count running tasks and failed jobs would appear as completed. So the 
 keep Celery's promise that such a task never starts twice, the pool saves a checkpoint just before it starts a task.
 """
 
-from __future__ import annotations
-
 import math
 import socket
 from collections.abc import Callable

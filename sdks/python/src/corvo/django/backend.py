@@ -1,7 +1,5 @@
 """The backend for Django's tasks framework. Each task becomes a job in the Corvo queue with the name of its queue."""
 
-from __future__ import annotations
-
 import inspect
 import sys
 from collections.abc import Iterator, Mapping, Sequence

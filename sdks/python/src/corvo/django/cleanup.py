@@ -4,8 +4,6 @@ Django's connections belong to a thread, and the worker's threads live for a lon
 the database has closed would fail every later job on its thread.
 """
 
-from __future__ import annotations
-
 import pickle
 from collections.abc import AsyncIterator, Iterator
 from contextlib import AsyncExitStack, asynccontextmanager, contextmanager, nullcontext

@@ -1,7 +1,5 @@
 """Runs Django tasks as Corvo jobs."""
 
-from __future__ import annotations
-
 import json
 import math
 import sys

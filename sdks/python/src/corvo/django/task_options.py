@@ -1,23 +1,19 @@
 """Gives Django tasks what the tasks framework has no place for: the options of a Corvo job, and the running job."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Mapping, Sequence
 from contextvars import ContextVar
-from typing import Any, TypeVar
+from typing import Any
 
 from corvo import Flow, SyncJob, define_job
 
 from .._core.conversions import Duration
 from .._jobs.job import soft_limit
 
-Function = TypeVar("Function", bound=Callable[..., Any])
-
 running_job: ContextVar[SyncJob | None] = ContextVar("corvo_running_job", default=None)
 
 
-def job_options(
+def job_options[Function: Callable[..., Any]](
     *,
     flow: Flow | Callable[..., Flow | None] | None = None,
     time_limit: Duration | None = None,

@@ -1,7 +1,5 @@
 """A process of the pool. It enters the lifespan, and then runs one job after another on its main thread."""
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import contextvars
@@ -17,7 +15,7 @@ import traceback
 from collections.abc import AsyncGenerator, Iterator
 from contextlib import AbstractAsyncContextManager, ExitStack, closing, contextmanager, nullcontext, suppress
 from functools import cache, partial
-from typing import Any, TypeVar
+from typing import Any
 
 from google.protobuf.message import Message
 
@@ -46,8 +44,6 @@ from .groups import kill_own_group, lead_group
 from .interrupts import Interrupts
 from .logs import copy_loggers
 from .messages import STOPPING, Assignment, Cursor, Finished, Pipes, Ready, Request, Sender, Setup, SetupError
-
-Response = TypeVar("Response", bound=Message)
 
 
 def main(pipes: Pipes) -> None:
@@ -270,7 +266,7 @@ class _Forwarding:
         with self._turn:
             pass
 
-    async def unary(
+    async def unary[Response: Message](
         self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
     ) -> Response:
         self._interrupts.raise_pending()
@@ -283,12 +279,12 @@ class _Forwarding:
             raise answer
         return answer
 
-    def stream(
+    def stream[Response: Message](
         self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
-    ) -> AsyncGenerator[Response, None]:
+    ) -> AsyncGenerator[Response]:
         raise NotImplementedError("a handler with process=True cannot make streaming calls")
 
-    async def upload(
+    async def upload[Response: Message](
         self, path: str, requests: Iterator[Message], response: type[Response], metadata: Metadata
     ) -> Response:
         raise NotImplementedError("a handler with process=True cannot make streaming calls")

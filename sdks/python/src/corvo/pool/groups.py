@@ -3,8 +3,6 @@
 Windows has no process groups, so only the handler's own process ends there.
 """
 
-from __future__ import annotations
-
 import multiprocessing
 import os
 import signal

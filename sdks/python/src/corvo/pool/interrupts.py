@@ -4,8 +4,6 @@ Signals do that, because they also interrupt system calls and regular expression
 SDK's own code could leave half a message in a pipe, so it is postponed until the application's code runs again.
 """
 
-from __future__ import annotations
-
 import _thread
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Starts, watches and kills the operating system's processes for a pool. These calls block, so threads make them."""
 
-from __future__ import annotations
-
 import multiprocessing
 import os
 import signal

@@ -1,7 +1,5 @@
 """Gives a handler's process the logging that the worker has set up after its imports, for example in `main`."""
 
-from __future__ import annotations
-
 import logging
 import os
 import sys

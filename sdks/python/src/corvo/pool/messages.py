@@ -1,7 +1,5 @@
 """What a worker and the processes of its pool send to each other, and the pipes between them."""
 
-from __future__ import annotations
-
 import threading
 from dataclasses import dataclass, field
 from multiprocessing.connection import Connection as Pipe

@@ -1,7 +1,5 @@
 """The validated options of a worker's process pool."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Callable

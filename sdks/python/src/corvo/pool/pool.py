@@ -4,8 +4,6 @@ A process counts as free only after its set-up, and the worker fetches jobs only
 slow or fails therefore costs no job any of its time or attempts.
 """
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import pickle

@@ -4,8 +4,6 @@ It runs no jobs and has no threads, so a fork inherits neither a held lock nor a
 because its system libraries crash in a fork.
 """
 
-from __future__ import annotations
-
 import atexit
 import fcntl
 import gc

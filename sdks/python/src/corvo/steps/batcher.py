@@ -1,14 +1,12 @@
 """Merges the step updates or output chunks of many jobs into few requests, like a group commit in a database."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
 from contextvars import Context
 from dataclasses import dataclass
 from itertools import count
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Protocol
 
 from corvo.v1.output_pb2 import OutputChunk, OutputChunkResult
 from corvo.v1.step_pb2 import StepUpdate, StepUpdateResult
@@ -30,12 +28,7 @@ class _Sized(Protocol):
     def parts(self) -> int: ...
 
 
-Queued = TypeVar("Queued", bound=_Sized)
-Item = TypeVar("Item", bound=StepUpdate | OutputChunk)
-Result = TypeVar("Result", bound=StepUpdateResult | OutputChunkResult)
-
-
-def take_batch(queue: deque[Queued], items_max: int = _ITEMS_MAX) -> list[Queued]:
+def take_batch[Queued: _Sized](queue: deque[Queued], items_max: int = _ITEMS_MAX) -> list[Queued]:
     """Removes the first item, and as many more as fit into one request by their bytes and their steps or entries."""
     batch = [queue.popleft()]
     size, parts = batch[0].size, batch[0].parts
@@ -59,7 +52,7 @@ class _Pending:
             self.result.set_result(result)
 
 
-class Batcher(Generic[Item, Result]):
+class Batcher[Item: StepUpdate | OutputChunk, Result: StepUpdateResult | OutputChunkResult]:
     """Sends items in the next turn of the event loop, or else as soon as fewer than two requests are in flight."""
 
     def __init__(self, request: Callable[[list[Item]], Awaitable[Sequence[Result]]]) -> None:

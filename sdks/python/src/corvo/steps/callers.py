@@ -1,7 +1,5 @@
 """How a branch blocks in a call. This is the only difference between `async def` and `def` handlers."""
 
-from __future__ import annotations
-
 import asyncio
 import queue
 import threading
@@ -12,7 +10,7 @@ from typing import Any
 
 from .._core.threads import run, soon
 
-Work = Callable[[], Coroutine[Any, Any, None]]
+type Work = Callable[[], Coroutine[Any, Any, None]]
 _tasks: set[asyncio.Task[None]] = set()
 """The event loop itself would forget a task that is waiting."""
 
@@ -77,4 +75,4 @@ class ThreadCaller:
             await work()
 
 
-Caller = TaskCaller | ThreadCaller
+type Caller = TaskCaller | ThreadCaller

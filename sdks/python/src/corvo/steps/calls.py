@@ -1,19 +1,14 @@
 """The step methods of the job that a handler gets. `sync_calls` runs the same coroutines for `def` handlers."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
-import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from copy import copy
 from datetime import datetime, timedelta
 from functools import partial, wraps
 from itertools import count
-from typing import Any, Generic, NoReturn, Self, Unpack, cast, overload
-
-from typing_extensions import TypeVar
+from typing import Any, NoReturn, Self, Unpack, cast, overload
 
 from corvo.v1 import step_pb2 as pb, worker_pb2
 
@@ -34,14 +29,10 @@ from .results import Approval, Undo, Winner, codec_for, fingerprint, return_type
 from .step_run import StepFunction, StepRun
 from .turns import Branch, Call, Group
 
-In = TypeVar("In")
-Default = TypeVar("Default")
-T = TypeVar("T", default=Any)
-Function = Callable[[], T] | Callable[[StepRun], T]
-_Method = TypeVar("_Method", bound=Callable[..., Any])
+type Function[T] = Callable[[], T] | Callable[[StepRun], T]
 
 
-def _must_be_awaited(method: _Method) -> _Method:
+def _must_be_awaited[Method: Callable[..., Any]](method: Method) -> Method:
     """Notes a call when its coroutine is created. Otherwise a forgotten `await` would silently skip a step."""
 
     @wraps(method)
@@ -55,15 +46,10 @@ def _must_be_awaited(method: _Method) -> _Method:
 
         return call()
 
-    # Mocks must still take it for a coroutine function.
-    if sys.version_info >= (3, 12):
-        inspect.markcoroutinefunction(create)
-    else:
-        vars(create)["_is_coroutine"] = vars(asyncio.coroutines)["_is_coroutine"]
-    return cast("_Method", create)
+    return cast(Method, inspect.markcoroutinefunction(create))  # Mocks must still take it for a coroutine function.
 
 
-class Child(Generic[T]):
+class Child[T = Any]:
     """A child job that `job.start` has enqueued.
 
     Attributes:
@@ -99,7 +85,7 @@ class Steps:
     _blocking = False
 
     @overload
-    async def step(
+    async def step[T = Any](
         self,
         name: str,
         function: Function[Awaitable[T]],
@@ -112,7 +98,7 @@ class Steps:
         irreversible: bool = False,
     ) -> T: ...
     @overload
-    async def step(
+    async def step[T = Any](
         self,
         name: str,
         function: Function[T],
@@ -182,7 +168,7 @@ class Steps:
         return await self._decode(await self._record(start, runs), codec)
 
     @_must_be_awaited
-    async def all(self, name: str, branches: Mapping[str, Callable[[Self], Awaitable[T]]]) -> dict[str, T]:
+    async def all[T = Any](self, name: str, branches: Mapping[str, Callable[[Self], Awaitable[T]]]) -> dict[str, T]:
         """Runs functions as parallel branches, and returns their results under the same keys.
 
         Each function gets its own job, with which it must make its calls. Their steps' functions overlap, but the
@@ -199,7 +185,7 @@ class Steps:
         return dict(zip(codes, await self._group(start, codes), strict=True))
 
     @_must_be_awaited
-    async def map(
+    async def map[In, T = Any](
         self,
         name: str,
         items: Iterable[In],
@@ -238,11 +224,11 @@ class Steps:
         _completed(await self._record(start))
 
     @overload
-    async def wait_for(
+    async def wait_for[T = Any](
         self, name: str, returns: type[T], *, signal: str | None = None, timeout: Duration | None = None
     ) -> T: ...
     @overload
-    async def wait_for(
+    async def wait_for[Default, T = Any](
         self,
         name: str,
         returns: type[T],
@@ -315,7 +301,7 @@ class Steps:
         return Approval(record.actor or None, record.note or None)
 
     @_must_be_awaited
-    async def start(
+    async def start[In, T = Any](
         self,
         name: str,
         job: JobDefinition[In, T] | str,
@@ -339,7 +325,7 @@ class Steps:
         return Child(self, name, _completed(await self._record(start)), _result_codec(job))
 
     @_must_be_awaited
-    async def call(
+    async def call[In, T = Any](
         self,
         name: str,
         job: JobDefinition[In, T] | str,
@@ -354,7 +340,7 @@ class Steps:
         return await self._decode(await self._record(start), _result_codec(job))
 
     @_must_be_awaited
-    async def call_all(
+    async def call_all[In, T = Any](
         self,
         name: str,
         job: JobDefinition[In, T] | str,
@@ -423,7 +409,7 @@ class Steps:
         return bool(await self._ask(start.name, self._context.steps().patched, start))
 
     @_must_be_awaited
-    async def _result_of(self, name: str, child: Child[T]) -> T:
+    async def _result_of[T = Any](self, name: str, child: Child[T]) -> T:
         return await self._decode(await self._wait(name, None, children=[child._full_name]), child._codec)
 
     @property
@@ -525,7 +511,7 @@ class Steps:
         job._own_branch = branch
         return job
 
-    async def _decode(self, record: pb.StepRecord, codec: Codec[T]) -> T:
+    async def _decode[T = Any](self, record: pb.StepRecord, codec: Codec[T]) -> T:
         text = _completed(record).result_json or "null"
         try:
             return codec.decode(text)
@@ -554,7 +540,7 @@ def _payload(request: worker_pb2.EnqueueRequest) -> Any:
     return parsed(request.payload_json, {})
 
 
-def _result_codec(job: JobDefinition[Any, T] | str) -> Codec[T]:
+def _result_codec[T = Any](job: JobDefinition[Any, T] | str) -> Codec[T]:
     return codec_for(Any) if isinstance(job, str) else job.result
 
 

@@ -1,14 +1,12 @@
 """Connects a handler's tasks and threads to its `Execution`, which is created only if the job uses steps or output."""
 
-from __future__ import annotations
-
 import asyncio
 import concurrent.futures
 import threading
 from collections.abc import Callable, Coroutine, Sequence
 from contextlib import suppress
 from contextvars import ContextVar
-from typing import Any, TypeVar
+from typing import Any
 
 from corvo.v1.output_pb2 import OUTPUT_KIND_LOG, OutputEntry
 from corvo.v1.worker_pb2 import FetchBatchJob
@@ -26,7 +24,6 @@ from .host import StepHost
 from .output import Output
 from .step_run import StepRun, current_step
 
-T = TypeVar("T")
 current_job: ContextVar[StepContext | None] = ContextVar("corvo_job", default=None)
 branch_job: ContextVar[Any] = ContextVar("corvo_branch_job", default=None)
 """The job that the caller's branch was given, inside a group."""
@@ -132,7 +129,7 @@ class StepContext:
         elif task := self.task:
             post(task.get_loop(), task.cancel, reason)
 
-    async def call(self, work: Coroutine[Any, Any, T], *, blocking: bool = False) -> T:
+    async def call[T](self, work: Coroutine[Any, Any, T], *, blocking: bool = False) -> T:
         """Runs a coroutine on the host's event loop. With `blocking`, this coroutine never suspends."""
         with _creation:
             here, loop = running_loop(), self.host.loop

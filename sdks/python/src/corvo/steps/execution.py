@@ -5,8 +5,6 @@ they have done, and `turns` says which branch moves next. If the handler cannot 
 which replaces whatever the handler then returns or raises.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """What the jobs of one worker share for their steps and output: an event loop, merged requests and cached records."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections import OrderedDict

@@ -1,7 +1,5 @@
 """Sends one running job's updates to the server, and keeps a copy of its step records up to date."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable, Sequence

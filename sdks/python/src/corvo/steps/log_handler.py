@@ -1,7 +1,5 @@
 """Connects Python's `logging` module to the output of the running job."""
 
-from __future__ import annotations
-
 import logging
 
 from .context import current_job

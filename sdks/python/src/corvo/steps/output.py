@@ -1,7 +1,5 @@
 """Buffers a running job's logs, text and data, and sends them in order. Output never fails a job."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import logging
@@ -54,7 +52,7 @@ def log_entry(message: str, level: str, fields: Mapping[str, Any]) -> pb.OutputE
     """Returns the entry for a log line. A long message is truncated, and fields without a JSON form become text."""
     try:
         data = json.dumps(fields, default=text_of, allow_nan=False) if fields else ""
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         data = json.dumps({str(name): text_of(value) for name, value in fields.items()})
     if len(data) > _ENTRY_BYTES_MAX // 2:
         data = json.dumps({"truncated": data[:4096]})

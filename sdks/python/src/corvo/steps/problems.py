@@ -1,7 +1,5 @@
 """The errors with which an execution stops. A mistake parks the job at once, and the others fail the attempt."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from corvo.v1 import step_pb2 as pb

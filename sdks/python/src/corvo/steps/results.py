@@ -1,7 +1,5 @@
 """The values that calls take and return, and the codecs that convert stored JSON to a declared type."""
 
-from __future__ import annotations
-
 import hashlib
 import inspect
 import json
@@ -9,16 +7,16 @@ from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
 from functools import lru_cache, partial
 from types import SimpleNamespace
-from typing import Any, Generic, Literal, TypeVar, Unpack, get_args, get_origin, get_type_hints
+from typing import Any, Literal, Unpack, get_args, get_origin, get_type_hints
+
+lazy from pydantic_core import to_jsonable_python  # It is slow to import.
 
 from .._core.payload import MISSING, Codec
 from .._jobs.job import JobDefinition, without_outcomes
 from .._jobs.job_options import JobOptions
 
-In = TypeVar("In")
 
-
-class Undo(Generic[In]):
+class Undo[In]:
     """The job that reverses a step if its workflow rolls back. Its handler finds the step in `job.undoing`.
 
     Args:
@@ -66,8 +64,6 @@ def fingerprint(value: object) -> str:
 
 
 def _jsonable(value: object) -> Any:
-    from pydantic_core import to_jsonable_python  # noqa: PLC0415 - it is slow to import
-
     return to_jsonable_python(value, bytes_mode="base64")
 
 

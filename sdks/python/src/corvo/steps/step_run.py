@@ -1,7 +1,5 @@
 """Calls a step's function, and gives it the `StepRun` with which it writes output and reports its cost."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections.abc import Callable, Iterator, Sequence

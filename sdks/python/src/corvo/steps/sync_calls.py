@@ -1,18 +1,16 @@
 """The step methods for `def` handlers. They run the coroutines of `Steps`, which block instead of suspending."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from copy import copy
 from datetime import datetime
-from typing import Any, Generic, Self, Unpack, overload
+from typing import Any, Self, Unpack, overload
 
 from .._core.conversions import Duration
 from .._core.payload import MISSING
 from .._core.threads import run
 from .._jobs.job import JobDefinition
 from .._jobs.job_options import JobOptions
-from .calls import Child, Default, Function, In, Steps, T
+from .calls import Child, Function, Steps
 from .context import StepContext
 from .results import Approval, Undo, Winner
 from .turns import Branch
@@ -32,7 +30,7 @@ class BlockingSteps(Steps):
         return job
 
 
-class SyncChild(Generic[T]):
+class SyncChild[T = Any]:
     """A child job that a `def` handler has enqueued. `id` is its job ID, and `name` is the one given to `start`."""
 
     def __init__(self, child: Child[T]) -> None:
@@ -54,7 +52,7 @@ class SyncSteps:
     def _steps(self) -> Steps:
         return BlockingSteps(self)
 
-    def step(
+    def step[T = Any](
         self,
         name: str,
         function: Function[T],
@@ -83,12 +81,12 @@ class SyncSteps:
             )
         )
 
-    def all(self, name: str, branches: Mapping[str, Callable[[Self], T]]) -> dict[str, T]:
+    def all[T = Any](self, name: str, branches: Mapping[str, Callable[[Self], T]]) -> dict[str, T]:
         """Runs functions as parallel branches, each in a new thread, and returns their results. See `Job.all`."""
         codes: Any = branches
         return run(self._steps.all(name, codes))
 
-    def map(
+    def map[In, T = Any](
         self, name: str, items: Iterable[In], function: Callable[[In, Self], T], *, concurrency: int | None = None
     ) -> list[T]:
         """Runs `function(item, job)` as one branch for each item, each in a new thread. See `Job.map`."""
@@ -104,11 +102,11 @@ class SyncSteps:
         run(self._steps.sleep_until(name, time))
 
     @overload
-    def wait_for(
+    def wait_for[T = Any](
         self, name: str, returns: type[T], *, signal: str | None = None, timeout: Duration | None = None
     ) -> T: ...
     @overload
-    def wait_for(
+    def wait_for[Default, T = Any](
         self,
         name: str,
         returns: type[T],
@@ -143,7 +141,7 @@ class SyncSteps:
         """Asks a person, and returns if they approve. See `Job.approval`."""
         return run(self._steps.approval(name, question, timeout=timeout))
 
-    def start(
+    def start[In, T = Any](
         self,
         name: str,
         job: JobDefinition[In, T] | str,
@@ -155,7 +153,7 @@ class SyncSteps:
         """Enqueues a child job exactly once, and returns without waiting for it. See `Job.start`."""
         return SyncChild(run(self._steps.start(name, job, payload, detached=detached, **options)))
 
-    def call(
+    def call[In, T = Any](
         self,
         name: str,
         job: JobDefinition[In, T] | str,
@@ -167,7 +165,7 @@ class SyncSteps:
         """Enqueues a child job like `start`, and returns its result. Raises `StepFailed` if it does not complete."""
         return run(self._steps.call(name, job, payload, detached=detached, **options))
 
-    def call_all(
+    def call_all[In, T = Any](
         self,
         name: str,
         job: JobDefinition[In, T] | str,

@@ -4,8 +4,6 @@ Only the branch that has the turn runs. It keeps the turn until it makes a call 
 come first, in order, and then the outcome with the lowest number.
 """
 
-from __future__ import annotations
-
 import asyncio
 import heapq
 from collections import deque

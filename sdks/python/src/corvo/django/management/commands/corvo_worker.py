@@ -1,7 +1,5 @@
 """`manage.py corvo_worker`: `corvo-worker` for a Django project."""
 
-from __future__ import annotations
-
 import os
 import socket
 from argparse import ArgumentParser, Namespace
