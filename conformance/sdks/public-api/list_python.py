@@ -16,7 +16,8 @@ PUBLIC_MODULES = [
 def describe(member, indent=""):
     if member.is_class:
         bases = f"({', '.join(map(str, member.bases))})" if member.bases else ""
-        print(f"{indent}class {member.name}{bases}")
+        parameters = f"[{', '.join(one.name for one in member.type_parameters)}]" if member.type_parameters else ""
+        print(f"{indent}class {member.name}{parameters}{bases}")
         for name, inner in sorted(member.all_members.items()):
             if not name.startswith("_") or name.endswith("__"):
                 describe(inner, indent + "    ")
