@@ -116,7 +116,10 @@ test("the built package runs the README's first program in an empty environment"
 // The other tests use the versions in requirements.txt, which has protobuf 7.
 test.each([
   ["its oldest dependencies", oldestDependencies().map((one) => one.join("=="))],
-  ["protobuf 5 and OpenTelemetry", ["protobuf==5.29.6", "opentelemetry-proto==1.32.1"]],
+  [
+    "protobuf 5 and OpenTelemetry",
+    ["protobuf==5.29.6", "googleapis-common-protos==1.75.0", "opentelemetry-proto==1.32.1"],
+  ],
   ["protobuf 6", ["protobuf==6.33.6"]],
 ])(
   "the wheel runs jobs beside %s",

@@ -1,6 +1,7 @@
 """The process pool's limits, set-up and failures, through `corvo-worker`."""
 
 import asyncio
+import ctypes
 import os
 import select
 import signal
@@ -167,7 +168,8 @@ async def test_no_step_starts_after_a_shutdown_or_a_later_cancellation(worker, c
 async def test_a_handler_that_does_not_stop_is_killed_with_its_tools(worker, call, client, queue: str) -> None:
     async with worker("--processes 1 --kill-grace 0.1") as program:
         added = await client.enqueue(queue, "ignore")
-        with os.fdopen(os.pidfd_open(int((await program.prints(r"tool (\d+)"))[1])), "rb", 0) as tool:
+        pid = int((await program.prints(r"tool (\d+)"))[1])
+        with os.fdopen(ctypes.CDLL(None).syscall(434, pid, 0), "rb", 0) as tool:  # Some builds lack `os.pidfd_open`.
             await client.cancel(added.id)
             await call("a")
             assert select.select([tool], [], [], 60)[0]
