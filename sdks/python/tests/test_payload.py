@@ -178,6 +178,7 @@ class Wider(Loose):
         (Loose, Wider(), r"payload\.more would be lost"),
         (Options, {"fast": True, "levle": 1}, r"payload\.levle would be lost"),
         (Any, {"a": [{1: "x"}]}, r"payload\.a\[0\] has the key 1"),
+        (Any, frozendict({1: "x"}), "payload has the key 1"),
     ],
 )
 def test_a_value_that_would_change_is_rejected(declared: Any, payload: Any, message: str) -> None:

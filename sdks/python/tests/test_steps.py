@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import closing, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from unittest.mock import create_autospec
 
 import pytest
@@ -22,7 +22,11 @@ from corvo._client.step_records import Records
 from corvo._jobs.failures import outcome_in
 from corvo.steps import execution
 from corvo.steps.host import RecordCache
+from corvo.steps.results import return_type
 from corvo.testing import DevServer, Worked, work
+
+if TYPE_CHECKING:
+    from decimal import Decimal
 
 Play = Callable[..., Awaitable[corvo.JobInfo]]
 
@@ -266,6 +270,37 @@ async def test_an_async_handler_behind_a_plain_decorator_is_awaited(play: Play) 
         return handler(*arguments)
 
     assert (await play(wrapper)).result == 7
+
+
+async def test_only_the_result_type_of_a_step_must_exist_at_run_time(play: Play) -> None:
+    def charge(rate: Decimal | None = None) -> Receipt:
+        return Receipt(3)
+
+    def refund() -> "Receipt":  # noqa: UP037 - as with `from __future__ import annotations`
+        return Receipt(4)
+
+    async def handler(_: None, job: corvo.Job) -> int:
+        return (await job.step("a", charge)).cents + (await job.step("b", refund)).cents
+
+    assert (await play(handler)).result == 7
+
+
+def test_a_quoted_annotation_can_name_a_local_type() -> None:
+    class Local(Receipt): ...
+
+    @corvo.job("receipts")
+    def handler(_: "Local") -> None: ...  # noqa: UP037 - as with `from __future__ import annotations`
+
+    assert handler.payload.declared is Local
+
+
+def test_a_type_that_is_missing_at_run_time_is_explained() -> None:
+    def price(_: None) -> Decimal: ...
+
+    with pytest.raises(TypeError, match="must be available at run time"):
+        corvo.job("prices")(price)
+    with pytest.raises(TypeError, match="pass it as returns="):
+        return_type(price)
 
 
 def test_a_mock_of_a_job_has_async_steps() -> None:

@@ -238,7 +238,7 @@ def _reject_other_keys(value: Any, where: str) -> None:
     """`json.dumps` would silently turn a key like 1 or None into a string."""
     if type(value) in _SCALARS or hasattr(value, "model_dump"):
         return
-    is_mapping = isinstance(value, dict)
+    is_mapping = isinstance(value, (dict, frozendict))
     for key, part in (value if is_mapping else _parts(value) or {}).items():
         if is_mapping and not isinstance(key, str):
             raise ValueError(f"{where} has the key {key!r:.40}, which JSON would turn into a string. Use string keys.")

@@ -3,6 +3,7 @@
 import inspect
 import sys
 import typing
+from annotationlib import Format
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any, Protocol, Unpack, overload
 
@@ -169,7 +170,7 @@ def _codec_for_handler(shared: Codec[Any], hint: Any) -> Codec[Any]:
 def signature_of(handler: Callable[..., Any], local: Mapping[str, Any]) -> tuple[Any, Any, int]:
     """Returns a handler's payload type, result type and number of arguments. `local` resolves its annotations."""
     kinds = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
-    parameters = inspect.signature(handler).parameters
+    parameters = inspect.signature(handler, annotation_format=Format.FORWARDREF).parameters
     names = [name for name, p in parameters.items() if p.kind in kinds]
     if len(names) > 2:
         raise TypeError(

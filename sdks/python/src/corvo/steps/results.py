@@ -3,6 +3,7 @@
 import hashlib
 import inspect
 import json
+from annotationlib import Format, get_annotations
 from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
 from functools import lru_cache, partial
@@ -84,7 +85,7 @@ def return_type(function: Callable[..., Any]) -> Any:
     """Returns the type that a function declares for its result, or `Any`."""
     while isinstance(function, partial):
         function = function.func
-    hint = getattr(function, "__annotations__", {}).get("return", Any)
+    hint = get_annotations(function, format=Format.FORWARDREF).get("return", Any)
     if hint is Any:
         return Any
     names = getattr(inspect.unwrap(function), "__globals__", {})

@@ -2,6 +2,7 @@
 
 import asyncio
 import inspect
+from annotationlib import Format
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
@@ -196,7 +197,7 @@ class StepRun:
 def _needs_argument(function: Callable[..., Any]) -> bool:
     """A parameter with a default does not count, so `lambda item=item: ...` works in a loop."""
     try:
-        parameters = inspect.signature(function).parameters.values()
+        parameters = inspect.signature(function, annotation_format=Format.FORWARDREF).parameters.values()
     except ValueError:  # Some built-in functions, such as `time.time`, have no signature.
         return False
     return any(one.kind <= one.POSITIONAL_OR_KEYWORD and one.default is one.empty for one in parameters)
