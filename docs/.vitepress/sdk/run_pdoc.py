@@ -20,7 +20,6 @@ warnings.filterwarnings("ignore", "Error parsing type annotation|Cannot determin
 django.conf.settings.configure()
 for name in sys.argv[2:]:
     import_module(name)
-vars(corvo.django).update({name: getattr(corvo.django, name) for name in corvo.django.__all__})
 # Users never import these classes, but they need their members, as in `client.limits.put`.
 for each in (JobOptions, Access, Agents, Batches, Budgets, Limits, Schedules, Search, Webhooks):
     setattr(corvo, each.__name__, each)

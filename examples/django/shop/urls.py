@@ -19,7 +19,7 @@ def sign_up(request):
 def welcome(request, result_id):
     try:
         result = send_welcome.get_result(result_id)
-    except (TaskResultDoesNotExist, TaskResultMismatch):
+    except TaskResultDoesNotExist, TaskResultMismatch:
         raise Http404 from None
     message = result.return_value if result.status == "SUCCESSFUL" else None
     return JsonResponse({"status": result.status, "message": message})

@@ -10,9 +10,10 @@ from .._core.payload import MISSING
 from .._core.threads import run
 from .._jobs.job import JobDefinition
 from .._jobs.job_options import JobOptions
-from .calls import Child, Function, Steps
+from .calls import Child, Steps
 from .context import StepContext
 from .results import Approval, Undo, Winner
+from .step_run import StepRun
 from .turns import Branch
 
 
@@ -55,7 +56,7 @@ class SyncSteps:
     def step[T = Any](
         self,
         name: str,
-        function: Function[T],
+        function: Callable[[], T] | Callable[[StepRun], T],
         *,
         returns: Any = MISSING,
         reserve_usd: float = 0,
