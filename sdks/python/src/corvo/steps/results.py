@@ -85,7 +85,7 @@ def return_type(function: Callable[..., Any]) -> Any:
     """Returns the type that a function declares for its result, or `Any`."""
     while isinstance(function, partial):
         function = function.func
-    hint = get_annotations(function, format=Format.FORWARDREF).get("return", Any)
+    hint: Any = get_annotations(function, format=Format.FORWARDREF).get("return", Any)
     if hint is Any:
         return Any
     names = getattr(inspect.unwrap(function), "__globals__", {})
