@@ -71,9 +71,6 @@ export const seaweedFs = (context: TestContext): Promise<string> =>
 export const actionlint = (context: TestContext): Promise<string> =>
   findProgram(context, ["actionlint", "-version"], "actionlint=1.7.12");
 
-export const python313 = (context: TestContext): Promise<string> =>
-  findProgram(context, ["python3.13", "--version"], "python=3.13");
-
 /**
  * Finds `prometheus` or `promtool` on the PATH, or takes it from Debian's package. The package is only unpacked into the
  * cache, because installing it would start a service. Without apt, the test is skipped.

@@ -1,17 +1,14 @@
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime
 from decimal import Decimal
 from functools import wraps
 from types import ModuleType
-from typing import Any, Literal, NotRequired
+from typing import Any, Literal, NotRequired, TypedDict
 from zoneinfo import ZoneInfo
 
 import pytest
 from pydantic import BaseModel, Field, SecretStr, field_serializer
-from typing_extensions import TypedDict
 
 import corvo
 from corvo._core.payload import Codec
@@ -181,6 +178,7 @@ class Wider(Loose):
         (Loose, Wider(), r"payload\.more would be lost"),
         (Options, {"fast": True, "levle": 1}, r"payload\.levle would be lost"),
         (Any, {"a": [{1: "x"}]}, r"payload\.a\[0\] has the key 1"),
+        (Any, frozendict({1: "x"}), "payload has the key 1"),
     ],
 )
 def test_a_value_that_would_change_is_rejected(declared: Any, payload: Any, message: str) -> None:

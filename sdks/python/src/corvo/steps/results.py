@@ -1,24 +1,23 @@
 """The values that calls take and return, and the codecs that convert stored JSON to a declared type."""
 
-from __future__ import annotations
-
 import hashlib
 import inspect
 import json
+from annotationlib import Format, get_annotations
 from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
 from functools import lru_cache, partial
 from types import SimpleNamespace
-from typing import Any, Generic, Literal, TypeVar, Unpack, get_args, get_origin, get_type_hints
+from typing import Any, Literal, Unpack, get_args, get_origin, get_type_hints
+
+lazy from pydantic_core import to_jsonable_python  # It is slow to import.
 
 from .._core.payload import MISSING, Codec
 from .._jobs.job import JobDefinition, without_outcomes
 from .._jobs.job_options import JobOptions
 
-In = TypeVar("In")
 
-
-class Undo(Generic[In]):
+class Undo[In]:
     """The job that reverses a step if its workflow rolls back. Its handler finds the step in `job.undoing`.
 
     Args:
@@ -66,8 +65,6 @@ def fingerprint(value: object) -> str:
 
 
 def _jsonable(value: object) -> Any:
-    from pydantic_core import to_jsonable_python  # noqa: PLC0415 - it is slow to import
-
     return to_jsonable_python(value, bytes_mode="base64")
 
 
@@ -88,7 +85,7 @@ def return_type(function: Callable[..., Any]) -> Any:
     """Returns the type that a function declares for its result, or `Any`."""
     while isinstance(function, partial):
         function = function.func
-    hint = getattr(function, "__annotations__", {}).get("return", Any)
+    hint: Any = get_annotations(function, format=Format.FORWARDREF).get("return", Any)
     if hint is Any:
         return Any
     names = getattr(inspect.unwrap(function), "__globals__", {})

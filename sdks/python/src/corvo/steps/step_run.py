@@ -1,9 +1,8 @@
 """Calls a step's function, and gives it the `StepRun` with which it writes output and reports its cost."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
+from annotationlib import Format
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
@@ -198,7 +197,7 @@ class StepRun:
 def _needs_argument(function: Callable[..., Any]) -> bool:
     """A parameter with a default does not count, so `lambda item=item: ...` works in a loop."""
     try:
-        parameters = inspect.signature(function).parameters.values()
+        parameters = inspect.signature(function, annotation_format=Format.FORWARDREF).parameters.values()
     except ValueError:  # Some built-in functions, such as `time.time`, have no signature.
         return False
     return any(one.kind <= one.POSITIONAL_OR_KEYWORD and one.default is one.empty for one in parameters)
