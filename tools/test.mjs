@@ -8,7 +8,7 @@ import { prepareSdks } from "./test-tools.mjs";
 import { listTestFiles, runTestFiles, tierOf } from "./testing/tiers.mjs";
 
 const help = `Installs, builds and lints Corvo, checks the generated code, and runs the unit tests and the smoke tests.
-It needs Node 26, Python 3.11 with pip and venv, and Git. It ends with the suites whose long proof has failed or is overdue.
+It needs Node 26, Python 3.15 with pip and venv, and Git. It ends with the suites whose long proof has failed or is overdue.
 
 Usage: npm test -- [parts of paths]
 

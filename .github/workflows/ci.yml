@@ -31,6 +31,9 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 26
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.15"
       - run: npm test
   # These platforms get the unit tests and the smoke tests, and one test of the packed server.
   # The other system tests need Linux x64.
@@ -48,6 +51,6 @@ jobs:
           node-version: 26
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version: "3.15"
       - run: npm test
       - run: npm run test:system -- conformance/install/packages

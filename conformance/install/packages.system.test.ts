@@ -183,7 +183,7 @@ describe.runIf(isLinuxX64)("the packages", () => {
     async (name) => {
       const archive = join(packages, `corvo-${name}-${version}.tgz`);
       await succeed([process.execPath, await npmTool("publint", "0.3.25", "src/cli.js"), "--strict", archive]);
-      const attw = await npmTool("@arethetypeswrong/cli", "0.18.5", "dist/index.js");
+      const attw = await npmTool("@arethetypeswrong/cli", "0.18.6", "dist/index.js");
       const report = await succeed([process.execPath, attw, "--no-definitely-typed", archive]);
       expect(report).toContain(name.startsWith("cli") ? "does not contain types" : "No problems found");
     },

@@ -115,11 +115,11 @@ describe("beside the oldest peers, and the previous major versions of our depend
   );
 
   test.runIf(isLinuxX64)("Deno runs the client and the worker", async () =>
-    expectJobsToRun(await npmTool("@deno/linux-x64-glibc", "2.9.6", "deno"), "run", "--allow-all"),
+    expectJobsToRun(await npmTool("@deno/linux-x64-glibc", "2.9.10", "deno"), "run", "--allow-all"),
   );
 
   test.runIf(isLinuxX64)("workerd runs the client", async () => {
-    const workerd = await npmTool("@cloudflare/workerd-linux-64", "1.20261217.1", "bin/workerd");
+    const workerd = await npmTool("@cloudflare/workerd-linux-64", "1.20270101.1", "bin/workerd");
     const files = { absWorkingDir: folder, entryPoints: ["edge.mjs"], outfile: "edge.bundle.mjs" };
     await build({ ...files, bundle: true, tsconfigRaw: {}, format: "esm", conditions: ["workerd", "worker"] });
     const client = connect({ url: server.url });

@@ -6,7 +6,7 @@ runs:
     - shell: bash
       run: |
         apt-get update
-        apt-get install --yes --no-install-recommends e2fsprogs iproute2 jq python3-pip python3-venv systemd
+        apt-get install --yes --no-install-recommends e2fsprogs iproute2 jq systemd
         git config --global --add safe.directory "$GITHUB_WORKSPACE"
         git config --global user.name "Corvo maintainers"
         git config --global user.email "maintainers@corvo.dev"
@@ -21,3 +21,8 @@ runs:
     - uses: mamba-org/setup-micromamba@v2
       with:
         init-shell: none
+    # Debian's Python is too old, and the builds of setup-python are for Ubuntu.
+    - shell: bash
+      run: |
+        micromamba create --yes --prefix /opt/python --channel conda-forge python=3.15 pip
+        echo /opt/python/bin >> "$GITHUB_PATH"
