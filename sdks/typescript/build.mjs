@@ -57,11 +57,13 @@ for (const [format, extension] of Object.entries({ esm: ".mjs", cjs: ".cjs" })) 
   });
 }
 
-/** Returns a descriptor's bytes without the REST routes, access rules, CLI commands and field rules, which a client never reads. */
+/** Returns a descriptor's bytes without what a client never reads: REST routes, access rules, CLI commands, field rules and reserved fields. */
 function withoutOptions(base64) {
   const file = fromBinary(FileDescriptorProtoSchema, Buffer.from(base64, "base64"));
   const parts = [...file.service.flatMap(({ method }) => method), ...file.messageType.flatMap(({ field }) => field)];
   for (const { options } of parts) delete options?.$unknown;
+  for (const message of file.messageType) [message.reservedName, message.reservedRange] = [[], []];
+  file.options = undefined; // These name the packages of other languages.
   return Buffer.from(toBinary(FileDescriptorProtoSchema, file)).toString("latin1");
 }
 
