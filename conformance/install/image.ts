@@ -1,5 +1,5 @@
-// Runs the last stage of deploy/Dockerfile without a container engine. This machine's /usr stands in for the base image,
-// with an empty /usr/local, so the result has neither the checkout nor a home folder. It needs root.
+// Runs the last stage of deploy/Dockerfile without a container engine. This machine's /usr stands in for the base image
+// and for what apt-get adds to it. /usr/local is empty, and the result has neither the checkout nor a home folder. It needs root.
 import { readFileSync } from "node:fs";
 import { root } from "../docs/pages.js";
 
@@ -20,7 +20,7 @@ export function imageCommand(packages: string, folder: string): string[] {
 
   const steps = instructions.flatMap(({ name, value }) => {
     if (name === "ENV") return `export ${value}`;
-    if (name === "RUN") return `chroot . sh -c ${quote(value)}`;
+    if (name === "RUN" && !value.startsWith("apt-get ")) return `chroot . sh -c ${quote(value)}`;
     if (name !== "COPY") return [];
     const paths = value.split(" ").filter((word) => !word.startsWith("--"));
     const target = `.${paths.pop()}`;

@@ -210,7 +210,12 @@ describe.runIf(isLinuxX64)("the packages", () => {
     const executable = join(folder, "corvo");
 
     async function emulate(program: string, store: string): Promise<void> {
-      const debian = await unpackDebian("qemu-user", "libc6-arm64-cross", "libstdc++6-arm64-cross");
+      const debian = await unpackDebian(
+        "qemu-user",
+        "libc6-arm64-cross",
+        "libstdc++6-arm64-cross",
+        "libatomic1-arm64-cross",
+      );
       const qemu = [join(debian.folder, "usr/bin/qemu-aarch64"), "-L", join(debian.folder, "usr/aarch64-linux-gnu")];
       const env = { CORVO_CACHE_DIR: newFolder(), LD_LIBRARY_PATH: debian.env.LD_LIBRARY_PATH };
       await expectJobsToSurviveKill([...qemu, program], env, store);
