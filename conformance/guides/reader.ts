@@ -229,7 +229,7 @@ export class Reader {
       ...(state === "scheduled" ? { scheduled_at: "2100-01-01T00:00:00Z" } : {}),
       ...more,
     });
-    if (["active", "completed", "retrying", "dead"].includes(state)) await rest.take(queue);
+    if (["active", "completed", "retrying", "dead"].includes(state)) await rest.take(queue, 3600);
     if (state === "completed") await rest.post(`ack/${id}`, {});
     if (state === "retrying" || state === "dead") await rest.post(`fail/${id}`, { error: "boom" });
     if (state === "held") await rest.post(`jobs/${id}/hold`);
