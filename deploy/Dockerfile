@@ -13,6 +13,8 @@ COPY . .
 RUN npm run pack -- --only executable --platform "linux-$(node -p process.arch)" --to /packages
 
 FROM debian:bookworm-slim
+# Debian removes the old version of a package with each update, so a pinned one would break the build.
+# hadolint ignore=DL3008
 RUN apt-get update && apt-get install --yes --no-install-recommends libatomic1 && rm -r /var/lib/apt/lists/*
 COPY --from=build /packages/corvo /usr/local/bin/
 COPY --from=build /packages/corvo-LICENSES.txt /packages/corvo-sbom.cdx.json /usr/share/doc/corvo/
