@@ -123,4 +123,6 @@ def after_call(context, case, response):
     """Resumes a paused pattern, because one such as `*` would stop the queues of all later cases."""
     if case.path.endswith("/{pattern}/pause") and response.status_code == 200:
         url = re.sub(r"/pause(\?.*)?$", "/resume", response.request.url)
-        requests.post(url, json={}, headers=KEY, timeout=10).raise_for_status()
+        is_preview = isinstance(case.body, dict) and case.body.get("validate_only")
+        if not is_preview:
+            requests.post(url, json={}, headers=KEY, timeout=10).raise_for_status()
