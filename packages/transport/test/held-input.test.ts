@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises";
 import { afterEach, expect, it } from "vitest";
 import { Budget, uncountedBytesMax } from "../src/limits/memory-budget.js";
 import { DATA, END_HEADERS, envelope, frame, HEADERS, PING, post, RawHttp2, RST_STREAM } from "./frames.js";
@@ -76,7 +77,12 @@ it.each(["with", "after"])(
 it("many small chunks that nobody reads end their connection", async () => {
   served = await serve({ limits, http: () => {} });
   const raw = await RawHttp1.open(served.port);
-  raw.write("POST /other HTTP/1.1\r\nHost: t\r\nTransfer-Encoding: chunked\r\n\r\n", "1\r\nx\r\n".repeat(1000));
+  raw.write("POST /other HTTP/1.1\r\nHost: t\r\nTransfer-Encoding: chunked\r\n\r\n");
+  // Node joins the chunks that it reads together, so each one is sent in its own turn of the event loop.
+  for (let i = 0; i < 1000; i++) {
+    raw.write("1\r\nx\r\n");
+    await setImmediate();
+  }
   expect(await raw.response()).toBeUndefined();
 });
 
