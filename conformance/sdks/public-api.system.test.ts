@@ -19,7 +19,7 @@ const entryPoints = Object.entries<{ types: string }>(published);
 
 /** API Extractor brings its own compiler, so it is installed here, where it does not slow down the first `npm start`. */
 async function loadApiExtractor() {
-  const version = "7.61.0";
+  const version = "7.61.3";
   const folder = await install(`api-extractor-${version}`, (into) =>
     run("npm", ["install", "--ignore-scripts", "--no-audit", "--prefix", into, `@microsoft/api-extractor@${version}`]),
   );
@@ -29,13 +29,16 @@ async function loadApiExtractor() {
 test.each(entryPoints)("the TypeScript SDK's entry point %s has the listed API", async (path, { types }) => {
   const { Extractor, ExtractorConfig } = await loadApiExtractor();
   const [folder, entry] = [temporaryDirectory(), join(typescriptSdk, types)];
+  // API Extractor's compiler is TypeScript 6, which knows the library of ES2026 only as "esnext".
+  const base = JSON.parse(readFileSync(join(root, "tsconfig.base.json"), "utf8"));
+  const compilerOptions = { ...base.compilerOptions, lib: ["esnext", "dom"] };
   const config = ExtractorConfig.prepare({
     packageJsonFullPath: manifest,
     configObject: {
       projectFolder: typescriptSdk,
       mainEntryPointFilePath: entry,
       newlineKind: "lf",
-      compiler: { overrideTsconfig: { extends: join(root, "tsconfig.base.json"), files: [entry] } },
+      compiler: { overrideTsconfig: { compilerOptions, files: [entry] } },
       apiReport: { enabled: true, reportFileName: "sdk", reportFolder: folder, reportTempFolder: folder },
     },
   });
