@@ -29,6 +29,8 @@ EXPECTED_ERRORS = [
 BYTES = re.compile(r"(has \d+ bytes, but the limit|longer than (the limit of )?\d+ bytes)")
 # The server reads URLs as browsers do, which no pattern describes. The document has the usual ones.
 UNUSUAL_URL = re.compile(r'violates `pattern` at \S*url \(was .*, became "https?://', re.IGNORECASE)
+# The URL and the headers of a request share 16 KiB.
+LONG_URL = 15_000
 # These refuse the key or the page in their body, for every caller.
 SIGN_IN = ("/api/v1/auth/session", "/api/v1/auth/provider/")
 
@@ -55,6 +57,8 @@ def rejects_an_update(case, response):
 @schemathesis.hook
 def filter_failure(context, failure, case, response):
     """Returns False for a finding that is expected for one of the reasons above."""
+    if type(failure).__name__ in ("AcceptedNegativeData", "RejectedPositiveData") and response.status_code == 431:
+        return len(response.request.url) < LONG_URL  # no schema can limit the sum of the parameters
     if type(failure).__name__ == "AcceptedNegativeData":
         if response.status_code == 413:
             return False  # a body that is too large was rejected too, but Schemathesis does not count this status
@@ -62,7 +66,7 @@ def filter_failure(context, failure, case, response):
     if type(failure).__name__ != "RejectedPositiveData" or response.status_code != 400:
         return True
     error = response.json()
-    if any(pattern.search(f"{error['code']} {error['error']}") for pattern in EXPECTED_ERRORS):
+    if any(pattern.search(f"{error['reason']} {error['error']}") for pattern in EXPECTED_ERRORS):
         return False
     if error["error"].startswith("The cursor is not valid"):
         return False  # a search's cursor must come from an earlier response
@@ -76,8 +80,6 @@ def filter_failure(context, failure, case, response):
         return False  # the document gives no range, because the number of shards depends on a flag
     if case.path.endswith("/retry-preview") and 'needs "as_new"' in error["error"]:
         return False  # OpenAPI cannot say that one query parameter needs another
-    if error.get("reason") == "WRONG_STATE":
-        return False  # no schema can describe the state of a job
     sent = unquote(response.request.url) + json.dumps(case.body, ensure_ascii=False, default=str)
     if BYTES.search(error["error"]) and not sent.isascii():
         return False

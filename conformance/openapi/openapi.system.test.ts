@@ -55,6 +55,12 @@ test("the server serves the generated document", async () => {
   expect((await server.rest.get("/openapi.json")).json.paths).toEqual(document.paths);
 });
 
+test("the document describes the response to a URL that is too long", async () => {
+  const path = `/api/v1/jobs/${"x".repeat(17_000)}`;
+  const answer = await server.rest.get(path, headers);
+  expect([answer.status, api.faults("GET", path, undefined, answer)]).toEqual([431, []]);
+});
+
 test.each([
   ["BackedUpJob", { job_id: `job_${"0".repeat(26)}` }, { state: "held" }, { state: null }],
   ["SetWebhookRequest", { url: "https://example.com" }, { events: ["*", "dead", "gap"] }, { events: ["faild"] }],
@@ -165,7 +171,7 @@ function isAccepted({ template }: Described, { status, json }: Answer): boolean 
   if (status !== 400) return status < 500;
   // OpenAPI cannot say that one query parameter needs another.
   if (template.endsWith("/retry-preview") && /needs "as_new"/.test(json.error)) return true;
-  return expectedErrors.some((pattern) => pattern.test(`${json.code} ${json.error}`));
+  return expectedErrors.some((pattern) => pattern.test(`${json.reason} ${json.error}`));
 }
 
 /** `hooks.py` reads the same list for Schemathesis. */

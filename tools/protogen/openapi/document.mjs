@@ -181,6 +181,7 @@ function failures(binding, takesRequestId, named) {
   if (fenced || takesRequestId || waits || changes) all[409] = ref("Conflict");
   if (body !== "none") all[413] = ref("TooLarge");
   all[429] = ref("Overloaded");
+  all[431] = ref("HeadersTooLarge");
   all[503] = ref("Unavailable");
   if (changes) all[504] = ref("OutcomeUnknown");
   return all;
@@ -270,6 +271,7 @@ const responses = {
   Overloaded: errorResponse("The server is overloaded or you have reached a limit. Retry later.", "OVERLOADED", {
     headers: { "Retry-After": { $ref: "#/components/headers/RetryAfter" } },
   }),
+  HeadersTooLarge: { description: "The URL and the headers together exceed 16 KiB. The response has no body." },
   Unavailable: errorResponse(
     "The request was not executed. The cluster has no leader, the disk is full, or the server is shutting down.",
     "LEADER_UNAVAILABLE",
