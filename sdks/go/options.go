@@ -231,8 +231,3 @@ type RequestIDOption string
 func WithRequestID(id string) RequestIDOption { return RequestIDOption(id) }
 
 func (id RequestIDOption) applyToCall(o *callOptions) { o.requestID = string(id) }
-
-// Ptr returns a pointer to a value, as the built-in function new does.
-//
-//go:fix inline
-func Ptr[T any](value T) *T { return new(value) }
