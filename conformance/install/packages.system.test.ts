@@ -496,7 +496,7 @@ describe.runIf(isLinuxX64)("the packages", () => {
       expect(await succeed([join(folder, "node_modules/.bin/codeq"), "--help"], env)).toContain("codeq");
       expect(await run(["node", launcher, "no-such-command"], env)).toMatchObject({ code: 2, stdout: "" });
 
-      // Ctrl-C reaches the whole process group, so the executable gets it twice. The running job must still finish.
+      // Under npx, one Ctrl-C arrives twice. The running job must still finish.
       const signedIn = { ...env, CORVO_API_KEY: adminPassword };
       await succeed([corvo, "enqueue", "slow", "{}"], signedIn);
       const job = "echo started >&2; while [ ! -e finish ]; do /bin/sleep 0.05; done; echo 1";
