@@ -20,6 +20,8 @@ export function openApiDocument(services, extensions, version) {
     path[binding.verb.toLowerCase()] = operation(binding, schemas, extensions);
   }
   for (const [path, item] of Object.entries(operations)) paths[path] = item;
+  // The HTTP server sends this status before it has looked at the route.
+  for (const one of Object.values(paths).flatMap(Object.values)) one.responses[431] = ref("HeadersTooLarge");
   return {
     openapi: "3.1.0",
     info: {
@@ -181,7 +183,6 @@ function failures(binding, takesRequestId, named) {
   if (fenced || takesRequestId || waits || changes) all[409] = ref("Conflict");
   if (body !== "none") all[413] = ref("TooLarge");
   all[429] = ref("Overloaded");
-  all[431] = ref("HeadersTooLarge");
   all[503] = ref("Unavailable");
   if (changes) all[504] = ref("OutcomeUnknown");
   return all;

@@ -57,7 +57,7 @@ export const operations = {
             "application/vnd.corvo.backup": { schema: { type: "string", format: "binary" } },
           },
         },
-        400: json("The format is unknown.", { error: "format must be json or archive", code: "INVALID_VALUE" }),
+        400: json("The format is unknown.", { error: "format must be json or archive", code: "VALIDATION_ERROR" }),
       },
     ),
   ),
