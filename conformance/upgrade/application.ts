@@ -52,6 +52,11 @@ export class Application {
   private readonly startedSteps = new Set<string>();
   /** How many steps each language's worker has started. */
   private readonly stepCounts: Record<string, number> = {};
+  /**
+   * The jobs for which a worker has reported `lease_lost`. If the response to a suspension is lost, the worker resends
+   * it, and reports that event if the job has been fetched again by then. `finish` rules out the other causes.
+   */
+  private readonly lostLeases: string[] = [];
   private readonly failures: string[] = [];
   private isProducing = true;
   private producing: Promise<unknown> | undefined;
@@ -132,6 +137,8 @@ export class Application {
     // Each workflow has enqueued one job and called one child. A higher count would mean a duplicate.
     expect(await completed("workflows")).toBe(workflows.length);
     expect((await completed("double")) + (await completed(pausedQueue))).toBe(2 * workflows.length);
+    const undisturbed = { queue: "workflows", attempt: 1, errors: [], releaseReason: "" };
+    for (const id of this.lostLeases) expect(await corvo.job(id), "a job with lease_lost").toMatchObject(undisturbed);
     this.assertNoFailure();
     return `${workflows.length} workflows have finished, with these steps by language: ${JSON.stringify(this.stepCounts)}`;
   }
@@ -157,12 +164,13 @@ export class Application {
 
   /** No worker is killed here, so no step may start twice, whether or not it was recorded. */
   private onLine(language: string, line: string): void {
-    const [kind, name] = line.split(" ");
+    const [kind, name, jobId] = line.split(" ");
     if (kind === "enqueued") this.enqueued.push(name);
     else if (kind === "step") {
       if (this.startedSteps.has(name)) this.failures.push(`${language}: the step ${name} has run again`);
       this.startedSteps.add(name);
       this.stepCounts[language]++;
-    } else if (!harmlessEvents.has(name)) this.failures.push(`${language}: ${line}`);
+    } else if (name === "lease_lost") this.lostLeases.push(jobId);
+    else if (!harmlessEvents.has(name)) this.failures.push(`${language}: ${line}`);
   }
 }

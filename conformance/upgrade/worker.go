@@ -2,6 +2,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log"
@@ -56,7 +57,8 @@ func main() {
 		log.Fatal(err)
 	}
 	worker := corvo.NewWorker(client, corvo.WithConcurrency(20), corvo.WithOnEvent(func(event corvo.WorkerEvent) {
-		fmt.Printf("event %s %q\n", event.Type, fmt.Sprint(event.Err))
+		job := cmp.Or(event.Job, new(corvo.Delivery))
+		fmt.Printf("event %s %s %q\n", event.Type, job.ID, fmt.Sprint(event.Err))
 	}))
 	for _, queue := range []string{"double", "double-later"} {
 		corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {

@@ -3,7 +3,7 @@
 import { connect, Worker } from "@corvo/sdk";
 
 const corvo = connect();
-const onEvent = ({ type, error }) => console.log(`event ${type} ${JSON.stringify(`${error ?? ""}`)}`);
+const onEvent = ({ type, job, error }) => console.log(`event ${type} ${job?.id} ${JSON.stringify(`${error ?? ""}`)}`);
 const worker = new Worker(corvo, { concurrency: 20, onEvent });
 
 for (const queue of ["double", "double-later"]) worker.handle(queue, (value) => 2 * value);

@@ -37,7 +37,7 @@ async def workflow(payload: dict, job: corvo.Job) -> str:
 
 
 def on_event(event: corvo.WorkerEvent) -> None:
-    print(f"event {event.type} {event.error!r}")
+    print(f"event {event.type} {event.job and event.job.id} {event.error!r}")
 
 
 async def main() -> None:
