@@ -36,6 +36,7 @@
     - exited:
       gives: { status: 0 }
 
+# Within a second, an SDK takes another signal for a copy of the first. The call before the pause waits until the process has seen that one.
 - name: "a second signal ends a draining worker at once, {where}"
   each: [{ where: as an ordinary process, pid1: false }, { where: as PID 1, pid1: true }]
   steps:
@@ -45,6 +46,7 @@
     - *enqueue
     - *started
     - signal: SIGTERM
+    - job: { id: $job.id }
     - pause: 1500
     - job: { id: $job.id }
       gives: { state: active }
