@@ -63,6 +63,7 @@ export const suites = {
     about:
       "200 random sequences of an operator's mistakes with directories, flags, restores and buckets, and planted bugs",
     files: /^conformance\/test\/operator\//,
+    secondsMin: 1200, // Its sequences can need 55 minutes on two cores, which is past the default time limit.
   },
   upgrade: {
     about:
