@@ -22,7 +22,7 @@ export { Verb };
 /**
  * The highest engine level that this program supports. An entry's level selects the behaviour with which it is applied.
  */
-export const engineLevel = 1;
+export const engineLevel = 2;
 
 /** The bits of `Command.flags`. */
 export const commandFlags = {

@@ -23,6 +23,7 @@ export * from "./manual-clock.js";
 export * from "./message-guard.js";
 export * from "./message-parts.js";
 export * from "./namespace-name.js";
+export { levelNeededBy } from "./needed-level.js";
 export * from "./queue-scope.js";
 export * from "./reasons.js";
 export * from "./refusal.js";

@@ -2,7 +2,7 @@
 // upgrades safe, because a new version of Corvo keeps the old level until every node has been upgraded.
 
 import { type Engine, Standing } from "@corvo/engine";
-import { engineLevel, type Refusal, refuse } from "@corvo/protocol";
+import { engineLevel, levelNeededBy, type Refusal, refuse } from "@corvo/protocol";
 import type { RaftNode } from "@corvo/raft";
 import type { Command } from "./commands.js";
 
@@ -17,7 +17,7 @@ export interface Levels {
 }
 
 /** This version's levels. Tests pass others to act as a later version. See conformance/releases/README.md. */
-export const buildLevels: Levels = { max: engineLevel, neededBy: () => 1, waitMs: 10 * 60_000 };
+export const buildLevels: Levels = { max: engineLevel, neededBy: levelNeededBy, waitMs: 10 * 60_000 };
 
 /** Returns the IDs of all other nodes that are in the Raft configuration or the replicated state, possibly repeated. */
 export function otherNodes({ id, nodes }: Pick<RaftNode, "id" | "nodes">, engine: Engine): number[] {

@@ -8,6 +8,19 @@ import type { Handlers } from "../../rpc/service.js";
 import { apiVersion, serverVersion } from "../../util/version.js";
 import type { WorkerServiceDeps } from "./deps.js";
 
+/** The optional features, each with the engine level from which clients can use it. */
+const featureLevels: Record<string, number> = {
+  flow: 1,
+  time_limit: 1,
+  watch_leases: 1,
+  steps: 1,
+  output: 1,
+};
+
+function featuresAt(level: number): string[] {
+  return Object.keys(featureLevels).filter((feature) => featureLevels[feature] <= level);
+}
+
 export const workerMethods = (deps: WorkerServiceDeps): Handlers<typeof WorkerService> => ({
   enqueueWebhook: command(deps, WorkerService.method.enqueueWebhook, enqueueWebhookRule),
   getServerInfo: () => ({
@@ -15,6 +28,6 @@ export const workerMethods = (deps: WorkerServiceDeps): Handlers<typeof WorkerSe
     apiVersion,
     payloadBytesMax: BigInt(deps.options.payloadBytesMax),
     clusterId: deps.clusterId,
-    features: ["flow", "time_limit", "watch_leases", "steps", "output"],
+    features: featuresAt(deps.replica.engine.level),
   }),
 });

@@ -542,7 +542,10 @@ type FieldRules struct {
 	// because they would then apply instead of the list.
 	Overrides []string `protobuf:"bytes,31,rep,name=overrides,proto3" json:"overrides,omitempty"`
 	// An import does not enforce `words` and `json_object`, because an export can have a job that was stored without them.
-	AnyInImport   bool `protobuf:"varint,46,opt,name=any_in_import,json=anyInImport,proto3" json:"any_in_import,omitempty"`
+	AnyInImport bool `protobuf:"varint,46,opt,name=any_in_import,json=anyInImport,proto3" json:"any_in_import,omitempty"`
+	// The engine level that introduced this field of a command. Until the cluster has reached it, a request that sets the
+	// field is rejected with `UNSUPPORTED`, because the nodes of the last release would ignore the field.
+	EngineLevel   uint32 `protobuf:"varint,47,opt,name=engine_level,json=engineLevel,proto3" json:"engine_level,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -813,6 +816,13 @@ func (x *FieldRules) GetAnyInImport() bool {
 		return x.AnyInImport
 	}
 	return false
+}
+
+func (x *FieldRules) GetEngineLevel() uint32 {
+	if x != nil {
+		return x.EngineLevel
+	}
+	return 0
 }
 
 // Options of one method. Except for the rules on unknown fields, they affect only REST.
@@ -1118,8 +1128,11 @@ type Command struct {
 	AddsJobs bool `protobuf:"varint,3,opt,name=adds_jobs,json=addsJobs,proto3" json:"adds_jobs,omitempty"`
 	// The request names one job that may have finished, so the leader attaches the job's record from the archive.
 	MayNeedArchive bool `protobuf:"varint,4,opt,name=may_need_archive,json=mayNeedArchive,proto3" json:"may_need_archive,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The engine level that introduced the command. Until the cluster has reached it, the command is rejected with
+	// `UNSUPPORTED`.
+	EngineLevel   uint32 `protobuf:"varint,5,opt,name=engine_level,json=engineLevel,proto3" json:"engine_level,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Command) Reset() {
@@ -1178,6 +1191,13 @@ func (x *Command) GetMayNeedArchive() bool {
 		return x.MayNeedArchive
 	}
 	return false
+}
+
+func (x *Command) GetEngineLevel() uint32 {
+	if x != nil {
+		return x.EngineLevel
+	}
+	return 0
 }
 
 // Makes a method a command of `corvo`. The request's fields become its flags, and the comments become its help.
@@ -1852,7 +1872,7 @@ var File_corvo_options_v1_options_proto protoreflect.FileDescriptor
 
 const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\n" +
-	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\xc1\b\n" +
+	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\xe4\b\n" +
 	"\n" +
 	"FieldRules\x12\x1b\n" +
 	"\tjson_text\x18\x01 \x01(\bR\bjsonText\x12\x1b\n" +
@@ -1895,7 +1915,8 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\x0erest_max_items\x18\x1c \x01(\rR\frestMaxItems\x12\x1b\n" +
 	"\tnot_empty\x18\x1d \x01(\bR\bnotEmpty\x12\x1c\n" +
 	"\toverrides\x18\x1f \x03(\tR\toverrides\x12\"\n" +
-	"\rany_in_import\x18. \x01(\bR\vanyInImportB\x06\n" +
+	"\rany_in_import\x18. \x01(\bR\vanyInImport\x12!\n" +
+	"\fengine_level\x18/ \x01(\rR\vengineLevelB\x06\n" +
 	"\x04_minB\x06\n" +
 	"\x04_maxB\b\n" +
 	"\x06_above\"\x83\x04\n" +
@@ -1927,12 +1948,13 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\x04cost\x18\x05 \x01(\tR\x04cost\x12\x1c\n" +
 	"\tunlimited\x18\x06 \x01(\bR\tunlimited\x12\x14\n" +
 	"\x05daily\x18\a \x01(\bR\x05daily\x12\x10\n" +
-	"\x03app\x18\b \x01(\bR\x03app\"x\n" +
+	"\x03app\x18\b \x01(\bR\x03app\"\x9b\x01\n" +
 	"\aCommand\x12\x12\n" +
 	"\x04verb\x18\x01 \x01(\rR\x04verb\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
 	"\tadds_jobs\x18\x03 \x01(\bR\baddsJobs\x12(\n" +
-	"\x10may_need_archive\x18\x04 \x01(\bR\x0emayNeedArchive\"\xa6\x02\n" +
+	"\x10may_need_archive\x18\x04 \x01(\bR\x0emayNeedArchive\x12!\n" +
+	"\fengine_level\x18\x05 \x01(\rR\vengineLevel\"\xa6\x02\n" +
 	"\n" +
 	"CliCommand\x12\x18\n" +
 	"\acommand\x18\x01 \x01(\tR\acommand\x12\x18\n" +

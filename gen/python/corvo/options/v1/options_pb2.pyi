@@ -154,7 +154,7 @@ SDK_ENUM_FIELD_NUMBER: _ClassVar[int]
 sdk_enum: _descriptor.FieldDescriptor
 
 class FieldRules(_message.Message):
-    __slots__ = ("json_text", "rest_name", "always", "hidden", "json_object", "unit", "keep_null", "names", "list_key", "known_only", "required", "max_length", "min_items", "max_items", "min", "max", "above", "words", "pattern", "format", "items", "refusal", "free_text", "rest_alias", "known_words", "expects_object", "max_bytes", "payload", "truncate_bytes", "ignore_case", "rest_max_items", "not_empty", "overrides", "any_in_import")
+    __slots__ = ("json_text", "rest_name", "always", "hidden", "json_object", "unit", "keep_null", "names", "list_key", "known_only", "required", "max_length", "min_items", "max_items", "min", "max", "above", "words", "pattern", "format", "items", "refusal", "free_text", "rest_alias", "known_words", "expects_object", "max_bytes", "payload", "truncate_bytes", "ignore_case", "rest_max_items", "not_empty", "overrides", "any_in_import", "engine_level")
     JSON_TEXT_FIELD_NUMBER: _ClassVar[int]
     REST_NAME_FIELD_NUMBER: _ClassVar[int]
     ALWAYS_FIELD_NUMBER: _ClassVar[int]
@@ -189,6 +189,7 @@ class FieldRules(_message.Message):
     NOT_EMPTY_FIELD_NUMBER: _ClassVar[int]
     OVERRIDES_FIELD_NUMBER: _ClassVar[int]
     ANY_IN_IMPORT_FIELD_NUMBER: _ClassVar[int]
+    ENGINE_LEVEL_FIELD_NUMBER: _ClassVar[int]
     json_text: bool
     rest_name: str
     always: bool
@@ -223,7 +224,8 @@ class FieldRules(_message.Message):
     not_empty: bool
     overrides: _containers.RepeatedScalarFieldContainer[str]
     any_in_import: bool
-    def __init__(self, json_text: _Optional[bool] = ..., rest_name: _Optional[str] = ..., always: _Optional[bool] = ..., hidden: _Optional[bool] = ..., json_object: _Optional[bool] = ..., unit: _Optional[str] = ..., keep_null: _Optional[bool] = ..., names: _Optional[_Union[Names, str]] = ..., list_key: _Optional[str] = ..., known_only: _Optional[bool] = ..., required: _Optional[bool] = ..., max_length: _Optional[int] = ..., min_items: _Optional[int] = ..., max_items: _Optional[int] = ..., min: _Optional[float] = ..., max: _Optional[float] = ..., above: _Optional[float] = ..., words: _Optional[_Iterable[str]] = ..., pattern: _Optional[str] = ..., format: _Optional[_Union[Format, str]] = ..., items: _Optional[_Union[FieldRules, _Mapping]] = ..., refusal: _Optional[str] = ..., free_text: _Optional[bool] = ..., rest_alias: _Optional[str] = ..., known_words: _Optional[str] = ..., expects_object: _Optional[bool] = ..., max_bytes: _Optional[int] = ..., payload: _Optional[bool] = ..., truncate_bytes: _Optional[int] = ..., ignore_case: _Optional[bool] = ..., rest_max_items: _Optional[int] = ..., not_empty: _Optional[bool] = ..., overrides: _Optional[_Iterable[str]] = ..., any_in_import: _Optional[bool] = ...) -> None: ...
+    engine_level: int
+    def __init__(self, json_text: _Optional[bool] = ..., rest_name: _Optional[str] = ..., always: _Optional[bool] = ..., hidden: _Optional[bool] = ..., json_object: _Optional[bool] = ..., unit: _Optional[str] = ..., keep_null: _Optional[bool] = ..., names: _Optional[_Union[Names, str]] = ..., list_key: _Optional[str] = ..., known_only: _Optional[bool] = ..., required: _Optional[bool] = ..., max_length: _Optional[int] = ..., min_items: _Optional[int] = ..., max_items: _Optional[int] = ..., min: _Optional[float] = ..., max: _Optional[float] = ..., above: _Optional[float] = ..., words: _Optional[_Iterable[str]] = ..., pattern: _Optional[str] = ..., format: _Optional[_Union[Format, str]] = ..., items: _Optional[_Union[FieldRules, _Mapping]] = ..., refusal: _Optional[str] = ..., free_text: _Optional[bool] = ..., rest_alias: _Optional[str] = ..., known_words: _Optional[str] = ..., expects_object: _Optional[bool] = ..., max_bytes: _Optional[int] = ..., payload: _Optional[bool] = ..., truncate_bytes: _Optional[int] = ..., ignore_case: _Optional[bool] = ..., rest_max_items: _Optional[int] = ..., not_empty: _Optional[bool] = ..., overrides: _Optional[_Iterable[str]] = ..., any_in_import: _Optional[bool] = ..., engine_level: _Optional[int] = ...) -> None: ...
 
 class MethodRules(_message.Message):
     __slots__ = ("success_status", "flag_field", "flagged_status", "empty_unless", "status_word", "error_code", "raw_body", "body_optional", "error_code_always", "refused_with_400", "plain_errors", "known_only", "ignores_unknown", "warned_fields")
@@ -278,16 +280,18 @@ class Access(_message.Message):
     def __init__(self, resource: _Optional[str] = ..., action: _Optional[str] = ..., caller: _Optional[_Union[Caller, str]] = ..., scope: _Optional[_Union[Scope, str]] = ..., cost: _Optional[str] = ..., unlimited: _Optional[bool] = ..., daily: _Optional[bool] = ..., app: _Optional[bool] = ...) -> None: ...
 
 class Command(_message.Message):
-    __slots__ = ("verb", "name", "adds_jobs", "may_need_archive")
+    __slots__ = ("verb", "name", "adds_jobs", "may_need_archive", "engine_level")
     VERB_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     ADDS_JOBS_FIELD_NUMBER: _ClassVar[int]
     MAY_NEED_ARCHIVE_FIELD_NUMBER: _ClassVar[int]
+    ENGINE_LEVEL_FIELD_NUMBER: _ClassVar[int]
     verb: int
     name: str
     adds_jobs: bool
     may_need_archive: bool
-    def __init__(self, verb: _Optional[int] = ..., name: _Optional[str] = ..., adds_jobs: _Optional[bool] = ..., may_need_archive: _Optional[bool] = ...) -> None: ...
+    engine_level: int
+    def __init__(self, verb: _Optional[int] = ..., name: _Optional[str] = ..., adds_jobs: _Optional[bool] = ..., may_need_archive: _Optional[bool] = ..., engine_level: _Optional[int] = ...) -> None: ...
 
 class CliCommand(_message.Message):
     __slots__ = ("command", "example", "summary", "note", "flags", "omit", "confirm", "success", "name", "columns", "empty", "alias")

@@ -11,7 +11,7 @@ import type { RollingHash } from "./rolling-hash.js";
 import { SequenceIndex } from "./sequence-index.js";
 import { TimerHeap } from "./timer-heap.js";
 
-export const entityKindsMax = 64;
+export const entityKindsMax = 256;
 /** The owner of rows that apply to all namespaces, such as server-wide webhooks. */
 export const wholeServer = 65_535;
 
