@@ -252,7 +252,7 @@ func (c *Client) DrainQueue(ctx context.Context, queue string, options ...corvo.
 // ClearQueueOptions holds the options of [Client.ClearQueue].
 type ClearQueueOptions struct {
 	// Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded
-	// steps.
+	// steps and their unfinished children in any queue.
 	IncludeWorkflows bool
 
 	// KeepDelayed keeps the jobs that are delayed until a later time, so that only the backlog is deleted.
@@ -384,7 +384,7 @@ type ClearQueuesOptions struct {
 	Confirm string
 
 	// Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded
-	// steps.
+	// steps and their unfinished children in any queue.
 	IncludeWorkflows bool
 
 	// KeepDelayed keeps the jobs that are delayed until a later time, so that only the backlog is deleted.
@@ -650,8 +650,8 @@ type SetRetentionOptions struct {
 	Cancelled *time.Duration
 
 	// MaxBytes is the most disk space that the queue's finished jobs may use, in bytes. Above this limit, the
-	// oldest finished jobs are deleted early. Unfinished jobs are never deleted. Send 0 to remove the limit. The
-	// largest allowed value is 9,007,199,254,740,991.
+	// oldest completed jobs are deleted early, then cancelled ones, and dead ones last. Unfinished jobs are never
+	// deleted. Send 0 to remove the limit. The largest allowed value is 9,007,199,254,740,991.
 	MaxBytes *int64
 }
 
@@ -1093,8 +1093,9 @@ func (g *Access) CreateNamespace(ctx context.Context, name string, o NamespaceOp
 }
 
 // DeleteNamespace deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working
-// until you restore it. Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you
-// cannot reuse its name for a new namespace. You cannot delete the `default` namespace.
+// until you restore it. Until then its schedules add no jobs, and its webhooks and callbacks are not called. Its
+// rate limits are deleted, but all its data remains, so you cannot reuse its name for a new namespace. You
+// cannot delete the `default` namespace.
 //
 // name: The name of the namespace.
 func (g *Access) DeleteNamespace(ctx context.Context, name string, options ...corvo.CallOption) error {
@@ -1489,8 +1490,10 @@ func (g *Budgets) Billing(ctx context.Context, o BillingOptions) ([]BillingRow, 
 
 // LimitOptions holds the options of [Limits.Put].
 type LimitOptions struct {
-	// Queues lists the queues whose jobs can use the limit by naming it. A limit needs at least one queue or one
-	// pattern. The list can have at most 100 items.
+	// Queues lists the queues whose jobs can use the limit by naming it. A job that names none of the limits that
+	// list its queue counts in each of them under the empty key, with a cost of 1. This includes jobs that are
+	// already waiting or running. A limit needs at least one queue or one pattern. The list can have at most 100
+	// items.
 	Queues []string
 
 	// Concurrency is the most units that the running jobs of one key can use at once. A job uses one unit unless it
@@ -3761,7 +3764,8 @@ type LimitInfo struct {
 	// Name is the name of the limit.
 	Name string
 
-	// Queues lists the queues whose jobs can use the limit.
+	// Queues lists the queues whose jobs can name the limit. A job that names none of its queue's limits counts
+	// under the empty key.
 	Queues []string
 
 	// Concurrency is the most units that the running jobs of one key can use at once. A job uses one unit unless it
@@ -6064,6 +6068,9 @@ const (
 
 	// Jobs have been waiting for approval for more than a day.
 	ConditionKindHeldTooLong ConditionKind = "held_too_long"
+
+	// The node's files still contain jobs that were deleted longer ago than `--erase-within`.
+	ConditionKindErasureDelayed ConditionKind = "erasure_delayed"
 )
 
 // ConditionSeverity is how serious a condition is.

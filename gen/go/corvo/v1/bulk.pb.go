@@ -61,7 +61,8 @@ type BulkRequest struct {
 	// An explanation of why you are taking the action. Its first 256 bytes appear as the reason in each job's event.
 	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
 	// Leaves the work of workflows in place, without running their undos. `cancel` then stops them and their children at
-	// once, even after a point of no return. `delete` then also deletes the jobs of unfinished workflows.
+	// once, even after a point of no return. `delete` then also deletes the jobs of unfinished workflows, each with its
+	// unfinished children, and counts a selected job as affected if it has been deleted in the meantime.
 	Force bool `protobuf:"varint,165,opt,name=force,proto3" json:"force,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original counts or task, and no job is changed twice. If the action was interrupted, it continues with the

@@ -2578,7 +2578,8 @@ type DeleteJobRequest struct {
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// Deletes the job although it is an unfinished workflow, or a child job or undo job of one. Its undos never run.
+	// Deletes the job although it is an unfinished workflow, or a child job or undo job of one. Its undos never run. Its
+	// unfinished children are deleted too, unless they are detached or have passed a point of no return.
 	Force bool `protobuf:"varint,159,opt,name=force,proto3" json:"force,omitempty"`
 	// Deletes the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise.
 	IfState       []string `protobuf:"bytes,125,rep,name=if_state,json=ifState,proto3" json:"if_state,omitempty"`

@@ -94,7 +94,7 @@ type Limit struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the limit.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The queues whose jobs can use the limit.
+	// The queues whose jobs can name the limit. A job that names none of its queue's limits counts under the empty key.
 	Queues []string `protobuf:"bytes,2,rep,name=queues,proto3" json:"queues,omitempty"`
 	// The most units that the running jobs of one key can use at once. A job uses one unit unless it sets a cost. The
 	// value 0 means no concurrency limit.
@@ -554,7 +554,9 @@ type PutLimitRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the limit, which can contain up to 64 letters, digits, dots, dashes and underscores.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The queues whose jobs can use the limit by naming it. A limit needs at least one queue or one pattern.
+	// The queues whose jobs can use the limit by naming it. A job that names none of the limits that list its queue
+	// counts in each of them under the empty key, with a cost of 1. This includes jobs that are already waiting or
+	// running. A limit needs at least one queue or one pattern.
 	Queues []string `protobuf:"bytes,2,rep,name=queues,proto3" json:"queues,omitempty"`
 	// The most units that the running jobs of one key can use at once. A job uses one unit unless it sets a cost. The
 	// value 0 means no concurrency limit.

@@ -1395,7 +1395,8 @@ type ClearQueueRequest struct {
 	// Checks the request without executing it. You get the error that the real request would return, or else the numbers
 	// of jobs that it would delete and keep.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps.
+	// Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps and
+	// their unfinished children in any queue.
 	IncludeWorkflows bool `protobuf:"varint,120,opt,name=include_workflows,json=includeWorkflows,proto3" json:"include_workflows,omitempty"`
 	// Keeps the jobs that are delayed until a later time, so that only the backlog is deleted.
 	KeepDelayed   bool `protobuf:"varint,125,opt,name=keep_delayed,json=keepDelayed,proto3" json:"keep_delayed,omitempty"`
@@ -2614,7 +2615,8 @@ type ClearQueuesRequest struct {
 	// Checks the request without executing it. You get the error that the real request would return, or else the number
 	// of matching queues, and the numbers of jobs that it would delete and keep.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps.
+	// Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps and
+	// their unfinished children in any queue.
 	IncludeWorkflows bool `protobuf:"varint,120,opt,name=include_workflows,json=includeWorkflows,proto3" json:"include_workflows,omitempty"`
 	// Keeps the jobs that are delayed until a later time, so that only the backlog is deleted.
 	KeepDelayed   bool `protobuf:"varint,125,opt,name=keep_delayed,json=keepDelayed,proto3" json:"keep_delayed,omitempty"`

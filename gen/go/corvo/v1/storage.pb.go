@@ -36,8 +36,9 @@ type SetRetentionRequest struct {
 	DeadMs *int64 `protobuf:"varint,3,opt,name=dead_ms,json=deadMs,proto3,oneof" json:"dead_ms,omitempty"`
 	// How long cancelled jobs are kept, in milliseconds. With 0, they are deleted after one to three seconds.
 	CancelledMs *int64 `protobuf:"varint,4,opt,name=cancelled_ms,json=cancelledMs,proto3,oneof" json:"cancelled_ms,omitempty"`
-	// The most disk space that the queue's finished jobs may use, in bytes. Above this limit, the oldest finished jobs
-	// are deleted early. Unfinished jobs are never deleted. Send 0 to remove the limit.
+	// The most disk space that the queue's finished jobs may use, in bytes. Above this limit, the oldest completed jobs
+	// are deleted early, then cancelled ones, and dead ones last. Unfinished jobs are never deleted. Send 0 to remove the
+	// limit.
 	MaxBytes *int64 `protobuf:"varint,5,opt,name=max_bytes,json=maxBytes,proto3,oneof" json:"max_bytes,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.

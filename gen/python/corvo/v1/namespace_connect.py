@@ -60,8 +60,9 @@ class NamespaceService(Protocol):
     async def delete_namespace(self, request: DeleteNamespaceRequest, ctx: RequestContext[DeleteNamespaceRequest, DeleteNamespaceResponse], /) -> DeleteNamespaceResponse:
         """
         Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
-        Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
-        a new namespace. You cannot delete the `default` namespace.
+        Until then its schedules add no jobs, and its webhooks and callbacks are not called. Its rate limits are deleted,
+        but all its data remains, so you cannot reuse its name for a new namespace. You cannot delete the `default`
+        namespace.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -286,8 +287,9 @@ class NamespaceServiceClient(ConnectClient, service=NamespaceService):
         ) -> DeleteNamespaceResponse:
             """
             Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
-            Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
-            a new namespace. You cannot delete the `default` namespace.
+            Until then its schedules add no jobs, and its webhooks and callbacks are not called. Its rate limits are deleted,
+            but all its data remains, so you cannot reuse its name for a new namespace. You cannot delete the `default`
+            namespace.
             """
             ...
 
@@ -338,8 +340,9 @@ class NamespaceServiceSync(Protocol):
     def delete_namespace(self, request: DeleteNamespaceRequest, ctx: RequestContext[DeleteNamespaceRequest, DeleteNamespaceResponse], /) -> DeleteNamespaceResponse:
         """
         Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
-        Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
-        a new namespace. You cannot delete the `default` namespace.
+        Until then its schedules add no jobs, and its webhooks and callbacks are not called. Its rate limits are deleted,
+        but all its data remains, so you cannot reuse its name for a new namespace. You cannot delete the `default`
+        namespace.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -558,8 +561,9 @@ class NamespaceServiceClientSync(ConnectClientSync, service=NamespaceServiceSync
         ) -> DeleteNamespaceResponse:
             """
             Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
-            Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
-            a new namespace. You cannot delete the `default` namespace.
+            Until then its schedules add no jobs, and its webhooks and callbacks are not called. Its rate limits are deleted,
+            but all its data remains, so you cannot reuse its name for a new namespace. You cannot delete the `default`
+            namespace.
             """
             ...
 

@@ -87,8 +87,9 @@ class NamespaceServiceServicer:
 
     def DeleteNamespace(self, request, context):
         """Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
-        Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
-        a new namespace. You cannot delete the `default` namespace.
+        Until then its schedules add no jobs, and its webhooks and callbacks are not called. Its rate limits are deleted,
+        but all its data remains, so you cannot reuse its name for a new namespace. You cannot delete the `default`
+        namespace.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

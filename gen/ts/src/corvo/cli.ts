@@ -28,7 +28,7 @@ export const methods = {
   ]},
   clearQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/clear","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-    {"name":"include_workflows","kind":"bool","help":["Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps."]},
+    {"name":"include_workflows","kind":"bool","help":["Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps and their unfinished children in any queue."]},
     {"name":"keep_delayed","kind":"bool","help":["Keeps the jobs that are delayed until a later time, so that only the backlog is deleted."]},
   ]},
   destroyQueue: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
@@ -63,7 +63,7 @@ export const methods = {
   clearQueues: {"routes":[{"verb":"POST","path":"/api/v1/queues/-/patterns/{pattern}/clear","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"pattern","kind":"text","required":true,"help":["A pattern of queue names in which * matches any text, for example thumbnails.*."]},
     {"name":"confirm","kind":"text","required":true,"help":["The same text as {pattern}.","It confirms that you mean to delete from every matching queue."]},
-    {"name":"include_workflows","kind":"bool","help":["Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps."]},
+    {"name":"include_workflows","kind":"bool","help":["Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps and their unfinished children in any queue."]},
     {"name":"keep_delayed","kind":"bool","help":["Keeps the jobs that are delayed until a later time, so that only the backlog is deleted."]},
   ]},
   destroyQueues: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/-/patterns/{pattern}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
@@ -409,7 +409,7 @@ export const methods = {
   ]},
   deleteJob: {"routes":[{"verb":"DELETE","path":"/api/v1/jobs/{job_id}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
-    {"name":"force","kind":"bool","help":["Deletes the job although it is an unfinished workflow, or a child job or undo job of one.","Its undos never run."]},
+    {"name":"force","kind":"bool","help":["Deletes the job although it is an unfinished workflow, or a child job or undo job of one.","Its undos never run.","Its unfinished children are deleted too, unless they are detached or have passed a point of no return."]},
     {"name":"if_state","kind":"text","repeated":true,"words":["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"],"help":["Deletes the job only if it is in one of these states, and fails with WRONG_STATE otherwise."]},
   ]},
   searchJobs: {"routes":[{"verb":"POST","path":"/api/v1/jobs/search","hasBody":true}],"isRead":true,"rowsField":"jobs","paging":{"cursorField":"cursor","nextField":"cursor","pageDefault":50,"pageMax":1000},"fields":[
@@ -536,7 +536,7 @@ export const methods = {
     {"name":"unchanged","kind":"bool","help":["Skips jobs that have changed state, started or finished since the preview, so that no job runs twice by accident.","They are counted as wrong_state.","This option requires {token}."]},
     {"name":"spread_ms","kind":"milliseconds","min":0,"max":86400000,"help":["Spreads the action evenly over this long, as a background task.","Use it to avoid a burst of retries.","By default the action runs as fast as possible."]},
     {"name":"note","kind":"text","help":["An explanation of why you are taking the action.","Its first 256 bytes appear as the reason in each job's event."]},
-    {"name":"force","kind":"bool","help":["Leaves the work of workflows in place, without running their undos.","cancel then stops them and their children at once, even after a point of no return.","delete then also deletes the jobs of unfinished workflows."]},
+    {"name":"force","kind":"bool","help":["Leaves the work of workflows in place, without running their undos.","cancel then stops them and their children at once, even after a point of no return.","delete then also deletes the jobs of unfinished workflows, each with its unfinished children, and counts a selected job as affected if it has been deleted in the meantime."]},
   ]},
   previewBulk: {"routes":[{"verb":"POST","path":"/api/v1/jobs/bulk/preview","hasBody":true}],"isRead":true,"rowsField":"groups","fields":[
     {"name":"action","kind":"text","required":true,"help":["The action to preview, such as retry or delete.","It determines which of the matching jobs are eligible."]},
@@ -570,7 +570,7 @@ export const methods = {
   ]},
   putLimit: {"routes":[{"verb":"PUT","path":"/api/v1/limits/{name}","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the limit, which can contain up to 64 letters, digits, dots, dashes and underscores."]},
-    {"name":"queues","kind":"text","repeated":true,"help":["The queues whose jobs can use the limit by naming it.","A limit needs at least one queue or one pattern."]},
+    {"name":"queues","kind":"text","repeated":true,"help":["The queues whose jobs can use the limit by naming it.","A job that names none of the limits that list its queue counts in each of them under the empty key, with a cost of 1.","This includes jobs that are already waiting or running.","A limit needs at least one queue or one pattern."]},
     {"name":"concurrency","kind":"integer","max":1000000000,"help":["The most units that the running jobs of one key can use at once.","A job uses one unit unless it sets a cost.","The value 0 means no concurrency limit."]},
     {"name":"rate","kind":"integer","max":1000000000,"help":["How many jobs with the same key can start per period.","A job that sets a cost counts as that many jobs.","The value 0 means no rate limit."]},
     {"name":"period_ms","kind":"milliseconds","min":0,"max":86400000,"help":["The period of {rate}, up to a day.","The default is one second."]},
@@ -756,7 +756,7 @@ export const methods = {
     {"name":"completed_ms","kind":"milliseconds","optional":true,"min":0,"max":3162240000000,"help":["How long completed jobs are kept.","With 0, they are deleted after one to three seconds."]},
     {"name":"dead_ms","kind":"milliseconds","optional":true,"min":0,"max":3162240000000,"help":["How long dead jobs are kept.","With 0, they are deleted after one to three seconds."]},
     {"name":"cancelled_ms","kind":"milliseconds","optional":true,"min":0,"max":3162240000000,"help":["How long cancelled jobs are kept.","With 0, they are deleted after one to three seconds."]},
-    {"name":"max_bytes","kind":"integer","optional":true,"min":0,"max":9007199254740991,"help":["The most disk space that the queue's finished jobs may use, in bytes.","Above this limit, the oldest finished jobs are deleted early.","Unfinished jobs are never deleted.","Pass 0 to remove the limit."]},
+    {"name":"max_bytes","kind":"integer","optional":true,"min":0,"max":9007199254740991,"help":["The most disk space that the queue's finished jobs may use, in bytes.","Above this limit, the oldest completed jobs are deleted early, then cancelled ones, and dead ones last.","Unfinished jobs are never deleted.","Pass 0 to remove the limit."]},
   ]},
   removeRetention: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}/retention","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
@@ -832,7 +832,7 @@ export const declaredCommands = [
   {"method":"deleteLimit","command":"limit delete <name>","example":["tenant"],"summary":"delete a limit and the settings of its keys","note":["A limit cannot be deleted while unfinished jobs use it. List those jobs with corvo list --limit-name <name>."],"success":["Limit {name} deleted"],"resource":"limits","groupSummary":"manage limits, such as two jobs at a time per customer or ten calls per second per account"},
   {"method":"setErrorGroup","command":"error note <group=id> <text=note>","example":["v1:0123456789abcdef 'see INC-4412'"],"summary":"attach a note to an error group; an empty note deletes it","omit":"state","success":["Note saved for group {id}"],"resource":"errors","groupSummary":"provide statistics on queue activity, and groups similar errors"},
   {"method":"createNamespace","command":"namespace create <name>","example":["globex","globex --shard 0"],"summary":"create a namespace","note":["A namespace stays in its shard permanently, even if you delete and recreate it. Corvo assigns a shard automatically when a namespace gets its first key or job. To choose the shard yourself, create the namespace before you use it."],"success":["Namespace {name} created in shard {shard}","Namespace {name} created"],"resource":"namespaces","groupSummary":"manage namespaces and their rate limits"},
-  {"method":"deleteNamespace","command":"namespace delete <name>","example":["acme"],"summary":"end all access to a namespace, without deleting its jobs","note":["Its API keys, sessions and tokens stop working until you restore it. Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for a new namespace. You cannot delete the default namespace."],"success":["Namespace {name} deleted"],"resource":"namespaces","groupSummary":"manage namespaces and their rate limits"},
+  {"method":"deleteNamespace","command":"namespace delete <name>","example":["acme"],"summary":"end all access to a namespace, without deleting its jobs","note":["Its API keys, sessions and tokens stop working until you restore it. Until then its schedules add no jobs, and its webhooks and callbacks are not called. Its rate limits are deleted, but all its data remains, so you cannot reuse its name for a new namespace. You cannot delete the default namespace."],"success":["Namespace {name} deleted"],"resource":"namespaces","groupSummary":"manage namespaces and their rate limits"},
   {"method":"deleteScheduleSet","command":"schedule delete-set <set=name>","example":["reports"],"summary":"delete a named set of schedules, but keep the jobs they enqueued","note":["Stop any workers that declare the set first. Otherwise they will recreate it."],"success":["Set {name} deleted"],"resource":"schedule-sets","groupSummary":"manage schedules, which enqueue a job at the times given by a cron expression or at a fixed interval"},
   {"method":"getSchedule","command":"schedule show <name>","example":["nightly"],"summary":"show a schedule with its next run time and statistics","resource":"schedules","groupSummary":"manage schedules, which enqueue a job at the times given by a cron expression or at a fixed interval"},
   {"method":"deleteSchedule","command":"schedule delete <name>","example":["nightly"],"summary":"delete a schedule","note":["Jobs that the schedule has already created are not affected."],"success":["Schedule {name} deleted"],"resource":"schedules","groupSummary":"manage schedules, which enqueue a job at the times given by a cron expression or at a fixed interval"},

@@ -363,8 +363,9 @@ export class AccessBase {
 
   /**
    * Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you
-   * restore it. Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot
-   * reuse its name for a new namespace. You cannot delete the `default` namespace.
+   * restore it. Until then its schedules add no jobs, and its webhooks and callbacks are not called. Its rate
+   * limits are deleted, but all its data remains, so you cannot reuse its name for a new namespace. You cannot
+   * delete the `default` namespace.
    *
    * @param name The name of the namespace.
    */

@@ -15,7 +15,7 @@ export type RemedyAction = "retry" | "cancel" | "cancel_by_force" | "cancel_and_
 export type WaitKind = "signal" | "sleep" | "question" | "child" | "race" | "attempt";
 
 /** The kinds of conditions. */
-export type ConditionKind = "starting" | "copying" | "no_room_for_copy" | "inspecting" | "stopped_serving" | "no_leader" | "shard_without_leader" | "forming" | "node_unreachable" | "node_lagging" | "node_damaged" | "node_diverged" | "node_drained" | "other_cluster" | "wrong_clock" | "disk_full" | "memory_full" | "disk_failed" | "disk_almost_full" | "disk_low" | "disk_full_soon" | "disk_filling" | "disk_hanging" | "disk_slow" | "records_lost" | "records_damaged" | "archive_unchecked" | "records_repaired" | "overloaded" | "scheduler_stalled" | "search_behind" | "backup_failing" | "backup_missing" | "no_backup" | "settings_differ" | "not_durable" | "shards_idle" | "authentication_off" | "open_to_all" | "certificate_expiring" | "certificate_expired" | "namespace_full" | "no_worker" | "workers_crashing" | "leases_expiring" | "parked" | "dying" | "growing" | "jobs_waiting" | "budget_exceeded" | "webhook_failing" | "held_too_long";
+export type ConditionKind = "starting" | "copying" | "no_room_for_copy" | "inspecting" | "stopped_serving" | "no_leader" | "shard_without_leader" | "forming" | "node_unreachable" | "node_lagging" | "node_damaged" | "node_diverged" | "node_drained" | "other_cluster" | "wrong_clock" | "disk_full" | "memory_full" | "disk_failed" | "disk_almost_full" | "disk_low" | "disk_full_soon" | "disk_filling" | "disk_hanging" | "disk_slow" | "records_lost" | "records_damaged" | "archive_unchecked" | "records_repaired" | "overloaded" | "scheduler_stalled" | "search_behind" | "backup_failing" | "backup_missing" | "no_backup" | "settings_differ" | "not_durable" | "shards_idle" | "authentication_off" | "open_to_all" | "certificate_expiring" | "certificate_expired" | "namespace_full" | "no_worker" | "workers_crashing" | "leases_expiring" | "parked" | "dying" | "growing" | "jobs_waiting" | "budget_exceeded" | "webhook_failing" | "held_too_long" | "erasure_delayed";
 
 /** How serious a condition is. */
 export type ConditionSeverity = "notice" | "warning" | "error";
@@ -2177,7 +2177,10 @@ export interface JobEvent {
 export interface LimitInfo {
   /** The name of the limit. */
   name: string;
-  /** The queues whose jobs can use the limit. */
+  /**
+   * The queues whose jobs can name the limit. A job that names none of its queue's limits counts under the empty
+   * key.
+   */
   queues: string[];
   /**
    * The most units that the running jobs of one key can use at once. A job uses one unit unless it sets a cost.
@@ -2830,7 +2833,7 @@ export interface PauseQueueOptions extends ChangeOptions {
 export interface ClearQueueOptions extends ChangeOptions {
   /**
    * Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded
-   * steps.
+   * steps and their unfinished children in any queue.
    */
   includeWorkflows?: boolean;
   /** Keeps the jobs that are delayed until a later time, so that only the backlog is deleted. */
@@ -2860,7 +2863,7 @@ export interface ClearQueuesOptions extends ChangeOptions {
   confirm?: string;
   /**
    * Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded
-   * steps.
+   * steps and their unfinished children in any queue.
    */
   includeWorkflows?: boolean;
   /** Keeps the jobs that are delayed until a later time, so that only the backlog is deleted. */
@@ -2974,7 +2977,7 @@ export interface RejectJobOptions extends ChangeOptions {
 export interface DeleteJobOptions extends ChangeOptions {
   /**
    * Deletes the job although it is an unfinished workflow, or a child job or undo job of one. Its undos never
-   * run.
+   * run. Its unfinished children are deleted too, unless they are detached or have passed a point of no return.
    */
   force?: boolean;
   /**
@@ -3082,9 +3085,9 @@ export interface SetRetentionOptions extends ChangeOptions {
    */
   cancelledMs?: number;
   /**
-   * The most disk space that the queue's finished jobs may use, in bytes. Above this limit, the oldest finished
-   * jobs are deleted early. Unfinished jobs are never deleted. Send 0 to remove the limit. The largest allowed
-   * value is 9,007,199,254,740,991.
+   * The most disk space that the queue's finished jobs may use, in bytes. Above this limit, the oldest completed
+   * jobs are deleted early, then cancelled ones, and dead ones last. Unfinished jobs are never deleted. Send 0
+   * to remove the limit. The largest allowed value is 9,007,199,254,740,991.
    */
   maxBytes?: number;
 }
@@ -3346,8 +3349,9 @@ export interface BillingOptions extends CallOptions {
 /** The options of `client.limits.put`. */
 export interface LimitOptions extends ChangeOptions {
   /**
-   * The queues whose jobs can use the limit by naming it. A limit needs at least one queue or one pattern. The
-   * list can have at most 100 items.
+   * The queues whose jobs can use the limit by naming it. A job that names none of the limits that list its
+   * queue counts in each of them under the empty key, with a cost of 1. This includes jobs that are already
+   * waiting or running. A limit needs at least one queue or one pattern. The list can have at most 100 items.
    */
   queues?: readonly string[];
   /**

@@ -60,8 +60,9 @@ type NamespaceServiceClient interface {
 	// namespace and you have not set `restore`.
 	CreateNamespace(context.Context, *connect.Request[v1.CreateNamespaceRequest]) (*connect.Response[v1.CreateNamespaceResponse], error)
 	// Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
-	// Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
-	// a new namespace. You cannot delete the `default` namespace.
+	// Until then its schedules add no jobs, and its webhooks and callbacks are not called. Its rate limits are deleted,
+	// but all its data remains, so you cannot reuse its name for a new namespace. You cannot delete the `default`
+	// namespace.
 	DeleteNamespace(context.Context, *connect.Request[v1.DeleteNamespaceRequest]) (*connect.Response[v1.DeleteNamespaceResponse], error)
 	// Returns the rate limits that apply to each API key in a namespace.
 	GetNamespaceRateLimit(context.Context, *connect.Request[v1.GetNamespaceRateLimitRequest]) (*connect.Response[v1.GetNamespaceRateLimitResponse], error)
@@ -157,8 +158,9 @@ type NamespaceServiceHandler interface {
 	// namespace and you have not set `restore`.
 	CreateNamespace(context.Context, *connect.Request[v1.CreateNamespaceRequest]) (*connect.Response[v1.CreateNamespaceResponse], error)
 	// Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
-	// Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
-	// a new namespace. You cannot delete the `default` namespace.
+	// Until then its schedules add no jobs, and its webhooks and callbacks are not called. Its rate limits are deleted,
+	// but all its data remains, so you cannot reuse its name for a new namespace. You cannot delete the `default`
+	// namespace.
 	DeleteNamespace(context.Context, *connect.Request[v1.DeleteNamespaceRequest]) (*connect.Response[v1.DeleteNamespaceResponse], error)
 	// Returns the rate limits that apply to each API key in a namespace.
 	GetNamespaceRateLimit(context.Context, *connect.Request[v1.GetNamespaceRateLimitRequest]) (*connect.Response[v1.GetNamespaceRateLimitResponse], error)

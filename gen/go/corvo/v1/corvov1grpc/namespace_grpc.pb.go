@@ -44,8 +44,9 @@ type NamespaceServiceClient interface {
 	// namespace and you have not set `restore`.
 	CreateNamespace(ctx context.Context, in *CreateNamespaceRequest, opts ...grpc.CallOption) (*CreateNamespaceResponse, error)
 	// Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
-	// Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
-	// a new namespace. You cannot delete the `default` namespace.
+	// Until then its schedules add no jobs, and its webhooks and callbacks are not called. Its rate limits are deleted,
+	// but all its data remains, so you cannot reuse its name for a new namespace. You cannot delete the `default`
+	// namespace.
 	DeleteNamespace(ctx context.Context, in *DeleteNamespaceRequest, opts ...grpc.CallOption) (*DeleteNamespaceResponse, error)
 	// Returns the rate limits that apply to each API key in a namespace.
 	GetNamespaceRateLimit(ctx context.Context, in *GetNamespaceRateLimitRequest, opts ...grpc.CallOption) (*GetNamespaceRateLimitResponse, error)
@@ -125,8 +126,9 @@ type NamespaceServiceServer interface {
 	// namespace and you have not set `restore`.
 	CreateNamespace(context.Context, *CreateNamespaceRequest) (*CreateNamespaceResponse, error)
 	// Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
-	// Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
-	// a new namespace. You cannot delete the `default` namespace.
+	// Until then its schedules add no jobs, and its webhooks and callbacks are not called. Its rate limits are deleted,
+	// but all its data remains, so you cannot reuse its name for a new namespace. You cannot delete the `default`
+	// namespace.
 	DeleteNamespace(context.Context, *DeleteNamespaceRequest) (*DeleteNamespaceResponse, error)
 	// Returns the rate limits that apply to each API key in a namespace.
 	GetNamespaceRateLimit(context.Context, *GetNamespaceRateLimitRequest) (*GetNamespaceRateLimitResponse, error)

@@ -114,7 +114,8 @@ export type BulkRequest = Message<"corvo.v1.BulkRequest"> & {
 
   /**
    * Leaves the work of workflows in place, without running their undos. `cancel` then stops them and their children at
-   * once, even after a point of no return. `delete` then also deletes the jobs of unfinished workflows.
+   * once, even after a point of no return. `delete` then also deletes the jobs of unfinished workflows, each with its
+   * unfinished children, and counts a selected job as affected if it has been deleted in the meantime.
    *
    * @generated from field: bool force = 165;
    */

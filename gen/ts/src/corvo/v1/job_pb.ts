@@ -1501,7 +1501,8 @@ export type DeleteJobRequest = Message<"corvo.v1.DeleteJobRequest"> & {
   validateOnly: boolean;
 
   /**
-   * Deletes the job although it is an unfinished workflow, or a child job or undo job of one. Its undos never run.
+   * Deletes the job although it is an unfinished workflow, or a child job or undo job of one. Its undos never run. Its
+   * unfinished children are deleted too, unless they are detached or have passed a point of no return.
    *
    * @generated from field: bool force = 159;
    */

@@ -32,7 +32,7 @@ export type Limit = Message<"corvo.v1.Limit"> & {
   name: string;
 
   /**
-   * The queues whose jobs can use the limit.
+   * The queues whose jobs can name the limit. A job that names none of its queue's limits counts under the empty key.
    *
    * @generated from field: repeated string queues = 2;
    */
@@ -332,7 +332,9 @@ export type PutLimitRequest = Message<"corvo.v1.PutLimitRequest"> & {
   name: string;
 
   /**
-   * The queues whose jobs can use the limit by naming it. A limit needs at least one queue or one pattern.
+   * The queues whose jobs can use the limit by naming it. A job that names none of the limits that list its queue
+   * counts in each of them under the empty key, with a cost of 1. This includes jobs that are already waiting or
+   * running. A limit needs at least one queue or one pattern.
    *
    * @generated from field: repeated string queues = 2;
    */

@@ -531,8 +531,9 @@ export const NamespaceService: GenService<{
   },
   /**
    * Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
-   * Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
-   * a new namespace. You cannot delete the `default` namespace.
+   * Until then its schedules add no jobs, and its webhooks and callbacks are not called. Its rate limits are deleted,
+   * but all its data remains, so you cannot reuse its name for a new namespace. You cannot delete the `default`
+   * namespace.
    *
    * @generated from rpc corvo.v1.NamespaceService.DeleteNamespace
    */

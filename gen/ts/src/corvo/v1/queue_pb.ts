@@ -821,7 +821,8 @@ export type ClearQueueRequest = Message<"corvo.v1.ClearQueueRequest"> & {
   validateOnly: boolean;
 
   /**
-   * Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps.
+   * Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps and
+   * their unfinished children in any queue.
    *
    * @generated from field: bool include_workflows = 120;
    */
@@ -1513,7 +1514,8 @@ export type ClearQueuesRequest = Message<"corvo.v1.ClearQueuesRequest"> & {
   validateOnly: boolean;
 
   /**
-   * Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps.
+   * Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps and
+   * their unfinished children in any queue.
    *
    * @generated from field: bool include_workflows = 120;
    */

@@ -51,8 +51,9 @@ export type SetRetentionRequest = Message<"corvo.v1.SetRetentionRequest"> & {
   cancelledMs?: bigint | undefined;
 
   /**
-   * The most disk space that the queue's finished jobs may use, in bytes. Above this limit, the oldest finished jobs
-   * are deleted early. Unfinished jobs are never deleted. Send 0 to remove the limit.
+   * The most disk space that the queue's finished jobs may use, in bytes. Above this limit, the oldest completed jobs
+   * are deleted early, then cancelled ones, and dead ones last. Unfinished jobs are never deleted. Send 0 to remove the
+   * limit.
    *
    * @generated from field: optional int64 max_bytes = 5;
    */

@@ -636,8 +636,9 @@ class AccessBase(Calls):
 
     async def delete_namespace(self, name: str, *, request_id: str | None = None) -> None:
         """Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you
-        restore it. Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you
-        cannot reuse its name for a new namespace. You cannot delete the `default` namespace.
+        restore it. Until then its schedules add no jobs, and its webhooks and callbacks are not called. Its rate
+        limits are deleted, but all its data remains, so you cannot reuse its name for a new namespace. You
+        cannot delete the `default` namespace.
 
         Args:
             name: The name of the namespace.
@@ -1081,8 +1082,10 @@ class Limits(Calls):
         Args:
             name: The name of the limit, which can contain up to 64 letters, digits, dots, dashes and
                 underscores.
-            queues: The queues whose jobs can use the limit by naming it. A limit needs at least one queue or
-                one pattern. The list can have at most 100 items.
+            queues: The queues whose jobs can use the limit by naming it. A job that names none of the limits
+                that list its queue counts in each of them under the empty key, with a cost of 1. This includes
+                jobs that are already waiting or running. A limit needs at least one queue or one pattern. The
+                list can have at most 100 items.
             concurrency: The most units that the running jobs of one key can use at once. A job uses one unit
                 unless it sets a cost. The value 0 means no concurrency limit. The largest allowed value is
                 1,000,000,000.
@@ -1680,7 +1683,7 @@ class ClientBase(Calls):
         Args:
             queue: The name of the queue.
             include_workflows: Also deletes the pending and scheduled jobs of workflows that have started,
-                together with their recorded steps.
+                together with their recorded steps and their unfinished children in any queue.
             keep_delayed: Keeps the jobs that are delayed until a later time, so that only the backlog is
                 deleted.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -1838,7 +1841,7 @@ class ClientBase(Calls):
             confirm: The same text as `pattern`. It confirms that you mean to delete from every matching
                 queue.
             include_workflows: Also deletes the pending and scheduled jobs of workflows that have started,
-                together with their recorded steps.
+                together with their recorded steps and their unfinished children in any queue.
             keep_delayed: Keeps the jobs that are delayed until a later time, so that only the backlog is
                 deleted.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -2168,7 +2171,8 @@ class ClientBase(Calls):
         Args:
             job_id: The ID of the job.
             force: Deletes the job although it is an unfinished workflow, or a child job or undo job of one.
-                Its undos never run.
+                Its undos never run. Its unfinished children are deleted too, unless they are detached or have
+                passed a point of no return.
             if_state: Deletes the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. The list can have at most 16 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -2377,8 +2381,9 @@ class ClientBase(Calls):
             cancelled: How long cancelled jobs are kept in seconds. With 0, they are deleted after one to
                 three seconds. The longest allowed duration is 36,600 days.
             max_bytes: The most disk space that the queue's finished jobs may use, in bytes. Above this
-                limit, the oldest finished jobs are deleted early. Unfinished jobs are never deleted. Send 0 to
-                remove the limit. The largest allowed value is 9,007,199,254,740,991.
+                limit, the oldest completed jobs are deleted early, then cancelled ones, and dead ones last.
+                Unfinished jobs are never deleted. Send 0 to remove the limit. The largest allowed value is
+                9,007,199,254,740,991.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -2720,8 +2725,9 @@ class SyncAccessBase(SyncCalls):
 
     def delete_namespace(self, name: str, *, request_id: str | None = None) -> None:
         """Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you
-        restore it. Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you
-        cannot reuse its name for a new namespace. You cannot delete the `default` namespace.
+        restore it. Until then its schedules add no jobs, and its webhooks and callbacks are not called. Its rate
+        limits are deleted, but all its data remains, so you cannot reuse its name for a new namespace. You
+        cannot delete the `default` namespace.
 
         Args:
             name: The name of the namespace.
@@ -3032,8 +3038,10 @@ class SyncLimits(SyncCalls):
         Args:
             name: The name of the limit, which can contain up to 64 letters, digits, dots, dashes and
                 underscores.
-            queues: The queues whose jobs can use the limit by naming it. A limit needs at least one queue or
-                one pattern. The list can have at most 100 items.
+            queues: The queues whose jobs can use the limit by naming it. A job that names none of the limits
+                that list its queue counts in each of them under the empty key, with a cost of 1. This includes
+                jobs that are already waiting or running. A limit needs at least one queue or one pattern. The
+                list can have at most 100 items.
             concurrency: The most units that the running jobs of one key can use at once. A job uses one unit
                 unless it sets a cost. The value 0 means no concurrency limit. The largest allowed value is
                 1,000,000,000.
@@ -3466,7 +3474,7 @@ class SyncClientBase(SyncCalls):
         Args:
             queue: The name of the queue.
             include_workflows: Also deletes the pending and scheduled jobs of workflows that have started,
-                together with their recorded steps.
+                together with their recorded steps and their unfinished children in any queue.
             keep_delayed: Keeps the jobs that are delayed until a later time, so that only the backlog is
                 deleted.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -3582,7 +3590,7 @@ class SyncClientBase(SyncCalls):
             confirm: The same text as `pattern`. It confirms that you mean to delete from every matching
                 queue.
             include_workflows: Also deletes the pending and scheduled jobs of workflows that have started,
-                together with their recorded steps.
+                together with their recorded steps and their unfinished children in any queue.
             keep_delayed: Keeps the jobs that are delayed until a later time, so that only the backlog is
                 deleted.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -3826,7 +3834,8 @@ class SyncClientBase(SyncCalls):
         Args:
             job_id: The ID of the job.
             force: Deletes the job although it is an unfinished workflow, or a child job or undo job of one.
-                Its undos never run.
+                Its undos never run. Its unfinished children are deleted too, unless they are detached or have
+                passed a point of no return.
             if_state: Deletes the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. The list can have at most 16 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -3973,8 +3982,9 @@ class SyncClientBase(SyncCalls):
             cancelled: How long cancelled jobs are kept in seconds. With 0, they are deleted after one to
                 three seconds. The longest allowed duration is 36,600 days.
             max_bytes: The most disk space that the queue's finished jobs may use, in bytes. Above this
-                limit, the oldest finished jobs are deleted early. Unfinished jobs are never deleted. Send 0 to
-                remove the limit. The largest allowed value is 9,007,199,254,740,991.
+                limit, the oldest completed jobs are deleted early, then cancelled ones, and dead ones last.
+                Unfinished jobs are never deleted. Send 0 to remove the limit. The largest allowed value is
+                9,007,199,254,740,991.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """

@@ -3282,7 +3282,8 @@ class LimitInfo:
 
     Attributes:
         name: The name of the limit.
-        queues: The queues whose jobs can use the limit.
+        queues: The queues whose jobs can name the limit. A job that names none of its queue's limits counts
+            under the empty key.
         concurrency: The most units that the running jobs of one key can use at once. A job uses one unit
             unless it sets a cost. The value 0 means no concurrency limit.
         rate: How many jobs with the same key can start per period. A job that sets a cost counts as that
