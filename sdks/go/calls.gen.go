@@ -1359,7 +1359,8 @@ const (
 	// A reviewer has rejected the job.
 	FailureKindRejected FailureKind = "rejected"
 
-	// The handler has broken a rule of steps, for example by making two calls at once.
+	// A rule of steps has parked the job, for example because its handler made two calls at once, or left a signal
+	// unread.
 	FailureKindStepMistake FailureKind = "step_mistake"
 
 	// The workflow cannot roll back, because an undo has failed or it has passed a point of no return.
@@ -1507,7 +1508,8 @@ const (
 	// Runs a function on the worker.
 	StepKindRun StepKind = "run"
 
-	// Waits for the first of some signals and child jobs. It fails at its deadline.
+	// Waits for the first of some signals and child jobs, or for the undos of failed steps. It fails at its
+	// deadline.
 	StepKindWait StepKind = "wait"
 
 	// Enqueues a child job and takes its result.

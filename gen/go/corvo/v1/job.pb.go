@@ -138,7 +138,7 @@ const (
 	FailureKind_FAILURE_KIND_DEPENDENCY_MISSING FailureKind = 6
 	// A reviewer has rejected the job.
 	FailureKind_FAILURE_KIND_REJECTED FailureKind = 7
-	// The handler has broken a rule of steps, for example by making two calls at once.
+	// A rule of steps has parked the job, for example because its handler made two calls at once, or left a signal unread.
 	FailureKind_FAILURE_KIND_STEP_MISTAKE FailureKind = 8
 	// The workflow cannot roll back, because an undo has failed or it has passed a point of no return.
 	FailureKind_FAILURE_KIND_ROLLBACK_BLOCKED FailureKind = 9
@@ -1698,7 +1698,7 @@ type RetryJobRequest struct {
 	// Gives the new job the results, undos and points of no return of the steps before this one. It requires `as_new`,
 	// must name a step outside of groups, and is rejected if one of those earlier steps was undone.
 	FromStep string `protobuf:"bytes,120,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
-	// Gives up the undo that has parked the job, and continues the rollback. You need the permission `jobs:approve`.
+	// Gives up the undo that has parked the job, and lets the job go on. You need the permission `jobs:approve`.
 	SkipUndo      bool `protobuf:"varint,122,opt,name=skip_undo,json=skipUndo,proto3" json:"skip_undo,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

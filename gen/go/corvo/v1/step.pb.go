@@ -34,7 +34,7 @@ const (
 	StepKind_STEP_KIND_UNSPECIFIED StepKind = 0
 	// Runs a function on the worker.
 	StepKind_STEP_KIND_RUN StepKind = 1
-	// Waits for the first of some signals and child jobs. It fails at its deadline.
+	// Waits for the first of some signals and child jobs, or for the undos of failed steps. It fails at its deadline.
 	StepKind_STEP_KIND_WAIT StepKind = 2
 	// Enqueues a child job and takes its result.
 	StepKind_STEP_KIND_CALL StepKind = 3
@@ -306,7 +306,12 @@ type StepUndo struct {
 	// How far the undo has come.
 	State UndoState `protobuf:"varint,3,opt,name=state,proto3,enum=corvo.v1.UndoState" json:"state,omitempty"`
 	// The ID of the undo job, once it has been enqueued.
-	JobId         string `protobuf:"bytes,4,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	JobId string `protobuf:"bytes,4,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	// True if the job is parked because its handler has neither undone nor kept this step, which has run out of attempts.
+	// A retry runs the undo, and a retry with `skip_undo` keeps the step.
+	Undecided bool `protobuf:"varint,5,opt,name=undecided,proto3" json:"undecided,omitempty"`
+	// True if the handler or a person has kept this failed step. A rollback still undoes it.
+	Kept          bool `protobuf:"varint,6,opt,name=kept,proto3" json:"kept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -369,6 +374,20 @@ func (x *StepUndo) GetJobId() string {
 	return ""
 }
 
+func (x *StepUndo) GetUndecided() bool {
+	if x != nil {
+		return x.Undecided
+	}
+	return false
+}
+
+func (x *StepUndo) GetKept() bool {
+	if x != nil {
+		return x.Kept
+	}
+	return false
+}
+
 // The stored record of one step.
 type StepRecord struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -414,7 +433,7 @@ type StepRecord struct {
 	Note string `protobuf:"bytes,21,opt,name=note,proto3" json:"note,omitempty"`
 	// The ID of the child job that the step enqueued, or that ended a wait.
 	ChildJobId string `protobuf:"bytes,22,opt,name=child_job_id,json=childJobId,proto3" json:"child_job_id,omitempty"`
-	// True if the child keeps running when this job finishes.
+	// True if the child no longer depends on this job, because it was started as `detached` or this job has completed.
 	Detached bool `protobuf:"varint,23,opt,name=detached,proto3" json:"detached,omitempty"`
 	// The tokens and cost that have been charged for the step.
 	Usage *UsageReport `protobuf:"bytes,24,opt,name=usage,proto3" json:"usage,omitempty"`
@@ -437,7 +456,17 @@ type StepRecord struct {
 	// True if the step is a point of no return.
 	Irreversible bool `protobuf:"varint,33,opt,name=irreversible,proto3" json:"irreversible,omitempty"`
 	// The step's own undo, or the undos that its completed child job has handed over, in the order of their steps' starts.
-	Undos         []*StepUndo `protobuf:"bytes,34,rep,name=undos,proto3" json:"undos,omitempty"`
+	Undos []*StepUndo `protobuf:"bytes,34,rep,name=undos,proto3" json:"undos,omitempty"`
+	// True if the child is cancelled when this job completes or continues.
+	Attached bool `protobuf:"varint,40,opt,name=attached,proto3" json:"attached,omitempty"`
+	// The failed steps whose undos this step runs.
+	UndoSteps []string `protobuf:"bytes,41,rep,name=undo_steps,json=undoSteps,proto3" json:"undo_steps,omitempty"`
+	// The failed steps that this step keeps.
+	KeepSteps []string `protobuf:"bytes,42,rep,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
+	// True if a later wait can name this one as its `skipped_step`.
+	Skippable bool `protobuf:"varint,43,opt,name=skippable,proto3" json:"skippable,omitempty"`
+	// Why the handler has skipped the signal that this wait received. A replay must skip it too.
+	SkipReason    string `protobuf:"bytes,44,opt,name=skip_reason,json=skipReason,proto3" json:"skip_reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -703,6 +732,41 @@ func (x *StepRecord) GetUndos() []*StepUndo {
 	return nil
 }
 
+func (x *StepRecord) GetAttached() bool {
+	if x != nil {
+		return x.Attached
+	}
+	return false
+}
+
+func (x *StepRecord) GetUndoSteps() []string {
+	if x != nil {
+		return x.UndoSteps
+	}
+	return nil
+}
+
+func (x *StepRecord) GetKeepSteps() []string {
+	if x != nil {
+		return x.KeepSteps
+	}
+	return nil
+}
+
+func (x *StepRecord) GetSkippable() bool {
+	if x != nil {
+		return x.Skippable
+	}
+	return false
+}
+
+func (x *StepRecord) GetSkipReason() string {
+	if x != nil {
+		return x.SkipReason
+	}
+	return ""
+}
+
 // The start of a step. If the step has a record already, the server keeps the options with which it first started.
 type StepStart struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -730,9 +794,13 @@ type StepStart struct {
 	// `idempotency_key`, `depends_on`, `chain` or `batch_id`. It inherits its parent's priority, group and tags, and its
 	// cost counts towards the limits and budgets of its ancestors.
 	Child *EnqueueRequest `protobuf:"bytes,10,opt,name=child,proto3" json:"child,omitempty"`
-	// Lets the child keep running when its parent finishes. A detached child shares neither undos nor points of no return
-	// with its parent.
+	// Lets the child keep running even when its parent rolls back. A detached child shares neither undos nor points of no
+	// return with its parent.
 	Detached bool `protobuf:"varint,11,opt,name=detached,proto3" json:"detached,omitempty"`
+	// Cancels the child when its parent completes or continues, as a reminder or a watchdog needs. By default the child
+	// then runs on, detached, unless it has lost a race. Every child is attached at engine level 1, which therefore accepts
+	// this field.
+	Attached bool `protobuf:"varint,220,opt,name=attached,proto3" json:"attached,omitempty"`
 	// How many branches of a group may run at once, or 0 for all of them.
 	Concurrency   uint32 `protobuf:"varint,12,opt,name=concurrency,proto3" json:"concurrency,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -842,6 +910,13 @@ func (x *StepStart) GetChild() *EnqueueRequest {
 func (x *StepStart) GetDetached() bool {
 	if x != nil {
 		return x.Detached
+	}
+	return false
+}
+
+func (x *StepStart) GetAttached() bool {
+	if x != nil {
+		return x.Attached
 	}
 	return false
 }
@@ -979,7 +1054,17 @@ type StepWait struct {
 	// if there is one, and otherwise times out immediately.
 	TimeoutMs *int64 `protobuf:"varint,4,opt,name=timeout_ms,json=timeoutMs,proto3,oneof" json:"timeout_ms,omitempty"`
 	// When to stop waiting, at most 366 days from now. You cannot combine this field with `timeout_ms`.
-	Deadline      *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=deadline,proto3" json:"deadline,omitempty"`
+	Deadline *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=deadline,proto3" json:"deadline,omitempty"`
+	// The full names of failed steps to undo now. The wait completes when their undo jobs have, and cannot wait for
+	// anything else.
+	UndoSteps []string `protobuf:"bytes,220,rep,name=undo_steps,json=undoSteps,proto3" json:"undo_steps,omitempty"`
+	// The full names of failed steps whose actions may stay in place when the job completes. The wait completes at once.
+	KeepSteps []string `protobuf:"bytes,221,rep,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
+	// The full name of an earlier wait whose signal the handler could not read, and which this wait continues. That
+	// record must be `skippable`. At its deadline this wait parks the job, and a retry offers the signal again.
+	SkippedStep string `protobuf:"bytes,222,opt,name=skipped_step,json=skippedStep,proto3" json:"skipped_step,omitempty"`
+	// Why the handler could not read that signal. Text beyond 512 bytes is truncated.
+	SkipReason    string `protobuf:"bytes,223,opt,name=skip_reason,json=skipReason,proto3" json:"skip_reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1047,6 +1132,34 @@ func (x *StepWait) GetDeadline() *timestamppb.Timestamp {
 		return x.Deadline
 	}
 	return nil
+}
+
+func (x *StepWait) GetUndoSteps() []string {
+	if x != nil {
+		return x.UndoSteps
+	}
+	return nil
+}
+
+func (x *StepWait) GetKeepSteps() []string {
+	if x != nil {
+		return x.KeepSteps
+	}
+	return nil
+}
+
+func (x *StepWait) GetSkippedStep() string {
+	if x != nil {
+		return x.SkippedStep
+	}
+	return ""
+}
+
+func (x *StepWait) GetSkipReason() string {
+	if x != nil {
+		return x.SkipReason
+	}
+	return ""
 }
 
 // A worker's offer to give up its lease until the job can go on.
@@ -1509,7 +1622,9 @@ type UnreadSignal struct {
 	// The signal's value.
 	ValueJson string `protobuf:"bytes,2,opt,name=value_json,json=valueJson,proto3" json:"value_json,omitempty"`
 	// When the signal arrived.
-	SentAt        *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=sent_at,json=sentAt,proto3" json:"sent_at,omitempty"`
+	SentAt *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=sent_at,json=sentAt,proto3" json:"sent_at,omitempty"`
+	// True if the signal has parked the job, because it came after its wait had timed out. It does so only once.
+	Late          bool `protobuf:"varint,220,opt,name=late,proto3" json:"late,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1563,6 +1678,13 @@ func (x *UnreadSignal) GetSentAt() *timestamppb.Timestamp {
 		return x.SentAt
 	}
 	return nil
+}
+
+func (x *UnreadSignal) GetLate() bool {
+	if x != nil {
+		return x.Late
+	}
+	return false
 }
 
 // A job's steps and unread signals.
@@ -2143,12 +2265,15 @@ var File_corvo_v1_step_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_step_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8e\x01\n" +
+	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc0\x01\n" +
 	"\bStepUndo\x12\x1a\n" +
 	"\x04step\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04step\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x121\n" +
 	"\x05state\x18\x03 \x01(\x0e2\x13.corvo.v1.UndoStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x15\n" +
-	"\x06job_id\x18\x04 \x01(\tR\x05jobId\"\x8e\t\n" +
+	"\x06job_id\x18\x04 \x01(\tR\x05jobId\x12\x1c\n" +
+	"\tundecided\x18\x05 \x01(\bR\tundecided\x12\x12\n" +
+	"\x04kept\x18\x06 \x01(\bR\x04kept\"\xa7\n" +
+	"\n" +
 	"\n" +
 	"StepRecord\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12.\n" +
@@ -2188,7 +2313,15 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x04runs\x18\x1f \x01(\rR\x04runs\x12 \n" +
 	"\vconcurrency\x18  \x01(\rR\vconcurrency\x12\"\n" +
 	"\firreversible\x18! \x01(\bR\firreversible\x12(\n" +
-	"\x05undos\x18\" \x03(\v2\x12.corvo.v1.StepUndoR\x05undos\"\xf0\x03\n" +
+	"\x05undos\x18\" \x03(\v2\x12.corvo.v1.StepUndoR\x05undos\x12\x1a\n" +
+	"\battached\x18( \x01(\bR\battached\x12\x1d\n" +
+	"\n" +
+	"undo_steps\x18) \x03(\tR\tundoSteps\x12\x1d\n" +
+	"\n" +
+	"keep_steps\x18* \x03(\tR\tkeepSteps\x12\x1c\n" +
+	"\tskippable\x18+ \x01(\bR\tskippable\x12\x1f\n" +
+	"\vskip_reason\x18, \x01(\tR\n" +
+	"skipReason\"\x8d\x04\n" +
 	"\tStepStart\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12\x1f\n" +
 	"\x06branch\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x06branch\x12&\n" +
@@ -2202,7 +2335,8 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x04wait\x18\t \x01(\v2\x12.corvo.v1.StepWaitR\x04wait\x12.\n" +
 	"\x05child\x18\n" +
 	" \x01(\v2\x18.corvo.v1.EnqueueRequestR\x05child\x12\x1a\n" +
-	"\bdetached\x18\v \x01(\bR\bdetached\x12 \n" +
+	"\bdetached\x18\v \x01(\bR\bdetached\x12\x1b\n" +
+	"\battached\x18\xdc\x01 \x01(\bR\battached\x12 \n" +
 	"\vconcurrency\x18\f \x01(\rR\vconcurrency\"\xe1\x02\n" +
 	"\n" +
 	"StepFinish\x12\x1d\n" +
@@ -2216,7 +2350,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x05usage\x18\a \x01(\v2\x15.corvo.v1.UsageReportR\x05usage\x12!\n" +
 	"\fcost_unknown\x18\b \x01(\bR\vcostUnknownB\b\n" +
 	"\x06_errorB\x11\n" +
-	"\x0f_retry_after_ms\"\x90\x02\n" +
+	"\x0f_retry_after_ms\"\xda\x03\n" +
 	"\bStepWait\x12(\n" +
 	"\asignals\x18\x01 \x03(\tB\x0e\x8a\xb5\x18\n" +
 	"hd\xa2\x01\x05X\x01`\xff\x01R\asignals\x12+\n" +
@@ -2225,7 +2359,16 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x8a\xb5\x18\x06`\x80 \xb8\x01\x01R\bquestion\x12>\n" +
 	"\n" +
 	"timeout_ms\x18\x04 \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dBH\x00R\ttimeoutMs\x88\x01\x01\x126\n" +
-	"\bdeadline\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\bdeadlineB\r\n" +
+	"\bdeadline\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\bdeadline\x122\n" +
+	"\n" +
+	"undo_steps\x18\xdc\x01 \x03(\tB\x12\x8a\xb5\x18\x0eh\x90N\xa2\x01\x05X\x01`\xff\x01\xf8\x02\x02R\tundoSteps\x122\n" +
+	"\n" +
+	"keep_steps\x18\xdd\x01 \x03(\tB\x12\x8a\xb5\x18\x0eh\x90N\xa2\x01\x05X\x01`\xff\x01\xf8\x02\x02R\tkeepSteps\x12.\n" +
+	"\fskipped_step\x18\xde\x01 \x01(\tB\n" +
+	"\x8a\xb5\x18\x06`\xff\x01\xf8\x02\x02R\vskippedStep\x120\n" +
+	"\vskip_reason\x18\xdf\x01 \x01(\tB\x0e\x8a\xb5\x18\n" +
+	"\xb8\x01\x01\xd0\x01\x80\x04\xf8\x02\x02R\n" +
+	"skipReasonB\r\n" +
 	"\v_timeout_ms\"k\n" +
 	"\n" +
 	"Suspension\x12#\n" +
@@ -2258,12 +2401,13 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x10ListStepsRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x1f\n" +
 	"\x06cursor\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\x06cursor\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x8e\x01\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xa3\x01\n" +
 	"\fUnreadSignal\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12%\n" +
 	"\n" +
 	"value_json\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\tvalueJson\x123\n" +
-	"\asent_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x06sentAt:\x06\x9a\xb5\x18\x02\b\x01\"\xf5\x01\n" +
+	"\asent_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x06sentAt\x12\x13\n" +
+	"\x04late\x18\xdc\x01 \x01(\bR\x04late:\x06\x9a\xb5\x18\x02\b\x01\"\xf5\x01\n" +
 	"\x11ListStepsResponse\x122\n" +
 	"\x05steps\x18\x01 \x03(\v2\x14.corvo.v1.StepRecordB\x06\x8a\xb5\x18\x02\x18\x01R\x05steps\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x19\n" +

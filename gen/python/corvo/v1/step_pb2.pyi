@@ -79,19 +79,23 @@ STEP_ACTION_SUSPENDED: StepAction
 STEP_ACTION_LEASE_LOST: StepAction
 
 class StepUndo(_message.Message):
-    __slots__ = ("step", "queue", "state", "job_id")
+    __slots__ = ("step", "queue", "state", "job_id", "undecided", "kept")
     STEP_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
+    UNDECIDED_FIELD_NUMBER: _ClassVar[int]
+    KEPT_FIELD_NUMBER: _ClassVar[int]
     step: str
     queue: str
     state: UndoState
     job_id: str
-    def __init__(self, step: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[UndoState, str]] = ..., job_id: _Optional[str] = ...) -> None: ...
+    undecided: bool
+    kept: bool
+    def __init__(self, step: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[UndoState, str]] = ..., job_id: _Optional[str] = ..., undecided: _Optional[bool] = ..., kept: _Optional[bool] = ...) -> None: ...
 
 class StepRecord(_message.Message):
-    __slots__ = ("name", "kind", "state", "result_json", "error", "reason", "branch", "created_version", "finished_version", "started_at", "finished_at", "key", "signals", "children", "question", "deadline", "signal", "child", "actor", "note", "child_job_id", "detached", "usage", "reserved_usd", "cost_estimated", "hold_id", "fingerprint", "failures", "max_attempts", "runs", "concurrency", "irreversible", "undos")
+    __slots__ = ("name", "kind", "state", "result_json", "error", "reason", "branch", "created_version", "finished_version", "started_at", "finished_at", "key", "signals", "children", "question", "deadline", "signal", "child", "actor", "note", "child_job_id", "detached", "usage", "reserved_usd", "cost_estimated", "hold_id", "fingerprint", "failures", "max_attempts", "runs", "concurrency", "irreversible", "undos", "attached", "undo_steps", "keep_steps", "skippable", "skip_reason")
     NAME_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -125,6 +129,11 @@ class StepRecord(_message.Message):
     CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
     IRREVERSIBLE_FIELD_NUMBER: _ClassVar[int]
     UNDOS_FIELD_NUMBER: _ClassVar[int]
+    ATTACHED_FIELD_NUMBER: _ClassVar[int]
+    UNDO_STEPS_FIELD_NUMBER: _ClassVar[int]
+    KEEP_STEPS_FIELD_NUMBER: _ClassVar[int]
+    SKIPPABLE_FIELD_NUMBER: _ClassVar[int]
+    SKIP_REASON_FIELD_NUMBER: _ClassVar[int]
     name: str
     kind: StepKind
     state: StepState
@@ -158,10 +167,15 @@ class StepRecord(_message.Message):
     concurrency: int
     irreversible: bool
     undos: _containers.RepeatedCompositeFieldContainer[StepUndo]
-    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., reason: _Optional[_Union[_worker_pb2.FailureReason, str]] = ..., branch: _Optional[str] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., key: _Optional[str] = ..., signals: _Optional[_Iterable[str]] = ..., children: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., signal: _Optional[str] = ..., child: _Optional[str] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., fingerprint: _Optional[str] = ..., failures: _Optional[int] = ..., max_attempts: _Optional[int] = ..., runs: _Optional[int] = ..., concurrency: _Optional[int] = ..., irreversible: _Optional[bool] = ..., undos: _Optional[_Iterable[_Union[StepUndo, _Mapping]]] = ...) -> None: ...
+    attached: bool
+    undo_steps: _containers.RepeatedScalarFieldContainer[str]
+    keep_steps: _containers.RepeatedScalarFieldContainer[str]
+    skippable: bool
+    skip_reason: str
+    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., reason: _Optional[_Union[_worker_pb2.FailureReason, str]] = ..., branch: _Optional[str] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., key: _Optional[str] = ..., signals: _Optional[_Iterable[str]] = ..., children: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., signal: _Optional[str] = ..., child: _Optional[str] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., fingerprint: _Optional[str] = ..., failures: _Optional[int] = ..., max_attempts: _Optional[int] = ..., runs: _Optional[int] = ..., concurrency: _Optional[int] = ..., irreversible: _Optional[bool] = ..., undos: _Optional[_Iterable[_Union[StepUndo, _Mapping]]] = ..., attached: _Optional[bool] = ..., undo_steps: _Optional[_Iterable[str]] = ..., keep_steps: _Optional[_Iterable[str]] = ..., skippable: _Optional[bool] = ..., skip_reason: _Optional[str] = ...) -> None: ...
 
 class StepStart(_message.Message):
-    __slots__ = ("name", "branch", "kind", "fingerprint", "max_attempts", "reserve_usd", "undo", "irreversible", "wait", "child", "detached", "concurrency")
+    __slots__ = ("name", "branch", "kind", "fingerprint", "max_attempts", "reserve_usd", "undo", "irreversible", "wait", "child", "detached", "attached", "concurrency")
     NAME_FIELD_NUMBER: _ClassVar[int]
     BRANCH_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
@@ -173,6 +187,7 @@ class StepStart(_message.Message):
     WAIT_FIELD_NUMBER: _ClassVar[int]
     CHILD_FIELD_NUMBER: _ClassVar[int]
     DETACHED_FIELD_NUMBER: _ClassVar[int]
+    ATTACHED_FIELD_NUMBER: _ClassVar[int]
     CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
     name: str
     branch: str
@@ -185,8 +200,9 @@ class StepStart(_message.Message):
     wait: StepWait
     child: _worker_pb2.EnqueueRequest
     detached: bool
+    attached: bool
     concurrency: int
-    def __init__(self, name: _Optional[str] = ..., branch: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., fingerprint: _Optional[str] = ..., max_attempts: _Optional[int] = ..., reserve_usd: _Optional[float] = ..., undo: _Optional[_Union[_worker_pb2.EnqueueRequest, _Mapping]] = ..., irreversible: _Optional[bool] = ..., wait: _Optional[_Union[StepWait, _Mapping]] = ..., child: _Optional[_Union[_worker_pb2.EnqueueRequest, _Mapping]] = ..., detached: _Optional[bool] = ..., concurrency: _Optional[int] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., branch: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., fingerprint: _Optional[str] = ..., max_attempts: _Optional[int] = ..., reserve_usd: _Optional[float] = ..., undo: _Optional[_Union[_worker_pb2.EnqueueRequest, _Mapping]] = ..., irreversible: _Optional[bool] = ..., wait: _Optional[_Union[StepWait, _Mapping]] = ..., child: _Optional[_Union[_worker_pb2.EnqueueRequest, _Mapping]] = ..., detached: _Optional[bool] = ..., attached: _Optional[bool] = ..., concurrency: _Optional[int] = ...) -> None: ...
 
 class StepFinish(_message.Message):
     __slots__ = ("name", "run", "result_json", "error", "discard", "retry_after_ms", "usage", "cost_unknown")
@@ -209,18 +225,26 @@ class StepFinish(_message.Message):
     def __init__(self, name: _Optional[str] = ..., run: _Optional[int] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., discard: _Optional[bool] = ..., retry_after_ms: _Optional[int] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., cost_unknown: _Optional[bool] = ...) -> None: ...
 
 class StepWait(_message.Message):
-    __slots__ = ("signals", "children", "question", "timeout_ms", "deadline")
+    __slots__ = ("signals", "children", "question", "timeout_ms", "deadline", "undo_steps", "keep_steps", "skipped_step", "skip_reason")
     SIGNALS_FIELD_NUMBER: _ClassVar[int]
     CHILDREN_FIELD_NUMBER: _ClassVar[int]
     QUESTION_FIELD_NUMBER: _ClassVar[int]
     TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
     DEADLINE_FIELD_NUMBER: _ClassVar[int]
+    UNDO_STEPS_FIELD_NUMBER: _ClassVar[int]
+    KEEP_STEPS_FIELD_NUMBER: _ClassVar[int]
+    SKIPPED_STEP_FIELD_NUMBER: _ClassVar[int]
+    SKIP_REASON_FIELD_NUMBER: _ClassVar[int]
     signals: _containers.RepeatedScalarFieldContainer[str]
     children: _containers.RepeatedScalarFieldContainer[str]
     question: str
     timeout_ms: int
     deadline: _timestamp_pb2.Timestamp
-    def __init__(self, signals: _Optional[_Iterable[str]] = ..., children: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., timeout_ms: _Optional[int] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    undo_steps: _containers.RepeatedScalarFieldContainer[str]
+    keep_steps: _containers.RepeatedScalarFieldContainer[str]
+    skipped_step: str
+    skip_reason: str
+    def __init__(self, signals: _Optional[_Iterable[str]] = ..., children: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., timeout_ms: _Optional[int] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., undo_steps: _Optional[_Iterable[str]] = ..., keep_steps: _Optional[_Iterable[str]] = ..., skipped_step: _Optional[str] = ..., skip_reason: _Optional[str] = ...) -> None: ...
 
 class Suspension(_message.Message):
     __slots__ = ("count", "limits")
@@ -295,14 +319,16 @@ class ListStepsRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., cursor: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class UnreadSignal(_message.Message):
-    __slots__ = ("name", "value_json", "sent_at")
+    __slots__ = ("name", "value_json", "sent_at", "late")
     NAME_FIELD_NUMBER: _ClassVar[int]
     VALUE_JSON_FIELD_NUMBER: _ClassVar[int]
     SENT_AT_FIELD_NUMBER: _ClassVar[int]
+    LATE_FIELD_NUMBER: _ClassVar[int]
     name: str
     value_json: str
     sent_at: _timestamp_pb2.Timestamp
-    def __init__(self, name: _Optional[str] = ..., value_json: _Optional[str] = ..., sent_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    late: bool
+    def __init__(self, name: _Optional[str] = ..., value_json: _Optional[str] = ..., sent_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., late: _Optional[bool] = ...) -> None: ...
 
 class ListStepsResponse(_message.Message):
     __slots__ = ("steps", "cursor", "has_more", "restarted", "unread_signals", "log_index")

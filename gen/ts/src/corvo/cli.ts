@@ -369,7 +369,7 @@ export const methods = {
     {"name":"if_state","kind":"text","repeated":true,"words":["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"],"help":["Retries the job only if it is in one of these states, and fails with WRONG_STATE otherwise.","For example, scheduled prevents a second click on \"Send now\" from repeating a job that has just completed.","If you list active, a running job's worker is asked to stop, and the job starts again when that lease has ended."]},
     {"name":"as_new","kind":"bool","help":["Enqueues a finished job's payload and options as a new job, whose steps have new keys and therefore act again.","The old job then points to the new one, and cannot be retried any more.","You need the permission jobs:approve."]},
     {"name":"from_step","kind":"text","help":["Gives the new job the results, undos and points of no return of the steps before this one.","It requires {as_new}, must name a step outside of groups, and is rejected if one of those earlier steps was undone."]},
-    {"name":"skip_undo","kind":"bool","help":["Gives up the undo that has parked the job, and continues the rollback.","You need the permission jobs:approve."]},
+    {"name":"skip_undo","kind":"bool","help":["Gives up the undo that has parked the job, and lets the job go on.","You need the permission jobs:approve."]},
   ]},
   cancelJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/cancel","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},

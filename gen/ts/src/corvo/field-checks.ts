@@ -589,5 +589,13 @@ export function checkStepWait<O, V>(r: StepWaitReader, c: FieldChecker<O, V>, o:
   if (r.questionEnd > r.questionStart && (v = c.text(buf, r.questionStart, r.questionEnd, "question", StepWaitRules.question, o)) !== undefined) return v;
   if (r.hasTimeoutMs && (v = c.number(r.timeoutMs, "timeout_ms", StepWaitRules.timeoutMs)) !== undefined) return v;
   if (r.hasDeadline && (v = c.timestamp(buf, r.deadlineStart, r.deadlineEnd, "deadline")) !== undefined) return v;
+  if (r.undoStepsCount > 0 && (v = c.list(r.undoStepsCount, 0, "undo_steps", StepWaitRules.undoSteps)) !== undefined) return v;
+  for (let i = 0; i < r.undoStepsCount; i++)
+  if ((v = c.text(buf, r.undoStepsStart[i], r.undoStepsEnd[i], "", StepWaitRules.undoSteps.items, o)) !== undefined) return c.within(`undo_steps[${i}]`, v);
+  if (r.keepStepsCount > 0 && (v = c.list(r.keepStepsCount, 0, "keep_steps", StepWaitRules.keepSteps)) !== undefined) return v;
+  for (let i = 0; i < r.keepStepsCount; i++)
+  if ((v = c.text(buf, r.keepStepsStart[i], r.keepStepsEnd[i], "", StepWaitRules.keepSteps.items, o)) !== undefined) return c.within(`keep_steps[${i}]`, v);
+  if (r.skippedStepEnd > r.skippedStepStart && (v = c.text(buf, r.skippedStepStart, r.skippedStepEnd, "skipped_step", StepWaitRules.skippedStep, o)) !== undefined) return v;
+  if (r.skipReasonEnd > r.skipReasonStart && (v = c.text(buf, r.skipReasonStart, r.skipReasonEnd, "skip_reason", StepWaitRules.skipReason, o)) !== undefined) return v;
   return undefined;
 }

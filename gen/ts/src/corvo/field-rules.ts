@@ -1025,4 +1025,8 @@ export const StepWaitRules = /*@__PURE__*/ (() => ({
   children: { ...noRules, maxItems: 1000, items: { ...noRules, required: true, maxLength: 255 } },
   question: { ...noRules, maxLength: 4096 },
   timeoutMs: { ...noRules, min: 0, max: 31622400000 },
+  undoSteps: { ...noRules, maxItems: 10000, items: { ...noRules, required: true, maxLength: 255 } },
+  keepSteps: { ...noRules, maxItems: 10000, items: { ...noRules, required: true, maxLength: 255 } },
+  skippedStep: { ...noRules, maxLength: 255 },
+  skipReason: { ...noRules, truncateBytes: 512 },
 }))();

@@ -1848,12 +1848,18 @@ export interface StepRecord {
   concurrency?: number;
   irreversible?: boolean;
   undos?: StepUndo[];
+  attached?: boolean;
+  undo_steps?: string[];
+  keep_steps?: string[];
+  skippable?: boolean;
+  skip_reason?: string;
 }
 
 export interface UnreadSignal {
   name: string;
   value?: unknown;
   sent_at?: string;
+  late?: boolean;
 }
 
 export interface PreviewedStep {
@@ -1976,6 +1982,8 @@ export interface StepUndo {
   queue: string;
   state: string;
   job_id?: string;
+  undecided?: boolean;
+  kept?: boolean;
 }
 
 export interface ChainStep {

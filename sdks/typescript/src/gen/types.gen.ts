@@ -2906,10 +2906,7 @@ export interface RetryJobOptions extends ChangeOptions {
    * `asNew`, must name a step outside of groups, and is rejected if one of those earlier steps was undone.
    */
   fromStep?: string;
-  /**
-   * Gives up the undo that has parked the job, and continues the rollback. You need the permission
-   * `jobs:approve`.
-   */
+  /** Gives up the undo that has parked the job, and lets the job go on. You need the permission `jobs:approve`. */
   skipUndo?: boolean;
 }
 

@@ -429,9 +429,13 @@ type WorkflowFacts struct {
 	// Whether a person has allowed a rollback despite the job's pins.
 	IgnoresPins bool `protobuf:"varint,6,opt,name=ignores_pins,json=ignoresPins,proto3" json:"ignores_pins,omitempty"`
 	// A point of no return from an earlier iteration, which still pins the job's ancestors.
-	EarlierPin    string `protobuf:"bytes,7,opt,name=earlier_pin,json=earlierPin,proto3" json:"earlier_pin,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	EarlierPin string `protobuf:"bytes,7,opt,name=earlier_pin,json=earlierPin,proto3" json:"earlier_pin,omitempty"`
+	// Whether the job is suspended until an undo job or a child lets its handler's end count.
+	WaitsToEnd bool `protobuf:"varint,220,opt,name=waits_to_end,json=waitsToEnd,proto3" json:"waits_to_end,omitempty"`
+	// The signals whose last wait, in an earlier iteration, has timed out.
+	TimedOutSignals []string `protobuf:"bytes,221,rep,name=timed_out_signals,json=timedOutSignals,proto3" json:"timed_out_signals,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *WorkflowFacts) Reset() {
@@ -513,6 +517,20 @@ func (x *WorkflowFacts) GetEarlierPin() string {
 	return ""
 }
 
+func (x *WorkflowFacts) GetWaitsToEnd() bool {
+	if x != nil {
+		return x.WaitsToEnd
+	}
+	return false
+}
+
+func (x *WorkflowFacts) GetTimedOutSignals() []string {
+	if x != nil {
+		return x.TimedOutSignals
+	}
+	return nil
+}
+
 // What only the server knows about a step. A stored step has these fields and those of its `corvo.v1.StepRecord`, so the
 // numbers start at 100.
 type StepFacts struct {
@@ -535,6 +553,16 @@ type StepFacts struct {
 	ChildResultJson string `protobuf:"bytes,107,opt,name=child_result_json,json=childResultJson,proto3" json:"child_result_json,omitempty"`
 	// Why the child can never run again, as the end of a sentence about it.
 	ChildObstacle string `protobuf:"bytes,108,opt,name=child_obstacle,json=childObstacle,proto3" json:"child_obstacle,omitempty"`
+	// Whether the child runs on when the job completes or continues, unless it has lost a race.
+	ChildRunsOn bool `protobuf:"varint,220,opt,name=child_runs_on,json=childRunsOn,proto3" json:"child_runs_on,omitempty"`
+	// Whether the child has completed with a result that could not be stored, so that a retry runs it again.
+	ChildLacksResult bool `protobuf:"varint,221,opt,name=child_lacks_result,json=childLacksResult,proto3" json:"child_lacks_result,omitempty"`
+	// The earlier wait that this wait continues, because its signal was skipped.
+	SkippedStep string `protobuf:"bytes,222,opt,name=skipped_step,json=skippedStep,proto3" json:"skipped_step,omitempty"`
+	// How far the signal that this wait has received is on its way to a second chance. See `skipped-signals.ts`.
+	SecondOffer uint32 `protobuf:"varint,223,opt,name=second_offer,json=secondOffer,proto3" json:"second_offer,omitempty"`
+	// Whether the step has failed, and its undo was asked for outside of a rollback.
+	IsUndone      bool `protobuf:"varint,224,opt,name=is_undone,json=isUndone,proto3" json:"is_undone,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -632,6 +660,41 @@ func (x *StepFacts) GetChildObstacle() string {
 	return ""
 }
 
+func (x *StepFacts) GetChildRunsOn() bool {
+	if x != nil {
+		return x.ChildRunsOn
+	}
+	return false
+}
+
+func (x *StepFacts) GetChildLacksResult() bool {
+	if x != nil {
+		return x.ChildLacksResult
+	}
+	return false
+}
+
+func (x *StepFacts) GetSkippedStep() string {
+	if x != nil {
+		return x.SkippedStep
+	}
+	return ""
+}
+
+func (x *StepFacts) GetSecondOffer() uint32 {
+	if x != nil {
+		return x.SecondOffer
+	}
+	return 0
+}
+
+func (x *StepFacts) GetIsUndone() bool {
+	if x != nil {
+		return x.IsUndone
+	}
+	return false
+}
+
 // An undo of a workflow. The engine cannot read values when it enqueues the undo job, so all texts are inline.
 type StoredUndo struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -644,7 +707,13 @@ type StoredUndo struct {
 	// The number of a `corvo.v1.UndoState`.
 	State uint32 `protobuf:"varint,4,opt,name=state,proto3" json:"state,omitempty"`
 	// The ID of the undo job, once it has been enqueued.
-	JobId         string `protobuf:"bytes,5,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	JobId string `protobuf:"bytes,5,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	// Whether the undo runs although the job is not rolling back.
+	Requested bool `protobuf:"varint,6,opt,name=requested,proto3" json:"requested,omitempty"`
+	// See `corvo.v1.StepUndo`.
+	Undecided bool `protobuf:"varint,7,opt,name=undecided,proto3" json:"undecided,omitempty"`
+	// See `corvo.v1.StepUndo`.
+	Kept          bool `protobuf:"varint,8,opt,name=kept,proto3" json:"kept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -712,6 +781,27 @@ func (x *StoredUndo) GetJobId() string {
 		return x.JobId
 	}
 	return ""
+}
+
+func (x *StoredUndo) GetRequested() bool {
+	if x != nil {
+		return x.Requested
+	}
+	return false
+}
+
+func (x *StoredUndo) GetUndecided() bool {
+	if x != nil {
+		return x.Undecided
+	}
+	return false
+}
+
+func (x *StoredUndo) GetKept() bool {
+	if x != nil {
+		return x.Kept
+	}
+	return false
 }
 
 // The totals of a job's descendants, which the job takes into the archive and brings back when it is retried.
@@ -1679,7 +1769,7 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\aundoing\x18T \x01(\fR\aundoing\x12\x1d\n" +
 	"\n" +
 	"retried_as\x18U \x01(\fR\tretriedAs\x12%\n" +
-	"\x0ejobs_committed\x18V \x01(\rR\rjobsCommitted:\x06\x9a\xb5\x18\x02\b\x01\"\xe5\x01\n" +
+	"\x0ejobs_committed\x18V \x01(\rR\rjobsCommitted:\x06\x9a\xb5\x18\x02\b\x01\"\xb5\x02\n" +
 	"\rWorkflowFacts\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\rR\x06reason\x12!\n" +
 	"\ffailed_steps\x18\x02 \x03(\tR\vfailedSteps\x12\x10\n" +
@@ -1689,7 +1779,10 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"has_undone\x18\x05 \x01(\bR\thasUndone\x12!\n" +
 	"\fignores_pins\x18\x06 \x01(\bR\vignoresPins\x12\x1f\n" +
 	"\vearlier_pin\x18\a \x01(\tR\n" +
-	"earlierPin\"\xf5\x02\n" +
+	"earlierPin\x12!\n" +
+	"\fwaits_to_end\x18\xdc\x01 \x01(\bR\n" +
+	"waitsToEnd\x12+\n" +
+	"\x11timed_out_signals\x18\xdd\x01 \x03(\tR\x0ftimedOutSignals\"\xaf\x04\n" +
 	"\tStepFacts\x12'\n" +
 	"\n" +
 	"timeout_ms\x18d \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\ttimeoutMs\x12#\n" +
@@ -1701,14 +1794,22 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\vchild_error\x18j \x01(\tR\n" +
 	"childError\x12*\n" +
 	"\x11child_result_json\x18k \x01(\tR\x0fchildResultJson\x12%\n" +
-	"\x0echild_obstacle\x18l \x01(\tR\rchildObstacle:\x06\x9a\xb5\x18\x02\b\x01\"\x8d\x01\n" +
+	"\x0echild_obstacle\x18l \x01(\tR\rchildObstacle\x12#\n" +
+	"\rchild_runs_on\x18\xdc\x01 \x01(\bR\vchildRunsOn\x12-\n" +
+	"\x12child_lacks_result\x18\xdd\x01 \x01(\bR\x10childLacksResult\x12\"\n" +
+	"\fskipped_step\x18\xde\x01 \x01(\tR\vskippedStep\x12\"\n" +
+	"\fsecond_offer\x18\xdf\x01 \x01(\rR\vsecondOffer\x12\x1c\n" +
+	"\tis_undone\x18\xe0\x01 \x01(\bR\bisUndone:\x06\x9a\xb5\x18\x02\b\x01\"\xdd\x01\n" +
 	"\n" +
 	"StoredUndo\x12\x16\n" +
 	"\x06holder\x18\x01 \x01(\tR\x06holder\x12\x18\n" +
 	"\arequest\x18\x02 \x01(\fR\arequest\x12\x18\n" +
 	"\aundoing\x18\x03 \x01(\fR\aundoing\x12\x14\n" +
 	"\x05state\x18\x04 \x01(\rR\x05state\x12\x15\n" +
-	"\x06job_id\x18\x05 \x01(\tR\x05jobId:\x06\x9a\xb5\x18\x02\b\x01\"\xa1\x01\n" +
+	"\x06job_id\x18\x05 \x01(\tR\x05jobId\x12\x1c\n" +
+	"\trequested\x18\x06 \x01(\bR\trequested\x12\x1c\n" +
+	"\tundecided\x18\a \x01(\bR\tundecided\x12\x12\n" +
+	"\x04kept\x18\b \x01(\bR\x04kept:\x06\x9a\xb5\x18\x02\b\x01\"\xa1\x01\n" +
 	"\x0eArchivedTotals\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12)\n" +
 	"\x10descendant_nanos\x18\x02 \x01(\x01R\x0fdescendantNanos\x12\x1d\n" +

@@ -91,7 +91,7 @@ class JobDocument(_message.Message):
     def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., codeq_error: _Optional[bytes] = ..., codeq_result_json: _Optional[bytes] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., cancel_cause: _Optional[int] = ..., result_error: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., detached: _Optional[int] = ..., holds: _Optional[bytes] = ..., holds_total: _Optional[int] = ..., holds_index: _Optional[int] = ..., approved_step: _Optional[bytes] = ..., approved_nanos: _Optional[int] = ..., lineage: _Optional[bytes] = ..., exceeded_limits: _Optional[bytes] = ..., totals: _Optional[bytes] = ..., ending: _Optional[int] = ..., undo_count: _Optional[int] = ..., undone_count: _Optional[int] = ..., point_of_no_return: _Optional[bytes] = ..., undoing: _Optional[bytes] = ..., retried_as: _Optional[bytes] = ..., jobs_committed: _Optional[int] = ...) -> None: ...
 
 class WorkflowFacts(_message.Message):
-    __slots__ = ("reason", "failed_steps", "ack", "holds", "has_undone", "ignores_pins", "earlier_pin")
+    __slots__ = ("reason", "failed_steps", "ack", "holds", "has_undone", "ignores_pins", "earlier_pin", "waits_to_end", "timed_out_signals")
     REASON_FIELD_NUMBER: _ClassVar[int]
     FAILED_STEPS_FIELD_NUMBER: _ClassVar[int]
     ACK_FIELD_NUMBER: _ClassVar[int]
@@ -99,6 +99,8 @@ class WorkflowFacts(_message.Message):
     HAS_UNDONE_FIELD_NUMBER: _ClassVar[int]
     IGNORES_PINS_FIELD_NUMBER: _ClassVar[int]
     EARLIER_PIN_FIELD_NUMBER: _ClassVar[int]
+    WAITS_TO_END_FIELD_NUMBER: _ClassVar[int]
+    TIMED_OUT_SIGNALS_FIELD_NUMBER: _ClassVar[int]
     reason: int
     failed_steps: _containers.RepeatedScalarFieldContainer[str]
     ack: bytes
@@ -106,10 +108,12 @@ class WorkflowFacts(_message.Message):
     has_undone: bool
     ignores_pins: bool
     earlier_pin: str
-    def __init__(self, reason: _Optional[int] = ..., failed_steps: _Optional[_Iterable[str]] = ..., ack: _Optional[bytes] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ..., has_undone: _Optional[bool] = ..., ignores_pins: _Optional[bool] = ..., earlier_pin: _Optional[str] = ...) -> None: ...
+    waits_to_end: bool
+    timed_out_signals: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, reason: _Optional[int] = ..., failed_steps: _Optional[_Iterable[str]] = ..., ack: _Optional[bytes] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ..., has_undone: _Optional[bool] = ..., ignores_pins: _Optional[bool] = ..., earlier_pin: _Optional[str] = ..., waits_to_end: _Optional[bool] = ..., timed_out_signals: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class StepFacts(_message.Message):
-    __slots__ = ("timeout_ms", "reserve_nanos", "child_pin", "child_ended_ms", "child_ended_version", "child_reason", "child_error", "child_result_json", "child_obstacle")
+    __slots__ = ("timeout_ms", "reserve_nanos", "child_pin", "child_ended_ms", "child_ended_version", "child_reason", "child_error", "child_result_json", "child_obstacle", "child_runs_on", "child_lacks_result", "skipped_step", "second_offer", "is_undone")
     TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
     RESERVE_NANOS_FIELD_NUMBER: _ClassVar[int]
     CHILD_PIN_FIELD_NUMBER: _ClassVar[int]
@@ -119,6 +123,11 @@ class StepFacts(_message.Message):
     CHILD_ERROR_FIELD_NUMBER: _ClassVar[int]
     CHILD_RESULT_JSON_FIELD_NUMBER: _ClassVar[int]
     CHILD_OBSTACLE_FIELD_NUMBER: _ClassVar[int]
+    CHILD_RUNS_ON_FIELD_NUMBER: _ClassVar[int]
+    CHILD_LACKS_RESULT_FIELD_NUMBER: _ClassVar[int]
+    SKIPPED_STEP_FIELD_NUMBER: _ClassVar[int]
+    SECOND_OFFER_FIELD_NUMBER: _ClassVar[int]
+    IS_UNDONE_FIELD_NUMBER: _ClassVar[int]
     timeout_ms: int
     reserve_nanos: int
     child_pin: str
@@ -128,21 +137,32 @@ class StepFacts(_message.Message):
     child_error: str
     child_result_json: str
     child_obstacle: str
-    def __init__(self, timeout_ms: _Optional[int] = ..., reserve_nanos: _Optional[int] = ..., child_pin: _Optional[str] = ..., child_ended_ms: _Optional[int] = ..., child_ended_version: _Optional[int] = ..., child_reason: _Optional[int] = ..., child_error: _Optional[str] = ..., child_result_json: _Optional[str] = ..., child_obstacle: _Optional[str] = ...) -> None: ...
+    child_runs_on: bool
+    child_lacks_result: bool
+    skipped_step: str
+    second_offer: int
+    is_undone: bool
+    def __init__(self, timeout_ms: _Optional[int] = ..., reserve_nanos: _Optional[int] = ..., child_pin: _Optional[str] = ..., child_ended_ms: _Optional[int] = ..., child_ended_version: _Optional[int] = ..., child_reason: _Optional[int] = ..., child_error: _Optional[str] = ..., child_result_json: _Optional[str] = ..., child_obstacle: _Optional[str] = ..., child_runs_on: _Optional[bool] = ..., child_lacks_result: _Optional[bool] = ..., skipped_step: _Optional[str] = ..., second_offer: _Optional[int] = ..., is_undone: _Optional[bool] = ...) -> None: ...
 
 class StoredUndo(_message.Message):
-    __slots__ = ("holder", "request", "undoing", "state", "job_id")
+    __slots__ = ("holder", "request", "undoing", "state", "job_id", "requested", "undecided", "kept")
     HOLDER_FIELD_NUMBER: _ClassVar[int]
     REQUEST_FIELD_NUMBER: _ClassVar[int]
     UNDOING_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
+    REQUESTED_FIELD_NUMBER: _ClassVar[int]
+    UNDECIDED_FIELD_NUMBER: _ClassVar[int]
+    KEPT_FIELD_NUMBER: _ClassVar[int]
     holder: str
     request: bytes
     undoing: bytes
     state: int
     job_id: str
-    def __init__(self, holder: _Optional[str] = ..., request: _Optional[bytes] = ..., undoing: _Optional[bytes] = ..., state: _Optional[int] = ..., job_id: _Optional[str] = ...) -> None: ...
+    requested: bool
+    undecided: bool
+    kept: bool
+    def __init__(self, holder: _Optional[str] = ..., request: _Optional[bytes] = ..., undoing: _Optional[bytes] = ..., state: _Optional[int] = ..., job_id: _Optional[str] = ..., requested: _Optional[bool] = ..., undecided: _Optional[bool] = ..., kept: _Optional[bool] = ...) -> None: ...
 
 class ArchivedTotals(_message.Message):
     __slots__ = ("namespace", "descendant_nanos", "is_unknown", "has_independent")

@@ -1004,7 +1004,7 @@ export type RetryJobRequest = Message<"corvo.v1.RetryJobRequest"> & {
   fromStep: string;
 
   /**
-   * Gives up the undo that has parked the job, and continues the rollback. You need the permission `jobs:approve`.
+   * Gives up the undo that has parked the job, and lets the job go on. You need the permission `jobs:approve`.
    *
    * @generated from field: bool skip_undo = 122;
    */
@@ -1831,7 +1831,7 @@ export enum FailureKind {
   REJECTED = 7,
 
   /**
-   * The handler has broken a rule of steps, for example by making two calls at once.
+   * A rule of steps has parked the job, for example because its handler made two calls at once, or left a signal unread.
    *
    * @generated from enum value: FAILURE_KIND_STEP_MISTAKE = 8;
    */

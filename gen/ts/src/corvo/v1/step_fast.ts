@@ -23,6 +23,8 @@ export class StepUndoReader extends Reader {
   state = 0;
   jobIdStart = 0;
   jobIdEnd = 0;
+  undecided = false;
+  kept = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -36,6 +38,8 @@ export class StepUndoReader extends Reader {
     this.state = 0;
     this.jobIdStart = 0;
     this.jobIdEnd = 0;
+    this.undecided = false;
+    this.kept = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -121,6 +125,38 @@ export class StepUndoReader extends Reader {
           this.jobIdEnd = pos += n;
           break;
         }
+        case 5: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.undecided = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.undecided = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 6: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.kept = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.kept = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -135,6 +171,8 @@ export const StepUndoTag = {
   queue: 18,
   state: 24,
   jobId: 34,
+  undecided: 40,
+  kept: 48,
 } as const;
 
 /** What `encodeStepUndo` writes. What is absent or zero is not written. */
@@ -143,6 +181,8 @@ export interface StepUndoInit {
   queue?: string | Uint8Array;
   state?: number;
   jobId?: string | Uint8Array;
+  undecided?: boolean;
+  kept?: boolean;
 }
 
 /** Writes the fields of corvo.v1.StepUndo, without a length before them. */
@@ -151,6 +191,8 @@ export function encodeStepUndo(w: Writer, init: StepUndoInit): void {
   if (init.queue !== undefined && init.queue.length > 0) putStringOrBytes(w, 18, init.queue);
   if (init.state !== undefined && init.state !== 0) putInt32(w, 24, init.state);
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 34, init.jobId);
+  if (init.undecided !== undefined && init.undecided) putBool(w, 40, init.undecided);
+  if (init.kept !== undefined && init.kept) putBool(w, 48, init.kept);
 }
 
 /** Reads corvo.v1.StepRecord. */
@@ -215,6 +257,16 @@ export class StepRecordReader extends Reader {
   undosCount = 0;
   undosStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   undosEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  attached = false;
+  undoStepsCount = 0;
+  undoStepsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  undoStepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  keepStepsCount = 0;
+  keepStepsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  keepStepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  skippable = false;
+  skipReasonStart = 0;
+  skipReasonEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -275,6 +327,12 @@ export class StepRecordReader extends Reader {
     this.concurrency = 0;
     this.irreversible = false;
     this.undosCount = 0;
+    this.attached = false;
+    this.undoStepsCount = 0;
+    this.keepStepsCount = 0;
+    this.skippable = false;
+    this.skipReasonStart = 0;
+    this.skipReasonEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -865,6 +923,100 @@ export class StepRecordReader extends Reader {
           this.undosEnd[i] = pos += n;
           break;
         }
+        case 40: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8192) !== 0) this.hasUnknown = true;
+          seen |= 8192;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.attached = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.attached = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 41: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.undoStepsCount++;
+          if (i === this.undoStepsStart.length) {
+            this.undoStepsStart = grown(this.undoStepsStart);
+            this.undoStepsEnd = grown(this.undoStepsEnd);
+          }
+          this.undoStepsStart[i] = pos;
+          this.undoStepsEnd[i] = pos += n;
+          break;
+        }
+        case 42: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.keepStepsCount++;
+          if (i === this.keepStepsStart.length) {
+            this.keepStepsStart = grown(this.keepStepsStart);
+            this.keepStepsEnd = grown(this.keepStepsEnd);
+          }
+          this.keepStepsStart[i] = pos;
+          this.keepStepsEnd[i] = pos += n;
+          break;
+        }
+        case 43: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16384) !== 0) this.hasUnknown = true;
+          seen |= 16384;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.skippable = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.skippable = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 44: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.skipReasonEnd !== 0) this.hasUnknown = true;
+          this.skipReasonStart = pos;
+          this.skipReasonEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -909,6 +1061,11 @@ export const StepRecordTag = {
   concurrency: 256,
   irreversible: 264,
   undos: 274,
+  attached: 320,
+  undoSteps: 330,
+  keepSteps: 338,
+  skippable: 344,
+  skipReason: 354,
 } as const;
 
 /** What `encodeStepRecord` writes. What is absent or zero is not written. */
@@ -946,6 +1103,11 @@ export interface StepRecordInit {
   concurrency?: number;
   irreversible?: boolean;
   undos?: readonly StepUndoInit[];
+  attached?: boolean;
+  undoSteps?: readonly (string | Uint8Array)[];
+  keepSteps?: readonly (string | Uint8Array)[];
+  skippable?: boolean;
+  skipReason?: string | Uint8Array;
 }
 
 let startedAtOfStepRecord = 0;
@@ -1010,6 +1172,11 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
       undosOfStepRecord = endMessage(w, at);
     }
   }
+  if (init.attached !== undefined && init.attached) putBool(w, 320, init.attached);
+  if (init.undoSteps !== undefined) for (const one of init.undoSteps) putStringOrBytes(w, 330, one);
+  if (init.keepSteps !== undefined) for (const one of init.keepSteps) putStringOrBytes(w, 338, one);
+  if (init.skippable !== undefined && init.skippable) putBool(w, 344, init.skippable);
+  if (init.skipReason !== undefined && init.skipReason.length > 0) putStringOrBytes(w, 354, init.skipReason);
 }
 
 /** Reads corvo.v1.StepStart. */
@@ -1034,6 +1201,7 @@ export class StepStartReader extends Reader {
   childEnd = 0;
   hasChild = false;
   detached = false;
+  attached = false;
   concurrency = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
@@ -1061,6 +1229,7 @@ export class StepStartReader extends Reader {
     this.childEnd = 0;
     this.hasChild = false;
     this.detached = false;
+    this.attached = false;
     this.concurrency = 0;
     let seen = 0;
     let pos = start;
@@ -1077,6 +1246,7 @@ export class StepStartReader extends Reader {
           pos = this.pos;
         }
       }
+      if (tag < 128) {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
@@ -1262,8 +1432,8 @@ export class StepStartReader extends Reader {
         }
         case 12: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 32) !== 0) this.hasUnknown = true;
-          seen |= 32;
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1277,6 +1447,28 @@ export class StepStartReader extends Reader {
         }
         default:
           pos = this.unknown(tag, pos);
+      }
+      } else {
+      switch (tag >>> 3) {
+        case 220: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.attached = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.attached = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
       }
     }
     return this;
@@ -1296,6 +1488,7 @@ export const StepStartTag = {
   wait: 74,
   child: 82,
   detached: 88,
+  attached: 1760,
   concurrency: 96,
 } as const;
 
@@ -1312,6 +1505,7 @@ export interface StepStartInit {
   wait?: StepWaitInit;
   child?: EnqueueRequestInit;
   detached?: boolean;
+  attached?: boolean;
   concurrency?: number;
 }
 
@@ -1344,6 +1538,7 @@ export function encodeStepStart(w: Writer, init: StepStartInit): void {
   }
   if (init.detached !== undefined && init.detached) putBool(w, 88, init.detached);
   if (init.concurrency !== undefined && init.concurrency !== 0) putUint32(w, 96, init.concurrency);
+  if (init.attached !== undefined && init.attached) putBool(w, 1760, init.attached);
 }
 
 /** Reads corvo.v1.StepFinish. */
@@ -1611,6 +1806,16 @@ export class StepWaitReader extends Reader {
   deadlineStart = 0;
   deadlineEnd = 0;
   hasDeadline = false;
+  undoStepsCount = 0;
+  undoStepsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  undoStepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  keepStepsCount = 0;
+  keepStepsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  keepStepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  skippedStepStart = 0;
+  skippedStepEnd = 0;
+  skipReasonStart = 0;
+  skipReasonEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1628,6 +1833,12 @@ export class StepWaitReader extends Reader {
     this.deadlineStart = 0;
     this.deadlineEnd = 0;
     this.hasDeadline = false;
+    this.undoStepsCount = 0;
+    this.keepStepsCount = 0;
+    this.skippedStepStart = 0;
+    this.skippedStepEnd = 0;
+    this.skipReasonStart = 0;
+    this.skipReasonEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1643,6 +1854,7 @@ export class StepWaitReader extends Reader {
           pos = this.pos;
         }
       }
+      if (tag < 128) {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
@@ -1748,6 +1960,92 @@ export class StepWaitReader extends Reader {
         default:
           pos = this.unknown(tag, pos);
       }
+      } else {
+      switch (tag >>> 3) {
+        case 220: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.undoStepsCount++;
+          if (i === this.undoStepsStart.length) {
+            this.undoStepsStart = grown(this.undoStepsStart);
+            this.undoStepsEnd = grown(this.undoStepsEnd);
+          }
+          this.undoStepsStart[i] = pos;
+          this.undoStepsEnd[i] = pos += n;
+          break;
+        }
+        case 221: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.keepStepsCount++;
+          if (i === this.keepStepsStart.length) {
+            this.keepStepsStart = grown(this.keepStepsStart);
+            this.keepStepsEnd = grown(this.keepStepsEnd);
+          }
+          this.keepStepsStart[i] = pos;
+          this.keepStepsEnd[i] = pos += n;
+          break;
+        }
+        case 222: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.skippedStepEnd !== 0) this.hasUnknown = true;
+          this.skippedStepStart = pos;
+          this.skippedStepEnd = pos += n;
+          break;
+        }
+        case 223: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.skipReasonEnd !== 0) this.hasUnknown = true;
+          this.skipReasonStart = pos;
+          this.skipReasonEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
     }
     return this;
   }
@@ -1760,6 +2058,10 @@ export const StepWaitTag = {
   question: 26,
   timeoutMs: 32,
   deadline: 42,
+  undoSteps: 1762,
+  keepSteps: 1770,
+  skippedStep: 1778,
+  skipReason: 1786,
 } as const;
 
 /** What `encodeStepWait` writes. What is absent or zero is not written. */
@@ -1769,6 +2071,10 @@ export interface StepWaitInit {
   question?: string | Uint8Array;
   timeoutMs?: number | bigint;
   deadline?: TimestampInit;
+  undoSteps?: readonly (string | Uint8Array)[];
+  keepSteps?: readonly (string | Uint8Array)[];
+  skippedStep?: string | Uint8Array;
+  skipReason?: string | Uint8Array;
 }
 
 let deadlineOfStepWait = 0;
@@ -1783,6 +2089,10 @@ export function encodeStepWait(w: Writer, init: StepWaitInit): void {
     encodeTimestamp(w, init.deadline);
     deadlineOfStepWait = endMessage(w, at);
   }
+  if (init.undoSteps !== undefined) for (const one of init.undoSteps) putStringOrBytes(w, 1762, one);
+  if (init.keepSteps !== undefined) for (const one of init.keepSteps) putStringOrBytes(w, 1770, one);
+  if (init.skippedStep !== undefined && init.skippedStep.length > 0) putStringOrBytes(w, 1778, init.skippedStep);
+  if (init.skipReason !== undefined && init.skipReason.length > 0) putStringOrBytes(w, 1786, init.skipReason);
 }
 
 /** Reads corvo.v1.Suspension. */
@@ -2609,6 +2919,7 @@ export class UnreadSignalReader extends Reader {
   sentAtStart = 0;
   sentAtEnd = 0;
   hasSentAt = false;
+  late = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -2622,6 +2933,8 @@ export class UnreadSignalReader extends Reader {
     this.sentAtStart = 0;
     this.sentAtEnd = 0;
     this.hasSentAt = false;
+    this.late = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -2636,6 +2949,7 @@ export class UnreadSignalReader extends Reader {
           pos = this.pos;
         }
       }
+      if (tag < 128) {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
@@ -2695,6 +3009,28 @@ export class UnreadSignalReader extends Reader {
         default:
           pos = this.unknown(tag, pos);
       }
+      } else {
+      switch (tag >>> 3) {
+        case 220: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.late = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.late = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
     }
     return this;
   }
@@ -2705,6 +3041,7 @@ export const UnreadSignalTag = {
   name: 10,
   valueJson: 18,
   sentAt: 26,
+  late: 1760,
 } as const;
 
 /** What `encodeUnreadSignal` writes. What is absent or zero is not written. */
@@ -2712,6 +3049,7 @@ export interface UnreadSignalInit {
   name?: string | Uint8Array;
   valueJson?: string | Uint8Array;
   sentAt?: TimestampInit;
+  late?: boolean;
 }
 
 let sentAtOfUnreadSignal = 0;
@@ -2724,4 +3062,5 @@ export function encodeUnreadSignal(w: Writer, init: UnreadSignalInit): void {
     encodeTimestamp(w, init.sentAt);
     sentAtOfUnreadSignal = endMessage(w, at);
   }
+  if (init.late !== undefined && init.late) putBool(w, 1760, init.late);
 }

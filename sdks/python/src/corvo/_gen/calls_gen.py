@@ -1999,7 +1999,7 @@ class ClientBase(Calls):
             from_step: Gives the new job the results, undos and points of no return of the steps before this
                 one. It requires `as_new`, must name a step outside of groups, and is rejected if one of those
                 earlier steps was undone.
-            skip_undo: Gives up the undo that has parked the job, and continues the rollback. You need the
+            skip_undo: Gives up the undo that has parked the job, and lets the job go on. You need the
                 permission `jobs:approve`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
@@ -3706,7 +3706,7 @@ class SyncClientBase(SyncCalls):
             from_step: Gives the new job the results, undos and points of no return of the steps before this
                 one. It requires `as_new`, must name a step outside of groups, and is rejected if one of those
                 earlier steps was undone.
-            skip_undo: Gives up the undo that has parked the job, and continues the rollback. You need the
+            skip_undo: Gives up the undo that has parked the job, and lets the job go on. You need the
                 permission `jobs:approve`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.

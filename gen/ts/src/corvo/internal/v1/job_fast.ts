@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, endMessage, grown, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
+import { beginMessage, endMessage, grown, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.JobDocument. */
@@ -1002,6 +1002,12 @@ export class StepFactsReader extends Reader {
   childResultJsonEnd = 0;
   childObstacleStart = 0;
   childObstacleEnd = 0;
+  childRunsOn = false;
+  childLacksResult = false;
+  skippedStepStart = 0;
+  skippedStepEnd = 0;
+  secondOffer = -0;
+  isUndone = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1027,6 +1033,12 @@ export class StepFactsReader extends Reader {
     this.childResultJsonEnd = 0;
     this.childObstacleStart = 0;
     this.childObstacleEnd = 0;
+    this.childRunsOn = false;
+    this.childLacksResult = false;
+    this.skippedStepStart = 0;
+    this.skippedStepEnd = 0;
+    this.secondOffer = 0;
+    this.isUndone = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1202,6 +1214,87 @@ export class StepFactsReader extends Reader {
           this.childObstacleEnd = pos += n;
           break;
         }
+        case 220: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.childRunsOn = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.childRunsOn = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 221: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.childLacksResult = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.childLacksResult = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 222: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.skippedStepEnd !== 0) this.hasUnknown = true;
+          this.skippedStepStart = pos;
+          this.skippedStepEnd = pos += n;
+          break;
+        }
+        case 223: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 128) !== 0) this.hasUnknown = true;
+          seen |= 128;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.secondOffer = b;
+          } else {
+            this.pos = pos;
+            this.secondOffer = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 224: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 256) !== 0) this.hasUnknown = true;
+          seen |= 256;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.isUndone = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.isUndone = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1221,6 +1314,11 @@ export const StepFactsTag = {
   childError: 850,
   childResultJson: 858,
   childObstacle: 866,
+  childRunsOn: 1760,
+  childLacksResult: 1768,
+  skippedStep: 1778,
+  secondOffer: 1784,
+  isUndone: 1792,
 } as const;
 
 /** What `encodeStepFacts` writes. What is absent or zero is not written. */
@@ -1234,6 +1332,11 @@ export interface StepFactsInit {
   childError?: string | Uint8Array;
   childResultJson?: string | Uint8Array;
   childObstacle?: string | Uint8Array;
+  childRunsOn?: boolean;
+  childLacksResult?: boolean;
+  skippedStep?: string | Uint8Array;
+  secondOffer?: number;
+  isUndone?: boolean;
 }
 
 /** Writes the fields of corvo.internal.v1.StepFacts, without a length before them. */
@@ -1247,6 +1350,11 @@ export function encodeStepFacts(w: Writer, init: StepFactsInit): void {
   if (init.childError !== undefined && init.childError.length > 0) putStringOrBytes(w, 850, init.childError);
   if (init.childResultJson !== undefined && init.childResultJson.length > 0) putStringOrBytes(w, 858, init.childResultJson);
   if (init.childObstacle !== undefined && init.childObstacle.length > 0) putStringOrBytes(w, 866, init.childObstacle);
+  if (init.childRunsOn !== undefined && init.childRunsOn) putBool(w, 1760, init.childRunsOn);
+  if (init.childLacksResult !== undefined && init.childLacksResult) putBool(w, 1768, init.childLacksResult);
+  if (init.skippedStep !== undefined && init.skippedStep.length > 0) putStringOrBytes(w, 1778, init.skippedStep);
+  if (init.secondOffer !== undefined && init.secondOffer !== 0) putUint32(w, 1784, init.secondOffer);
+  if (init.isUndone !== undefined && init.isUndone) putBool(w, 1792, init.isUndone);
 }
 
 /** Reads corvo.internal.v1.StoredUndo. */
@@ -1260,6 +1368,9 @@ export class StoredUndoReader extends Reader {
   state = -0;
   jobIdStart = 0;
   jobIdEnd = 0;
+  requested = false;
+  undecided = false;
+  kept = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1275,6 +1386,9 @@ export class StoredUndoReader extends Reader {
     this.state = 0;
     this.jobIdStart = 0;
     this.jobIdEnd = 0;
+    this.requested = false;
+    this.undecided = false;
+    this.kept = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1378,6 +1492,54 @@ export class StoredUndoReader extends Reader {
           this.jobIdEnd = pos += n;
           break;
         }
+        case 6: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.requested = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.requested = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 7: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.undecided = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.undecided = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 8: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.kept = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.kept = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1393,6 +1555,9 @@ export const StoredUndoTag = {
   undoing: 26,
   state: 32,
   jobId: 42,
+  requested: 48,
+  undecided: 56,
+  kept: 64,
 } as const;
 
 /** What `encodeStoredUndo` writes. What is absent or zero is not written. */
@@ -1402,6 +1567,9 @@ export interface StoredUndoInit {
   undoing?: string | Uint8Array;
   state?: number;
   jobId?: string | Uint8Array;
+  requested?: boolean;
+  undecided?: boolean;
+  kept?: boolean;
 }
 
 /** Writes the fields of corvo.internal.v1.StoredUndo, without a length before them. */
@@ -1411,6 +1579,9 @@ export function encodeStoredUndo(w: Writer, init: StoredUndoInit): void {
   if (init.undoing !== undefined && init.undoing.length > 0) putStringOrBytes(w, 26, init.undoing);
   if (init.state !== undefined && init.state !== 0) putUint32(w, 32, init.state);
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 42, init.jobId);
+  if (init.requested !== undefined && init.requested) putBool(w, 48, init.requested);
+  if (init.undecided !== undefined && init.undecided) putBool(w, 56, init.undecided);
+  if (init.kept !== undefined && init.kept) putBool(w, 64, init.kept);
 }
 
 /** Reads corvo.internal.v1.IterationRecord. */
