@@ -1729,7 +1729,7 @@ type WebhookOptions struct {
 	Secret *string
 
 	// Enabled is whether the webhook receives events. If you omit this field, a new webhook is enabled, and an
-	// existing webhook stays as it is.
+	// existing webhook stays as it is. Setting it also ends a backoff.
 	Enabled *bool
 
 	// RetryLimit is the maximum number of delivery attempts per event. If you omit it, an existing webhook keeps
@@ -4206,7 +4206,7 @@ type WebhookInfo struct {
 	// HasSecret is true if the webhook has a secret, so that its deliveries are signed.
 	HasSecret bool
 
-	// Disabled is true if the webhook receives no events.
+	// Disabled is true if the webhook sends no events.
 	Disabled bool
 
 	// RetryLimit is the maximum number of delivery attempts per event. After the last attempt fails, the event
@@ -4236,14 +4236,22 @@ type WebhookInfo struct {
 	// Dead is the number of dead letters, which are events that failed on every delivery attempt.
 	Dead int64
 
-	// Dropped is the number of events that were dropped because too many were waiting. A webhook can have 10,000
-	// waiting events, and a namespace's webhooks can have 50,000 in total. After dropping events, Corvo sends an
-	// event of type `gap`.
+	// Dropped is the number of events that were dropped because the server's memory was full, which Corvo reports
+	// with an event of type `gap`. It includes the dead letters that were removed, because a webhook keeps only the
+	// latest 1,000.
 	Dropped int64
 
 	// Namespace is the namespace whose events the webhook receives. If it is empty, the webhook receives the events
 	// of all namespaces.
 	Namespace string
+
+	// Gone is true if Corvo has disabled the webhook because its endpoint responded with status 410. Its events
+	// keep waiting, and are sent when you set `Disabled` or change the URL.
+	Gone bool
+
+	// Set while the webhook is backing off, because its endpoint keeps failing or has sent `Retry-After`. Corvo
+	// sends nothing before this time, and then one event at a time until the endpoint accepts one.
+	BackoffUntil time.Time
 }
 
 // SavedWebhook is a webhook that was created or updated.
@@ -5672,6 +5680,8 @@ func decodeWebhookInfo(message *corvov1.Webhook) (value WebhookInfo) {
 	value.Dead = message.GetDead()
 	value.Dropped = message.GetDropped()
 	value.Namespace = message.GetNamespace()
+	value.Gone = message.GetGone()
+	value.BackoffUntil = convert.TimeOf(message.GetBackoffUntil())
 	return value
 }
 
@@ -6063,11 +6073,15 @@ const (
 	// A daily budget is used up.
 	ConditionKindBudgetExceeded ConditionKind = "budget_exceeded"
 
-	// Deliveries to a webhook have failed permanently.
+	// A webhook has been backing off for a minute, was disabled by status 410, or has deliveries that failed
+	// permanently.
 	ConditionKindWebhookFailing ConditionKind = "webhook_failing"
 
 	// Jobs have been waiting for approval for more than a day.
 	ConditionKindHeldTooLong ConditionKind = "held_too_long"
+
+	// A webhook has dropped events within the last day.
+	ConditionKindWebhookDropping ConditionKind = "webhook_dropping"
 
 	// The node's files still contain jobs that were deleted longer ago than `--erase-within`.
 	ConditionKindErasureDelayed ConditionKind = "erasure_delayed"

@@ -189,10 +189,12 @@ const (
 	ConditionKind_CONDITION_KIND_JOBS_WAITING ConditionKind = 49
 	// A daily budget is used up.
 	ConditionKind_CONDITION_KIND_BUDGET_EXCEEDED ConditionKind = 50
-	// Deliveries to a webhook have failed permanently.
+	// A webhook has been backing off for a minute, was disabled by status 410, or has deliveries that failed permanently.
 	ConditionKind_CONDITION_KIND_WEBHOOK_FAILING ConditionKind = 51
 	// Jobs have been waiting for approval for more than a day.
 	ConditionKind_CONDITION_KIND_HELD_TOO_LONG ConditionKind = 52
+	// A webhook has dropped events within the last day.
+	ConditionKind_CONDITION_KIND_WEBHOOK_DROPPING ConditionKind = 84
 	// The node's files still contain jobs that were deleted longer ago than `--erase-within`.
 	ConditionKind_CONDITION_KIND_ERASURE_DELAYED ConditionKind = 87
 )
@@ -253,6 +255,7 @@ var (
 		50: "CONDITION_KIND_BUDGET_EXCEEDED",
 		51: "CONDITION_KIND_WEBHOOK_FAILING",
 		52: "CONDITION_KIND_HELD_TOO_LONG",
+		84: "CONDITION_KIND_WEBHOOK_DROPPING",
 		87: "CONDITION_KIND_ERASURE_DELAYED",
 	}
 	ConditionKind_value = map[string]int32{
@@ -309,6 +312,7 @@ var (
 		"CONDITION_KIND_BUDGET_EXCEEDED":      50,
 		"CONDITION_KIND_WEBHOOK_FAILING":      51,
 		"CONDITION_KIND_HELD_TOO_LONG":        52,
+		"CONDITION_KIND_WEBHOOK_DROPPING":     84,
 		"CONDITION_KIND_ERASURE_DELAYED":      87,
 	}
 )
@@ -501,7 +505,7 @@ const file_corvo_v1_condition_proto_rawDesc = "" +
 	"\x1eCONDITION_SEVERITY_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19CONDITION_SEVERITY_NOTICE\x10\x01\x12\x1e\n" +
 	"\x1aCONDITION_SEVERITY_WARNING\x10\x02\x12\x1c\n" +
-	"\x18CONDITION_SEVERITY_ERROR\x10\x03*\xa3\x0e\n" +
+	"\x18CONDITION_SEVERITY_ERROR\x10\x03*\xc8\x0e\n" +
 	"\rConditionKind\x12\x1e\n" +
 	"\x1aCONDITION_KIND_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17CONDITION_KIND_STARTING\x10\x01\x12\x1a\n" +
@@ -556,7 +560,8 @@ const file_corvo_v1_condition_proto_rawDesc = "" +
 	"\x1bCONDITION_KIND_JOBS_WAITING\x101\x12\"\n" +
 	"\x1eCONDITION_KIND_BUDGET_EXCEEDED\x102\x12\"\n" +
 	"\x1eCONDITION_KIND_WEBHOOK_FAILING\x103\x12 \n" +
-	"\x1cCONDITION_KIND_HELD_TOO_LONG\x104\x12\"\n" +
+	"\x1cCONDITION_KIND_HELD_TOO_LONG\x104\x12#\n" +
+	"\x1fCONDITION_KIND_WEBHOOK_DROPPING\x10T\x12\"\n" +
 	"\x1eCONDITION_KIND_ERASURE_DELAYED\x10WB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
 var (

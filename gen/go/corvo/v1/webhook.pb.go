@@ -39,7 +39,7 @@ type Webhook struct {
 	Queues []string `protobuf:"bytes,4,rep,name=queues,proto3" json:"queues,omitempty"`
 	// True if the webhook has a secret, so that its deliveries are signed.
 	HasSecret bool `protobuf:"varint,5,opt,name=has_secret,json=hasSecret,proto3" json:"has_secret,omitempty"`
-	// Whether the webhook receives events.
+	// Whether the webhook sends events. See `gone` for a webhook that Corvo has disabled.
 	Enabled bool `protobuf:"varint,6,opt,name=enabled,proto3" json:"enabled,omitempty"`
 	// The maximum number of delivery attempts per event. After the last attempt fails, the event becomes a dead letter.
 	RetryLimit int32 `protobuf:"varint,7,opt,name=retry_limit,json=retryLimit,proto3" json:"retry_limit,omitempty"`
@@ -59,11 +59,17 @@ type Webhook struct {
 	Pending int64 `protobuf:"varint,13,opt,name=pending,proto3" json:"pending,omitempty"`
 	// The number of dead letters, which are events that failed on every delivery attempt.
 	Dead int64 `protobuf:"varint,14,opt,name=dead,proto3" json:"dead,omitempty"`
-	// The number of events that were dropped because too many were waiting. A webhook can have 10,000 waiting events, and
-	// a namespace's webhooks can have 50,000 in total. After dropping events, Corvo sends an event of type `gap`.
+	// The number of events that were dropped because the server's memory was full, which Corvo reports with an event of
+	// type `gap`. It includes the dead letters that were removed, because a webhook keeps only the latest 1,000.
 	Dropped int64 `protobuf:"varint,15,opt,name=dropped,proto3" json:"dropped,omitempty"`
 	// The namespace whose events the webhook receives. If it is empty, the webhook receives the events of all namespaces.
-	Namespace     string `protobuf:"bytes,16,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Namespace string `protobuf:"bytes,16,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// True if Corvo has disabled the webhook because its endpoint responded with status 410. Its events keep waiting, and
+	// are sent when you set `enabled` or change the URL.
+	Gone bool `protobuf:"varint,17,opt,name=gone,proto3" json:"gone,omitempty"`
+	// Set while the webhook is backing off, because its endpoint keeps failing or has sent `Retry-After`. Corvo sends
+	// nothing before this time, and then one event at a time until the endpoint accepts one.
+	BackoffUntil  *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=backoff_until,json=backoffUntil,proto3" json:"backoff_until,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -210,6 +216,20 @@ func (x *Webhook) GetNamespace() string {
 	return ""
 }
 
+func (x *Webhook) GetGone() bool {
+	if x != nil {
+		return x.Gone
+	}
+	return false
+}
+
+func (x *Webhook) GetBackoffUntil() *timestamppb.Timestamp {
+	if x != nil {
+		return x.BackoffUntil
+	}
+	return nil
+}
+
 // The parameters of `ListWebhooks`.
 type ListWebhooksRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -330,7 +350,7 @@ type SetWebhookRequest struct {
 	// secret.
 	Secret *string `protobuf:"bytes,4,opt,name=secret,proto3,oneof" json:"secret,omitempty"`
 	// Whether the webhook receives events. If you omit this field, a new webhook is enabled, and an existing webhook
-	// stays as it is.
+	// stays as it is. Setting it also ends a backoff.
 	Enabled *bool `protobuf:"varint,5,opt,name=enabled,proto3,oneof" json:"enabled,omitempty"`
 	// The maximum number of delivery attempts per event. If you omit it, an existing webhook keeps its limit, and a new
 	// webhook gets 20 attempts, which take about 8 minutes.
@@ -1428,7 +1448,7 @@ var File_corvo_v1_webhook_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\n" +
-	"\x16corvo/v1/webhook.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe3\x04\n" +
+	"\x16corvo/v1/webhook.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb8\x05\n" +
 	"\aWebhook\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x18\n" +
 	"\x03url\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x03url\x12\x1e\n" +
@@ -1450,7 +1470,9 @@ const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\apending\x18\r \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\apending\x12\x1a\n" +
 	"\x04dead\x18\x0e \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x04dead\x12 \n" +
 	"\adropped\x18\x0f \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\adropped\x12$\n" +
-	"\tnamespace\x18\x10 \x01(\tB\x06\x8a\xb5\x18\x02@\x06R\tnamespace\"3\n" +
+	"\tnamespace\x18\x10 \x01(\tB\x06\x8a\xb5\x18\x02@\x06R\tnamespace\x12\x12\n" +
+	"\x04gone\x18\x11 \x01(\bR\x04gone\x12?\n" +
+	"\rbackoff_until\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\fbackoffUntil\"3\n" +
 	"\x13ListWebhooksRequest\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"s\n" +
 	"\x14ListWebhooksResponse\x125\n" +
@@ -1605,31 +1627,32 @@ var file_corvo_v1_webhook_proto_goTypes = []any{
 var file_corvo_v1_webhook_proto_depIdxs = []int32{
 	18, // 0: corvo.v1.Webhook.created_at:type_name -> google.protobuf.Timestamp
 	18, // 1: corvo.v1.Webhook.last_delivery_at:type_name -> google.protobuf.Timestamp
-	0,  // 2: corvo.v1.ListWebhooksResponse.webhooks:type_name -> corvo.v1.Webhook
-	18, // 3: corvo.v1.WebhookDelivery.at:type_name -> google.protobuf.Timestamp
-	18, // 4: corvo.v1.WebhookDelivery.dead_at:type_name -> google.protobuf.Timestamp
-	8,  // 5: corvo.v1.ListWebhookDeliveriesResponse.deliveries:type_name -> corvo.v1.WebhookDelivery
-	1,  // 6: corvo.v1.WebhookService.ListWebhooks:input_type -> corvo.v1.ListWebhooksRequest
-	3,  // 7: corvo.v1.WebhookService.SetWebhook:input_type -> corvo.v1.SetWebhookRequest
-	5,  // 8: corvo.v1.WebhookService.DeleteWebhook:input_type -> corvo.v1.DeleteWebhookRequest
-	7,  // 9: corvo.v1.WebhookService.ListWebhookDeliveries:input_type -> corvo.v1.ListWebhookDeliveriesRequest
-	10, // 10: corvo.v1.WebhookService.RedeliverWebhook:input_type -> corvo.v1.RedeliverWebhookRequest
-	12, // 11: corvo.v1.WebhookService.TestWebhook:input_type -> corvo.v1.TestWebhookRequest
-	14, // 12: corvo.v1.WebhookService.RevealCallbackSecret:input_type -> corvo.v1.RevealCallbackSecretRequest
-	16, // 13: corvo.v1.WebhookService.SetCallbackSecret:input_type -> corvo.v1.SetCallbackSecretRequest
-	2,  // 14: corvo.v1.WebhookService.ListWebhooks:output_type -> corvo.v1.ListWebhooksResponse
-	4,  // 15: corvo.v1.WebhookService.SetWebhook:output_type -> corvo.v1.SetWebhookResponse
-	6,  // 16: corvo.v1.WebhookService.DeleteWebhook:output_type -> corvo.v1.DeleteWebhookResponse
-	9,  // 17: corvo.v1.WebhookService.ListWebhookDeliveries:output_type -> corvo.v1.ListWebhookDeliveriesResponse
-	11, // 18: corvo.v1.WebhookService.RedeliverWebhook:output_type -> corvo.v1.RedeliverWebhookResponse
-	13, // 19: corvo.v1.WebhookService.TestWebhook:output_type -> corvo.v1.TestWebhookResponse
-	15, // 20: corvo.v1.WebhookService.RevealCallbackSecret:output_type -> corvo.v1.RevealCallbackSecretResponse
-	17, // 21: corvo.v1.WebhookService.SetCallbackSecret:output_type -> corvo.v1.SetCallbackSecretResponse
-	14, // [14:22] is the sub-list for method output_type
-	6,  // [6:14] is the sub-list for method input_type
-	6,  // [6:6] is the sub-list for extension type_name
-	6,  // [6:6] is the sub-list for extension extendee
-	0,  // [0:6] is the sub-list for field type_name
+	18, // 2: corvo.v1.Webhook.backoff_until:type_name -> google.protobuf.Timestamp
+	0,  // 3: corvo.v1.ListWebhooksResponse.webhooks:type_name -> corvo.v1.Webhook
+	18, // 4: corvo.v1.WebhookDelivery.at:type_name -> google.protobuf.Timestamp
+	18, // 5: corvo.v1.WebhookDelivery.dead_at:type_name -> google.protobuf.Timestamp
+	8,  // 6: corvo.v1.ListWebhookDeliveriesResponse.deliveries:type_name -> corvo.v1.WebhookDelivery
+	1,  // 7: corvo.v1.WebhookService.ListWebhooks:input_type -> corvo.v1.ListWebhooksRequest
+	3,  // 8: corvo.v1.WebhookService.SetWebhook:input_type -> corvo.v1.SetWebhookRequest
+	5,  // 9: corvo.v1.WebhookService.DeleteWebhook:input_type -> corvo.v1.DeleteWebhookRequest
+	7,  // 10: corvo.v1.WebhookService.ListWebhookDeliveries:input_type -> corvo.v1.ListWebhookDeliveriesRequest
+	10, // 11: corvo.v1.WebhookService.RedeliverWebhook:input_type -> corvo.v1.RedeliverWebhookRequest
+	12, // 12: corvo.v1.WebhookService.TestWebhook:input_type -> corvo.v1.TestWebhookRequest
+	14, // 13: corvo.v1.WebhookService.RevealCallbackSecret:input_type -> corvo.v1.RevealCallbackSecretRequest
+	16, // 14: corvo.v1.WebhookService.SetCallbackSecret:input_type -> corvo.v1.SetCallbackSecretRequest
+	2,  // 15: corvo.v1.WebhookService.ListWebhooks:output_type -> corvo.v1.ListWebhooksResponse
+	4,  // 16: corvo.v1.WebhookService.SetWebhook:output_type -> corvo.v1.SetWebhookResponse
+	6,  // 17: corvo.v1.WebhookService.DeleteWebhook:output_type -> corvo.v1.DeleteWebhookResponse
+	9,  // 18: corvo.v1.WebhookService.ListWebhookDeliveries:output_type -> corvo.v1.ListWebhookDeliveriesResponse
+	11, // 19: corvo.v1.WebhookService.RedeliverWebhook:output_type -> corvo.v1.RedeliverWebhookResponse
+	13, // 20: corvo.v1.WebhookService.TestWebhook:output_type -> corvo.v1.TestWebhookResponse
+	15, // 21: corvo.v1.WebhookService.RevealCallbackSecret:output_type -> corvo.v1.RevealCallbackSecretResponse
+	17, // 22: corvo.v1.WebhookService.SetCallbackSecret:output_type -> corvo.v1.SetCallbackSecretResponse
+	15, // [15:23] is the sub-list for method output_type
+	7,  // [7:15] is the sub-list for method input_type
+	7,  // [7:7] is the sub-list for extension type_name
+	7,  // [7:7] is the sub-list for extension extendee
+	0,  // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_webhook_proto_init() }

@@ -893,7 +893,7 @@ type EnqueueRequest struct {
 	// An HTTP or HTTPS URL that receives a POST request when the job is completed, dead or cancelled. Write international
 	// host names in Punycode.
 	//
-	// Corvo signs the request with the namespace's callback secret, and makes up to 5 attempts. You can find failed
+	// Corvo signs the request with the namespace's callback secret, and retries it like a webhook. You can find failed
 	// callbacks under the built-in webhook `corvo-callbacks` (`corvo-callbacks-<namespace>` outside `default`).
 	CallbackUrl string `protobuf:"bytes,132,opt,name=callback_url,json=callbackUrl,proto3" json:"callback_url,omitempty"`
 	// Your `caller_id`, to record you as the job's creator. `WhoAmI` returns this ID. The server rejects any other value,
@@ -3996,7 +3996,7 @@ type LifecycleEnqueueItem struct {
 	// An HTTP or HTTPS URL that receives a POST request when the job is completed, dead or cancelled. Write international
 	// host names in Punycode.
 	//
-	// Corvo signs the request with the namespace's callback secret, and makes up to 5 attempts. You can find failed
+	// Corvo signs the request with the namespace's callback secret, and retries it like a webhook. You can find failed
 	// callbacks under the built-in webhook `corvo-callbacks` (`corvo-callbacks-<namespace>` outside `default`).
 	CallbackUrl string `protobuf:"bytes,132,opt,name=callback_url,json=callbackUrl,proto3" json:"callback_url,omitempty"`
 	// Your `caller_id`, to record you as the job's creator. `WhoAmI` returns this ID. The server rejects any other value,

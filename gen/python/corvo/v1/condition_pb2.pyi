@@ -72,6 +72,7 @@ class ConditionKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     CONDITION_KIND_BUDGET_EXCEEDED: _ClassVar[ConditionKind]
     CONDITION_KIND_WEBHOOK_FAILING: _ClassVar[ConditionKind]
     CONDITION_KIND_HELD_TOO_LONG: _ClassVar[ConditionKind]
+    CONDITION_KIND_WEBHOOK_DROPPING: _ClassVar[ConditionKind]
     CONDITION_KIND_ERASURE_DELAYED: _ClassVar[ConditionKind]
 CONDITION_SEVERITY_UNSPECIFIED: ConditionSeverity
 CONDITION_SEVERITY_NOTICE: ConditionSeverity
@@ -130,6 +131,7 @@ CONDITION_KIND_JOBS_WAITING: ConditionKind
 CONDITION_KIND_BUDGET_EXCEEDED: ConditionKind
 CONDITION_KIND_WEBHOOK_FAILING: ConditionKind
 CONDITION_KIND_HELD_TOO_LONG: ConditionKind
+CONDITION_KIND_WEBHOOK_DROPPING: ConditionKind
 CONDITION_KIND_ERASURE_DELAYED: ConditionKind
 
 class Condition(_message.Message):

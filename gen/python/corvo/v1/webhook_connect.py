@@ -45,7 +45,8 @@ class WebhookService(Protocol):
 
     A delivery is a POST request with the JSON fields `event`, `sent_at` and `webhook_id`, and the headers
     `X-Corvo-Webhook-ID`, `X-Corvo-Webhook-Event` and `X-Corvo-Event-ID`. It succeeds if your endpoint returns a 2xx
-    status within 10 seconds. Corvo does not follow redirects.
+    status within 10 seconds. Corvo does not follow redirects. If your endpoint keeps failing or sends `Retry-After`, the
+    whole webhook backs off, and its events wait. Status 410 disables the webhook.
 
     If the webhook has a secret, the `X-Corvo-Signature` header contains `sha256=` followed by the hexadecimal
     HMAC-SHA256 of the body. To let you detect replayed requests, Corvo also sends the Standard Webhooks headers
@@ -241,7 +242,8 @@ class WebhookServiceClient(ConnectClient, service=WebhookService):
 
     A delivery is a POST request with the JSON fields `event`, `sent_at` and `webhook_id`, and the headers
     `X-Corvo-Webhook-ID`, `X-Corvo-Webhook-Event` and `X-Corvo-Event-ID`. It succeeds if your endpoint returns a 2xx
-    status within 10 seconds. Corvo does not follow redirects.
+    status within 10 seconds. Corvo does not follow redirects. If your endpoint keeps failing or sends `Retry-After`, the
+    whole webhook backs off, and its events wait. Status 410 disables the webhook.
 
     If the webhook has a secret, the `X-Corvo-Signature` header contains `sha256=` followed by the hexadecimal
     HMAC-SHA256 of the body. To let you detect replayed requests, Corvo also sends the Standard Webhooks headers
@@ -458,7 +460,8 @@ class WebhookServiceSync(Protocol):
 
     A delivery is a POST request with the JSON fields `event`, `sent_at` and `webhook_id`, and the headers
     `X-Corvo-Webhook-ID`, `X-Corvo-Webhook-Event` and `X-Corvo-Event-ID`. It succeeds if your endpoint returns a 2xx
-    status within 10 seconds. Corvo does not follow redirects.
+    status within 10 seconds. Corvo does not follow redirects. If your endpoint keeps failing or sends `Retry-After`, the
+    whole webhook backs off, and its events wait. Status 410 disables the webhook.
 
     If the webhook has a secret, the `X-Corvo-Signature` header contains `sha256=` followed by the hexadecimal
     HMAC-SHA256 of the body. To let you detect replayed requests, Corvo also sends the Standard Webhooks headers
@@ -648,7 +651,8 @@ class WebhookServiceClientSync(ConnectClientSync, service=WebhookServiceSync):
 
     A delivery is a POST request with the JSON fields `event`, `sent_at` and `webhook_id`, and the headers
     `X-Corvo-Webhook-ID`, `X-Corvo-Webhook-Event` and `X-Corvo-Event-ID`. It succeeds if your endpoint returns a 2xx
-    status within 10 seconds. Corvo does not follow redirects.
+    status within 10 seconds. Corvo does not follow redirects. If your endpoint keeps failing or sends `Retry-After`, the
+    whole webhook backs off, and its events wait. Status 410 disables the webhook.
 
     If the webhook has a secret, the `X-Corvo-Signature` header contains `sha256=` followed by the hexadecimal
     HMAC-SHA256 of the body. To let you detect replayed requests, Corvo also sends the Standard Webhooks headers

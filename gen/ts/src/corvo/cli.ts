@@ -778,7 +778,7 @@ export const methods = {
     {"name":"url","kind":"text","required":true,"help":["The HTTP or HTTPS URL that receives the events.","Write international host names in Punycode.","Loopback and private network addresses are rejected, unless the server was started with --webhook-allow-private."]},
     {"name":"events","kind":"text","repeated":true,"help":["The event types to send, such as completed or dead.","The names are not case-sensitive.","The default for a new webhook is *, which means all types.","An unknown type is rejected."]},
     {"name":"secret","kind":"text","optional":true,"help":["A secret that Corvo uses to sign deliveries.","Omit it to keep the current secret.","An empty string is rejected if the webhook has a secret."]},
-    {"name":"enabled","kind":"bool","optional":true,"help":["Whether the webhook receives events.","If you omit this flag, a new webhook is enabled, and an existing webhook stays as it is."]},
+    {"name":"enabled","kind":"bool","optional":true,"help":["Whether the webhook receives events.","If you omit this flag, a new webhook is enabled, and an existing webhook stays as it is.","Setting it also ends a backoff."]},
     {"name":"retry_limit","kind":"integer","max":100,"help":["The maximum number of delivery attempts per event.","If you omit it, an existing webhook keeps its limit, and a new webhook gets 20 attempts, which take about 8 minutes."]},
     {"name":"queues","kind":"text","repeated":true,"help":["Sends only the events from these queues.","By default a new webhook receives events from all queues."]},
     {"name":"generate_secret","kind":"bool","help":["Makes the server generate a signing secret and return it in the response."]},

@@ -1227,6 +1227,8 @@ export interface Webhook {
   dead: number;
   dropped: number;
   namespace?: string;
+  gone?: boolean;
+  backoff_until?: string;
 }
 
 export interface SetWebhookResponse {

@@ -1338,6 +1338,8 @@ export function decodeWebhookInfo(message: webhookPb.Webhook): WebhookInfo {
     dead: Number(message.dead),
     dropped: Number(message.dropped),
     namespace: message.namespace,
+    gone: message.gone,
+    backoffUntil: message.backoffUntil === undefined ? undefined : timestampDate(message.backoffUntil),
   };
 }
 

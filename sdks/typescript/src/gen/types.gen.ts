@@ -15,7 +15,7 @@ export type RemedyAction = "retry" | "cancel" | "cancel_by_force" | "cancel_and_
 export type WaitKind = "signal" | "sleep" | "question" | "child" | "race" | "attempt";
 
 /** The kinds of conditions. */
-export type ConditionKind = "starting" | "copying" | "no_room_for_copy" | "inspecting" | "stopped_serving" | "no_leader" | "shard_without_leader" | "forming" | "node_unreachable" | "node_lagging" | "node_damaged" | "node_diverged" | "node_drained" | "other_cluster" | "wrong_clock" | "disk_full" | "memory_full" | "disk_failed" | "disk_almost_full" | "disk_low" | "disk_full_soon" | "disk_filling" | "disk_hanging" | "disk_slow" | "records_lost" | "records_damaged" | "archive_unchecked" | "records_repaired" | "overloaded" | "scheduler_stalled" | "search_behind" | "backup_failing" | "backup_missing" | "no_backup" | "settings_differ" | "not_durable" | "shards_idle" | "authentication_off" | "open_to_all" | "certificate_expiring" | "certificate_expired" | "namespace_full" | "no_worker" | "workers_crashing" | "leases_expiring" | "parked" | "dying" | "growing" | "jobs_waiting" | "budget_exceeded" | "webhook_failing" | "held_too_long" | "erasure_delayed";
+export type ConditionKind = "starting" | "copying" | "no_room_for_copy" | "inspecting" | "stopped_serving" | "no_leader" | "shard_without_leader" | "forming" | "node_unreachable" | "node_lagging" | "node_damaged" | "node_diverged" | "node_drained" | "other_cluster" | "wrong_clock" | "disk_full" | "memory_full" | "disk_failed" | "disk_almost_full" | "disk_low" | "disk_full_soon" | "disk_filling" | "disk_hanging" | "disk_slow" | "records_lost" | "records_damaged" | "archive_unchecked" | "records_repaired" | "overloaded" | "scheduler_stalled" | "search_behind" | "backup_failing" | "backup_missing" | "no_backup" | "settings_differ" | "not_durable" | "shards_idle" | "authentication_off" | "open_to_all" | "certificate_expiring" | "certificate_expired" | "namespace_full" | "no_worker" | "workers_crashing" | "leases_expiring" | "parked" | "dying" | "growing" | "jobs_waiting" | "budget_exceeded" | "webhook_failing" | "held_too_long" | "webhook_dropping" | "erasure_delayed";
 
 /** How serious a condition is. */
 export type ConditionSeverity = "notice" | "warning" | "error";
@@ -2652,7 +2652,7 @@ export interface WebhookInfo {
   queues: string[];
   /** True if the webhook has a secret, so that its deliveries are signed. */
   hasSecret: boolean;
-  /** Whether the webhook receives events. */
+  /** Whether the webhook sends events. See `gone` for a webhook that Corvo has disabled. */
   enabled: boolean;
   /**
    * The maximum number of delivery attempts per event. After the last attempt fails, the event becomes a dead
@@ -2680,9 +2680,9 @@ export interface WebhookInfo {
   /** The number of dead letters, which are events that failed on every delivery attempt. */
   dead: number;
   /**
-   * The number of events that were dropped because too many were waiting. A webhook can have 10,000 waiting
-   * events, and a namespace's webhooks can have 50,000 in total. After dropping events, Corvo sends an event of
-   * type `gap`.
+   * The number of events that were dropped because the server's memory was full, which Corvo reports with an
+   * event of type `gap`. It includes the dead letters that were removed, because a webhook keeps only the latest
+   * 1,000.
    */
   dropped: number;
   /**
@@ -2690,6 +2690,16 @@ export interface WebhookInfo {
    * namespaces.
    */
   namespace: string;
+  /**
+   * True if Corvo has disabled the webhook because its endpoint responded with status 410. Its events keep
+   * waiting, and are sent when you set `enabled` or change the URL.
+   */
+  gone: boolean;
+  /**
+   * Set while the webhook is backing off, because its endpoint keeps failing or has sent `Retry-After`. Corvo
+   * sends nothing before this time, and then one event at a time until the endpoint accepts one.
+   */
+  backoffUntil: Date | undefined;
 }
 
 /** A webhook that was created or updated. */
@@ -3458,7 +3468,7 @@ export interface WebhookOptions extends ChangeOptions {
   secret?: string;
   /**
    * Whether the webhook receives events. If you omit this field, a new webhook is enabled, and an existing
-   * webhook stays as it is.
+   * webhook stays as it is. Setting it also ends a backoff.
    */
   enabled?: boolean;
   /**

@@ -40,7 +40,12 @@ type WebhookText struct {
 	// Log time of its creation, Unix milliseconds.
 	CreatedMs uint64 `protobuf:"varint,6,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
 	// Error of the last attempt. Empty: it succeeded.
-	LastError     string `protobuf:"bytes,7,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
+	LastError string `protobuf:"bytes,7,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
+	// Rises when a request enables or disables the webhook, or changes its URL. What was known about its receiver is
+	// forgotten then.
+	Revision uint32 `protobuf:"varint,8,opt,name=revision,proto3" json:"revision,omitempty"`
+	// Each shard keeps its own.
+	Health        *WebhookHealth `protobuf:"bytes,9,opt,name=health,proto3" json:"health,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -124,6 +129,93 @@ func (x *WebhookText) GetLastError() string {
 	return ""
 }
 
+func (x *WebhookText) GetRevision() uint32 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *WebhookText) GetHealth() *WebhookHealth {
+	if x != nil {
+		return x.Health
+	}
+	return nil
+}
+
+// What has gone wrong with the deliveries of a webhook. All times are Unix milliseconds.
+type WebhookHealth struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The receiver has responded with status 410, and is not called.
+	Gone bool `protobuf:"varint,1,opt,name=gone,proto3" json:"gone,omitempty"`
+	// When the webhook began to back off. 0: it is not backing off.
+	BackoffSinceMs uint64 `protobuf:"varint,2,opt,name=backoff_since_ms,json=backoffSinceMs,proto3" json:"backoff_since_ms,omitempty"`
+	// The receiver is not called before this time.
+	BackoffUntilMs uint64 `protobuf:"varint,3,opt,name=backoff_until_ms,json=backoffUntilMs,proto3" json:"backoff_until_ms,omitempty"`
+	// When events were last dropped.
+	DroppedMs     uint64 `protobuf:"varint,4,opt,name=dropped_ms,json=droppedMs,proto3" json:"dropped_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WebhookHealth) Reset() {
+	*x = WebhookHealth{}
+	mi := &file_corvo_internal_v1_webhook_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WebhookHealth) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WebhookHealth) ProtoMessage() {}
+
+func (x *WebhookHealth) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_webhook_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WebhookHealth.ProtoReflect.Descriptor instead.
+func (*WebhookHealth) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_webhook_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *WebhookHealth) GetGone() bool {
+	if x != nil {
+		return x.Gone
+	}
+	return false
+}
+
+func (x *WebhookHealth) GetBackoffSinceMs() uint64 {
+	if x != nil {
+		return x.BackoffSinceMs
+	}
+	return 0
+}
+
+func (x *WebhookHealth) GetBackoffUntilMs() uint64 {
+	if x != nil {
+		return x.BackoffUntilMs
+	}
+	return 0
+}
+
+func (x *WebhookHealth) GetDroppedMs() uint64 {
+	if x != nil {
+		return x.DroppedMs
+	}
+	return 0
+}
+
 // Text of an entity of kind webhook delivery: the event, as it was recorded.
 type WebhookDeliveryText struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -161,7 +253,7 @@ type WebhookDeliveryText struct {
 
 func (x *WebhookDeliveryText) Reset() {
 	*x = WebhookDeliveryText{}
-	mi := &file_corvo_internal_v1_webhook_proto_msgTypes[1]
+	mi := &file_corvo_internal_v1_webhook_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -173,7 +265,7 @@ func (x *WebhookDeliveryText) String() string {
 func (*WebhookDeliveryText) ProtoMessage() {}
 
 func (x *WebhookDeliveryText) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_webhook_proto_msgTypes[1]
+	mi := &file_corvo_internal_v1_webhook_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -186,7 +278,7 @@ func (x *WebhookDeliveryText) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookDeliveryText.ProtoReflect.Descriptor instead.
 func (*WebhookDeliveryText) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_webhook_proto_rawDescGZIP(), []int{1}
+	return file_corvo_internal_v1_webhook_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *WebhookDeliveryText) GetSeq() uint64 {
@@ -291,14 +383,16 @@ func (x *WebhookDeliveryText) GetUrl() string {
 type WebhookDeliveredCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// In the order in which they became known.
-	Outcomes      []*WebhookOutcome `protobuf:"bytes,1,rep,name=outcomes,proto3" json:"outcomes,omitempty"`
+	Outcomes []*WebhookOutcome `protobuf:"bytes,1,rep,name=outcomes,proto3" json:"outcomes,omitempty"`
+	// The webhooks whose pace has changed.
+	Paces         []*WebhookPace `protobuf:"bytes,2,rep,name=paces,proto3" json:"paces,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WebhookDeliveredCommand) Reset() {
 	*x = WebhookDeliveredCommand{}
-	mi := &file_corvo_internal_v1_webhook_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_webhook_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -310,7 +404,7 @@ func (x *WebhookDeliveredCommand) String() string {
 func (*WebhookDeliveredCommand) ProtoMessage() {}
 
 func (x *WebhookDeliveredCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_webhook_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_webhook_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -323,7 +417,7 @@ func (x *WebhookDeliveredCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookDeliveredCommand.ProtoReflect.Descriptor instead.
 func (*WebhookDeliveredCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_webhook_proto_rawDescGZIP(), []int{2}
+	return file_corvo_internal_v1_webhook_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *WebhookDeliveredCommand) GetOutcomes() []*WebhookOutcome {
@@ -331,6 +425,86 @@ func (x *WebhookDeliveredCommand) GetOutcomes() []*WebhookOutcome {
 		return x.Outcomes
 	}
 	return nil
+}
+
+func (x *WebhookDeliveredCommand) GetPaces() []*WebhookPace {
+	if x != nil {
+		return x.Paces
+	}
+	return nil
+}
+
+// When the leader calls the receiver of a webhook again.
+type WebhookPace struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Serial of the webhook's entity.
+	Webhook uint64 `protobuf:"varint,1,opt,name=webhook,proto3" json:"webhook,omitempty"`
+	// The revision of the webhook with which the receiver was called.
+	Revision uint32 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	// The receiver has responded with status 410.
+	Gone bool `protobuf:"varint,3,opt,name=gone,proto3" json:"gone,omitempty"`
+	// The end of the pause, Unix milliseconds. 0: the webhook is not backing off.
+	BackoffUntilMs uint64 `protobuf:"varint,4,opt,name=backoff_until_ms,json=backoffUntilMs,proto3" json:"backoff_until_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *WebhookPace) Reset() {
+	*x = WebhookPace{}
+	mi := &file_corvo_internal_v1_webhook_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WebhookPace) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WebhookPace) ProtoMessage() {}
+
+func (x *WebhookPace) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_webhook_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WebhookPace.ProtoReflect.Descriptor instead.
+func (*WebhookPace) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_webhook_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *WebhookPace) GetWebhook() uint64 {
+	if x != nil {
+		return x.Webhook
+	}
+	return 0
+}
+
+func (x *WebhookPace) GetRevision() uint32 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *WebhookPace) GetGone() bool {
+	if x != nil {
+		return x.Gone
+	}
+	return false
+}
+
+func (x *WebhookPace) GetBackoffUntilMs() uint64 {
+	if x != nil {
+		return x.BackoffUntilMs
+	}
+	return 0
 }
 
 // Outcome of one delivery.
@@ -354,7 +528,7 @@ type WebhookOutcome struct {
 
 func (x *WebhookOutcome) Reset() {
 	*x = WebhookOutcome{}
-	mi := &file_corvo_internal_v1_webhook_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_webhook_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -366,7 +540,7 @@ func (x *WebhookOutcome) String() string {
 func (*WebhookOutcome) ProtoMessage() {}
 
 func (x *WebhookOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_webhook_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_webhook_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -379,7 +553,7 @@ func (x *WebhookOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookOutcome.ProtoReflect.Descriptor instead.
 func (*WebhookOutcome) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_webhook_proto_rawDescGZIP(), []int{3}
+	return file_corvo_internal_v1_webhook_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *WebhookOutcome) GetDelivery() uint64 {
@@ -428,7 +602,7 @@ var File_corvo_internal_v1_webhook_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_webhook_proto_rawDesc = "" +
 	"\n" +
-	"\x1fcorvo/internal/v1/webhook.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xd8\x01\n" +
+	"\x1fcorvo/internal/v1/webhook.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xae\x02\n" +
 	"\vWebhookText\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x16\n" +
 	"\x06events\x18\x02 \x03(\tR\x06events\x12\x16\n" +
@@ -439,7 +613,15 @@ const file_corvo_internal_v1_webhook_proto_rawDesc = "" +
 	"\n" +
 	"created_ms\x18\x06 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\x12\x1d\n" +
 	"\n" +
-	"last_error\x18\a \x01(\tR\tlastError:\x06\x9a\xb5\x18\x02\b\x01\"\x8a\x03\n" +
+	"last_error\x18\a \x01(\tR\tlastError\x12\x1a\n" +
+	"\brevision\x18\b \x01(\rR\brevision\x128\n" +
+	"\x06health\x18\t \x01(\v2 .corvo.internal.v1.WebhookHealthR\x06health:\x06\x9a\xb5\x18\x02\b\x01\"\xbc\x01\n" +
+	"\rWebhookHealth\x12\x12\n" +
+	"\x04gone\x18\x01 \x01(\bR\x04gone\x122\n" +
+	"\x10backoff_since_ms\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x0ebackoffSinceMs\x122\n" +
+	"\x10backoff_until_ms\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x0ebackoffUntilMs\x12'\n" +
+	"\n" +
+	"dropped_ms\x18\x04 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tdroppedMs:\x06\x9a\xb5\x18\x02\b\x01\"\x8a\x03\n" +
 	"\x13WebhookDeliveryText\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x17\n" +
@@ -456,9 +638,15 @@ const file_corvo_internal_v1_webhook_proto_rawDesc = "" +
 	"\tworker_id\x18\f \x01(\tR\bworkerId\x12\x1d\n" +
 	"\n" +
 	"last_error\x18\r \x01(\tR\tlastError\x12\x10\n" +
-	"\x03url\x18\x0e \x01(\tR\x03url:\x06\x9a\xb5\x18\x02\b\x01\"`\n" +
+	"\x03url\x18\x0e \x01(\tR\x03url:\x06\x9a\xb5\x18\x02\b\x01\"\x9f\x01\n" +
 	"\x17WebhookDeliveredCommand\x12=\n" +
-	"\boutcomes\x18\x01 \x03(\v2!.corvo.internal.v1.WebhookOutcomeR\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\xba\x01\n" +
+	"\boutcomes\x18\x01 \x03(\v2!.corvo.internal.v1.WebhookOutcomeR\boutcomes\x12=\n" +
+	"\x05paces\x18\x02 \x03(\v2\x1e.corvo.internal.v1.WebhookPaceB\a\x8a\xb5\x18\x03\xf8\x02\x02R\x05paces:\x06\x9a\xb5\x18\x02\b\x01\"\x93\x01\n" +
+	"\vWebhookPace\x12\x18\n" +
+	"\awebhook\x18\x01 \x01(\x04R\awebhook\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\rR\brevision\x12\x12\n" +
+	"\x04gone\x18\x03 \x01(\bR\x04gone\x122\n" +
+	"\x10backoff_until_ms\x18\x04 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x0ebackoffUntilMs:\x06\x9a\xb5\x18\x02\b\x01\"\xba\x01\n" +
 	"\x0eWebhookOutcome\x12\x1a\n" +
 	"\bdelivery\x18\x01 \x01(\x04R\bdelivery\x12\x1a\n" +
 	"\battempts\x18\x02 \x01(\rR\battempts\x12\x1f\n" +
@@ -480,20 +668,24 @@ func file_corvo_internal_v1_webhook_proto_rawDescGZIP() []byte {
 	return file_corvo_internal_v1_webhook_proto_rawDescData
 }
 
-var file_corvo_internal_v1_webhook_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_corvo_internal_v1_webhook_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_corvo_internal_v1_webhook_proto_goTypes = []any{
 	(*WebhookText)(nil),             // 0: corvo.internal.v1.WebhookText
-	(*WebhookDeliveryText)(nil),     // 1: corvo.internal.v1.WebhookDeliveryText
-	(*WebhookDeliveredCommand)(nil), // 2: corvo.internal.v1.WebhookDeliveredCommand
-	(*WebhookOutcome)(nil),          // 3: corvo.internal.v1.WebhookOutcome
+	(*WebhookHealth)(nil),           // 1: corvo.internal.v1.WebhookHealth
+	(*WebhookDeliveryText)(nil),     // 2: corvo.internal.v1.WebhookDeliveryText
+	(*WebhookDeliveredCommand)(nil), // 3: corvo.internal.v1.WebhookDeliveredCommand
+	(*WebhookPace)(nil),             // 4: corvo.internal.v1.WebhookPace
+	(*WebhookOutcome)(nil),          // 5: corvo.internal.v1.WebhookOutcome
 }
 var file_corvo_internal_v1_webhook_proto_depIdxs = []int32{
-	3, // 0: corvo.internal.v1.WebhookDeliveredCommand.outcomes:type_name -> corvo.internal.v1.WebhookOutcome
-	1, // [1:1] is the sub-list for method output_type
-	1, // [1:1] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	1, // 0: corvo.internal.v1.WebhookText.health:type_name -> corvo.internal.v1.WebhookHealth
+	5, // 1: corvo.internal.v1.WebhookDeliveredCommand.outcomes:type_name -> corvo.internal.v1.WebhookOutcome
+	4, // 2: corvo.internal.v1.WebhookDeliveredCommand.paces:type_name -> corvo.internal.v1.WebhookPace
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_webhook_proto_init() }
@@ -507,7 +699,7 @@ func file_corvo_internal_v1_webhook_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_webhook_proto_rawDesc), len(file_corvo_internal_v1_webhook_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

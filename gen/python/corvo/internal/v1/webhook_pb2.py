@@ -18,7 +18,7 @@ _sym_db = _symbol_database.Default()
 from corvo.options.v1 import options_pb2 as corvo_dot_options_dot_v1_dot_options__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1f\x63orvo/internal/v1/webhook.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\xd8\x01\n\x0bWebhookText\x12\x10\n\x03url\x18\x01 \x01(\tR\x03url\x12\x16\n\x06\x65vents\x18\x02 \x03(\tR\x06\x65vents\x12\x16\n\x06queues\x18\x03 \x03(\tR\x06queues\x12\x16\n\x06secret\x18\x04 \x01(\tR\x06secret\x12\x1f\n\x0bretry_limit\x18\x05 \x01(\rR\nretryLimit\x12\'\n\ncreated_ms\x18\x06 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\tcreatedMs\x12\x1d\n\nlast_error\x18\x07 \x01(\tR\tlastError:\x06\x9a\xb5\x18\x02\x08\x01\"\x8a\x03\n\x13WebhookDeliveryText\x12\x10\n\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x12\n\x04type\x18\x02 \x01(\tR\x04type\x12\x17\n\x07job_seq\x18\x03 \x01(\x04R\x06jobSeq\x12.\n\x0ejob_created_ms\x18\x04 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0cjobCreatedMs\x12\x14\n\x05queue\x18\x05 \x01(\tR\x05queue\x12\x1d\n\x05\x61t_ms\x18\x06 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x04\x61tMs\x12\x14\n\x05index\x18\x07 \x01(\x04R\x05index\x12\x14\n\x05\x61\x63tor\x18\x08 \x01(\tR\x05\x61\x63tor\x12\x16\n\x06reason\x18\t \x01(\tR\x06reason\x12\x1b\n\tdata_json\x18\n \x01(\tR\x08\x64\x61taJson\x12\x18\n\x07\x61ttempt\x18\x0b \x01(\rR\x07\x61ttempt\x12\x1b\n\tworker_id\x18\x0c \x01(\tR\x08workerId\x12\x1d\n\nlast_error\x18\r \x01(\tR\tlastError\x12\x10\n\x03url\x18\x0e \x01(\tR\x03url:\x06\x9a\xb5\x18\x02\x08\x01\"`\n\x17WebhookDeliveredCommand\x12=\n\x08outcomes\x18\x01 \x03(\x0b\x32!.corvo.internal.v1.WebhookOutcomeR\x08outcomes:\x06\x9a\xb5\x18\x02\x08\x01\"\xba\x01\n\x0eWebhookOutcome\x12\x1a\n\x08\x64\x65livery\x18\x01 \x01(\x04R\x08\x64\x65livery\x12\x1a\n\x08\x61ttempts\x18\x02 \x01(\rR\x08\x61ttempts\x12\x1f\n\x0bstatus_code\x18\x03 \x01(\rR\nstatusCode\x12\x14\n\x05\x65rror\x18\x04 \x01(\tR\x05\x65rror\x12\x12\n\x04\x64\x65\x61\x64\x18\x05 \x01(\x08R\x04\x64\x65\x61\x64\x12\x1d\n\x05\x61t_ms\x18\x06 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x04\x61tMs:\x06\x9a\xb5\x18\x02\x08\x01\x42\x35Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1f\x63orvo/internal/v1/webhook.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\xae\x02\n\x0bWebhookText\x12\x10\n\x03url\x18\x01 \x01(\tR\x03url\x12\x16\n\x06\x65vents\x18\x02 \x03(\tR\x06\x65vents\x12\x16\n\x06queues\x18\x03 \x03(\tR\x06queues\x12\x16\n\x06secret\x18\x04 \x01(\tR\x06secret\x12\x1f\n\x0bretry_limit\x18\x05 \x01(\rR\nretryLimit\x12\'\n\ncreated_ms\x18\x06 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\tcreatedMs\x12\x1d\n\nlast_error\x18\x07 \x01(\tR\tlastError\x12\x1a\n\x08revision\x18\x08 \x01(\rR\x08revision\x12\x38\n\x06health\x18\t \x01(\x0b\x32 .corvo.internal.v1.WebhookHealthR\x06health:\x06\x9a\xb5\x18\x02\x08\x01\"\xbc\x01\n\rWebhookHealth\x12\x12\n\x04gone\x18\x01 \x01(\x08R\x04gone\x12\x32\n\x10\x62\x61\x63koff_since_ms\x18\x02 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0e\x62\x61\x63koffSinceMs\x12\x32\n\x10\x62\x61\x63koff_until_ms\x18\x03 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0e\x62\x61\x63koffUntilMs\x12\'\n\ndropped_ms\x18\x04 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\tdroppedMs:\x06\x9a\xb5\x18\x02\x08\x01\"\x8a\x03\n\x13WebhookDeliveryText\x12\x10\n\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x12\n\x04type\x18\x02 \x01(\tR\x04type\x12\x17\n\x07job_seq\x18\x03 \x01(\x04R\x06jobSeq\x12.\n\x0ejob_created_ms\x18\x04 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0cjobCreatedMs\x12\x14\n\x05queue\x18\x05 \x01(\tR\x05queue\x12\x1d\n\x05\x61t_ms\x18\x06 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x04\x61tMs\x12\x14\n\x05index\x18\x07 \x01(\x04R\x05index\x12\x14\n\x05\x61\x63tor\x18\x08 \x01(\tR\x05\x61\x63tor\x12\x16\n\x06reason\x18\t \x01(\tR\x06reason\x12\x1b\n\tdata_json\x18\n \x01(\tR\x08\x64\x61taJson\x12\x18\n\x07\x61ttempt\x18\x0b \x01(\rR\x07\x61ttempt\x12\x1b\n\tworker_id\x18\x0c \x01(\tR\x08workerId\x12\x1d\n\nlast_error\x18\r \x01(\tR\tlastError\x12\x10\n\x03url\x18\x0e \x01(\tR\x03url:\x06\x9a\xb5\x18\x02\x08\x01\"\x9f\x01\n\x17WebhookDeliveredCommand\x12=\n\x08outcomes\x18\x01 \x03(\x0b\x32!.corvo.internal.v1.WebhookOutcomeR\x08outcomes\x12=\n\x05paces\x18\x02 \x03(\x0b\x32\x1e.corvo.internal.v1.WebhookPaceB\x07\x8a\xb5\x18\x03\xf8\x02\x02R\x05paces:\x06\x9a\xb5\x18\x02\x08\x01\"\x93\x01\n\x0bWebhookPace\x12\x18\n\x07webhook\x18\x01 \x01(\x04R\x07webhook\x12\x1a\n\x08revision\x18\x02 \x01(\rR\x08revision\x12\x12\n\x04gone\x18\x03 \x01(\x08R\x04gone\x12\x32\n\x10\x62\x61\x63koff_until_ms\x18\x04 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0e\x62\x61\x63koffUntilMs:\x06\x9a\xb5\x18\x02\x08\x01\"\xba\x01\n\x0eWebhookOutcome\x12\x1a\n\x08\x64\x65livery\x18\x01 \x01(\x04R\x08\x64\x65livery\x12\x1a\n\x08\x61ttempts\x18\x02 \x01(\rR\x08\x61ttempts\x12\x1f\n\x0bstatus_code\x18\x03 \x01(\rR\nstatusCode\x12\x14\n\x05\x65rror\x18\x04 \x01(\tR\x05\x65rror\x12\x12\n\x04\x64\x65\x61\x64\x18\x05 \x01(\x08R\x04\x64\x65\x61\x64\x12\x1d\n\x05\x61t_ms\x18\x06 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x04\x61tMs:\x06\x9a\xb5\x18\x02\x08\x01\x42\x35Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -30,24 +30,42 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_WEBHOOKTEXT'].fields_by_name['created_ms']._serialized_options = b'\212\265\030\0042\002ms'
   _globals['_WEBHOOKTEXT']._options = None
   _globals['_WEBHOOKTEXT']._serialized_options = b'\232\265\030\002\010\001'
+  _globals['_WEBHOOKHEALTH'].fields_by_name['backoff_since_ms']._options = None
+  _globals['_WEBHOOKHEALTH'].fields_by_name['backoff_since_ms']._serialized_options = b'\212\265\030\0042\002ms'
+  _globals['_WEBHOOKHEALTH'].fields_by_name['backoff_until_ms']._options = None
+  _globals['_WEBHOOKHEALTH'].fields_by_name['backoff_until_ms']._serialized_options = b'\212\265\030\0042\002ms'
+  _globals['_WEBHOOKHEALTH'].fields_by_name['dropped_ms']._options = None
+  _globals['_WEBHOOKHEALTH'].fields_by_name['dropped_ms']._serialized_options = b'\212\265\030\0042\002ms'
+  _globals['_WEBHOOKHEALTH']._options = None
+  _globals['_WEBHOOKHEALTH']._serialized_options = b'\232\265\030\002\010\001'
   _globals['_WEBHOOKDELIVERYTEXT'].fields_by_name['job_created_ms']._options = None
   _globals['_WEBHOOKDELIVERYTEXT'].fields_by_name['job_created_ms']._serialized_options = b'\212\265\030\0042\002ms'
   _globals['_WEBHOOKDELIVERYTEXT'].fields_by_name['at_ms']._options = None
   _globals['_WEBHOOKDELIVERYTEXT'].fields_by_name['at_ms']._serialized_options = b'\212\265\030\0042\002ms'
   _globals['_WEBHOOKDELIVERYTEXT']._options = None
   _globals['_WEBHOOKDELIVERYTEXT']._serialized_options = b'\232\265\030\002\010\001'
+  _globals['_WEBHOOKDELIVEREDCOMMAND'].fields_by_name['paces']._options = None
+  _globals['_WEBHOOKDELIVEREDCOMMAND'].fields_by_name['paces']._serialized_options = b'\212\265\030\003\370\002\002'
   _globals['_WEBHOOKDELIVEREDCOMMAND']._options = None
   _globals['_WEBHOOKDELIVEREDCOMMAND']._serialized_options = b'\232\265\030\002\010\001'
+  _globals['_WEBHOOKPACE'].fields_by_name['backoff_until_ms']._options = None
+  _globals['_WEBHOOKPACE'].fields_by_name['backoff_until_ms']._serialized_options = b'\212\265\030\0042\002ms'
+  _globals['_WEBHOOKPACE']._options = None
+  _globals['_WEBHOOKPACE']._serialized_options = b'\232\265\030\002\010\001'
   _globals['_WEBHOOKOUTCOME'].fields_by_name['at_ms']._options = None
   _globals['_WEBHOOKOUTCOME'].fields_by_name['at_ms']._serialized_options = b'\212\265\030\0042\002ms'
   _globals['_WEBHOOKOUTCOME']._options = None
   _globals['_WEBHOOKOUTCOME']._serialized_options = b'\232\265\030\002\010\001'
   _globals['_WEBHOOKTEXT']._serialized_start=87
-  _globals['_WEBHOOKTEXT']._serialized_end=303
-  _globals['_WEBHOOKDELIVERYTEXT']._serialized_start=306
-  _globals['_WEBHOOKDELIVERYTEXT']._serialized_end=700
-  _globals['_WEBHOOKDELIVEREDCOMMAND']._serialized_start=702
-  _globals['_WEBHOOKDELIVEREDCOMMAND']._serialized_end=798
-  _globals['_WEBHOOKOUTCOME']._serialized_start=801
-  _globals['_WEBHOOKOUTCOME']._serialized_end=987
+  _globals['_WEBHOOKTEXT']._serialized_end=389
+  _globals['_WEBHOOKHEALTH']._serialized_start=392
+  _globals['_WEBHOOKHEALTH']._serialized_end=580
+  _globals['_WEBHOOKDELIVERYTEXT']._serialized_start=583
+  _globals['_WEBHOOKDELIVERYTEXT']._serialized_end=977
+  _globals['_WEBHOOKDELIVEREDCOMMAND']._serialized_start=980
+  _globals['_WEBHOOKDELIVEREDCOMMAND']._serialized_end=1139
+  _globals['_WEBHOOKPACE']._serialized_start=1142
+  _globals['_WEBHOOKPACE']._serialized_end=1289
+  _globals['_WEBHOOKOUTCOME']._serialized_start=1292
+  _globals['_WEBHOOKOUTCOME']._serialized_end=1478
 # @@protoc_insertion_point(module_scope)

@@ -634,7 +634,7 @@ export type EnqueueRequest = Message<"corvo.v1.EnqueueRequest"> & {
    * An HTTP or HTTPS URL that receives a POST request when the job is completed, dead or cancelled. Write international
    * host names in Punycode.
    *
-   * Corvo signs the request with the namespace's callback secret, and makes up to 5 attempts. You can find failed
+   * Corvo signs the request with the namespace's callback secret, and retries it like a webhook. You can find failed
    * callbacks under the built-in webhook `corvo-callbacks` (`corvo-callbacks-<namespace>` outside `default`).
    *
    * @generated from field: string callback_url = 132;
@@ -2727,7 +2727,7 @@ export type LifecycleEnqueueItem = Message<"corvo.v1.LifecycleEnqueueItem"> & {
    * An HTTP or HTTPS URL that receives a POST request when the job is completed, dead or cancelled. Write international
    * host names in Punycode.
    *
-   * Corvo signs the request with the namespace's callback secret, and makes up to 5 attempts. You can find failed
+   * Corvo signs the request with the namespace's callback secret, and retries it like a webhook. You can find failed
    * callbacks under the built-in webhook `corvo-callbacks` (`corvo-callbacks-<namespace>` outside `default`).
    *
    * @generated from field: string callback_url = 132;

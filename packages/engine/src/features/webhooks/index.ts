@@ -418,7 +418,7 @@ function addCallback(s: State, row: number, state: FinishedState, { segment, off
 
 /** An empty `namespace` means all namespaces, and an empty `url` means that the webhook sends callbacks. */
 function readWebhook(s: State, tenant: Tenant, webhook: WebhookRow) {
-  const { url, events, queues, secret, retryLimit, createdMs, lastError } = webhook.load();
+  const { url, events, queues, secret, retryLimit, createdMs, lastError, health } = webhook.load();
   const { serial, key: id, enabled, lastStatus, lastMs, delivered, pending, dead, dropped } = webhook;
   return {
     ...{
@@ -440,6 +440,8 @@ function readWebhook(s: State, tenant: Tenant, webhook: WebhookRow) {
     queues: queues.map((name) => ownNameFor(s, tenant, name)),
     namespace: ownerName(s, webhook.namespace),
     createdMs: Number(createdMs),
+    gone: health?.gone ?? false,
+    backoffUntilMs: Number(health?.backoffUntilMs ?? 0),
   };
 }
 

@@ -1427,7 +1427,7 @@ class Webhooks(Calls):
                 the rest as base64 for the `webhook-signature` header, as Standard Webhooks specifies. The
                 `X-Corvo-Signature` header always uses the whole secret. The maximum length is 256 characters.
             enabled: Whether the webhook receives events. If you omit this field, a new webhook is enabled,
-                and an existing webhook stays as it is.
+                and an existing webhook stays as it is. Setting it also ends a backoff.
             retry_limit: The maximum number of delivery attempts per event. If you omit it, an existing
                 webhook keeps its limit, and a new webhook gets 20 attempts, which take about 8 minutes. The
                 largest allowed value is 100.
@@ -3289,7 +3289,7 @@ class SyncWebhooks(SyncCalls):
                 the rest as base64 for the `webhook-signature` header, as Standard Webhooks specifies. The
                 `X-Corvo-Signature` header always uses the whole secret. The maximum length is 256 characters.
             enabled: Whether the webhook receives events. If you omit this field, a new webhook is enabled,
-                and an existing webhook stays as it is.
+                and an existing webhook stays as it is. Setting it also ends a backoff.
             retry_limit: The maximum number of delivery attempts per event. If you omit it, an existing
                 webhook keeps its limit, and a new webhook gets 20 attempts, which take about 8 minutes. The
                 largest allowed value is 100.

@@ -4079,7 +4079,7 @@ class WebhookInfo:
         queues: The queues whose events the webhook receives. If the list is empty, it receives events from
             all queues.
         has_secret: True if the webhook has a secret, so that its deliveries are signed.
-        enabled: Whether the webhook receives events.
+        enabled: Whether the webhook sends events. See `gone` for a webhook that Corvo has disabled.
         retry_limit: The maximum number of delivery attempts per event. After the last attempt fails, the
             event becomes a dead letter.
         created_at: When the webhook was created.
@@ -4091,11 +4091,16 @@ class WebhookInfo:
         delivered: The number of events that have been delivered.
         pending: The number of events that are waiting to be delivered.
         dead: The number of dead letters, which are events that failed on every delivery attempt.
-        dropped: The number of events that were dropped because too many were waiting. A webhook can have
-            10,000 waiting events, and a namespace's webhooks can have 50,000 in total. After dropping events,
-            Corvo sends an event of type `gap`.
+        dropped: The number of events that were dropped because the server's memory was full, which Corvo
+            reports with an event of type `gap`. It includes the dead letters that were removed, because a
+            webhook keeps only the latest 1,000.
         namespace: The namespace whose events the webhook receives. If it is empty, the webhook receives the
             events of all namespaces.
+        gone: True if Corvo has disabled the webhook because its endpoint responded with status 410. Its
+            events keep waiting, and are sent when you set `enabled` or change the URL.
+        backoff_until: Set while the webhook is backing off, because its endpoint keeps failing or has sent
+            `Retry-After`. Corvo sends nothing before this time, and then one event at a time until the endpoint
+            accepts one.
     """
 
     id: str
@@ -4114,6 +4119,8 @@ class WebhookInfo:
     dead: int
     dropped: int
     namespace: str | None
+    gone: bool
+    backoff_until: datetime | None
 
 
 def decode_webhook_info(message: webhook_pb2.Webhook) -> WebhookInfo:
@@ -4134,6 +4141,8 @@ def decode_webhook_info(message: webhook_pb2.Webhook) -> WebhookInfo:
         dead=message.dead,
         dropped=message.dropped,
         namespace=message.namespace or None,
+        gone=message.gone,
+        backoff_until=message.backoff_until.ToDatetime(UTC) if message.HasField("backoff_until") else None,
     )
 
 

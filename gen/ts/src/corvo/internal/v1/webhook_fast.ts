@@ -26,6 +26,10 @@ export class WebhookTextReader extends Reader {
   createdMsHi = -0;
   lastErrorStart = 0;
   lastErrorEnd = 0;
+  revision = -0;
+  healthStart = 0;
+  healthEnd = 0;
+  hasHealth = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -44,6 +48,10 @@ export class WebhookTextReader extends Reader {
     this.createdMsHi = 0;
     this.lastErrorStart = 0;
     this.lastErrorEnd = 0;
+    this.revision = 0;
+    this.healthStart = 0;
+    this.healthEnd = 0;
+    this.hasHealth = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -192,6 +200,40 @@ export class WebhookTextReader extends Reader {
           this.lastErrorEnd = pos += n;
           break;
         }
+        case 8: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.revision = b;
+          } else {
+            this.pos = pos;
+            this.revision = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 9: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.healthEnd !== 0) this.hasUnknown = true;
+          this.healthStart = pos;
+          this.healthEnd = pos += n;
+          this.hasHealth = true;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -209,6 +251,8 @@ export const WebhookTextTag = {
   retryLimit: 40,
   createdMs: 48,
   lastError: 58,
+  revision: 64,
+  health: 74,
 } as const;
 
 /** What `encodeWebhookText` writes. What is absent or zero is not written. */
@@ -220,8 +264,11 @@ export interface WebhookTextInit {
   retryLimit?: number;
   createdMs?: number | bigint;
   lastError?: string | Uint8Array;
+  revision?: number;
+  health?: WebhookHealthInit;
 }
 
+let healthOfWebhookText = 0;
 /** Writes the fields of corvo.internal.v1.WebhookText, without a length before them. */
 export function encodeWebhookText(w: Writer, init: WebhookTextInit): void {
   if (init.url !== undefined && init.url.length > 0) putStringOrBytes(w, 10, init.url);
@@ -231,6 +278,161 @@ export function encodeWebhookText(w: Writer, init: WebhookTextInit): void {
   if (init.retryLimit !== undefined && init.retryLimit !== 0) putUint32(w, 40, init.retryLimit);
   if (init.createdMs !== undefined && init.createdMs != 0) putInt64OrBigInt(w, 48, init.createdMs);
   if (init.lastError !== undefined && init.lastError.length > 0) putStringOrBytes(w, 58, init.lastError);
+  if (init.revision !== undefined && init.revision !== 0) putUint32(w, 64, init.revision);
+  if (init.health !== undefined) {
+    const at = beginMessage(w, 74, healthOfWebhookText);
+    encodeWebhookHealth(w, init.health);
+    healthOfWebhookText = endMessage(w, at);
+  }
+}
+
+/** Reads corvo.internal.v1.WebhookHealth. */
+export class WebhookHealthReader extends Reader {
+  gone = false;
+  backoffSinceMs = -0;
+  backoffSinceMsLo = -0;
+  backoffSinceMsHi = -0;
+  backoffUntilMs = -0;
+  backoffUntilMsLo = -0;
+  backoffUntilMsHi = -0;
+  droppedMs = -0;
+  droppedMsLo = -0;
+  droppedMsHi = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.gone = false;
+    this.backoffSinceMs = 0;
+    this.backoffSinceMsLo = 0;
+    this.backoffSinceMsHi = 0;
+    this.backoffUntilMs = 0;
+    this.backoffUntilMsLo = 0;
+    this.backoffUntilMsHi = 0;
+    this.droppedMs = 0;
+    this.droppedMsLo = 0;
+    this.droppedMsHi = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.gone = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.gone = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.backoffSinceMs = this.backoffSinceMsLo = short >> 2;
+            this.backoffSinceMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.backoffSinceMs = this.hi * 4294967296 + this.lo;
+            this.backoffSinceMsLo = this.lo;
+            this.backoffSinceMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.backoffUntilMs = this.backoffUntilMsLo = short >> 2;
+            this.backoffUntilMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.backoffUntilMs = this.hi * 4294967296 + this.lo;
+            this.backoffUntilMsLo = this.lo;
+            this.backoffUntilMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.droppedMs = this.droppedMsLo = short >> 2;
+            this.droppedMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.droppedMs = this.hi * 4294967296 + this.lo;
+            this.droppedMsLo = this.lo;
+            this.droppedMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.WebhookHealth for the put functions. */
+export const WebhookHealthTag = {
+  gone: 8,
+  backoffSinceMs: 16,
+  backoffUntilMs: 24,
+  droppedMs: 32,
+} as const;
+
+/** What `encodeWebhookHealth` writes. What is absent or zero is not written. */
+export interface WebhookHealthInit {
+  gone?: boolean;
+  backoffSinceMs?: number | bigint;
+  backoffUntilMs?: number | bigint;
+  droppedMs?: number | bigint;
+}
+
+/** Writes the fields of corvo.internal.v1.WebhookHealth, without a length before them. */
+export function encodeWebhookHealth(w: Writer, init: WebhookHealthInit): void {
+  if (init.gone !== undefined && init.gone) putBool(w, 8, init.gone);
+  if (init.backoffSinceMs !== undefined && init.backoffSinceMs != 0) putInt64OrBigInt(w, 16, init.backoffSinceMs);
+  if (init.backoffUntilMs !== undefined && init.backoffUntilMs != 0) putInt64OrBigInt(w, 24, init.backoffUntilMs);
+  if (init.droppedMs !== undefined && init.droppedMs != 0) putInt64OrBigInt(w, 32, init.droppedMs);
 }
 
 /** Reads corvo.internal.v1.WebhookDeliveryText. */
@@ -642,6 +844,9 @@ export class WebhookDeliveredCommandReader extends Reader {
   outcomesCount = 0;
   outcomesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   outcomesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  pacesCount = 0;
+  pacesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  pacesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -649,6 +854,7 @@ export class WebhookDeliveredCommandReader extends Reader {
     this.end = end;
     this.hasUnknown = false;
     this.outcomesCount = 0;
+    this.pacesCount = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -686,6 +892,28 @@ export class WebhookDeliveredCommandReader extends Reader {
           this.outcomesEnd[i] = pos += n;
           break;
         }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.pacesCount++;
+          if (i === this.pacesStart.length) {
+            this.pacesStart = grown(this.pacesStart);
+            this.pacesEnd = grown(this.pacesEnd);
+          }
+          this.pacesStart[i] = pos;
+          this.pacesEnd[i] = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -697,14 +925,17 @@ export class WebhookDeliveredCommandReader extends Reader {
 /** Tags of corvo.internal.v1.WebhookDeliveredCommand for the put functions. */
 export const WebhookDeliveredCommandTag = {
   outcomes: 10,
+  paces: 18,
 } as const;
 
 /** What `encodeWebhookDeliveredCommand` writes. What is absent or zero is not written. */
 export interface WebhookDeliveredCommandInit {
   outcomes?: readonly WebhookOutcomeInit[];
+  paces?: readonly WebhookPaceInit[];
 }
 
 let outcomesOfWebhookDeliveredCommand = 0;
+let pacesOfWebhookDeliveredCommand = 0;
 /** Writes the fields of corvo.internal.v1.WebhookDeliveredCommand, without a length before them. */
 export function encodeWebhookDeliveredCommand(w: Writer, init: WebhookDeliveredCommandInit): void {
   if (init.outcomes !== undefined) {
@@ -714,6 +945,154 @@ export function encodeWebhookDeliveredCommand(w: Writer, init: WebhookDeliveredC
       outcomesOfWebhookDeliveredCommand = endMessage(w, at);
     }
   }
+  if (init.paces !== undefined) {
+    for (const one of init.paces) {
+      const at = beginMessage(w, 18, pacesOfWebhookDeliveredCommand);
+      encodeWebhookPace(w, one);
+      pacesOfWebhookDeliveredCommand = endMessage(w, at);
+    }
+  }
+}
+
+/** Reads corvo.internal.v1.WebhookPace. */
+export class WebhookPaceReader extends Reader {
+  webhook = -0;
+  webhookLo = -0;
+  webhookHi = -0;
+  revision = -0;
+  gone = false;
+  backoffUntilMs = -0;
+  backoffUntilMsLo = -0;
+  backoffUntilMsHi = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.webhook = 0;
+    this.webhookLo = 0;
+    this.webhookHi = 0;
+    this.revision = 0;
+    this.gone = false;
+    this.backoffUntilMs = 0;
+    this.backoffUntilMsLo = 0;
+    this.backoffUntilMsHi = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.webhook = this.webhookLo = short >> 2;
+            this.webhookHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.webhook = this.hi * 4294967296 + this.lo;
+            this.webhookLo = this.lo;
+            this.webhookHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.revision = b;
+          } else {
+            this.pos = pos;
+            this.revision = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.gone = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.gone = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.backoffUntilMs = this.backoffUntilMsLo = short >> 2;
+            this.backoffUntilMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.backoffUntilMs = this.hi * 4294967296 + this.lo;
+            this.backoffUntilMsLo = this.lo;
+            this.backoffUntilMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.WebhookPace for the put functions. */
+export const WebhookPaceTag = {
+  webhook: 8,
+  revision: 16,
+  gone: 24,
+  backoffUntilMs: 32,
+} as const;
+
+/** What `encodeWebhookPace` writes. What is absent or zero is not written. */
+export interface WebhookPaceInit {
+  webhook?: number | bigint;
+  revision?: number;
+  gone?: boolean;
+  backoffUntilMs?: number | bigint;
+}
+
+/** Writes the fields of corvo.internal.v1.WebhookPace, without a length before them. */
+export function encodeWebhookPace(w: Writer, init: WebhookPaceInit): void {
+  if (init.webhook !== undefined && init.webhook != 0) putInt64OrBigInt(w, 8, init.webhook);
+  if (init.revision !== undefined && init.revision !== 0) putUint32(w, 16, init.revision);
+  if (init.gone !== undefined && init.gone) putBool(w, 24, init.gone);
+  if (init.backoffUntilMs !== undefined && init.backoffUntilMs != 0) putInt64OrBigInt(w, 32, init.backoffUntilMs);
 }
 
 /** Reads corvo.internal.v1.WebhookOutcome. */

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/webhook.proto.
  */
 export const file_corvo_internal_v1_webhook: GenFile = /*@__PURE__*/
-  fileDesc("Ch9jb3J2by9pbnRlcm5hbC92MS93ZWJob29rLnByb3RvEhFjb3J2by5pbnRlcm5hbC52MSKZAQoLV2ViaG9va1RleHQSCwoDdXJsGAEgASgJEg4KBmV2ZW50cxgCIAMoCRIOCgZxdWV1ZXMYAyADKAkSDgoGc2VjcmV0GAQgASgJEhMKC3JldHJ5X2xpbWl0GAUgASgNEhwKCmNyZWF0ZWRfbXMYBiABKARCCIq1GAQyAm1zEhIKCmxhc3RfZXJyb3IYByABKAk6Bpq1GAIIASKZAgoTV2ViaG9va0RlbGl2ZXJ5VGV4dBILCgNzZXEYASABKAQSDAoEdHlwZRgCIAEoCRIPCgdqb2Jfc2VxGAMgASgEEiAKDmpvYl9jcmVhdGVkX21zGAQgASgEQgiKtRgEMgJtcxINCgVxdWV1ZRgFIAEoCRIXCgVhdF9tcxgGIAEoBEIIirUYBDICbXMSDQoFaW5kZXgYByABKAQSDQoFYWN0b3IYCCABKAkSDgoGcmVhc29uGAkgASgJEhEKCWRhdGFfanNvbhgKIAEoCRIPCgdhdHRlbXB0GAsgASgNEhEKCXdvcmtlcl9pZBgMIAEoCRISCgpsYXN0X2Vycm9yGA0gASgJEgsKA3VybBgOIAEoCToGmrUYAggBIlYKF1dlYmhvb2tEZWxpdmVyZWRDb21tYW5kEjMKCG91dGNvbWVzGAEgAygLMiEuY29ydm8uaW50ZXJuYWwudjEuV2ViaG9va091dGNvbWU6Bpq1GAIIASKHAQoOV2ViaG9va091dGNvbWUSEAoIZGVsaXZlcnkYASABKAQSEAoIYXR0ZW1wdHMYAiABKA0SEwoLc3RhdHVzX2NvZGUYAyABKA0SDQoFZXJyb3IYBCABKAkSDAoEZGVhZBgFIAEoCBIXCgVhdF9tcxgGIAEoBEIIirUYBDICbXM6Bpq1GAIIAUI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options]);
+  fileDesc("Ch9jb3J2by9pbnRlcm5hbC92MS93ZWJob29rLnByb3RvEhFjb3J2by5pbnRlcm5hbC52MSLdAQoLV2ViaG9va1RleHQSCwoDdXJsGAEgASgJEg4KBmV2ZW50cxgCIAMoCRIOCgZxdWV1ZXMYAyADKAkSDgoGc2VjcmV0GAQgASgJEhMKC3JldHJ5X2xpbWl0GAUgASgNEhwKCmNyZWF0ZWRfbXMYBiABKARCCIq1GAQyAm1zEhIKCmxhc3RfZXJyb3IYByABKAkSEAoIcmV2aXNpb24YCCABKA0SMAoGaGVhbHRoGAkgASgLMiAuY29ydm8uaW50ZXJuYWwudjEuV2ViaG9va0hlYWx0aDoGmrUYAggBIosBCg1XZWJob29rSGVhbHRoEgwKBGdvbmUYASABKAgSIgoQYmFja29mZl9zaW5jZV9tcxgCIAEoBEIIirUYBDICbXMSIgoQYmFja29mZl91bnRpbF9tcxgDIAEoBEIIirUYBDICbXMSHAoKZHJvcHBlZF9tcxgEIAEoBEIIirUYBDICbXM6Bpq1GAIIASKZAgoTV2ViaG9va0RlbGl2ZXJ5VGV4dBILCgNzZXEYASABKAQSDAoEdHlwZRgCIAEoCRIPCgdqb2Jfc2VxGAMgASgEEiAKDmpvYl9jcmVhdGVkX21zGAQgASgEQgiKtRgEMgJtcxINCgVxdWV1ZRgFIAEoCRIXCgVhdF9tcxgGIAEoBEIIirUYBDICbXMSDQoFaW5kZXgYByABKAQSDQoFYWN0b3IYCCABKAkSDgoGcmVhc29uGAkgASgJEhEKCWRhdGFfanNvbhgKIAEoCRIPCgdhdHRlbXB0GAsgASgNEhEKCXdvcmtlcl9pZBgMIAEoCRISCgpsYXN0X2Vycm9yGA0gASgJEgsKA3VybBgOIAEoCToGmrUYAggBIo4BChdXZWJob29rRGVsaXZlcmVkQ29tbWFuZBIzCghvdXRjb21lcxgBIAMoCzIhLmNvcnZvLmludGVybmFsLnYxLldlYmhvb2tPdXRjb21lEjYKBXBhY2VzGAIgAygLMh4uY29ydm8uaW50ZXJuYWwudjEuV2ViaG9va1BhY2VCB4q1GAP4AgI6Bpq1GAIIASJqCgtXZWJob29rUGFjZRIPCgd3ZWJob29rGAEgASgEEhAKCHJldmlzaW9uGAIgASgNEgwKBGdvbmUYAyABKAgSIgoQYmFja29mZl91bnRpbF9tcxgEIAEoBEIIirUYBDICbXM6Bpq1GAIIASKHAQoOV2ViaG9va091dGNvbWUSEAoIZGVsaXZlcnkYASABKAQSEAoIYXR0ZW1wdHMYAiABKA0SEwoLc3RhdHVzX2NvZGUYAyABKA0SDQoFZXJyb3IYBCABKAkSDAoEZGVhZBgFIAEoCBIXCgVhdF9tcxgGIAEoBEIIirUYBDICbXM6Bpq1GAIIAUI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options]);
 
 /**
  * Text of an entity of kind webhook. Its counters are numbers of the entity.
@@ -69,6 +69,21 @@ export type WebhookText = Message<"corvo.internal.v1.WebhookText"> & {
    * @generated from field: string last_error = 7;
    */
   lastError: string;
+
+  /**
+   * Rises when a request enables or disables the webhook, or changes its URL. What was known about its receiver is
+   * forgotten then.
+   *
+   * @generated from field: uint32 revision = 8;
+   */
+  revision: number;
+
+  /**
+   * Each shard keeps its own.
+   *
+   * @generated from field: corvo.internal.v1.WebhookHealth health = 9;
+   */
+  health?: WebhookHealth | undefined;
 };
 
 /**
@@ -77,6 +92,48 @@ export type WebhookText = Message<"corvo.internal.v1.WebhookText"> & {
  */
 export const WebhookTextSchema: GenMessage<WebhookText> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_webhook, 0);
+
+/**
+ * What has gone wrong with the deliveries of a webhook. All times are Unix milliseconds.
+ *
+ * @generated from message corvo.internal.v1.WebhookHealth
+ */
+export type WebhookHealth = Message<"corvo.internal.v1.WebhookHealth"> & {
+  /**
+   * The receiver has responded with status 410, and is not called.
+   *
+   * @generated from field: bool gone = 1;
+   */
+  gone: boolean;
+
+  /**
+   * When the webhook began to back off. 0: it is not backing off.
+   *
+   * @generated from field: uint64 backoff_since_ms = 2;
+   */
+  backoffSinceMs: bigint;
+
+  /**
+   * The receiver is not called before this time.
+   *
+   * @generated from field: uint64 backoff_until_ms = 3;
+   */
+  backoffUntilMs: bigint;
+
+  /**
+   * When events were last dropped.
+   *
+   * @generated from field: uint64 dropped_ms = 4;
+   */
+  droppedMs: bigint;
+};
+
+/**
+ * Describes the message corvo.internal.v1.WebhookHealth.
+ * Use `create(WebhookHealthSchema)` to create a new message.
+ */
+export const WebhookHealthSchema: GenMessage<WebhookHealth> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_webhook, 1);
 
 /**
  * Text of an entity of kind webhook delivery: the event, as it was recorded.
@@ -188,7 +245,7 @@ export type WebhookDeliveryText = Message<"corvo.internal.v1.WebhookDeliveryText
  * Use `create(WebhookDeliveryTextSchema)` to create a new message.
  */
 export const WebhookDeliveryTextSchema: GenMessage<WebhookDeliveryText> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_webhook, 1);
+  messageDesc(file_corvo_internal_v1_webhook, 2);
 
 /**
  * Outcomes of deliveries. The leader proposes them.
@@ -202,6 +259,13 @@ export type WebhookDeliveredCommand = Message<"corvo.internal.v1.WebhookDelivere
    * @generated from field: repeated corvo.internal.v1.WebhookOutcome outcomes = 1;
    */
   outcomes: WebhookOutcome[];
+
+  /**
+   * The webhooks whose pace has changed.
+   *
+   * @generated from field: repeated corvo.internal.v1.WebhookPace paces = 2;
+   */
+  paces: WebhookPace[];
 };
 
 /**
@@ -209,7 +273,49 @@ export type WebhookDeliveredCommand = Message<"corvo.internal.v1.WebhookDelivere
  * Use `create(WebhookDeliveredCommandSchema)` to create a new message.
  */
 export const WebhookDeliveredCommandSchema: GenMessage<WebhookDeliveredCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_webhook, 2);
+  messageDesc(file_corvo_internal_v1_webhook, 3);
+
+/**
+ * When the leader calls the receiver of a webhook again.
+ *
+ * @generated from message corvo.internal.v1.WebhookPace
+ */
+export type WebhookPace = Message<"corvo.internal.v1.WebhookPace"> & {
+  /**
+   * Serial of the webhook's entity.
+   *
+   * @generated from field: uint64 webhook = 1;
+   */
+  webhook: bigint;
+
+  /**
+   * The revision of the webhook with which the receiver was called.
+   *
+   * @generated from field: uint32 revision = 2;
+   */
+  revision: number;
+
+  /**
+   * The receiver has responded with status 410.
+   *
+   * @generated from field: bool gone = 3;
+   */
+  gone: boolean;
+
+  /**
+   * The end of the pause, Unix milliseconds. 0: the webhook is not backing off.
+   *
+   * @generated from field: uint64 backoff_until_ms = 4;
+   */
+  backoffUntilMs: bigint;
+};
+
+/**
+ * Describes the message corvo.internal.v1.WebhookPace.
+ * Use `create(WebhookPaceSchema)` to create a new message.
+ */
+export const WebhookPaceSchema: GenMessage<WebhookPace> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_webhook, 4);
 
 /**
  * Outcome of one delivery.
@@ -265,5 +371,5 @@ export type WebhookOutcome = Message<"corvo.internal.v1.WebhookOutcome"> & {
  * Use `create(WebhookOutcomeSchema)` to create a new message.
  */
 export const WebhookOutcomeSchema: GenMessage<WebhookOutcome> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_webhook, 3);
+  messageDesc(file_corvo_internal_v1_webhook, 5);
 
