@@ -112,6 +112,11 @@ test("bulk: what cannot be undone needs --yes where nobody can be asked; a filte
     expect([line, await corvo(line)]).toMatchObject([line, { code: 2, err: expect.stringContaining("pass --yes") }]);
   }
   expect(acts().filter(([path]) => path === "bulk")).toEqual([]);
+  server.onCall("POST /api/v1/jobs/bulk/preview", ({ body }, response) => {
+    const isAfterDeletion = "min_index" in JSON.parse(body);
+    response.setHeader("content-type", "application/json");
+    response.end(JSON.stringify(isAfterDeletion ? { ...plan, count: 0 } : plan));
+  });
   for (const line of [
     `bulk delete --filter '{"attempt_min":0}' --yes`,
     `bulk cancel --filter '{"queue":"emails","state":["pending"]}'`,

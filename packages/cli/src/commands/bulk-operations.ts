@@ -16,11 +16,21 @@ function skippedText(skipped: Readonly<Record<string, number | string>> | undefi
     .join(", ");
 }
 
-export function noteSkipped(session: Session, action: unknown, skipped: BulkTask["skipped"]): void {
+/** Says which jobs an action has skipped, and returns the exit code for that. */
+export function reportSkipped(session: Session, action: unknown, skipped: BulkTask["skipped"]): number {
   const text = skippedText(skipped);
-  if (text !== "") session.note(`skipped: ${text}`);
+  if (text === "") return exitCodes.ok;
+  session.note(`skipped: ${text}`);
   if (action === "delete" && skipped?.wrong_state)
     session.note("The jobs of unfinished workflows are deleted only with --force, which runs none of their undos.");
+  return exitCodes.partly;
+}
+
+/** How a bulk action has ended. */
+export interface BulkEnd {
+  exitCode: number;
+  /** A log index that includes all changes of the action. It is undefined if the action is still running. */
+  logIndex?: number;
 }
 
 const running = (task: BulkTask): boolean => task.status === "queued" || task.status === "running";
@@ -29,7 +39,7 @@ const running = (task: BulkTask): boolean => task.status === "queued" || task.st
  * Waits for a background operation and shows its progress: in place on a terminal, occasionally elsewhere. Ctrl-C does
  * not stop the operation.
  */
-export async function watchOperation(session: Session, id: string): Promise<number> {
+export async function watchOperation(session: Session, id: string, printsResult = true): Promise<BulkEnd> {
   const { io } = session;
   const startMs = io.nowMs();
   const end = io.interruption();
@@ -39,14 +49,15 @@ export async function watchOperation(session: Session, id: string): Promise<numb
     const task = response.body;
     if (!running(task)) {
       if (io.stderrIsTty) io.stderr("\r\u001b[K");
-      session.printChange(response, id, `Affected: ${task.affected ?? 0} jobs (${io.nowMs() - startMs}ms)`);
-      noteSkipped(session, task.action, task.skipped);
+      if (printsResult)
+        session.printChange(response, id, `Affected: ${task.affected ?? 0} jobs (${io.nowMs() - startMs}ms)`);
+      const exitCode = reportSkipped(session, task.action, task.skipped);
       if (task.status !== "completed")
         throw new Failure(
           exitCodes.partly,
           `bulk operation ${id} is ${task.status}${task.error ? `: ${task.error}` : ""}`,
         );
-      return exitCodes.ok;
+      return { exitCode, logIndex: response.logIndex ?? 0 };
     }
     if (io.stderrIsTty && !session.quiet) io.stderr(`\r${progressLine(task, io.nowMs() - startMs)}\u001b[K`);
     else if (io.nowMs() - printedMs >= 10_000) {
@@ -58,7 +69,7 @@ export async function watchOperation(session: Session, id: string): Promise<numb
       session.note(
         `${io.stderrIsTty ? "\n" : ""}the operation continues on the server: corvo operation watch ${id}   ·   stop it: corvo operation cancel ${id}`,
       );
-      return exitCodes.interrupted;
+      return { exitCode: exitCodes.interrupted };
     }
   }
 }
@@ -90,8 +101,10 @@ const watch: CommandSpec = {
   args: "<operation>",
   summary: "show a bulk operation's progress until it finishes",
   examples: [`corvo operation watch ${exampleOperation}`],
-  notes: ["Pressing Ctrl-C stops watching, but the operation continues on the server."],
-  run: (session, [id]) => watchOperation(session, id),
+  notes: [
+    "Pressing Ctrl-C stops watching, but the operation continues on the server. The exit code is 7 if the operation has skipped jobs or was cancelled.",
+  ],
+  run: async (session, [id]) => (await watchOperation(session, id)).exitCode,
 };
 
 const cancel = rpcCommand("cancelBulkTask", {

@@ -1,22 +1,24 @@
 // `corvo bulk` applies one action to many jobs. With a filter, it first requests a preview, and then sends the
-// preview's token so that exactly the previewed jobs change.
+// preview's token so that exactly the previewed jobs change. After a deletion, it counts the jobs that still match.
 
 import type { PreviewBulkResponse } from "@corvo/gen/corvo/rest-types.js";
 import type { ApiRequest, ApiResponse } from "../core/client.js";
 import { type CommandSpec, durationFlagMs, type Flags, flagValue, requestIdFlag } from "../core/command.js";
-import { exitCodes, Failure, usageFailure } from "../core/failure.js";
+import { exitCodes, Failure, ServerError, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { checkFilter, filterFlags, readFilter } from "../input/filters.js";
 import { jobIdsOnStdin } from "../input/jobs.js";
 import { readJsonObject } from "../input/json-input.js";
 import { integerFlag, parseChoice, priorities } from "../input/values.js";
 import { encodeObject, RawJson } from "../text/json.js";
-import { noteSkipped, watchOperation } from "./bulk-operations.js";
+import { type BulkEnd, reportSkipped, watchOperation } from "./bulk-operations.js";
 
 /** The maximum number of job IDs per request. About 500,000 would fit. */
 const idsPerCall = 400_000;
 /** The maximum number of queue and state groups that a preview prints. */
 const groupsShown = 8;
+/** Each try gives the search index five seconds to catch up with a deletion. */
+const recountTriesMax = 12;
 
 const actions = ["retry", "delete", "cancel", "move", "requeue", "change_priority", "hold", "approve", "reject"];
 
@@ -67,6 +69,7 @@ export const bulk: CommandSpec = {
     "If you select jobs with a filter, Corvo first shows how many match. It then changes exactly those jobs, even if more start to match in the meantime. Use --dry-run to see the matches without changing them.",
     "On a terminal, you are asked to confirm before the matching jobs are changed, unless you pass --yes. A script must pass --yes to delete jobs by filter, or to cancel or reject jobs by a filter that names no queue. If you saved this server with corvo context set --production, a script needs --yes for every filter.",
     "Without a filter, the jobs are read from standard input: either one ID per line, or the output of corvo search.",
+    "The exit code is 7 if any job was skipped, or if jobs still match the filter after a deletion.",
   ],
   async run(session, [named], flags) {
     const action = parseChoice("action", named, actions);
@@ -92,14 +95,10 @@ export const bulk: CommandSpec = {
       if (ids === undefined) throw usageFailure("no job IDs provided (pipe from search or use --filter)");
       checkCount(ids.length, [], flags);
       if (ids.length === 0) session.note("the search found no jobs: nothing to do");
-      for (let at = 0; at < ids.length; at += idsPerCall) {
-        const request = { ...change, job_ids: ids.slice(at, at + idsPerCall) };
-        const code = await execute(session, request, flags, at / idsPerCall);
-        if (code !== exitCodes.ok) return code;
-      }
-      return exitCodes.ok;
+      return await executeByIds(session, change, ids, flags);
     }
-    const preview = await session.client.call("previewBulk", { action, filter, force: flags.force }, waitFor(filter));
+    const selection = { action, filter, force: flags.force };
+    const preview = await session.client.call("previewBulk", selection, waitFor(filter));
     const plan = preview.body;
     checkCount(plan.count, groupLines(plan), flags);
     if (session.dryRun) return printDryRun(session, action, preview);
@@ -108,9 +107,46 @@ export const bulk: CommandSpec = {
       const inScripts = !destructiveActions.has(action) || (action !== "delete" && namesQueue(filter));
       if (!(await session.confirm(`${action} ${jobs(plan.count)}?`, { inScripts }))) return exitCodes.failed;
     }
-    return await execute(session, { ...change, token: plan.token, expected_count: plan.count }, flags);
+    const end = await execute(session, { ...change, token: plan.token, expected_count: plan.count }, flags);
+    if (end.exitCode === exitCodes.interrupted) return end.exitCode;
+    const isDeletionOver = action === "delete" && end.logIndex !== undefined;
+    const hasRemains = isDeletionOver && (await reportRemains(session, { ...selection, min_index: end.logIndex }));
+    // The server has warned of the damaged jobs, which may match as well.
+    return hasRemains || plan.damaged_job_ids?.length ? exitCodes.partly : end.exitCode;
   },
 };
+
+async function executeByIds(session: Session, change: ApiRequest<"bulk">, ids: string[], flags: Flags) {
+  let worst: number = exitCodes.ok;
+  for (let at = 0; at < ids.length; at += idsPerCall) {
+    const request = { ...change, job_ids: ids.slice(at, at + idsPerCall) };
+    const { exitCode } = await execute(session, request, flags, at / idsPerCall);
+    if (exitCode === exitCodes.interrupted) return exitCode;
+    worst ||= exitCode;
+  }
+  return worst;
+}
+
+/** Says how many jobs match the filter of a deletion that has ended, and reports whether any do. */
+async function reportRemains(session: Session, request: ApiRequest<"previewBulk">): Promise<boolean> {
+  const left = await recount(session, request);
+  if (left.count === 0) return false;
+  const verb = left.count === 1 ? "matches" : "match";
+  session.note([`${jobs(left.count)} still ${verb} the filter`, ...groupLines(left)].join("\n"));
+  if (left.eligible > 0) session.hint("run the command again to delete the jobs that have arrived in the meantime");
+  return true;
+}
+
+async function recount(session: Session, request: ApiRequest<"previewBulk">): Promise<PreviewBulkResponse> {
+  for (let tries = 1; ; tries++) {
+    try {
+      return (await session.client.call("previewBulk", request, waitFor(request.filter))).body;
+    } catch (cause) {
+      const isBehind = cause instanceof ServerError && cause.reason === "BEHIND";
+      if (!isBehind || tries === recountTriesMax) throw cause;
+    }
+  }
+}
 
 /** The actions that scripts may have to confirm with --yes, because they discard work. */
 const destructiveActions: ReadonlySet<string> = new Set(["delete", "cancel", "reject"]);
@@ -189,7 +225,7 @@ function waitFor(filter: unknown, otherwiseMs = 0): { serverWaitMs: number } {
 }
 
 /** Sends the action and reports its outcome. `part` numbers the requests of a list that is too long for one. */
-async function execute(session: Session, request: ApiRequest<"bulk">, flags: Flags, part = 0): Promise<number> {
+async function execute(session: Session, request: ApiRequest<"bulk">, flags: Flags, part = 0): Promise<BulkEnd> {
   const given = flagValue(flags, "requestId");
   const requestId = given && part > 0 ? `${given}/${part + 1}` : given;
   const response = await session.client.call(
@@ -197,18 +233,18 @@ async function execute(session: Session, request: ApiRequest<"bulk">, flags: Fla
     { ...request, request_id: requestId },
     waitFor(request.filter, 60_000),
   );
-  if (session.outputJson) {
-    session.indented(response.text);
-    return exitCodes.ok;
-  }
-  const done = response.body;
-  const { affected = 0, duration_ms: ms = 0, bulk_operation_id: id } = done;
-  if (id !== undefined && flags.detach !== true) return await watchOperation(session, id);
-  session.printChange(
-    response,
-    id ?? String(affected),
-    id ? `Bulk operation ${id} started` : `Affected: ${affected} jobs (${Math.round(ms)}ms)`,
-  );
-  noteSkipped(session, request.action, done.skipped);
-  return exitCodes.ok;
+  const { affected = 0, duration_ms: ms = 0, bulk_operation_id: id, skipped } = response.body;
+  const watches = id !== undefined && flags.detach !== true;
+  if (session.outputJson) session.indented(response.text);
+  else if (!watches)
+    session.printChange(
+      response,
+      id ?? String(affected),
+      id ? `Bulk operation ${id} started` : `Affected: ${affected} jobs (${Math.round(ms)}ms)`,
+    );
+  // For a background operation, these are the IDs that it has left out from the start.
+  const exitCode = reportSkipped(session, request.action, skipped);
+  if (!watches) return { exitCode, logIndex: id === undefined ? (response.logIndex ?? 0) : undefined };
+  const end = await watchOperation(session, id, !session.outputJson);
+  return { ...end, exitCode: end.exitCode || exitCode };
 }

@@ -88,12 +88,17 @@ export const clearingPatterns = byPattern(
       `Cleared ${matching(pattern, response.body.matched)}${keptText(response.body.kept, keep_delayed)}`,
       clearForecast(response.body),
     );
-    return exitCodes.ok;
+    return session.dryRun ? exitCodes.ok : clearExitCode(response.body.kept, keep_delayed);
   },
 );
 
 export function clearForecast({ would_delete = 0, kept = 0 }: { would_delete?: number; kept?: number }): string {
   return `would delete ${plural(would_delete, "job")} and keep ${kept}`;
+}
+
+/** The jobs of started workflows are skipped, unlike the delayed jobs that the user has asked to keep. */
+export function clearExitCode(kept: number | undefined, keepsDelayed: boolean): number {
+  return kept && !keepsDelayed ? exitCodes.partly : exitCodes.ok;
 }
 
 export function keptText(kept: number | undefined, keepsDelayed: boolean): string {

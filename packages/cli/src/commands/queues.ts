@@ -10,7 +10,7 @@ import { deadlineMs } from "../input/values.js";
 import { noteIfSharded } from "../output/shards.js";
 import type { Column } from "../output/table.js";
 import { byteText, plural, shortDuration } from "../text/format.js";
-import { clearForecast, keptText } from "./queue-patterns.js";
+import { clearExitCode, clearForecast, keptText } from "./queue-patterns.js";
 import { rpcCommand } from "./rpc-command.js";
 import { retentionText } from "./storage.js";
 
@@ -161,7 +161,7 @@ export const clear = rpcCommand("clearQueue", {
     "corvo queue clear emails.send --include-workflows",
   ],
   notes: [
-    "Only pending and scheduled jobs are deleted. Jobs that have recorded a step, and the child jobs of steps, are kept unless you pass --include-workflows.",
+    "Only pending and scheduled jobs are deleted. Jobs that have recorded a step, and the child jobs of steps, are kept unless you pass --include-workflows. If any are kept and you did not pass --keep-delayed, the exit code is 7.",
     "On a terminal, you are asked to confirm unless you pass --yes.",
   ],
   async confirm({ session, request: { name, include_workflows, keep_delayed } }) {
@@ -175,6 +175,7 @@ export const clear = rpcCommand("clearQueue", {
   },
   forecast: clearForecast,
   success: ({ kept }, { request }) => `Queue ${request.name} cleared${keptText(kept, request.keep_delayed === true)}`,
+  exitCode: ({ kept }, { request }) => clearExitCode(kept, request.keep_delayed === true),
 });
 
 export const destroy: CommandSpec = {

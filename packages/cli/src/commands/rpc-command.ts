@@ -60,6 +60,8 @@ export interface RpcCommand<M extends MethodName>
   confirm?(invocation: Invocation): Promise<boolean> | boolean;
   /** Returns the line that reports a change. */
   success?(response: Responses[M], invocation: Invocation): string;
+  /** Returns the exit code of a change that can succeed in part, and is not about single jobs. */
+  exitCode?(response: Responses[M], invocation: Invocation): number;
   /** Says what a dry run has found, for a method whose response is not empty then. */
   forecast?(response: Responses[M]): string;
   /** Returns the output of `-o name`. The default is the first argument. */
@@ -131,7 +133,11 @@ export function rpcCommand<M extends MethodName>(name: M, command: RpcCommand<M>
           ...invocation,
           request: { job_id: job, ...request },
         });
-      if (!hasJob) return await report(await session.client.call<M>(name, request as ApiRequest<M>), given[0] ?? "");
+      if (!hasJob) {
+        const response = await session.client.call<M>(name, request as ApiRequest<M>);
+        await report(response, given[0] ?? "");
+        return session.dryRun ? exitCodes.ok : command.exitCode?.(response.body, invocation);
+      }
       const call = (id: string) => session.client.call(name, { job_id: id, ...request } as ApiRequest<M>);
       return await eachJob(session, invocation.jobs, call, (id, response) => report(response, id, id));
     },

@@ -25,7 +25,7 @@ export type MethodName = keyof typeof methods;
 
 /** The fields of a method's request, by their REST names. A value can be `RawJson`, and undefined values are omitted. */
 export type ApiRequest<M extends MethodName> = {
-  [Name in (typeof methods)[M]["fields"][number]["name"] | "request_id"]?: unknown;
+  [Name in (typeof methods)[M]["fields"][number]["name"] | "request_id" | "min_index"]?: unknown;
 };
 
 export interface ApiResponse<Body = unknown> {
@@ -37,6 +37,8 @@ export interface ApiResponse<Body = unknown> {
   readonly body: Body;
   /** The `Date` header, which has the time on the server's clock. */
   date?: string;
+  /** The `Corvo-Log-Index` header. A later read that passes it as `min_index` includes all that this response does. */
+  logIndex?: number;
 }
 
 export interface ClientOptions {
@@ -439,7 +441,9 @@ function waitForDrain(request: ClientRequest): Promise<void> {
 async function readResponse(response: IncomingMessage): Promise<ApiResponse> {
   const chunks: Buffer[] = [];
   for await (const chunk of response) chunks.push(chunk);
-  return Object.assign(responseOf(Buffer.concat(chunks), response.statusCode), { date: response.headers.date });
+  const { date, "corvo-log-index": index } = response.headers;
+  const logIndex = index === undefined ? undefined : Number(index);
+  return Object.assign(responseOf(Buffer.concat(chunks), response.statusCode), { date, logIndex });
 }
 
 /** Wraps a body as a response. Commands also use it to print data that they have assembled themselves. */

@@ -16,6 +16,8 @@ export interface Acted<Response> {
   done: string | ((response: Response) => string);
   /** Adds an Undo button to the toast. */
   undo?: () => void;
+  /** Reports whether the request has done only a part of its work, which the toast then shows as a failure. */
+  isPartial?: (response: Response) => boolean;
   link?: (response: Response) => ToastOptions["link"];
 }
 
@@ -27,10 +29,12 @@ export function useAct() {
   const transport = useTransport();
   const queries = useQueryClient();
   return useCallback(
-    async <Response>({ method, input }: Call<Response>, { done, undo, link }: Acted<Response>): Promise<boolean> => {
+    async <Response>({ method, input }: Call<Response>, acted: Acted<Response>): Promise<boolean> => {
+      const { done, undo, isPartial, link } = acted;
       try {
         const response = (await callUnaryMethod(transport, method, input)) as Response;
-        toast({ text: typeof done === "string" ? done : done(response), undo, link: link?.(response) });
+        const text = typeof done === "string" ? done : done(response);
+        toast({ text, undo, failed: isPartial?.(response), link: link?.(response) });
         return true;
       } catch (cause) {
         showError(cause);

@@ -10,3 +10,9 @@ it("says why an operation has left jobs out", () => {
     "299 changed, 1 skipped (already in another state), 2 skipped (not found)",
   );
 });
+
+it("a deletion says that workflows are a reason for skipping jobs", () => {
+  expect(resultText(create(BulkTaskSchema, { action: "delete", skipped: { wrong_state: 2n } }))).toBe(
+    "0 changed, 2 skipped (part of an unfinished workflow, or changed in the meantime)",
+  );
+});

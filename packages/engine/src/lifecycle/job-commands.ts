@@ -318,17 +318,21 @@ function deleteJob(s: State, c: Command): Refusal | undefined {
     addTombstone(s, archivedJob.seq);
     s.feed?.deleted(archivedJob.seq);
     s.events.add(EventType.deleted, archivedJob.seq, archivedJob.createdMs, queue, s.logTimeMs);
-  } else {
-    const seq = s.jobs.seq(row);
-    s.hooks.deleting.each(always, s, [row]);
-    revokeLease(s, row, StopCause.DELETED);
-    announceEnd(s, row, 0, undefined);
-    s.events.add(EventType.deleted, seq, s.jobs.createdMs(row), leave(s, row), s.logTimeMs);
-    addTombstone(s, seq);
-    s.feed?.deleted(seq);
-    s.hash.mix(Hashed.deleted, seq, state);
-    freeJob(s, row);
-  }
+  } else deleteUnfinishedJob(s, row);
   if (s.needsResponse) respondWithStatus(s.out, "deleted");
   return undefined;
+}
+
+/** Deletes the job in a row, without asking whether a workflow needs it. */
+export function deleteUnfinishedJob(s: State, row: number): void {
+  const seq = s.jobs.seq(row);
+  const state = s.jobs.state(row);
+  s.hooks.deleting.each(always, s, [row]);
+  revokeLease(s, row, StopCause.DELETED);
+  announceEnd(s, row, 0, undefined);
+  s.events.add(EventType.deleted, seq, s.jobs.createdMs(row), leave(s, row), s.logTimeMs);
+  addTombstone(s, seq);
+  s.feed?.deleted(seq);
+  s.hash.mix(Hashed.deleted, seq, state);
+  freeJob(s, row);
 }

@@ -136,7 +136,11 @@ export class Promises {
         this.coverage.add(`${kind} ${reason || state}`);
         for (const undo of undos) this.coverage.add(`undo ${undo.state}`);
       }
-    if (job.isGone && !before!.isGone && !isFinished(before!)) this.#note(job, "letGo");
+    if (job.isGone && !before!.isGone && !isFinished(before!)) {
+      this.#note(job, "letGo");
+      const child = this.history.childrenOf(job).find((one) => !isFinished(one) && !this.#pinOf(one));
+      assert(!child, `deletion: ${job.id} is gone, and its child ${child?.id} is ${child?.state}`);
+    }
     if (job.state === before?.state) return;
     this.coverage.add(`${before?.state} to ${job.state}`);
     const isPartOfWorkflow = job.steps.size > 0 || job.parent || job.undoing;
@@ -170,7 +174,7 @@ export class Promises {
     const hasBegun = this.#undosOf(job).some((work) => work.undoJob);
     assert(hasBegun || this.#mayRollBack(job), `decisions: ${undo} although nobody has decided that`);
     assert(!this.#pinOf(job), `pins: ${undo} after ${this.#pinOf(job)?.key}`);
-    // The children of a deleted child are cancelled, but nobody is left to wait for them.
+    // Nobody is left to wait for the workers that still have the children of a deleted child.
     for (const member of this.history.familyOf(job, ({ isGone }) => !isGone)) {
       assert(!this.#isLeased(member.id), `leases: ${undo} while a worker has ${member.id}`);
       assert(member === job || isFinished(member), `children: ${undo} while ${member.id} is ${member.state}`);

@@ -49,15 +49,19 @@ const archived = new ArchivedJobReader();
 /**
  * Selects the jobs with these IDs for a bulk action. A job that the caller may not see is treated as not found. The
  * promise rejects if the caller disconnects.
+ *
+ * The engine usually finds out which of the jobs exist. With `mustExist`, that is checked here.
  */
 export async function chosenByIds(
   call: Call,
   reads: Reads,
   archive: FinishedJobs,
   ids: readonly string[],
+  mustExist: boolean,
 ): Promise<Chosen> {
   const { asked, named } = await whileWanted(call, readIds(reads, ids));
-  const found = inOrder(named) ? named : await keepExisting(reads, archive, named);
+  const isPlausible = inOrder(named);
+  const found = isPlausible && !mustExist ? named : await keepExisting(reads, archive, named, isPlausible);
   return {
     seqs: Float64Array.from(found, ({ seq }) => seq),
     times: Float64Array.from(found, ({ createdMs }) => createdMs),
@@ -96,8 +100,16 @@ function inOrder(named: readonly ParsedId[]): boolean {
   );
 }
 
-/** Keeps only the IDs of jobs that exist and have the creation time that the ID encodes. */
-async function keepExisting(reads: Reads, archive: FinishedJobs, named: readonly ParsedId[]): Promise<ParsedId[]> {
+/**
+ * Keeps only the IDs of jobs that exist and have the creation time that the ID encodes. The time of a damaged job cannot
+ * be confirmed, so `keepsDamaged` decides about its ID.
+ */
+async function keepExisting(
+  reads: Reads,
+  archive: FinishedJobs,
+  named: readonly ParsedId[],
+  keepsDamaged: boolean,
+): Promise<ParsedId[]> {
   const found: ParsedId[] = [];
   const turn = new Turn();
   for (let from = 0; from < named.length; from += bulkBlockJobs) {
@@ -105,14 +117,17 @@ async function keepExisting(reads: Reads, archive: FinishedJobs, named: readonly
     const live = new Set(some.filter((id) => reads.queueOfLive(id) !== undefined));
     const finished = some.filter((id) => !live.has(id) && reads.finishedSeq(id) !== undefined);
     const createdMs = new Map<number, number>();
+    const damaged = new Set<number>();
     await archive.findEach(
       finished.map(({ seq }) => seq),
       ({ seq, place, bytes }) => {
         if (reads.ownsArchived(bytes, place)) createdMs.set(seq, createdMsOf(bytes));
       },
-      () => {}, // The time of a damaged job cannot be confirmed, so its ID counts as unknown.
+      ({ seq }) => {
+        if (keepsDamaged) damaged.add(seq);
+      },
     );
-    const real = new Set(finished.filter((id) => createdMs.get(id.seq) === id.createdMs));
+    const real = new Set(finished.filter((id) => createdMs.get(id.seq) === id.createdMs || damaged.has(id.seq)));
     found.push(...some.filter((id) => live.has(id) || real.has(id)));
     await turn.end();
   }

@@ -59,7 +59,11 @@ async function chooseJobs(deps: BulkContext, call: Call, request: BulkRequest): 
     throw rejected("TOO_LARGE", `job_ids has more than ${bulkJobsMax} jobs. Split the IDs into several requests.`, {
       field: "job_ids",
     });
-  if (request.jobIds.length > 0) return chosenByIds(call, readsOf(deps, call), deps.replica.archive, request.jobIds);
+  if (request.jobIds.length > 0) {
+    // A forced deletion counts a job that is gone as its own work, so it must not select one that was gone before.
+    const mustExist = request.action === "delete" && request.force;
+    return chosenByIds(call, readsOf(deps, call), deps.replica.archive, request.jobIds, mustExist);
+  }
   if (request.token !== "") {
     const selection = deps.previews.find(request.token, whoSeesThis(call), deps.clock.nowMs());
     if (selection === undefined) throw scopeChanged("The preview has expired. Create a new preview.");

@@ -128,7 +128,8 @@ function Counted({ preview, action, query }: { preview: PreviewBulkResponse; act
             <dd>
               {exact(found - eligible)}{" "}
               <small>
-                in another state{(action === "approve" || action === "reject") && ", or to be reviewed one at a time"}
+                {action === "delete" ? "part of unfinished workflows" : "in another state"}
+                {(action === "approve" || action === "reject") && ", or to be reviewed one at a time"}
               </small>
             </dd>
           </div>

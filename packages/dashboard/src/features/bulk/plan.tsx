@@ -6,7 +6,8 @@ import { call } from "../../api/call.js";
 import { useAct } from "../../components/act.js";
 import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
-import { count, duration, exact } from "../../words/numbers.js";
+import { count, duration } from "../../words/numbers.js";
+import { skippedTexts } from "../../words/operations.js";
 import { actionText, actionWords, type BulkAction } from "./actions.js";
 import { bulkCommand } from "./command.js";
 
@@ -68,10 +69,11 @@ export function Plan({ action, jobs, request, again, where, minutes = "", steps,
   const command = bulkCommand(action, { ids: again.jobIds ?? [], where, queue, minutes: Number(minutes), note, force });
   const run = async (): Promise<boolean> => {
     const done = await act(call(BulkService.method.bulk, { ...request, ...more, async: where !== undefined }), {
-      done: ({ affected, errors, queued }) =>
+      done: ({ affected, skipped, queued }) =>
         queued
           ? `${actionText(action, jobs!)}: started`
-          : `${count(affected, "job")} ${words.done}${errors > 0n ? `, ${exact(errors)} failed` : ""}`,
+          : [`${count(affected, "job")} ${words.done}`, ...skippedTexts(action, skipped)].join(", "),
+      isPartial: ({ skipped }) => Object.keys(skipped).length > 0,
       link: ({ queued }) => (queued ? { to: "operations", text: "View progress" } : undefined),
     });
     if (done) props.onDone?.();

@@ -311,7 +311,7 @@ const confirmations = {
   removeWorkflow: {
     title: "Delete this unfinished workflow",
     action: "Delete without undoing",
-    text: "Its remaining undos never run, so a payment stays in place. Only a backup can bring the job back.",
+    text: "Its unfinished children are deleted too. Its remaining undos never run, so a payment stays in place. Only a backup can bring the job back.",
     done: "Job deleted",
   },
 } satisfies Record<string, Confirmation>;

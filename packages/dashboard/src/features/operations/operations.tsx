@@ -76,7 +76,12 @@ function Progress({ task }: { task: BulkTask }) {
 function Result({ task }: { task: BulkTask }) {
   if (task.error !== "") return <span className="tone s-dead">{task.error}</span>;
   const text = resultText(task);
-  return <span title={text}>{text}</span>;
+  const hasSkipped = Object.keys(task.skipped).length > 0;
+  return (
+    <span title={text} className={hasSkipped ? "tone s-held" : undefined}>
+      {text}
+    </span>
+  );
 }
 
 function Stop({ id }: { id: string }) {

@@ -130,7 +130,7 @@ function ClearDialog({ queue: { name, pending, scheduled }, onClose }: { queue: 
       action={`Delete ${includeWorkflows && !keepDelayed ? "" : "up to "}${jobs}`}
       danger
       call={call}
-      onAct={() => act(call, { done })}
+      onAct={() => act(call, { done, isPartial: ({ kept }) => kept > 0 && !keepDelayed })}
       onClose={onClose}
     >
       <p>

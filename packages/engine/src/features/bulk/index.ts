@@ -14,6 +14,7 @@ import {
 } from "@corvo/gen/corvo/internal/v1/bulk_pb.js";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
+import { DeleteJobRequestReader } from "@corvo/gen/corvo/v1/job_fast.js";
 import { MoveJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { bulkActions, isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
 import {
@@ -29,7 +30,7 @@ import { command, defineFeature, internalCommand, onTimer, rawCommand, respond }
 import { hasRoomForData } from "../../core/memory.js";
 import { foreignNameRefusal } from "../../core/placement.js";
 import { findOldest, hasRoomFor } from "../../core/quotas.js";
-import { findVisible, liveJobRow, visibleRows } from "../../core/resolve.js";
+import { findJob, findVisible, liveJobRow, notFound, visibleRows } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import { decode, noBytes, numericKey } from "../../core/tables/bytes.js";
@@ -124,6 +125,16 @@ function hasChanged(s: State, c: Command, expected: number, { fence, index }: Si
   // A restored job can have an index from another log, which is ahead of this one.
   const { holdsIndex } = readDocument(s, row);
   return state !== expected || s.jobs.fence(row) > fence || (holdsIndex > index && holdsIndex <= s.appliedIndex);
+}
+
+const deletion = new DeleteJobRequestReader();
+
+/** A forced deletion takes a workflow's children with it, so it can find that it has deleted one of its jobs already. */
+function isAlreadyDeleted(s: State, c: Command): boolean {
+  if (c.verb !== Verb.DELETE || s.level < 2) return false;
+  const { force, jobIdStart, jobIdEnd } = deletion.read(c.buf, c.start, c.end);
+  s.foundSeq = 0;
+  return Boolean(force) && findJob(s, c.buf, jobIdStart, jobIdEnd) === notFound && s.deleted.has(s.foundSeq);
 }
 
 /** The key is the task's ID. A task of an admin of all namespaces is stored in `default`, but does not belong to it. */
@@ -290,6 +301,7 @@ function runChunk(s: State, c: Command): Refusal | undefined {
       const eventsBefore = s.events.lastSeq;
       if (r.once && known[at] > BulkOutcome.waiting) outcomes[i] = known[at];
       else if (hasWrittenEnough(s) || isSchedulerWorkSpent(s)) outcomes[i] = BulkOutcome.again;
+      else if (isAlreadyDeleted(s, single)) outcomes[i] = BulkOutcome.done;
       else
         outcomes[i] = hasChanged(s, single, state, since) ? BulkOutcome.wrongState : bulkOutcome(runCommand(s, single));
       // An approval sets its own reason, because the event of the job's next hold can follow it.

@@ -1,5 +1,5 @@
-// Cancels the children of a workflow that ends, is deleted or begins another iteration. A tree of children can have any
-// size, so one entry handles only a part of it, and leaves the rest to timers.
+// Cancels the children of a workflow that ends or begins another iteration, and deletes those of a workflow that is
+// deleted. A tree of children can have any size, so one entry handles only a part of it, and leaves the rest to timers.
 
 import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
@@ -13,17 +13,18 @@ import { numericKey } from "../../core/tables/bytes.js";
 import type { Tenant } from "../../core/tenant.js";
 import { requestCancellation } from "../../lifecycle/cancellation.js";
 import { textBytes } from "../../lifecycle/fetch.js";
-import { findOrigin } from "./pins.js";
+import { deleteUnfinishedJob } from "../../lifecycle/job-commands.js";
+import { findOrigin, pinOf } from "./pins.js";
 import { readStep } from "./records.js";
-import { endingOf, findJournal, type Run, stepsOf, workOfRow } from "./tables.js";
+import { endingOf, findJournal, findRun, type Run, stepsOf, workOfRow } from "./tables.js";
 
-/** The jobs that still have to be cancelled. The key is `seq`, and the timer is already due. */
+/** The jobs that still have to be cancelled or deleted. The key is `seq`, and the timer is already due. */
 export const stopTable = defineTable({
   kind: 29,
   owner: "namespace",
   relativeTimers: true,
   numbers: ["seq"],
-  flags: ["force", "undoAnyway"],
+  flags: ["force", "undoAnyway", "deletes"],
 });
 
 /** See `CancelRequest`. */
@@ -53,7 +54,7 @@ export function stopChildren(run: Run, manner: Manner): void {
 }
 
 export function stopSoon(
-  { s, journal: { namespace } }: Run,
+  { s, journal: { namespace, seq: parentSeq } }: Run,
   seq: number,
   { force = false, undoAnyway = false }: Manner,
 ): void {
@@ -62,9 +63,11 @@ export function stopSoon(
     const row = liveJobRow(s, seq);
     if (row === -1 || wasMovedOutOfReach(s, row, caller)) return;
     if (caller.inScope !== undefined) s.tenant = caller; // The same then applies to the child's own children.
-    if (mayEndNow(s, row)) return stopChild(s, seq, { force, undoAnyway });
+    // At engine level 1, the children of a deleted workflow were only cancelled.
+    const deletes = s.level >= 2 && s.deleted.has(parentSeq);
+    if (mayEndNow(s, row)) return stopChild(s, seq, { force, undoAnyway }, deletes);
     const dueMs = Math.max(1, s.logTimeMs);
-    Object.assign(stopTable.add(s, namespace, numericKey(seq)), { seq, force, undoAnyway, dueMs });
+    Object.assign(stopTable.add(s, namespace, numericKey(seq)), { seq, force, undoAnyway, deletes, dueMs });
   };
   defer(s, { namespace, rank: seq, run });
 }
@@ -77,17 +80,24 @@ function wasMovedOutOfReach(s: State, row: number, caller: Tenant): boolean {
 }
 
 export function stopLater(s: State, stop: RowIn<typeof stopTable>): void {
-  const { seq, force, undoAnyway } = stop;
+  const { seq, force, undoAnyway, deletes } = stop;
   stop.remove();
-  stopChild(s, seq, { force, undoAnyway });
+  stopChild(s, seq, { force, undoAnyway }, deletes);
 }
 
-function stopChild(s: State, seq: number, manner: Manner): void {
+function stopChild(s: State, seq: number, manner: Manner, deletes: boolean): void {
   const row = liveJobRow(s, seq);
   if (row === -1 || !isVisible(s, row)) return;
   const parent = findOrigin(s, row)?.run;
   if (parent !== undefined && endingOf(parent) === 0) return; // The parent has been retried in the meantime.
-  requestCancellation(s, row, { ...manner, reason: "its parent has ended", cause: CancelCause.PARENT });
+  if (deletes && parent === undefined && !isPastPointOfNoReturn(s, row)) deleteUnfinishedJob(s, row);
+  else requestCancellation(s, row, { ...manner, reason: "its parent has ended", cause: CancelCause.PARENT });
+}
+
+/** Such a job refuses a cancellation, so it also outlives the deletion of its parent. */
+function isPastPointOfNoReturn(s: State, row: number): boolean {
+  const run = findRun(s, row);
+  return run !== undefined && pinOf(run) !== "" && !run.journal.load().ignoresPins;
 }
 
 /** Reports whether a cancellation is on its way to a job. The job must start no step then, because it was accepted already. */
