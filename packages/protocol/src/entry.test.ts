@@ -3,7 +3,7 @@ import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeLogEntry } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { LogEntrySchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { expect, test } from "vitest";
-import { commandFlags, EntryReader, EntryWriter, Verb } from "./entry.js";
+import { commandFlags, EntryReader, EntryWriter, engineLevel, Verb } from "./entry.js";
 import { shortCopy } from "./short-copy.js";
 import { textOf } from "./utf8.js";
 
@@ -38,7 +38,7 @@ test("an entry is its commands in order", () => {
   expect(reader.command(2).bodyEnd - reader.command(2).bodyStart).toBe(0);
 
   const slow = fromBinary(LogEntrySchema, entry);
-  expect([slow.version, slow.engineLevel, slow.logTimeMs]).toEqual([1, 1, 1_700_000_000_000n]);
+  expect([slow.version, slow.engineLevel, slow.logTimeMs]).toEqual([1, engineLevel, 1_700_000_000_000n]);
   expect(slow.commands.map((command) => command.verb)).toEqual([Verb.ENQUEUE, Verb.ACK, Verb.TICK]);
   expect(slow.commands[1].requestHash).toEqual(new Uint8Array(16).fill(7));
 });
@@ -73,7 +73,7 @@ test("small entries share their memory with each other alone, so that a cache of
 });
 
 test("golden: bytes of version 1 stay readable for ever", () => {
-  const writer = new EntryWriter().start(1_700_000_000_123);
+  const writer = new EntryWriter().start(1_700_000_000_123, 1);
   writer.add({ verb: Verb.CANCEL, namespace: "n", principal: "p", body: bytes("body") });
   expect(Buffer.from(writer.finish()).toString("hex")).toBe("0801100118fbd095ffbc31220e080b1a016e2201703204626f6479");
 });
