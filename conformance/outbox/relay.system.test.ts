@@ -130,7 +130,7 @@ describe.each(["postgres", "sqlite"] as const)("with %s", (kind) => {
       [{ queue, depends_on: ["job_00000000000000000000000000"] }, /^NOT_FOUND/],
       [{ queue, batch_id: "no\u0000such" }, /^[A-Z_]+: .*batch/],
       [`{"queue":"${queue}","payload":${"[".repeat(20_000)}${"]".repeat(20_000)}}`, /^INVALID_/],
-      [{ queue, payload: "x".repeat(300_000) }, /^PAYLOAD_TOO_LARGE/],
+      [{ queue, payload: "x".repeat(4_000_000) }, /^PAYLOAD_TOO_LARGE/],
       [{ queue, payload: "x".repeat(16 * 1024 * 1024) }, /^TOO_LARGE/],
     ];
     await db.insert(...bad.flatMap(([job], payload) => [job, { queue, payload }]));

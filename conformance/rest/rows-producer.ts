@@ -3,7 +3,7 @@ import type { Row } from "./row.js";
 import { absent, jobId, text } from "./shape.js";
 
 const enqueued = { job_id: jobId, status: "pending", unique_existing: false };
-const tooLarge = "x".repeat(262_144);
+const tooLarge = "x".repeat(4_000_000);
 
 /** The routes that enqueue jobs, and their limits. */
 export const producerRows: readonly Row[] = [
@@ -101,12 +101,12 @@ export const producerRows: readonly Row[] = [
       invalid("no queue", { payload: {} }, "queue is required"),
       unreadable,
       {
-        what: "a payload over 256 KiB",
+        what: "a payload over 4 MB",
         given: aQueue,
         body: { queue: "{queue}", payload: tooLarge },
         status: 413,
         code: "PAYLOAD_TOO_LARGE",
-        error: "payload too large: 262146 bytes (max 262144)",
+        error: "payload too large: 4000002 bytes (max 4000000)",
       },
       {
         what: "jobs in the body (newer clients)",
@@ -140,11 +140,11 @@ export const producerRows: readonly Row[] = [
       invalid("a job without queue", { jobs: [{ queue: "q" }, {}] }, "queue is required for each job"),
       unreadable,
       {
-        what: "a payload over 256 KiB",
+        what: "a payload over 4 MB",
         body: { jobs: [{ queue: "q" }, { queue: "q", payload: tooLarge }] },
         status: 413,
         code: "PAYLOAD_TOO_LARGE",
-        error: "job 1 payload too large: 262146 bytes (max 262144)",
+        error: "job 1 payload too large: 4000002 bytes (max 4000000)",
       },
     ],
   },

@@ -902,7 +902,7 @@ type ScheduleInfo struct {
 	Queue string
 
 	// Payload is the job's input, as any JSON value. The worker receives it exactly as you sent it. The default is
-	// `{}`. The size limit is 256 KiB, unless the server was started with a different `--max-payload-size`.
+	// `{}`.
 	Payload json.RawMessage
 
 	// Overlap is what to do when a run is due but the previous run's job has not finished. The default is `allow`.

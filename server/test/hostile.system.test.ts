@@ -246,7 +246,7 @@ describe("malformed input changes nothing and is answered", () => {
   });
 });
 
-describe("payloads at their limit, 262,144 bytes", () => {
+describe("payloads at their limit, 4,000,000 bytes", () => {
   const payload = (bytes: number): string => JSON.stringify("x".repeat(bytes - 2));
   const queue = "limit";
   const paths: Record<string, (text: string) => Promise<{ ok: boolean; status: number; code: string; error: string }>> =
@@ -283,12 +283,12 @@ describe("payloads at their limit, 262,144 bytes", () => {
   it.each(Object.keys(paths))(
     "%s takes limit − 1 and limit, and refuses limit + 1 without storing anything",
     async (name) => {
-      expect((await paths[name](payload(262_143))).ok).toBe(true);
-      expect((await paths[name](payload(262_144))).ok).toBe(true);
+      expect((await paths[name](payload(3_999_999))).ok).toBe(true);
+      expect((await paths[name](payload(4_000_000))).ok).toBe(true);
       const before = await stateNow();
-      const over = await paths[name](payload(262_145));
+      const over = await paths[name](payload(4_000_001));
       expect(over).toMatchObject({ ok: false, code: "PAYLOAD_TOO_LARGE" });
-      expect(over.error).toMatch(/(job 1 )?payload too large: 262145 bytes \(max 262144\)/);
+      expect(over.error).toMatch(/(job 1 )?payload too large: 4000001 bytes \(max 4000000\)/);
       if (/batch/i.test(name)) expect(over.error).toContain("job 1 payload too large");
       if (over.status !== 0) expect(over.status).toBe(413);
       expect(await stateNow()).toEqual(before);
@@ -333,7 +333,7 @@ describe("payloads at their limit, 262,144 bytes", () => {
     );
     await small.stop();
     const open = await serve({ "max-payload-size": "0" });
-    expect((await open.rest.post("enqueue", { queue: "q", payload: "x".repeat(1_000_000) })).status).toBe(201);
+    expect((await open.rest.post("enqueue", { queue: "q", payload: "x".repeat(5_000_000) })).status).toBe(201);
     await open.stop();
   });
 });

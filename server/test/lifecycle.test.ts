@@ -148,8 +148,8 @@ describe.each(["connect", "grpc"] as const)("StreamLifecycle over %s", (protocol
     expect((await ask({ enqueues: [{ queue, payloadJson: "nope" }] })).error).toMatch(
       /^enqueue: The field "payload_json" must contain valid JSON/,
     );
-    expect((await ask({ enqueues: [{ queue, payloadJson: JSON.stringify("x".repeat(262_143)) }] })).error).toBe(
-      "enqueue: payload too large: 262145 bytes (max 262144)",
+    expect((await ask({ enqueues: [{ queue, payloadJson: JSON.stringify("x".repeat(3_999_999)) }] })).error).toBe(
+      "enqueue: payload too large: 4000001 bytes (max 4000000)",
     );
   });
 

@@ -73,7 +73,8 @@ describe("settings", () => {
       fetchesInFlightMax: 0,
       entryCommandsMax: Number.POSITIVE_INFINITY,
       memoryBytesMax: Math.floor(totalmem() / 2),
-      payloadBytesMax: 262_144,
+      payloadBytesMax: 4_000_000,
+      level1PayloadBytesMax: 262_144,
       strictRequests: false,
       sharedFlags: expect.objectContaining({
         retention: "",
@@ -182,8 +183,8 @@ describe("settings", () => {
   it.each([
     ["max-memory", "4GiB", { memoryBytesMax: 4 * 1024 ** 3 }],
     ["max-memory", "500 MB", { memoryBytesMax: 500_000_000 }],
-    ["max-payload-size", "1KiB", { payloadBytesMax: 1024 }],
-    ["max-payload-size", "0", { payloadBytesMax: 0 }],
+    ["max-payload-size", "1KiB", { payloadBytesMax: 1024, level1PayloadBytesMax: 1024 }],
+    ["max-payload-size", "0", { payloadBytesMax: 0, level1PayloadBytesMax: 0 }],
     ["retention", "1h30m", { sharedFlags: { retention: "5400000" } }],
     ["retention", "7d", { sharedFlags: { retention: String(168 * 3_600_000) } }],
     ["retention-dead", "1d12h", { sharedFlags: { "retention-dead": String(36 * 3_600_000) } }],

@@ -147,9 +147,9 @@ describe("POST /webhooks/{queue}", () => {
   it("takes a long body, and refuses one above the limit of payloads before it escapes the text", async () => {
     const text = "x".repeat(200_000);
     expect((await rest.job((await rest.post("webhooks/hooks", text)).json.job_id)).payload).toBe(text);
-    expect((await rest.post("webhooks/hooks", "\x01".repeat(300_000))).json).toMatchObject({
+    expect((await rest.post("webhooks/hooks", "\x01".repeat(4_000_001))).json).toMatchObject({
       reason: "PAYLOAD_TOO_LARGE",
-      error: "payload too large: 300000 bytes (max 262144)",
+      error: "payload too large: 4000001 bytes (max 4000000)",
     });
   });
 

@@ -100,6 +100,13 @@ test("a collected payload keeps the text of its items, and grows only up to 256 
   expect((await server.rpc.worker.fetch({ queues: ["collect"] })).payloadJson).toBe(`${head},${filler}]`);
 });
 
+test("a request that is too large to collect more items gets a job that is due at once", async () => {
+  const flow = { sequence: { key: "k", mode: SequenceMode.COLLECT, size: 100 } };
+  const payloadJson = `["${"x".repeat(300_000)}"]`;
+  const { status } = await server.rpc.worker.enqueue({ queue: "collect-large", payloadJson, delayMs: 1000n, flow });
+  expect(status).toBe("pending");
+});
+
 test("an import keeps the order of each sequence, and neither merges nor cancels jobs", async () => {
   const [source, target] = [(await serve(withoutSearch)).rest, (await serve(withoutSearch)).rest];
   // The order of this sequence is neither that of the IDs nor that of the file.

@@ -1,7 +1,7 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { encodeFinishedJobCommand, type FinishedJobFactInit } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import { commandFlags, EntryWriter, mayNeedArchive, parseJobId, type Refusal, type Verb } from "@corvo/protocol";
+import { commandFlags, EntryWriter, engineLevel, mayNeedArchive, parseJobId, type Refusal, type Verb } from "@corvo/protocol";
 import { keyOfValue } from "../src/core/tables/value-reference.js";
 import { type ArchivePlace, Engine, type EngineOptions, ValueUnreadable } from "../src/index.js";
 
@@ -63,6 +63,8 @@ export class Bench {
   freeMemoryBytes: number | undefined;
   readonly log: { entry: Uint8Array; index: number }[] = [];
   keepLog = false;
+  /** The engine level of the next entries. */
+  level: number = engineLevel;
   private readonly entry = new EntryWriter();
 
   constructor(more: Partial<EngineOptions> = {}, nowMs = 1_000_000) {
@@ -86,7 +88,7 @@ export class Bench {
 
   /** Applies the commands as one entry. */
   applyAll(commands: readonly CommandGiven[]): Answer[] {
-    this.entry.start(this.nowMs);
+    this.entry.start(this.nowMs, this.level);
     for (const c of commands)
       this.entry.add({
         verb: c.verb,

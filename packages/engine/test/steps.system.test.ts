@@ -25,7 +25,7 @@ import {
   encodeFetchBatchRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { FailureReason, FetchBatchResponseSchema, HeartbeatRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { commandFlags, formatJobId, limits, parseJobId, Verb } from "@corvo/protocol";
+import { commandFlags, formatJobId, limits, limitsOfLevel1, parseJobId, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { requestedSeed } from "../../../tools/scale.js";
 import { forEachSeed } from "../../../tools/seeded.js";
@@ -173,7 +173,7 @@ test("a child whose result does not fit does not run again when its parent is re
   const bench = new StepBench();
   const [job] = bench.start();
   const large = json(limits.payloadBytesMax);
-  bench.write(job, [...times(31, (i) => `run:r${i}:${large}`), "call:c:child"]);
+  bench.write(job, [...times(16, (i) => `run:r${i}:${large}`), "call:c:child"]);
   bench.ack(bench.fetch("child"), large);
   bench.kill(job);
   bench.retry(job);
@@ -206,15 +206,88 @@ test("steps, received signals and the results of children share one size limit, 
   const [job] = bench.start();
   const large = json(limits.payloadBytesMax);
   const memory = bench.engine.stateBytes;
-  expect(bench.write(job, [...times(31, (i) => `run:r${i}:${large}`), "call:c:child", "wait:w:s"]).hasMore).toBe(true);
-  expect(bench.engine.stateBytes - memory).toBeLessThan(limits.stepsBytesMax / 2);
+  expect(bench.write(job, [...times(16, (i) => `run:r${i}:${large}`), "call:c:child", "wait:w:s"]).hasMore).toBe(true);
+  expect(bench.engine.stateBytes - memory).toBeLessThan(limits.payloadBytesMax);
   expect(bench.apply(signalCommand(job.jobId, "s", large)).refusal?.reason).toBe("QUOTA_EXCEEDED");
   bench.ack(bench.fetch("child"), large);
   const tooLarge = { action: StepAction.PARK, error: { reason: "TOO_LARGE" } };
   expect(bench.write(job, [`run:extra:${large}`])).toMatchObject(tooLarge);
   bench.ack([job]);
   const outcomes = bench.allSteps(job.jobId).map(({ resultJson, reason }) => reason || resultJson === large);
-  expect(outcomes).toEqual([...times(31, () => true), FailureReason.EXHAUSTED, false, false]);
+  expect(outcomes).toEqual([...times(16, () => true), FailureReason.EXHAUSTED, false, false]);
+});
+
+test("a workflow that has filled its steps at level 1 goes on when the level rises, and can end", () => {
+  const bench = new StepBench();
+  bench.level = 1;
+  const [job] = bench.start();
+  const result = json(limitsOfLevel1.payloadBytesMax);
+  bench.write(job, times(31, (i) => `run:r${i}:${result}`));
+  const more = times(50, (i) => `run:more${i}:${result}`);
+  expect(bench.write(job, more).error?.message).toMatch(/would exceed 8388608 bytes/);
+  bench.level = 2;
+  expect(bench.write(job, more).error).toBeUndefined();
+  bench.kill(job);
+  bench.apply({ verb: Verb.TICK });
+  expect(bench.job(job.jobId)).toMatchObject({ state: JobState.dead, stepCount: 81 });
+  bench.engine.checkInvariants();
+});
+
+test("thousands of short results stay on disk too", () => {
+  const bench = new StepBench();
+  const [job] = bench.start();
+  const result = json(1000);
+  const names = times(9000, (i) => `run:r${i}`);
+  const update = bench.prepare(job, names.map((name) => `${name}:${result}`));
+  const memory = bench.engine.stateBytes;
+  bench.apply(writeCommand([update]));
+  expect(bench.engine.stateBytes - memory).toBeLessThan(2_000_000);
+  expect(bench.allSteps(job.jobId).filter(({ resultJson }) => resultJson === result)).toHaveLength(9000);
+  bench.engine.checkInvariants();
+});
+
+test("the result of a child counts once, although its wait has it too", () => {
+  const bench = new StepBench();
+  const [job] = bench.start();
+  const large = json(limits.payloadBytesMax);
+  for (let i = 0; i < 10; i++) {
+    bench.write(job, [`start:c${i}:child`, `first:w${i}:c${i}`]);
+    bench.ack(bench.fetch("child"), large);
+  }
+  expect(bench.allSteps(job.jobId).filter(({ resultJson }) => resultJson === large)).toHaveLength(10);
+  bench.engine.checkInvariants();
+});
+
+test("undos have a lower limit, because they are in memory, and a restored node agrees on it", async () => {
+  const bench = new StepBench();
+  const [job] = bench.start();
+  const large = json(limits.payloadBytesMax);
+  const startWithUndo = (name: string) => {
+    const start = [{ name, kind: StepKind.RUN, undo: { queue: "undo", payloadJson: large } }];
+    return bench.write(job, [], { start }).error?.message;
+  };
+  bench.write(job, times(5, (i) => `run:r${i}:${large}`));
+  expect(times(3, (i) => startWithUndo(`u${i}`))).toEqual(times(3, () => undefined));
+  bench.write(job, [`run:later:${large}`]);
+  bench.engine.checkInvariants();
+  bench.engine = await bench.restored();
+  expect(startWithUndo("fourth")).toBeUndefined();
+  expect(startWithUndo("fifth")).toMatch(/more than 16777216 bytes of memory/);
+});
+
+test("responses with step records and unread signals stay below gRPC's limit of 4 MiB", () => {
+  const bench = new StepBench();
+  const [job] = bench.start();
+  const sizes = [2_000_000, 3_000_000, 10, 4_000_000];
+  const written = bench.write(job, sizes.map((bytes, i) => `run:r${i}:${json(bytes)}`));
+  expect([written.steps.length, written.hasMore]).toEqual([1, true]);
+  for (const bytes of [3_000_000, 3_000_000, 2000])
+    expect(bench.apply(signalCommand(job.jobId, "s", json(bytes))).refusal).toBeUndefined();
+  const pages = bench.pages(job.jobId);
+  const results = pages.map(({ steps }) => steps.map(({ resultJson }) => resultJson.length));
+  expect(results).toEqual([[2_000_000], [3_000_000], [10, 4_000_000], []]);
+  const signals = pages.at(-1)!.unreadSignals.map(({ valueJson, valueOmitted }) => valueOmitted || valueJson.length);
+  expect(signals).toEqual([3_000_000, true, 2000]);
 });
 
 test("a signal that wakes a job is accepted even if the job or the memory has no room for unread ones", () => {

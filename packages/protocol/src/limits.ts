@@ -6,12 +6,8 @@ import * as rules from "@corvo/gen/corvo/field-rules.js";
  * from the comments below, so write them for users. The limit of a single field is set by its option in the proto.
  */
 export const limits = {
-  /** The maximum size of a job's payload. You can change this limit with `--max-payload-size`. */
-  payloadBytesMax: 256 * 1024,
-  /** The maximum size of a job's result. */
-  resultBytesMax: rules.AckRequestRules.resultJson.maxBytes,
-  /** The maximum size of a job's checkpoint. */
-  checkpointBytesMax: rules.EnqueueRequestRules.checkpointJson.maxBytes,
+  /** The maximum size of a payload, a result, a checkpoint, a step's result or a signal. You can change this limit with `--max-payload-size`. */
+  payloadBytesMax: 4_000_000,
   /** The maximum size of the progress that a worker reports for a job. */
   progressBytesMax: rules.HeartbeatJobUpdateRules.progressJson.maxBytes,
   /** The maximum size of a job's tags, measured as JSON. */
@@ -111,14 +107,16 @@ export const limits = {
   stepsMax: rules.StepUpdateRules.start.maxItems,
   /** The maximum number of signals that a job keeps until it waits for them. One name can use at most half of what the other names leave free. */
   unreadSignalsMax: 2000,
-  /** The maximum total size of a job's unread signals, which names share in the same way. One signal counts as at most 256 KiB. */
-  unreadSignalsBytesMax: 8 * 1024 * 1024,
+  /** The maximum total size of a job's unread signals, which names share in the same way. */
+  unreadSignalsBytesMax: 64 * 1024 * 1024,
   /** A job token cannot send a signal while its job has this many unread signals of that name. */
   tokenSignalsOfNameMax: 20,
   /** A job token cannot send a signal while its job has this many unread signals in total. */
   tokenSignalsMax: 1600,
-  /** The maximum total size of a job's steps. One result or received signal counts as at most 256 KiB. */
-  stepsBytesMax: 8 * 1024 * 1024,
+  /** The maximum total size of a job's steps, including their results and the signals that they have received. */
+  stepsBytesMax: 64 * 1024 * 1024,
+  /** How much of that may be in the server's memory. This part has the steps' names, errors and undos, and an undo includes its step's result. */
+  stepsMemoryBytesMax: 16 * 1024 * 1024,
   /** The longest time that one step can sleep or wait. */
   stepWaitMsMax: rules.StepWaitRules.timeoutMs.max,
   /**
@@ -160,6 +158,16 @@ export const limits = {
   serverSettingsBytesMax: 8 * 1024 * 1024,
   /** The size at which the server starts a new entry in its replicated log. This limit does not affect clients. */
   entryBytesMax: 32 * 1024 * 1024,
+} as const;
+
+/** The limits that were different at engine level 1. They apply to old logs, and until an upgraded cluster's level rises. */
+export const limitsOfLevel1 = {
+  /** The default of `--max-payload-size`, and the most that one result or signal counts towards the two totals below. */
+  payloadBytesMax: 256 * 1024,
+  /** The limit for a job's result or checkpoint, which no flag changes. */
+  resultBytesMax: 256 * 1024,
+  unreadSignalsBytesMax: 8 * 1024 * 1024,
+  stepsBytesMax: 8 * 1024 * 1024,
 } as const;
 
 if (limits.messageBytesMax * 2 > limits.entryBytesMax)

@@ -3059,8 +3059,8 @@ type ServerInfo struct {
 	// APIVersion is the version of the API that the server implements.
 	APIVersion string
 
-	// PayloadBytesMax is the maximum size of a job's payload in bytes, as set by `--max-payload-size`. If it is 0,
-	// only the 16 MiB limit on requests applies.
+	// PayloadBytesMax is the maximum size in bytes of a payload, result, checkpoint or signal, as set by
+	// `--max-payload-size`. If it is 0, only the 16 MiB limit on requests applies.
 	PayloadBytesMax int64
 
 	// Features lists the optional features that the server supports, such as `flow`, `time_limit` and

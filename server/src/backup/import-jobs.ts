@@ -27,6 +27,7 @@ import { accessOf, RpcError, rejected, restExtensions, Turn } from "@corvo/trans
 import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
 import { assertCaller, type Caller, chosenNamespace } from "../rpc/admin-caller.js";
+import { sizeLimitsAt } from "../rpc/size-limits.js";
 import type { Shard } from "../shards/shard.js";
 import { toRpcError } from "../util/messages.js";
 import type { BackupDeps } from "./deps.js";
@@ -262,8 +263,7 @@ class Import {
   ): Promise<Imported> {
     const { plan, namespace } = this;
     const warnings = new ImportWarnings();
-    const { options } = this.context;
-    const requests = new ImportRequests(plan, warnings, payloadLimits(options.payloadBytesMax));
+    const requests = new ImportRequests(plan, warnings, this.sizeLimits());
     const counts = { restoredJobs: 0, skippedJobs: 0, skippedWorkflowJobs: 0 };
     let batch: Batch = { jobs: [], fields: [], bytes: 0, steps: 0 };
     const flush = async (): Promise<void> => {
@@ -312,16 +312,19 @@ class Import {
     }
   }
 
+  private sizeLimits() {
+    return payloadLimits(sizeLimitsAt(this.shard.replica.engine.level, this.context.options));
+  }
+
   /** Builds the command that enqueues a batch, and throws if one of its jobs is invalid. */
   private commandOf(batch: Batch): Command {
-    const { payloadBytesMax } = this.context.options;
     const body = toBinary(EnqueueBatchRequestSchema, create(EnqueueBatchRequestSchema, { jobs: batch.jobs }));
     if (body.length > limits.messageBytesMax)
       throw invalid(
         `${batch.fields[0]} is too large to import: a job must fit into one request of 16 MiB.`,
         batch.fields[0],
       );
-    const valid = validateEnqueueBatch(body, { ...payloadLimits(payloadBytesMax), rest: false, imported: true });
+    const valid = validateEnqueueBatch(body, { ...this.sizeLimits(), rest: false, imported: true });
     if (isRefusal(valid)) {
       const { message, field = "jobs" } = inFile(valid, batch);
       throw invalid(message, field);

@@ -1,10 +1,12 @@
 // Builds the enqueue requests for the jobs of an import, and collects warnings about jobs and settings that the import
 // had to skip or change.
+
 import { fromJson, type JsonValue, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { copiedOptions } from "@corvo/engine";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isJobIdText, jobOptionsFromJson, limits, withProtoFlow } from "@corvo/protocol";
+import type { SizeLimits } from "../rpc/size-limits.js";
 import type { FileValue, JsonFields } from "./import-file.js";
 import type { FileJob, ImportPlan } from "./import-plan.js";
 
@@ -31,10 +33,11 @@ const stableKeyBytesMax = 64;
  * jobs in a chain. The server wraps such a job's payload in an object that also holds the previous job's result or
  * error.
  */
-export function payloadLimits(givenBytesMax: number): { payloadBytesMax: number; payloadDepthMax: number } {
-  const addedBytesMax = Math.max(limits.resultBytesMax, 6 * limits.errorBytesMax) + 1024;
-  const payloadBytesMax = givenBytesMax === 0 ? limits.messageBytesMax : givenBytesMax + addedBytesMax;
-  return { payloadBytesMax, payloadDepthMax: limits.jsonDepthMax + 1 };
+export function payloadLimits(given: SizeLimits): SizeLimits & { payloadDepthMax: number } {
+  const resultBytesMax = given.resultBytesMax || limits.messageBytesMax;
+  const addedBytesMax = Math.max(resultBytesMax, 6 * limits.errorBytesMax) + 1024;
+  const payloadBytesMax = given.payloadBytesMax === 0 ? limits.messageBytesMax : given.payloadBytesMax + addedBytesMax;
+  return { payloadBytesMax, resultBytesMax, payloadDepthMax: limits.jsonDepthMax + 1 };
 }
 
 /** Builds the enqueue request for each job of a file. Payloads and other JSON documents keep their exact text. */
@@ -63,7 +66,7 @@ export class ImportRequests {
       queue: fields.string("queue"),
       payloadJson: fields.get("payload")?.document(this.payload.payloadBytesMax, this.payload.payloadDepthMax),
       tagsJson: fields.given("tags")?.document(limits.tagsBytesMax),
-      checkpointJson: fields.given("checkpoint")?.document(limits.checkpointBytesMax),
+      checkpointJson: fields.given("checkpoint")?.document(this.payload.resultBytesMax),
       priority: priorityOf(fields),
       importedHold,
       // A finished job has released its unique key and idempotency key. It is imported without them, because another

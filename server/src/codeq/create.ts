@@ -15,6 +15,7 @@ import { type Call, RpcError, rejected } from "@corvo/transport";
 import type { BackoffPolicy, CodeqSettings } from "../config/codeq/settings.js";
 import { hostCheck } from "../features/webhooks/addresses.js";
 import { executeOwn } from "../rpc/commands.js";
+import { sizeLimitsAt } from "../rpc/size-limits.js";
 import { timestamp } from "../util/messages.js";
 import { executeBatch } from "./batch.js";
 import type { CodeqDeps } from "./deps.js";
@@ -91,7 +92,7 @@ export class TaskCreator {
    * that was skipped, rejected or a duplicate. Call `createId` for such a task to get its ID or its error.
    */
   async addTogether(call: Call, tasks: readonly (NewTask | undefined)[]): Promise<(string | undefined)[]> {
-    const { codeq, payloadBytesMax } = this.deps.options;
+    const { codeq } = this.deps.options;
     const nowMs = this.deps.nowMs();
     const ids = new Array<string | undefined>(tasks.length).fill(undefined);
     const all: Item[] = [];
@@ -100,7 +101,8 @@ export class TaskCreator {
         all.push({ at, command: task.command, job: requestOf(task, keyOf(task.idempotencyKey), codeq, nowMs) });
     if (await this.addItems(call, all, ids)) return ids;
     const rule = commandRule(Verb.ENQUEUE);
-    const options = { payloadBytesMax, rest: false, checkHost: hostCheck(this.deps.options) };
+    const sizeLimits = sizeLimitsAt(this.deps.replica.engine.level, this.deps.options);
+    const options = { ...sizeLimits, rest: false, checkHost: hostCheck(this.deps.options) };
     const valid = all.filter(({ job }) => !isRefusal(rule.validate(written(encodeEnqueueRequest, job), options)));
     if (valid.length < all.length && (await this.addItems(call, valid, ids))) return ids;
     const parts = byQueue(valid).filter(({ length }) => length > 1 && length < valid.length);

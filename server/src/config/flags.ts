@@ -142,11 +142,11 @@ export const serverFlags: readonly ServerFlag[] = [
   {
     name: "max-payload-size",
     kind: "bytes",
-    default: "262144",
+    default: "4000000",
     min: 0,
     max: 16_000_000, // The rest of a request of 16 MiB is for the job's options.
     description:
-      "Maximum size of a job's payload, in bytes or with a unit such as 1MiB. You can raise it to 16MB. With 0, only the request size limit of 16 MiB applies.",
+      "Maximum size of a payload, a result, a checkpoint, a step's result or a signal, in bytes or with a unit such as 1MiB. You can raise it to 16MB. With 0, only the request size limit of 16 MiB applies.",
   },
   {
     name: "strict-requests",

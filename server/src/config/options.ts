@@ -3,7 +3,7 @@
 
 import { existsSync } from "node:fs";
 import type { BlockList } from "node:net";
-import { type Clock, parseDurationWithDays, systemClock } from "@corvo/protocol";
+import { type Clock, limitsOfLevel1, parseDurationWithDays, systemClock } from "@corvo/protocol";
 import { NotUtf8 } from "@corvo/protocol/saved-text";
 import type { Levels, LogClock, VirtualClock } from "@corvo/replica";
 import { readNetworks } from "../util/addresses.js";
@@ -59,6 +59,8 @@ export interface ServerOptions {
   entryCommandsMax: number;
   memoryBytesMax: number;
   payloadBytesMax: number;
+  /** The same while a cluster is at engine level 1, whose nodes have another default. */
+  level1PayloadBytesMax: number;
   /** Whether unknown fields and values in JSON are rejected instead of getting a warning. */
   strictRequests: boolean;
   /**
@@ -211,6 +213,7 @@ export function resolveServerOptions(
     entryCommandsMax: values["apply-multi-mode"] === "individual" ? 1 : Number.POSITIVE_INFINITY,
     memoryBytesMax: int("max-memory") || Math.floor(memoryBytes() / 2),
     payloadBytesMax: int("max-payload-size"),
+    level1PayloadBytesMax: named.has("max-payload-size") ? int("max-payload-size") : limitsOfLevel1.payloadBytesMax,
     strictRequests: values["strict-requests"] === "true",
     // An unset --retention or --backup-retention is passed on as an empty value instead of its default. Leaving out the
     // flag must never shorten the retention period that is stored with the data.

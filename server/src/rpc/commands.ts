@@ -38,6 +38,7 @@ import { checkAccessUnchanged, submitFor } from "./changes.js";
 import { callerOf, clientOfCall, namespaceOfJobs, readsOf } from "./context.js";
 import type { RpcDeps } from "./deps.js";
 import { checkedJson } from "./long-requests.js";
+import { sizeLimitsAt } from "./size-limits.js";
 
 type CommandMethod<M> =
   M extends DescMethodUnary<infer I, infer O>
@@ -213,15 +214,16 @@ export function validated(
 
 /** Validates a request with this server's limits. */
 export function validate(
-  { options, checkHost }: RpcDeps,
+  { options, replica, checkHost }: RpcDeps,
   call: Call,
   rule: CommandRule,
   request: Uint8Array,
   checkedJson?: CheckedJson,
 ): ValidRequest | Refusal {
-  const { payloadBytesMax } = options;
+  const { payloadBytesMax, resultBytesMax } = sizeLimitsAt(replica.engine.level, options);
+  const rest = call.protocol === "rest";
   const sender = principalOf(call)?.identity;
-  return rule.validate(request, { payloadBytesMax, rest: call.protocol === "rest", checkHost, checkedJson, sender });
+  return rule.validate(request, { payloadBytesMax, resultBytesMax, rest, checkHost, checkedJson, sender });
 }
 
 const limitVerbs = new Set<Verb | undefined>(LimitService.methods.map((method) => findVerb(method)));

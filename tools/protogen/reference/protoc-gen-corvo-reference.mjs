@@ -131,7 +131,8 @@ function fieldType(field, rules) {
   return name;
 }
 
-function limits({ required, min, max, above, maxLength, maxBytes, minItems, maxItems, words = [] }) {
+function limits(rules) {
+  const { required, min, max, above, maxLength, maxBytes, minItems, maxItems, words = [] } = rules;
   const number = (value) => value.toLocaleString("en-US");
   return [
     required && "Required.",
@@ -140,6 +141,7 @@ function limits({ required, min, max, above, maxLength, maxBytes, minItems, maxI
     max !== undefined && `Maximum: ${number(max)}.`,
     maxLength > 0 && `Maximum length: ${number(maxLength)}.`,
     maxBytes > 0 && `Maximum size: ${number(maxBytes / 1024)} KiB.`,
+    (rules.payload || rules.resultOrCheckpoint) && "Maximum size: `--max-payload-size`.",
     minItems > 0 && `Minimum number of items: ${number(minItems)}.`,
     maxItems > 0 && `Maximum number of items: ${number(maxItems)}.`,
     words.length > 0 && `Allowed values: ${words.map(code).join(", ")}.`,

@@ -8,6 +8,7 @@ const defaults = {
   ...{ required: false, maxLength: 0, maxBytes: 0, truncateBytes: 0, minItems: 0, maxItems: 0, restMaxItems: 0 },
   ...{ payload: false, jsonObject: false, jsonText: false, words: [], ignoreCase: false, pattern: "", refusal: "" },
   ...{ format: 0, names: 0, min: undefined, max: undefined, above: undefined, anyInImport: false },
+  resultOrCheckpoint: false,
 };
 
 function literal(rules) {

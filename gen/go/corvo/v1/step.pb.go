@@ -935,7 +935,7 @@ type StepFinish struct {
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The record's `runs` when the server said to run the function. The server ignores a second report of the same run.
 	Run uint32 `protobuf:"varint,2,opt,name=run,proto3" json:"run,omitempty"`
-	// The function's return value, as JSON. It has the same size limit as a payload.
+	// The function's return value, as JSON.
 	ResultJson string `protobuf:"bytes,3,opt,name=result_json,json=resultJson,proto3" json:"result_json,omitempty"`
 	// The error message, if the function has failed. This uses one of the step's attempts. Text beyond 4 KiB is
 	// truncated.
@@ -1624,7 +1624,9 @@ type UnreadSignal struct {
 	// When the signal arrived.
 	SentAt *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=sent_at,json=sentAt,proto3" json:"sent_at,omitempty"`
 	// True if the signal has parked the job, because it came after its wait had timed out. It does so only once.
-	Late          bool `protobuf:"varint,220,opt,name=late,proto3" json:"late,omitempty"`
+	Late bool `protobuf:"varint,220,opt,name=late,proto3" json:"late,omitempty"`
+	// True if `value_json` is left out, because the values of the earlier signals fill the response.
+	ValueOmitted  bool `protobuf:"varint,215,opt,name=value_omitted,json=valueOmitted,proto3" json:"value_omitted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1683,6 +1685,13 @@ func (x *UnreadSignal) GetSentAt() *timestamppb.Timestamp {
 func (x *UnreadSignal) GetLate() bool {
 	if x != nil {
 		return x.Late
+	}
+	return false
+}
+
+func (x *UnreadSignal) GetValueOmitted() bool {
+	if x != nil {
+		return x.ValueOmitted
 	}
 	return false
 }
@@ -1998,7 +2007,7 @@ type SignalJobRequest struct {
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// The signal's name, for example `paid`.
 	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
-	// The value that the waiting step receives, as JSON. It has the same size limit as a payload. The default is `true`.
+	// The value that the waiting step receives, as JSON. The default is `true`.
 	ValueJson string `protobuf:"bytes,5,opt,name=value_json,json=valueJson,proto3" json:"value_json,omitempty"`
 	// The server sets this field if the caller uses a token from `CreateJobToken`. Such a caller may leave fewer unread
 	// signals on a job than other callers may.
@@ -2401,13 +2410,14 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x10ListStepsRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x1f\n" +
 	"\x06cursor\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\x06cursor\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xa3\x01\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xc9\x01\n" +
 	"\fUnreadSignal\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12%\n" +
 	"\n" +
 	"value_json\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\tvalueJson\x123\n" +
 	"\asent_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x06sentAt\x12\x13\n" +
-	"\x04late\x18\xdc\x01 \x01(\bR\x04late:\x06\x9a\xb5\x18\x02\b\x01\"\xf5\x01\n" +
+	"\x04late\x18\xdc\x01 \x01(\bR\x04late\x12$\n" +
+	"\rvalue_omitted\x18\xd7\x01 \x01(\bR\fvalueOmitted:\x06\x9a\xb5\x18\x02\b\x01\"\xf5\x01\n" +
 	"\x11ListStepsResponse\x122\n" +
 	"\x05steps\x18\x01 \x03(\v2\x14.corvo.v1.StepRecordB\x06\x8a\xb5\x18\x02\x18\x01R\x05steps\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x19\n" +

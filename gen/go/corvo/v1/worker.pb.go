@@ -780,8 +780,7 @@ type EnqueueRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the queue. Corvo creates the queue when you first use it.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	// The job's input, as any JSON value. The worker receives it exactly as you sent it. The default is `{}`. The size
-	// limit is 256 KiB, unless the server was started with a different `--max-payload-size`.
+	// The job's input, as any JSON value. The worker receives it exactly as you sent it. The default is `{}`.
 	PayloadJson string `protobuf:"bytes,2,opt,name=payload_json,json=payloadJson,proto3" json:"payload_json,omitempty"`
 	// Makes the job an agent job, which runs in several iterations within the limits that you set here.
 	Agent *AgentConfig `protobuf:"bytes,3,opt,name=agent,proto3" json:"agent,omitempty"`
@@ -3883,8 +3882,7 @@ type LifecycleEnqueueItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the queue. Corvo creates the queue when you first use it.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	// The job's input, as any JSON value. The worker receives it exactly as you sent it. The default is `{}`. The size
-	// limit is 256 KiB, unless the server was started with a different `--max-payload-size`.
+	// The job's input, as any JSON value. The worker receives it exactly as you sent it. The default is `{}`.
 	PayloadJson string `protobuf:"bytes,2,opt,name=payload_json,json=payloadJson,proto3" json:"payload_json,omitempty"`
 	// Makes the job an agent job, which runs in several iterations within the limits that you set here.
 	Agent *AgentConfig `protobuf:"bytes,3,opt,name=agent,proto3" json:"agent,omitempty"`
@@ -6212,8 +6210,8 @@ type GetServerInfoResponse struct {
 	ServerVersion string `protobuf:"bytes,1,opt,name=server_version,json=serverVersion,proto3" json:"server_version,omitempty"`
 	// The version of the API that the server implements.
 	ApiVersion string `protobuf:"bytes,2,opt,name=api_version,json=apiVersion,proto3" json:"api_version,omitempty"`
-	// The maximum size of a job's payload in bytes, as set by `--max-payload-size`. If it is 0, only the 16 MiB limit on
-	// requests applies.
+	// The maximum size in bytes of a payload, result, checkpoint or signal, as set by `--max-payload-size`. If it is 0,
+	// only the 16 MiB limit on requests applies.
 	PayloadBytesMax int64 `protobuf:"varint,100,opt,name=payload_bytes_max,json=payloadBytesMax,proto3" json:"payload_bytes_max,omitempty"`
 	// The ID of the cluster, which is the same on all of its nodes. Before an SDK follows the `Corvo-Leader` header, it
 	// compares this ID to make sure that the URL leads to the same cluster.
@@ -6542,7 +6540,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x06\x8a\xb5\x18\x02P\x01R\x04flow\x12L\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B'\x8a\xb5\x18#2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
 	"time_limitR\vtimeLimitMsB\x0e\n" +
-	"\f_max_retries\"\x98\x12\n" +
+	"\f_max_retries\"\x96\x12\n" +
 	"\x0eEnqueueRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12.\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\vpayloadJson\x12+\n" +
@@ -6576,8 +6574,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x11codeq_trace_state\x18\xb4\x01 \x01(\tB\x13\x8a\xb5\x18\x0f\x12\n" +
 	"tracestate`\x80\bR\x0fcodeqTraceState\x125\n" +
 	"\x12codeq_max_attempts\x18\xb5\x01 \x01(\rB\x06\x8a\xb5\x18\x02 \x01R\x10codeqMaxAttempts\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x124\n" +
-	"\x0fcheckpoint_json\x18o \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\x0echeckpointJson\x12%\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x122\n" +
+	"\x0fcheckpoint_json\x18o \x01(\tB\t\x8a\xb5\x18\x05\b\x01\xb8\r\x01R\x0echeckpointJson\x12%\n" +
 	"\tparent_id\x18p \x01(\tB\b\x8a\xb5\x18\x04@\b`@R\bparentId\x129\n" +
 	"\x0fexpire_after_ms\x18q \x01(\x03B\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00 ^s\x1dBR\rexpireAfterMs\x12@\n" +
 	"\x13retry_base_delay_ms\x18r \x01(\x03B\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00 ^s\x1dBR\x10retryBaseDelayMs\x12>\n" +
@@ -6753,14 +6751,14 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x11cache_read_tokens\x18\x04 \x01(\x03R\x0fcacheReadTokens\x12!\n" +
 	"\x05model\x18\x05 \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80\bR\x05model\x12'\n" +
 	"\bprovider\x18\x06 \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80\bR\bprovider\x12(\n" +
-	"\bcost_usd\x18\a \x01(\x01B\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x80\x84.AR\acostUsd\"\xdf\x06\n" +
+	"\bcost_usd\x18\a \x01(\x01B\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x80\x84.AR\acostUsd\"\xdb\x06\n" +
 	"\n" +
 	"AckRequest\x12\x1d\n" +
-	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12,\n" +
-	"\vresult_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12*\n" +
+	"\vresult_json\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05\b\x01\xb8\r\x01R\n" +
 	"resultJson\x12+\n" +
-	"\x05usage\x18\x03 \x01(\v2\x15.corvo.v1.UsageReportR\x05usage\x124\n" +
-	"\x0fcheckpoint_json\x18\x04 \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\x0echeckpointJson\x12C\n" +
+	"\x05usage\x18\x03 \x01(\v2\x15.corvo.v1.UsageReportR\x05usage\x122\n" +
+	"\x0fcheckpoint_json\x18\x04 \x01(\tB\t\x8a\xb5\x18\x05\b\x01\xb8\r\x01R\x0echeckpointJson\x12C\n" +
 	"\fagent_status\x18\x05 \x01(\tB \x8a\xb5\x18\x1c\x8a\x01\x04done\x8a\x01\bcontinue\x8a\x01\x04hold\xd8\x01\x01R\vagentStatus\x12(\n" +
 	"\vhold_reason\x18\x06 \x01(\tB\a\x8a\xb5\x18\x03\xb8\x01\x01R\n" +
 	"holdReason\x12%\n" +
@@ -6791,16 +6789,16 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x05state\x18x \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\x05state\x12'\n" +
 	"\vhold_reason\x18y \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\n" +
 	"holdReason\x12$\n" +
-	"\titeration\x18z \x01(\x05B\x06\x8a\xb5\x18\x02 \x01R\titeration:\x06\x9a\xb5\x18\x02\b\x01\"\xdb\x04\n" +
+	"\titeration\x18z \x01(\x05B\x06\x8a\xb5\x18\x02 \x01R\titeration:\x06\x9a\xb5\x18\x02\b\x01\"\xd7\x04\n" +
 	"\fAckBatchItem\x12\x1d\n" +
-	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12,\n" +
-	"\vresult_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12*\n" +
+	"\vresult_json\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05\b\x01\xb8\r\x01R\n" +
 	"resultJson\x12+\n" +
 	"\x05usage\x18\x03 \x01(\v2\x15.corvo.v1.UsageReportR\x05usage\x12\x14\n" +
 	"\x05fence\x18d \x01(\x04R\x05fence\x12$\n" +
 	"\tworker_id\x18e \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\bworkerId\x12\x18\n" +
-	"\aattempt\x18f \x01(\rR\aattempt\x124\n" +
-	"\x0fcheckpoint_json\x18x \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\x0echeckpointJson\x12C\n" +
+	"\aattempt\x18f \x01(\rR\aattempt\x122\n" +
+	"\x0fcheckpoint_json\x18x \x01(\tB\t\x8a\xb5\x18\x05\b\x01\xb8\r\x01R\x0echeckpointJson\x12C\n" +
 	"\fagent_status\x18y \x01(\tB \x8a\xb5\x18\x1c\x8a\x01\x04done\x8a\x01\bcontinue\x8a\x01\x04hold\xd8\x01\x01R\vagentStatus\x12(\n" +
 	"\vhold_reason\x18z \x01(\tB\a\x8a\xb5\x18\x03\xb8\x01\x01R\n" +
 	"holdReason\x12 \n" +
@@ -6976,14 +6974,14 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\fFailResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12B\n" +
 	"\x0fnext_attempt_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\rnextAttemptAt\x125\n" +
-	"\x12attempts_remaining\x18\x03 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x11attemptsRemaining:\x06\x9a\xb5\x18\x02\b\x01\"\xb3\x05\n" +
+	"\x12attempts_remaining\x18\x03 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x11attemptsRemaining:\x06\x9a\xb5\x18\x02\b\x01\"\xaf\x05\n" +
 	"\rCommitRequest\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04@\x03X\x01R\x05jobId\x12C\n" +
 	"\fagent_status\x18\x02 \x01(\tB \x8a\xb5\x18\x1c\x8a\x01\x04done\x8a\x01\bcontinue\x8a\x01\x04hold\xd8\x01\x01R\vagentStatus\x12\x12\n" +
-	"\x04keep\x18\x03 \x01(\bR\x04keep\x12,\n" +
-	"\vresult_json\x18\x04 \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\n" +
-	"resultJson\x124\n" +
-	"\x0fcheckpoint_json\x18\x05 \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\x0echeckpointJson\x12+\n" +
+	"\x04keep\x18\x03 \x01(\bR\x04keep\x12*\n" +
+	"\vresult_json\x18\x04 \x01(\tB\t\x8a\xb5\x18\x05\b\x01\xb8\r\x01R\n" +
+	"resultJson\x122\n" +
+	"\x0fcheckpoint_json\x18\x05 \x01(\tB\t\x8a\xb5\x18\x05\b\x01\xb8\r\x01R\x0echeckpointJson\x12+\n" +
 	"\x05usage\x18\x06 \x01(\v2\x15.corvo.v1.UsageReportR\x05usage\x12(\n" +
 	"\vhold_reason\x18\a \x01(\tB\a\x8a\xb5\x18\x03\xb8\x01\x01R\n" +
 	"holdReason\x12\x1f\n" +
@@ -7005,10 +7003,10 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"holdReason\x12\x1c\n" +
 	"\titeration\x18\x04 \x01(\x05R\titeration\x12<\n" +
 	"\boutcomes\x18e \x03(\x0e2\x18.corvo.v1.EnqueueOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\xaf\x05\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\xab\x05\n" +
 	"\x0eReleaseRequest\x12\x1f\n" +
-	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04@\x03X\x01R\x05jobId\x124\n" +
-	"\x0fcheckpoint_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\x0echeckpointJson\x12\x14\n" +
+	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04@\x03X\x01R\x05jobId\x122\n" +
+	"\x0fcheckpoint_json\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05\b\x01\xb8\r\x01R\x0echeckpointJson\x12\x14\n" +
 	"\x05fence\x18d \x01(\x04R\x05fence\x12$\n" +
 	"\tworker_id\x18e \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\bworkerId\x12\x18\n" +
 	"\aattempt\x18f \x01(\rR\aattempt\x12&\n" +
@@ -7024,13 +7022,13 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\tartifacts\x18\x96\x01 \x03(\v2\x15.corvo.v1.JobArtifactB\r\x8a\xb5\x18\t \x01hd\xc0\x01\x80\x80\x10R\tartifacts\x12,\n" +
 	"\vcodeq_error\x18\x98\x01 \x01(\tB\n" +
 	"\x8a\xb5\x18\x06 \x01`\x80\x80\x10R\n" +
-	"codeqError\x12:\n" +
-	"\x11codeq_result_json\x18\x99\x01 \x01(\tB\r\x8a\xb5\x18\t\b\x01 \x01\xc0\x01\x80\x80\x10R\x0fcodeqResultJson:\x06\x9a\xb5\x18\x02\b\x01\"1\n" +
+	"codeqError\x128\n" +
+	"\x11codeq_result_json\x18\x99\x01 \x01(\tB\v\x8a\xb5\x18\a\b\x01 \x01\xb8\r\x01R\x0fcodeqResultJson:\x06\x9a\xb5\x18\x02\b\x01\"1\n" +
 	"\x0fReleaseResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xe7\x02\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xe5\x02\n" +
 	"\x12HeartbeatJobUpdate\x122\n" +
-	"\rprogress_json\x18\x01 \x01(\tB\r\x8a\xb5\x18\t\b\x01(\x01\xc0\x01\x80\x80\x04R\fprogressJson\x126\n" +
-	"\x0fcheckpoint_json\x18\x02 \x01(\tB\r\x8a\xb5\x18\t\b\x01(\x01\xc0\x01\x80\x80\x10R\x0echeckpointJson\x12+\n" +
+	"\rprogress_json\x18\x01 \x01(\tB\r\x8a\xb5\x18\t\b\x01(\x01\xc0\x01\x80\x80\x04R\fprogressJson\x124\n" +
+	"\x0fcheckpoint_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x01(\x01\xb8\r\x01R\x0echeckpointJson\x12+\n" +
 	"\x05usage\x18\x03 \x01(\v2\x15.corvo.v1.UsageReportR\x05usage\x12!\n" +
 	"\fstream_delta\x18\x04 \x01(\tR\vstreamDelta\x12\x14\n" +
 	"\x05fence\x18d \x01(\x04R\x05fence\x12$\n" +

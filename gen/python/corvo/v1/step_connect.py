@@ -67,8 +67,8 @@ class StepService(Protocol):
         """
         Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
         step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
-        signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
-        with `QUOTA_EXCEEDED`.
+        signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 32 MiB under one name, and rejects further
+        ones with `QUOTA_EXCEEDED`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -302,8 +302,8 @@ class StepServiceClient(ConnectClient, service=StepService):
             """
             Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
             step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
-            signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
-            with `QUOTA_EXCEEDED`.
+            signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 32 MiB under one name, and rejects further
+            ones with `QUOTA_EXCEEDED`.
             """
             ...
 
@@ -349,8 +349,8 @@ class StepServiceSync(Protocol):
         """
         Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
         step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
-        signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
-        with `QUOTA_EXCEEDED`.
+        signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 32 MiB under one name, and rejects further
+        ones with `QUOTA_EXCEEDED`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -578,8 +578,8 @@ class StepServiceClientSync(ConnectClientSync, service=StepServiceSync):
             """
             Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
             step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
-            signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
-            with `QUOTA_EXCEEDED`.
+            signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 32 MiB under one name, and rejects further
+            ones with `QUOTA_EXCEEDED`.
             """
             ...
 

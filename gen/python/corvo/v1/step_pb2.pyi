@@ -319,16 +319,18 @@ class ListStepsRequest(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., cursor: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class UnreadSignal(_message.Message):
-    __slots__ = ("name", "value_json", "sent_at", "late")
+    __slots__ = ("name", "value_json", "sent_at", "late", "value_omitted")
     NAME_FIELD_NUMBER: _ClassVar[int]
     VALUE_JSON_FIELD_NUMBER: _ClassVar[int]
     SENT_AT_FIELD_NUMBER: _ClassVar[int]
     LATE_FIELD_NUMBER: _ClassVar[int]
+    VALUE_OMITTED_FIELD_NUMBER: _ClassVar[int]
     name: str
     value_json: str
     sent_at: _timestamp_pb2.Timestamp
     late: bool
-    def __init__(self, name: _Optional[str] = ..., value_json: _Optional[str] = ..., sent_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., late: _Optional[bool] = ...) -> None: ...
+    value_omitted: bool
+    def __init__(self, name: _Optional[str] = ..., value_json: _Optional[str] = ..., sent_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., late: _Optional[bool] = ..., value_omitted: _Optional[bool] = ...) -> None: ...
 
 class ListStepsResponse(_message.Message):
     __slots__ = ("steps", "cursor", "has_more", "restarted", "unread_signals", "log_index")

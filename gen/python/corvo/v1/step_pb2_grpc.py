@@ -94,8 +94,8 @@ class StepServiceServicer:
     def SignalJob(self, request, context):
         """Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
         step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
-        signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
-        with `QUOTA_EXCEEDED`.
+        signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 32 MiB under one name, and rejects further
+        ones with `QUOTA_EXCEEDED`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -209,7 +209,7 @@ export const methods = {
   ]},
   enqueue: {"routes":[{"verb":"POST","path":"/api/v1/enqueue","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"queue","kind":"text","required":true,"help":["The name of the queue.","Corvo creates the queue when you first use it."]},
-    {"name":"payload","kind":"json","help":["The job's input, as any JSON value.","The worker receives it exactly as you sent it.","The default is {}.","The size limit is 256 KiB, unless the server was started with a different --max-payload-size."]},
+    {"name":"payload","kind":"json","help":["The job's input, as any JSON value.","The worker receives it exactly as you sent it.","The default is {}."]},
     {"name":"agent","kind":"object","help":["Makes the job an agent job, which runs in several iterations within the limits that you set here."],"fields":[{"name":"max_iterations","kind":"integer","help":["The maximum number of iterations.","When the job reaches this limit, it is held until a person approves it.","The default, 0, means no limit."]},{"name":"max_cost_usd","kind":"number","help":["The maximum total cost in US dollars.","When the job exceeds this limit, it is held until a person approves it.","The default, 0, means no limit."]},{"name":"iteration_timeout","kind":"duration","help":["How long one iteration may run after it was fetched, for example 90s or 2m.","It works like the job's time_limit_ms.","By default there is no time limit."]}]},
     {"name":"priority","kind":"text","words":["critical","high","normal","low","3","4","5","6","7","8","9"],"help":["The job's priority within its queue.","From highest to lowest, the priorities are critical, high, normal, and the digits 3 to 9.","low means 5.","The default is normal."]},
     {"name":"unique_key","kind":"text","help":["Prevents duplicate jobs.","While a job with this key is unfinished, enqueuing another job with the same key in the same queue returns the existing job.","The key is released when the job is completed, dead, cancelled or deleted."]},
@@ -745,7 +745,7 @@ export const methods = {
   signalJob: {"routes":[{"verb":"POST","path":"/api/v1/signals","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
     {"name":"name","kind":"text","required":true,"help":["The signal's name, for example paid."]},
-    {"name":"value","kind":"json","help":["The value that the waiting step receives, as JSON.","It has the same size limit as a payload.","The default is true."]},
+    {"name":"value","kind":"json","help":["The value that the waiting step receives, as JSON.","The default is true."]},
   ]},
   deleteSignals: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/delete-signals","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},

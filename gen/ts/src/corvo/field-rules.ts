@@ -1,9 +1,9 @@
 // @generated from proto/ by protoc-gen-corvo-tables. Do not edit.
 import type { FieldRules } from "./options/v1/options_pb.js";
 
-export type Rules = Readonly<Pick<FieldRules, "required" | "maxLength" | "maxBytes" | "truncateBytes" | "minItems" | "maxItems" | "restMaxItems" | "payload" | "jsonObject" | "jsonText" | "words" | "ignoreCase" | "pattern" | "refusal" | "format" | "names" | "min" | "max" | "above" | "anyInImport"> & { items?: Rules }>;
+export type Rules = Readonly<Pick<FieldRules, "required" | "maxLength" | "maxBytes" | "truncateBytes" | "minItems" | "maxItems" | "restMaxItems" | "payload" | "jsonObject" | "jsonText" | "words" | "ignoreCase" | "pattern" | "refusal" | "format" | "names" | "min" | "max" | "above" | "anyInImport" | "resultOrCheckpoint"> & { items?: Rules }>;
 
-export const noRules: Rules = { required: false, maxLength: 0, maxBytes: 0, truncateBytes: 0, minItems: 0, maxItems: 0, restMaxItems: 0, payload: false, jsonObject: false, jsonText: false, words: [], ignoreCase: false, pattern: "", refusal: "", format: 0, names: 0, min: undefined, max: undefined, above: undefined, anyInImport: false, items: undefined };
+export const noRules: Rules = { required: false, maxLength: 0, maxBytes: 0, truncateBytes: 0, minItems: 0, maxItems: 0, restMaxItems: 0, payload: false, jsonObject: false, jsonText: false, words: [], ignoreCase: false, pattern: "", refusal: "", format: 0, names: 0, min: undefined, max: undefined, above: undefined, anyInImport: false, resultOrCheckpoint: false, items: undefined };
 
 export const ListQueuesRequestRules = /*@__PURE__*/ (() => ({
   pattern: { ...noRules, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*" },
@@ -245,7 +245,7 @@ export const EnqueueRequestRules = /*@__PURE__*/ (() => ({
   traceparent: { ...noRules, maxLength: 64 },
   codeqCommand: { ...noRules, maxLength: 1024 },
   codeqTraceState: { ...noRules, maxLength: 1024 },
-  checkpointJson: { ...noRules, maxBytes: 262144, jsonText: true },
+  checkpointJson: { ...noRules, jsonText: true, resultOrCheckpoint: true },
   parentId: { ...noRules, maxLength: 64, names: 8 },
   expireAfterMs: { ...noRules, max: 31622400000 },
   retryBaseDelayMs: { ...noRules, max: 31622400000 },
@@ -299,8 +299,8 @@ export const FetchBatchRequestRules = /*@__PURE__*/ (() => ({
 
 export const AckRequestRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
-  resultJson: { ...noRules, maxBytes: 262144, jsonText: true },
-  checkpointJson: { ...noRules, maxBytes: 262144, jsonText: true },
+  resultJson: { ...noRules, jsonText: true, resultOrCheckpoint: true },
+  checkpointJson: { ...noRules, jsonText: true, resultOrCheckpoint: true },
   agentStatus: { ...noRules, words: ["done","continue","hold"], ignoreCase: true },
   traceJson: { ...noRules, jsonText: true },
   workerId: { ...noRules, maxLength: 255 },
@@ -332,8 +332,8 @@ export const FailRequestRules = /*@__PURE__*/ (() => ({
 export const CommitRequestRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true, names: 3 },
   agentStatus: { ...noRules, words: ["done","continue","hold"], ignoreCase: true },
-  resultJson: { ...noRules, maxBytes: 262144, jsonText: true },
-  checkpointJson: { ...noRules, maxBytes: 262144, jsonText: true },
+  resultJson: { ...noRules, jsonText: true, resultOrCheckpoint: true },
+  checkpointJson: { ...noRules, jsonText: true, resultOrCheckpoint: true },
   jobs: { ...noRules, maxItems: 10000 },
   workerId: { ...noRules, maxLength: 255 },
   requestId: { ...noRules, maxLength: 128 },
@@ -343,14 +343,14 @@ export const CommitRequestRules = /*@__PURE__*/ (() => ({
 
 export const ReleaseRequestRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true, names: 3 },
-  checkpointJson: { ...noRules, maxBytes: 262144, jsonText: true },
+  checkpointJson: { ...noRules, jsonText: true, resultOrCheckpoint: true },
   workerId: { ...noRules, maxLength: 255 },
   requestId: { ...noRules, maxLength: 128 },
   delayMs: { ...noRules, min: 0, max: 31622400000 },
   limits: { ...noRules, maxItems: 4 },
   artifacts: { ...noRules, maxBytes: 262144, maxItems: 100 },
   codeqError: { ...noRules, maxLength: 262144 },
-  codeqResultJson: { ...noRules, maxBytes: 262144, jsonText: true },
+  codeqResultJson: { ...noRules, jsonText: true, resultOrCheckpoint: true },
 }))();
 
 export const HeartbeatRequestRules = /*@__PURE__*/ (() => ({
@@ -409,7 +409,7 @@ export const RejectJobRequestRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
   requestId: { ...noRules, maxLength: 128 },
   payloadJson: { ...noRules, payload: true, jsonText: true },
-  checkpointJson: { ...noRules, maxBytes: 262144, jsonText: true },
+  checkpointJson: { ...noRules, jsonText: true, resultOrCheckpoint: true },
   note: { ...noRules, maxLength: 4096 },
   holdId: { ...noRules, maxLength: 64, names: 1 },
 }))();
@@ -890,9 +890,9 @@ export const LimitReportRules = /*@__PURE__*/ (() => ({
 
 export const AckBatchItemRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
-  resultJson: { ...noRules, maxBytes: 262144, jsonText: true },
+  resultJson: { ...noRules, jsonText: true, resultOrCheckpoint: true },
   workerId: { ...noRules, maxLength: 255 },
-  checkpointJson: { ...noRules, maxBytes: 262144, jsonText: true },
+  checkpointJson: { ...noRules, jsonText: true, resultOrCheckpoint: true },
   agentStatus: { ...noRules, words: ["done","continue","hold"], ignoreCase: true },
   artifacts: { ...noRules, maxBytes: 262144, maxItems: 100 },
   limits: { ...noRules, maxItems: 4 },
@@ -901,7 +901,7 @@ export const AckBatchItemRules = /*@__PURE__*/ (() => ({
 
 export const HeartbeatJobUpdateRules = /*@__PURE__*/ (() => ({
   progressJson: { ...noRules, maxBytes: 65536, jsonObject: true, jsonText: true },
-  checkpointJson: { ...noRules, maxBytes: 262144, jsonObject: true, jsonText: true },
+  checkpointJson: { ...noRules, jsonObject: true, jsonText: true, resultOrCheckpoint: true },
   workerId: { ...noRules, maxLength: 255 },
   leaseDuration: { ...noRules, max: 86400 },
 }))();

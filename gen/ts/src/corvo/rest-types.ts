@@ -1862,6 +1862,7 @@ export interface UnreadSignal {
   value?: unknown;
   sent_at?: string;
   late?: boolean;
+  value_omitted?: boolean;
 }
 
 export interface PreviewedStep {

@@ -14,6 +14,12 @@ export const tickJobsMax = 1000;
 export const fetchBytesMax = 4 * 1024 * 1024;
 
 /**
+ * From level 2 on, a fetch takes a further job only if its jobs then have at most this many bytes in the response. gRPC
+ * libraries receive 4 MiB by default, and the rest is for a frame's outcomes and the IDs of its new jobs.
+ */
+export const fetchedJobsBytesMax = 3.5 * 1024 * 1024;
+
+/**
  * A command stops reading tags for budgets and approval policies after this much work, where each byte of tags counts
  * as 1. That is enough for an SDK's frame of 2,000 acks, even if every job has the largest allowed tags.
  */

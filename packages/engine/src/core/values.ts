@@ -47,7 +47,11 @@ export function inlineBytes(textBytes: number): number {
  */
 export function storeValue(s: State, row: number, buf: Uint8Array, start = 0, end = buf.length): Uint8Array {
   const text = buf.subarray(start, end);
-  if (!needsValue(buf, start, end)) return text;
+  return needsValue(buf, start, end) ? storeAsValue(s, row, text) : text;
+}
+
+/** Like `storeValue`, but also makes a value of a short text. */
+export function storeAsValue(s: State, row: number, text: Uint8Array): Uint8Array {
   s.jobs.keep(row);
   s.jobs.setHasValues(row, true);
   s.work.archivedBytes += text.length;

@@ -27,7 +27,7 @@ import { limits, type Refusal, refuse } from "@corvo/protocol";
 import { type Command, hasWrittenEnough, isSchedulerWorkSpent, isTagWorkSpent, listTooLong } from "../core/command.js";
 import { readDocument } from "../core/document.js";
 import { always, type FetchFields, type LeaseCheck } from "../core/hooks.js";
-import { fetchBytesMax, skippedJobsMax } from "../core/limits.js";
+import { fetchBytesMax, fetchedJobsBytesMax, skippedJobsMax } from "../core/limits.js";
 import { assign, enter, leave } from "../core/lists.js";
 import { readValue, type ValueField, ValueUnreadable } from "../core/read-values.js";
 import { findQueue } from "../core/resolve.js";
@@ -114,6 +114,11 @@ export function textBytes(s: State, row: number): number {
   const document = jobs.document(row);
   const inMemory = arena.length(jobs.request(row)) + (document === 0 ? 0 : arena.length(document));
   return jobs.hasValues(row) ? inMemory + bytesOfValues(referencesOfTexts(s, row)) : inMemory;
+}
+
+/** Returns the most that a response adds to a job's stored bytes, such as its ID, its fence and the fields of features. */
+function addedBytes(s: State, row: number, queue: Queue): number {
+  return queue.name.length + (s.jobs.flags(row) === 0 ? 90 : 250);
 }
 
 function lease(s: State, row: number, queue: Queue, leaseMs: number, worker: Worker | undefined): void {
@@ -290,7 +295,7 @@ function putStored(
  * crash isolation can take a job out of line instead.
  *
  * Once the worker's free slots are filled, only jobs that may be prefetched are leased. Large jobs can end the fetch
- * early (see `fetchBytesMax` and `tagWorkMax`), and so can keys that are costly to update (see `schedulerUpdatesMax`).
+ * early (see `fetchedJobsBytesMax` and `tagWorkMax`), and so can keys that are costly to update (see `schedulerUpdatesMax`).
  */
 export function leaseJobs(s: State, r: FetchFields, countMax: number, write: (row: number) => void): void {
   const leaseMs = Math.min(r.leaseDuration > 0 ? r.leaseDuration * 1000 : limits.leaseMsDefault, limits.leaseMsMax);
@@ -300,6 +305,8 @@ export function leaseJobs(s: State, r: FetchFields, countMax: number, write: (ro
   let fetchedSuspicion: number = Suspicion.none;
   const freeSlots = r.hasFreeSlots ? r.freeSlots! : countMax;
   const { work, grants } = s;
+  // Level 1 looks at the size only after it has leased a job.
+  let roomBytes = s.level >= 2 ? fetchedJobsBytesMax : Infinity;
   grants.start = s.out.pos;
   for (let i = 0; i < r.queuesCount && s.granted < countMax && work.leasedBytes < fetchBytesMax; i++) {
     const queue = findQueue(s, r.buf, r.queuesStart[i], r.queuesEnd[i]);
@@ -314,6 +321,10 @@ export function leaseJobs(s: State, r: FetchFields, countMax: number, write: (ro
       const row = nextJobIn(queue, s.logTimeMs);
       if (defaults !== undefined) applyDefaults(s, row, defaults);
       if (s.granted >= freeSlots && !mayWaitInWorker(s, row, queue)) break;
+      const bytes = textBytes(s, row);
+      const responseBytes = bytes + addedBytes(s, row, queue);
+      if (responseBytes > roomBytes && s.granted > 0) return s.wake(queue);
+      const staysUnchanged = check === undefined && s.jobs.flags(row) === 0;
       const takeOutOfLine = check?.(row);
       const suspicion = s.jobs.suspicion(row);
       const mustWait =
@@ -329,7 +340,8 @@ export function leaseJobs(s: State, r: FetchFields, countMax: number, write: (ro
       fetchedSuspicion = Math.max(fetchedSuspicion, suspicion);
       lease(s, row, queue, leaseMs, worker);
       grants.seqs[s.granted++] = s.jobs.seq(row);
-      work.leasedBytes += textBytes(s, row);
+      work.leasedBytes += staysUnchanged ? bytes : textBytes(s, row);
+      roomBytes -= responseBytes;
       if (s.hasCaller) write(row);
       grants.end = s.out.pos;
     }

@@ -81,9 +81,9 @@ describe("enqueue", () => {
       "PAYLOAD_TOO_LARGE payload_json: payload too large: 20 bytes (max 19)",
     );
     expect(
-      enqueue({ ...q, payloadJson: JSON.stringify("x".repeat(300_000)) }, { ...defaultOptions, payloadBytesMax: 0 }),
+      enqueue({ ...q, payloadJson: JSON.stringify("x".repeat(4_000_000)) }, { ...defaultOptions, payloadBytesMax: 0 }),
     ).toBe("as it came");
-    expect(enqueue({ ...q, payloadJson: JSON.stringify("x".repeat(300_000)) })).toContain("PAYLOAD_TOO_LARGE");
+    expect(enqueue({ ...q, payloadJson: JSON.stringify("x".repeat(4_000_000)) })).toContain("PAYLOAD_TOO_LARGE");
     expect(
       validation.validateEnqueue(encode(worker.EnqueueRequestSchema, { ...q, payloadJson }), {
         ...defaultOptions,

@@ -128,7 +128,7 @@ function jsonViolation(
   options: ValidationOptions,
 ): Violation | undefined {
   const bytes = end - start;
-  const max = rules.payload ? options.payloadBytesMax : rules.maxBytes;
+  const max = jsonBytesMax(rules, options);
   if (max > 0 && bytes > max)
     return rules.payload ? payloadTooLarge(field, bytes, max) : tooLarge(field, bytes, "bytes", max);
   const fault = jsonFault(buf, start, end, options.checkedJson);
@@ -140,6 +140,12 @@ function jsonViolation(
   const depthMax = rules.payload ? options.payloadDepthMax : undefined;
   if (depthMax !== undefined && checkJson(buf, start, end, depthMax) === undefined) return undefined;
   return aboutField("INVALID_JSON", field, `must contain valid JSON: ${jsonFaultText(fault)}.`);
+}
+
+/** Returns the size limit of a JSON field, or 0 if it has none. */
+function jsonBytesMax(rules: Rules, options: ValidationOptions): number {
+  if (rules.resultOrCheckpoint) return options.resultBytesMax ?? options.payloadBytesMax;
+  return rules.payload ? options.payloadBytesMax : rules.maxBytes;
 }
 
 /** Scanning a shorter text again is as fast as passing its result from one thread to another. */

@@ -26,6 +26,8 @@ import { notCanonical, refusalOf, type Violation } from "./violation.js";
 export interface ValidationOptions {
   /** The maximum size of a payload in bytes (`--max-payload-size`). With 0, only the size of a message is limited. */
   readonly payloadBytesMax: number;
+  /** The maximum size of a job's result or checkpoint, if that differs from a payload's. */
+  readonly resultBytesMax?: number;
   /** How deeply a payload may be nested, if that differs from other JSON. */
   readonly payloadDepthMax?: number;
   /** True if the request came over REST, which has its own limits and error messages. */
@@ -179,7 +181,7 @@ export function rulesOf(field: DescField): FieldRules {
 
 /** Reports whether the server checks that a field contains valid JSON. */
 export function isCheckedJson(rules: Rules): boolean {
-  return rules.jsonText && (rules.payload || rules.maxBytes > 0);
+  return rules.jsonText && (rules.payload || rules.resultOrCheckpoint || rules.maxBytes > 0);
 }
 
 export function isBlankText(text: string): boolean {

@@ -1146,8 +1146,8 @@ export interface ServerInfo {
   /** The version of the API that the server implements. */
   apiVersion: string;
   /**
-   * The maximum size of a job's payload in bytes, as set by `--max-payload-size`. If it is 0, only the 16 MiB
-   * limit on requests applies.
+   * The maximum size in bytes of a payload, result, checkpoint or signal, as set by `--max-payload-size`. If it
+   * is 0, only the 16 MiB limit on requests applies.
    */
   payloadBytesMax: number;
   /**
@@ -2511,10 +2511,7 @@ export interface ScheduleInfo {
   timezone: string;
   /** The name of the queue. Corvo creates the queue when you first use it. */
   queue: string;
-  /**
-   * The job's input, as any JSON value. The worker receives it exactly as you sent it. The default is `{}`. The
-   * size limit is 256 KiB, unless the server was started with a different `--max-payload-size`.
-   */
+  /** The job's input, as any JSON value. The worker receives it exactly as you sent it. The default is `{}`. */
   payload: unknown;
   /** The JSON text of `payload`, which keeps every digit of large integers. It is empty if there is no value. */
   payloadJson: string;

@@ -30,6 +30,7 @@ import { enqueueDenial, enqueueRefusal } from "../../rpc/admission.js";
 import { toCommand } from "../../rpc/commands.js";
 import { callerOf, namespaceName, readsOf } from "../../rpc/context.js";
 import { checkedJson } from "../../rpc/long-requests.js";
+import { sizeLimitsAt } from "../../rpc/size-limits.js";
 import { frameWithTrace, stateOf, traceparentOf, tracing } from "../../tracing/carry.js";
 import { toRpcError } from "../../util/messages.js";
 import type { NativeDeps } from "./deps.js";
@@ -197,12 +198,14 @@ class LifecycleStream implements BidiStream {
   private async frame(request: Uint8Array, wasDelayed: boolean): Promise<void> {
     const json = checkedJson(this.call, request);
     const checked = json instanceof Promise ? await json : json;
-    const { options } = this.context;
+    const { options, replica } = this.context;
+    const { payloadBytesMax, resultBytesMax } = sizeLimitsAt(replica.engine.level, options);
     const report = new FrameReport(
       this.check,
       checked?.request ?? request,
       {
-        payloadBytesMax: options.payloadBytesMax,
+        payloadBytesMax,
+        resultBytesMax,
         rest: false,
         checkHost: hostCheck(options),
         checkedJson: checked,

@@ -5,6 +5,7 @@ import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { enqueueWebhookRule } from "@corvo/protocol";
 import { command } from "../../rpc/commands.js";
 import type { Handlers } from "../../rpc/service.js";
+import { sizeLimitsAt } from "../../rpc/size-limits.js";
 import { apiVersion, serverVersion } from "../../util/version.js";
 import type { WorkerServiceDeps } from "./deps.js";
 
@@ -26,7 +27,7 @@ export const workerMethods = (deps: WorkerServiceDeps): Handlers<typeof WorkerSe
   getServerInfo: () => ({
     serverVersion,
     apiVersion,
-    payloadBytesMax: BigInt(deps.options.payloadBytesMax),
+    payloadBytesMax: BigInt(sizeLimitsAt(deps.replica.engine.level, deps.options).payloadBytesMax),
     clusterId: deps.clusterId,
     features: featuresAt(deps.replica.engine.level),
   }),

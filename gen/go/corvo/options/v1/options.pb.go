@@ -523,10 +523,12 @@ type FieldRules struct {
 	// wrapped in an object. REST reports it in the header `Corvo-Warning`.
 	ExpectsObject bool `protobuf:"varint,45,opt,name=expects_object,json=expectsObject,proto3" json:"expects_object,omitempty"`
 	// The maximum size in bytes of a JSON text, or of all entries of a list together. The server checks the syntax of a
-	// `json_text` field only if the field has this option or `payload`.
+	// `json_text` field only if the field has this option, `payload` or `result_or_checkpoint`.
 	MaxBytes uint32 `protobuf:"varint,24,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
 	// The JSON text is a job's payload, so the server's `--max-payload-size` limits its size.
 	Payload bool `protobuf:"varint,25,opt,name=payload,proto3" json:"payload,omitempty"`
+	// The JSON text is a job's result or checkpoint, which `--max-payload-size` limits from engine level 2 on.
+	ResultOrCheckpoint bool `protobuf:"varint,215,opt,name=result_or_checkpoint,json=resultOrCheckpoint,proto3" json:"result_or_checkpoint,omitempty"`
 	// Text that is longer than this many bytes is truncated before it is logged, instead of being rejected.
 	TruncateBytes uint32 `protobuf:"varint,26,opt,name=truncate_bytes,json=truncateBytes,proto3" json:"truncate_bytes,omitempty"`
 	// Letter case and surrounding whitespace are ignored when the text is compared with `words`.
@@ -772,6 +774,13 @@ func (x *FieldRules) GetMaxBytes() uint32 {
 func (x *FieldRules) GetPayload() bool {
 	if x != nil {
 		return x.Payload
+	}
+	return false
+}
+
+func (x *FieldRules) GetResultOrCheckpoint() bool {
+	if x != nil {
+		return x.ResultOrCheckpoint
 	}
 	return false
 }
@@ -1872,7 +1881,7 @@ var File_corvo_options_v1_options_proto protoreflect.FileDescriptor
 
 const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\n" +
-	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\xe4\b\n" +
+	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\x97\t\n" +
 	"\n" +
 	"FieldRules\x12\x1b\n" +
 	"\tjson_text\x18\x01 \x01(\bR\bjsonText\x12\x1b\n" +
@@ -1908,7 +1917,8 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"knownWords\x12%\n" +
 	"\x0eexpects_object\x18- \x01(\bR\rexpectsObject\x12\x1b\n" +
 	"\tmax_bytes\x18\x18 \x01(\rR\bmaxBytes\x12\x18\n" +
-	"\apayload\x18\x19 \x01(\bR\apayload\x12%\n" +
+	"\apayload\x18\x19 \x01(\bR\apayload\x121\n" +
+	"\x14result_or_checkpoint\x18\xd7\x01 \x01(\bR\x12resultOrCheckpoint\x12%\n" +
 	"\x0etruncate_bytes\x18\x1a \x01(\rR\rtruncateBytes\x12\x1f\n" +
 	"\vignore_case\x18\x1b \x01(\bR\n" +
 	"ignoreCase\x12$\n" +

@@ -61,8 +61,8 @@ type StepServiceClient interface {
 	PreviewRetry(context.Context, *connect.Request[v1.PreviewRetryRequest]) (*connect.Response[v1.PreviewRetryResponse], error)
 	// Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
 	// step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
-	// signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
-	// with `QUOTA_EXCEEDED`.
+	// signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 32 MiB under one name, and rejects further
+	// ones with `QUOTA_EXCEEDED`.
 	SignalJob(context.Context, *connect.Request[v1.SignalJobRequest]) (*connect.Response[v1.SignalJobResponse], error)
 	// Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record.
 	// The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
@@ -161,8 +161,8 @@ type StepServiceHandler interface {
 	PreviewRetry(context.Context, *connect.Request[v1.PreviewRetryRequest]) (*connect.Response[v1.PreviewRetryResponse], error)
 	// Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
 	// step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
-	// signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
-	// with `QUOTA_EXCEEDED`.
+	// signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 32 MiB under one name, and rejects further
+	// ones with `QUOTA_EXCEEDED`.
 	SignalJob(context.Context, *connect.Request[v1.SignalJobRequest]) (*connect.Response[v1.SignalJobResponse], error)
 	// Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record.
 	// The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.

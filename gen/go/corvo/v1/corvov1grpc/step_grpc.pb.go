@@ -47,8 +47,8 @@ type StepServiceClient interface {
 	PreviewRetry(ctx context.Context, in *PreviewRetryRequest, opts ...grpc.CallOption) (*PreviewRetryResponse, error)
 	// Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
 	// step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
-	// signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
-	// with `QUOTA_EXCEEDED`.
+	// signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 32 MiB under one name, and rejects further
+	// ones with `QUOTA_EXCEEDED`.
 	SignalJob(ctx context.Context, in *SignalJobRequest, opts ...grpc.CallOption) (*SignalJobResponse, error)
 	// Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record.
 	// The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
@@ -130,8 +130,8 @@ type StepServiceServer interface {
 	PreviewRetry(context.Context, *PreviewRetryRequest) (*PreviewRetryResponse, error)
 	// Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
 	// step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
-	// signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
-	// with `QUOTA_EXCEEDED`.
+	// signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 32 MiB under one name, and rejects further
+	// ones with `QUOTA_EXCEEDED`.
 	SignalJob(context.Context, *SignalJobRequest) (*SignalJobResponse, error)
 	// Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record.
 	// The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.

@@ -733,7 +733,7 @@ export type SubmitResultRequest = Message<"codeq.v1.SubmitResultRequest"> & {
   status: string;
 
   /**
-   * The task's result, as a JSON object of up to 256 KiB. It is required if the status is `COMPLETED`.
+   * The task's result, as a JSON object. It is required if the status is `COMPLETED`.
    *
    * @generated from field: string result_json = 3;
    */
@@ -866,7 +866,7 @@ export type TaskResultInput = Message<"codeq.v1.TaskResultInput"> & {
   status: string;
 
   /**
-   * The task's result, as a JSON object of up to 256 KiB. It is required if the status is `COMPLETED`.
+   * The task's result, as a JSON object. It is required if the status is `COMPLETED`.
    *
    * @generated from field: string result_json = 3;
    */

@@ -2920,6 +2920,7 @@ export class UnreadSignalReader extends Reader {
   sentAtEnd = 0;
   hasSentAt = false;
   late = false;
+  valueOmitted = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -2934,6 +2935,7 @@ export class UnreadSignalReader extends Reader {
     this.sentAtEnd = 0;
     this.hasSentAt = false;
     this.late = false;
+    this.valueOmitted = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -3011,6 +3013,22 @@ export class UnreadSignalReader extends Reader {
       }
       } else {
       switch (tag >>> 3) {
+        case 215: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.valueOmitted = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.valueOmitted = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         case 220: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
@@ -3042,6 +3060,7 @@ export const UnreadSignalTag = {
   valueJson: 18,
   sentAt: 26,
   late: 1760,
+  valueOmitted: 1720,
 } as const;
 
 /** What `encodeUnreadSignal` writes. What is absent or zero is not written. */
@@ -3050,6 +3069,7 @@ export interface UnreadSignalInit {
   valueJson?: string | Uint8Array;
   sentAt?: TimestampInit;
   late?: boolean;
+  valueOmitted?: boolean;
 }
 
 let sentAtOfUnreadSignal = 0;
@@ -3062,5 +3082,6 @@ export function encodeUnreadSignal(w: Writer, init: UnreadSignalInit): void {
     encodeTimestamp(w, init.sentAt);
     sentAtOfUnreadSignal = endMessage(w, at);
   }
+  if (init.valueOmitted !== undefined && init.valueOmitted) putBool(w, 1720, init.valueOmitted);
   if (init.late !== undefined && init.late) putBool(w, 1760, init.late);
 }

@@ -27,8 +27,11 @@ import { resemblesReference } from "../../core/values.js";
 import { textBytes } from "../../lifecycle/fetch.js";
 import { lastMember, type Member } from "./members.js";
 
-/** A collected payload grows up to this size. It cannot follow `--max-payload-size`, which may differ between nodes. */
-const collectedBytesMax = limits.payloadBytesMax;
+/**
+ * A collected payload grows up to this size, and further items go into the next job. It is below `--max-payload-size`,
+ * because the payload is in memory, and each merge copies it.
+ */
+const collectedBytesMax = 256 * 1024;
 const stored = new EnqueueRequestReader();
 
 /** What decides whether a request can be merged into an open job. */
@@ -93,8 +96,11 @@ function afterMerge(job: OpenJob | undefined, r: EnqueueRequestReader, options: 
   return room >= 0 && payloadBytes <= collectedBytesMax ? { mode: job.mode, room, payloadBytes } : undefined;
 }
 
-function afterCreation(r: EnqueueRequestReader, options: SequenceReader): OpenJob {
-  return { mode: options.mode, room: options.size - itemsOf(r, options), payloadBytes: payloadOf(r).length };
+function afterCreation(s: State, r: EnqueueRequestReader, options: SequenceReader): OpenJob {
+  const payloadBytes = payloadOf(r).length;
+  // At level 1, a job that no request could join stayed open, with its payload in memory.
+  const isFull = payloadBytes > collectedBytesMax && s.level >= 2;
+  return { mode: options.mode, room: isFull ? 0 : options.size - itemsOf(r, options), payloadBytes };
 }
 
 function takesMore({ mode, room }: OpenJob): boolean {
@@ -116,7 +122,7 @@ export function willMerge(
   const last = lastInList(s).has(id) ? lastInList(s).get(id) : describe(s, lastMember(s, queue, keyOf(options)));
   const merged = afterMerge(last, r, options);
   if (inList) {
-    const job = merged ?? afterCreation(r, options);
+    const job = merged ?? afterCreation(s, r, options);
     lastInList(s).set(id, takesMore(job) ? job : undefined);
   }
   return merged !== undefined;
@@ -158,7 +164,7 @@ export function open(
   member: Member,
   previous: Member | undefined,
 ): void {
-  const job = afterCreation(r, options);
+  const job = afterCreation(s, r, options);
   member.isOpen = takesMore(job);
   if (options.maxDelayMs > 0) member.dueByMs = s.logTimeMs + options.maxDelayMs;
   if (job.mode !== SequenceMode.COLLECT) return;

@@ -11,14 +11,13 @@ import {
   EnqueueRequestTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { isRefusal, limits, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { type DocumentEdit, type JobFacts, readDocument, updateFacts } from "../../core/document.js";
 import { liveJobRow, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { cutText, encodeUtf8, noBytes } from "../../core/tables/bytes.js";
 import { type FinishedState, JobState } from "../../core/tables/job-table.js";
-import { storeValue } from "../../core/values.js";
 import { EnqueueOutcome, insertPrevalidated } from "../../lifecycle/enqueue.js";
 import { checkJobs } from "../../lifecycle/enqueue-list.js";
 import { resultErrorOf } from "../../lifecycle/finish.js";
@@ -29,8 +28,9 @@ import { endDormancy, makeDormant } from "./continuation.js";
 import { advanceSoon, undoJobEnded } from "./ending.js";
 import { failed, finishStep, noteOutcome } from "./outcomes.js";
 import { findOrigin, findParent, noteChild, pinForAncestors, reportToAncestors } from "./pins.js";
-import { addStep, changeStep, countedSize, hasRoom, readStep, type StepFields, stepKey } from "./records.js";
+import { addStep, changeStep, readStep, type StepFields, stepKey } from "./records.js";
 import { obstacleOfChild } from "./retry.js";
+import { countedSize, excessOf, storeResult } from "./room.js";
 import {
   endingOf,
   findRun,
@@ -225,12 +225,13 @@ function outcomeOf(run: Run, { state, text, reason, resultError }: Report): { ou
   if (state === JobState.dead) {
     const error = text.subarray(0, cutText(text, 0, text.length, errorBytesMax));
     const fallback = reason === FailureReason.REJECTED ? "The child job was rejected." : "The child job is dead.";
-    const fits = error.length > 0 && hasRoom(run, error.length);
+    const fits = error.length > 0 && excessOf(run.s, run, 0, error.length) === undefined;
     return { outcome: failed(reason || FailureReason.EXHAUSTED, fits ? error : fallback) };
   }
-  if (!resultError && (text.length === 0 || hasRoom(run, countedSize(text.length))))
-    return { outcome: { state: StepState.COMPLETED, resultJson: storeValue(run.s, run.row, text) } };
-  const problem = resultError || `With it, the job's steps would exceed ${limits.stepsBytesMax} bytes.`;
+  const excess = text.length === 0 ? undefined : excessOf(run.s, run, countedSize(run.s, text.length));
+  if (!resultError && excess === undefined)
+    return { outcome: { state: StepState.COMPLETED, resultJson: storeResult(run, text) } };
+  const problem = resultError || `With it, the job's steps would ${excess}.`;
   const error = `The child job has completed, but its result could not be stored. ${problem}`;
   return { outcome: failed(FailureReason.EXHAUSTED, error), obstacle: "has completed without a result" };
 }

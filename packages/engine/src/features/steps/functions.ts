@@ -5,7 +5,6 @@ import { StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { DocumentEdit } from "../../core/document.js";
 import { usdOf } from "../../core/money.js";
-import { storeValue } from "../../core/values.js";
 import { backoffMs } from "../../lifecycle/fail.js";
 import { type Denial, reserve } from "../budgets/enforcement.js";
 import { chargeAttempt } from "./costs.js";
@@ -22,6 +21,7 @@ import {
   stepKey,
   toTimestamp,
 } from "./records.js";
+import { storeResult } from "./room.js";
 import { endingOf, openStepsOf, type Run, type Step } from "./tables.js";
 import { addOwnUndo, noteResult } from "./undos.js";
 import type { Finish, Start } from "./update.js";
@@ -71,7 +71,7 @@ export function finishFunction(run: Run, step: Step, finish: Omit<Finish, "name"
   const cost = chargeAttempt(run, step, finish);
   if (result !== undefined) {
     noteResult(run, step, result);
-    const resultJson = storeValue(s, row, result);
+    const resultJson = storeResult(run, result);
     return finishStep(run, step, { ...cost, state: StepState.COMPLETED, resultJson, error: "" });
   }
   const { failures: before, maxAttempts, irreversible } = readStep(step);

@@ -14,6 +14,7 @@ import { continuationsOf, continuationTable } from "./continuation.js";
 import { awaitsLease } from "./ending.js";
 import { findCountdown, oldestQuestion } from "./outcomes.js";
 import { findStep, nameOf, readStep } from "./records.js";
+import { knowsArchivedSize } from "./room.js";
 import {
   countdownTable,
   findRun,
@@ -54,6 +55,7 @@ function checkJournal(run: Run): number {
     rows.reduce((sum, one) => sum + Number(weigh(one)), 0);
   const size = count(steps, ({ size }) => size) + count(undos, ({ byteLength }) => byteLength);
   ensure(steps.length === journal.steps && size === journal.size, `row ${row} miscounts its steps`);
+  ensure(knowsArchivedSize(run), `row ${row} miscounts the values of its steps`);
   ensure(count(steps, ({ isOpen }) => isOpen) === openStepsOf(run).length, `row ${row} lists the wrong open steps`);
   const { undoCount, undoneCount } = readDocument(s, row);
   ensure(

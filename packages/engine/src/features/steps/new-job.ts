@@ -31,7 +31,7 @@ import { decode, encode, encodeUtf8, replaceField, textOf } from "../../core/tab
 import { JobState } from "../../core/tables/job-table.js";
 import { isReference } from "../../core/tables/value-reference.js";
 import type { Tenant } from "../../core/tenant.js";
-import { storeValue } from "../../core/values.js";
+import { storeAsValue, storeValue } from "../../core/values.js";
 import { capacityRefusal, insert } from "../../lifecycle/enqueue.js";
 import { archivedJob, queueOfRecord, rearchive } from "../../lifecycle/finished-jobs.js";
 import { holdsIn, restoreHolds } from "../../lifecycle/holds.js";
@@ -175,7 +175,9 @@ function addCopies(s: State, row: number, { steps, undos }: Copies, results: Uin
   const [state, queue] = [s.jobs.state(row), leave(s, row)];
   const run = findOrAddRun(s, row);
   const copied = steps.map((step, i) => {
-    const bytes = replaceField(step.bytes, resultOf(step.bytes).tag, storeValue(s, row, results[i]));
+    const { tag, text } = resultOf(step.bytes);
+    const store = isReference(text) ? storeAsValue : storeValue;
+    const bytes = replaceField(step.bytes, tag, store(s, row, results[i]));
     return enqueuesChild(step) ? Buffer.concat([bytes, ofEarlierChild(step)]) : bytes;
   });
   insertSteps(run, copied);

@@ -9,7 +9,8 @@ import { textOf } from "../../core/tables/bytes.js";
 import { announceDecision, staleHold } from "../../lifecycle/decisions.js";
 import { isInTime, oldestWait } from "./listeners.js";
 import { asHold, failed, finishStep } from "./outcomes.js";
-import { findStep, hasRoom, readStep } from "./records.js";
+import { findStep, readStep } from "./records.js";
+import { excessOf } from "./room.js";
 import { journalFull } from "./signals.js";
 import { findRun, type Step } from "./tables.js";
 
@@ -26,7 +27,8 @@ export const questionRules: HoldRules = {
     const run = findRun(s, row)!;
     const wait = findStep(run, hold.step)!;
     if (!isInTime(run, wait)) return staleHold(s.jobId(row), hold.id);
-    if (note.length > 0 && !hasRoom(run, note.length)) return journalFull(s, row, "note");
+    const excess = note.length > 0 ? excessOf(s, run, 0, note.length) : undefined;
+    if (excess !== undefined) return journalFull(s, row, "note", excess);
     announceDecision(s, row, hold, approved ? "approved" : "rejected", note);
     const refused = failed(
       FailureReason.REJECTED,

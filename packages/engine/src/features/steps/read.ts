@@ -10,9 +10,9 @@ import {
   type ListStepsResponse,
   StepRecordSchema,
   StepUndoSchema,
+  type UnreadSignal,
   UnreadSignalSchema,
 } from "@corvo/gen/corvo/v1/step_pb.js";
-import { limits } from "@corvo/protocol";
 import type { JobRef } from "../../core/hooks.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { LazyValues, readValue, type ValueRange, ValueUnreadable } from "../../core/read-values.js";
@@ -22,7 +22,8 @@ import { decode, encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { isReference } from "../../core/tables/value-reference.js";
 import type { Tenant } from "../../core/tenant.js";
 import type { ParsedId } from "../../lifecycle/reads.js";
-import { putFieldsExcept, readStep, valueLength } from "./records.js";
+import { putFieldsExcept, readStep } from "./records.js";
+import { valueLength } from "./room.js";
 import {
   findJournal,
   findRun,
@@ -41,6 +42,11 @@ import { describeUndo } from "./undos.js";
 
 /** A response takes no further records once it has this many bytes. */
 const responseBytesMax = 2 * 1024 * 1024;
+/**
+ * Nor does it take a value with which it would exceed this size, unless that is the first one of a page. The rest of the
+ * 4 MiB that gRPC libraries receive by default is for the other fields.
+ */
+const withValueBytesMax = 4 * 1024 * 1024 - 128 * 1024;
 /** A page has at most this many records, and a `WriteSteps` result this many more than its update has written. */
 const pageStepsMax = 2000;
 /** About what one undo adds to a response. */
@@ -95,9 +101,10 @@ function isPrivate(tag: number): boolean {
   return tag >>> 3 >= 100;
 }
 
-/** Returns false if the step's result cannot be read. `ListSteps` then reports the damage. */
+/** Returns false if the step's result does not fit or cannot be read. `ListSteps` then returns it or reports the damage. */
 function putRecord({ s, row }: Run, step: Step): boolean {
   const { buf, start, end, resultJsonStart, resultJsonEnd } = readStep(step);
+  if (s.out.pos + valueLength(buf, resultJsonStart, resultJsonEnd) > withValueBytesMax) return false;
   const job = { seq: step.jobSeq, createdMs: s.jobs.createdMs(row) };
   const value = isReference(buf, resultJsonStart, resultJsonEnd) && readValue(s, job, "result", buf, resultJsonStart);
   if (value instanceof ValueUnreadable) return false;
@@ -158,7 +165,6 @@ function readPage(s: State, cursor: string, { job, latest, stepsAfter, signals, 
   const values = new LazyValues(s, job);
   const from = parseCursor(cursor, latest);
   const steps: StepPage["steps"] = [];
-  const unreadSignals: StepPage["unreadSignals"] = [];
   let version = from ?? 0;
   let size = 0;
   const changed = stepsAfter(version);
@@ -174,28 +180,49 @@ function readPage(s: State, cursor: string, { job, latest, stepsAfter, signals, 
     putFieldsExcept(w, bytes, 0, bytes.length, isPrivate);
     const record = decode(StepRecordSchema, w.view());
     record.undos = (undosByStep.get(record.name) ?? []).map((undo) => create(StepUndoSchema, describeUndo(undo)));
+    const added = bytes.length + lengthOfValue(record.resultJson) + record.undos.length * undoBytes;
+    if (steps.length > 0 && size + added > withValueBytesMax) break;
+    resolveLazily(values, record, "resultJson");
     steps.push(record);
-    size += bytes.length + resolveLazily(values, record, "resultJson") + record.undos.length * undoBytes;
+    size += added;
     version = step.version;
   }
-  const hasMore = steps.length < changed.length;
-  for (const bytes of hasMore ? [] : signals()) {
-    const signal = decode(UnreadSignalSchema, bytes);
-    // Signals can be this large only if `--max-payload-size` was raised. The later ones are then listed without values.
-    if (size > limits.unreadSignalsBytesMax + responseBytesMax) signal.valueJson = "";
-    size += resolveLazily(values, signal, "valueJson");
-    unreadSignals.push(signal);
-  }
+  const unread = steps.length < changed.length ? [] : signals().map(decodeSignal);
+  const unreadBytes = unread.reduce((sum, { recordBytes, valueBytes }) => sum + recordBytes + valueBytes, 0);
+  // Clients take the signals from the last page, so they get a page of their own if they do not fit behind the steps.
+  const hasMore =
+    steps.length < changed.length || (steps.length > 0 && unread.length > 0 && size + unreadBytes > withValueBytesMax);
+  const unreadSignals = hasMore ? [] : withValuesThatFit(unread, values);
   const next = formatCursor(hasMore ? { ...latest, version } : latest);
   return { steps, unreadSignals, cursor: next, hasMore, restarted: from === undefined, values: values.ranges };
 }
 
-/** If a field holds a reference, makes it return the value instead, and returns the value's length. */
-function resolveLazily<F extends string>(values: LazyValues, message: Record<F, string>, field: F): number {
-  if (!message[field].startsWith("\0")) return 0;
-  const reference = encodeUtf8(message[field]);
+function decodeSignal(bytes: Uint8Array) {
+  const signal = decode(UnreadSignalSchema, bytes);
+  return { signal, recordBytes: bytes.length, valueBytes: lengthOfValue(signal.valueJson) };
+}
+
+/** Returns all signals, of which the first always has its value. */
+function withValuesThatFit(unread: ReturnType<typeof decodeSignal>[], values: LazyValues): UnreadSignal[] {
+  let size = unread.reduce((sum, { recordBytes }) => sum + recordBytes, 0);
+  return unread.map(({ signal, valueBytes }, i) => {
+    if (i > 0 && valueBytes > 0 && size + valueBytes > withValueBytesMax)
+      return { ...signal, valueJson: "", valueOmitted: true };
+    size += valueBytes;
+    resolveLazily(values, signal, "valueJson");
+    return signal;
+  });
+}
+
+/** Returns the length of the value that a decoded field refers to, or 0 if the field has its text inline. */
+function lengthOfValue(stored: string): number {
+  return stored.startsWith("\0") ? valueLength(encodeUtf8(stored)) : 0;
+}
+
+/** If a field holds a reference, makes it return the value instead. */
+function resolveLazily<F extends string>(values: LazyValues, message: Record<F, string>, field: F): void {
+  if (!message[field].startsWith("\0")) return;
   const lazy = { result: "" };
-  values.resolve(lazy, "result", reference, textOf);
+  values.resolve(lazy, "result", encodeUtf8(message[field]), textOf);
   Object.defineProperty(message, field, { get: () => lazy.result });
-  return valueLength(reference);
 }

@@ -17,13 +17,12 @@ import {
 } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepKind, type StepRecord, StepRecordSchema, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
-import { limits } from "@corvo/protocol";
 import { readDocument } from "../../core/document.js";
 import { decode, fieldEnd, textOf, varintAt } from "../../core/tables/bytes.js";
-import { isReference, parseReference } from "../../core/tables/value-reference.js";
 import { interruptWorker } from "../../lifecycle/leases.js";
 import { stableKeyOf } from "../../lifecycle/stable-keys.js";
 import { markStartedWorkflow } from "../../lifecycle/workflow-jobs.js";
+import { archivedSizeOf, countArchivedSize, listenerSize, sizeOfValues } from "./room.js";
 import { changedSteps, keyOf, openSteps, type Run, type Step, stepTable, workOfRow } from "./tables.js";
 
 /** Some fields of a stored step. In a change, a field that is undefined is removed. */
@@ -86,20 +85,6 @@ export function deadlineOf(step: Step): number {
   return timestampMs(buf, deadlineStart, deadlineEnd);
 }
 
-/** Returns what a result or signal counts towards its size limit. The cap lets the limit grow with `--max-payload-size`. */
-export function countedSize(textBytes: number): number {
-  return Math.min(textBytes, limits.payloadBytesMax);
-}
-
-/** Returns the length of the value that a stored field refers to, or 0 if the field has its text inline. */
-export function valueLength(buf: Uint8Array, start = 0, end = buf.length): number {
-  return isReference(buf, start, end) ? parseReference(buf, start).length : 0;
-}
-
-export function hasRoom(run: Run | undefined, bytes: number): boolean {
-  return (run?.journal.size ?? 0) + bytes <= limits.stepsBytesMax;
-}
-
 /** Adds the record of a new step, which is open unless `fields` has another state. It fills in the rest of `fields`. */
 export function addStep(run: Run, name: string, fields: StepFields): Step {
   fields.name = name;
@@ -128,7 +113,9 @@ export function changeStep(run: Run, step: Step, change: StepFields): void {
   const { buf, start, end } = readStep(step);
   putFieldsExcept(w.reset(), buf, start, end, (tag) => replaced.includes(tag));
   putFields(w, run, change);
+  const before = archivedSizeOf(step);
   step.bytes = w.view();
+  countArchivedSize(run, -before);
   journal.lastStep = changedSteps.remove(s, journal.lastStep, step);
   noteChange(run, step);
 }
@@ -154,25 +141,19 @@ function putFields(out: Writer, { s, journal }: Run, fields: StepFields): void {
     encodeStepRecord(out, { finishedVersion: journal.version + 1, finishedAt: toTimestamp(s.logTimeMs) });
 }
 
-/** Each signal or child that an open wait listens for counts this much towards `limits.stepsBytesMax`. */
-export const listenerSize = 200;
-
 /** Makes a step the journal's latest change, and derives its columns from its record. */
 function noteChange(run: Run, step: Step): void {
   const { s, journal } = run;
   const r = readStep(step);
   const isOpen = r.state === StepState.OPEN;
-  let size = r.end - r.start + countedSize(valueLength(r.buf, r.resultJsonStart, r.resultJsonEnd));
+  let size = r.end - r.start + sizeOfValues(s, r, enqueuesChild(step) ? readStepFacts(step) : undefined);
   if (isOpen) size += (r.signalsCount + r.childrenCount) * listenerSize;
-  if (enqueuesChild(step)) {
-    const { buf, childResultJsonStart, childResultJsonEnd } = readStepFacts(step);
-    size += countedSize(valueLength(buf, childResultJsonStart, childResultJsonEnd));
-  }
   journal.size += size - step.size;
   step.size = size;
   if (isOpen && !step.isOpen) journal.lastOpen = openSteps.append(s, journal.lastOpen, step);
   if (!isOpen && step.isOpen) journal.lastOpen = openSteps.remove(s, journal.lastOpen, step);
   step.isOpen = isOpen;
+  countArchivedSize(run, archivedSizeOf(step));
   step.version = moveCursor(run);
   journal.lastStep = changedSteps.append(s, journal.lastStep, step);
   s.work.archivedBytes += workOfRow;

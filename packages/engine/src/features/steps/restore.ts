@@ -15,6 +15,7 @@ import { continuationsOf, findChild } from "./continuation.js";
 import { cancelStep, forgetCountdown } from "./outcomes.js";
 import { pinForAncestors, reportToAncestors } from "./pins.js";
 import { changeStep, deadlineOf, decodeStep, insertStep, readStep, type StoredStep } from "./records.js";
+import { forgetArchivedSize } from "./room.js";
 import { addSignal } from "./signals.js";
 import { stopChildren, stopSoon } from "./stopping.js";
 import {
@@ -96,6 +97,7 @@ export function closeJournal(run: Run): void {
   if (undoJob >= 0) stopSoon(run, s.jobs.seq(undoJob), manner);
   for (const continuation of continuationsOf(run)) continuation.remove();
   forgetCountdown(run);
+  forgetArchivedSize(run);
 }
 
 /** Makes an iteration final by removing its steps, undos and pins. The job keeps its unread signals. */

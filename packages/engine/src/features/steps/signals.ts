@@ -12,11 +12,12 @@ import { dataRefusal } from "../../core/memory.js";
 import type { State } from "../../core/state.js";
 import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
-import { referencesOfOwnedRecord, releaseValues, storeValue } from "../../core/values.js";
+import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
 import { findTargetJob, jobNotFound } from "../../lifecycle/job-commands.js";
 import { isInTime, oldestWait } from "./listeners.js";
 import { finishStep } from "./outcomes.js";
-import { countedSize, hasRoom, nameOf, type StepFields, timestampMs, toTimestamp, valueLength } from "./records.js";
+import { nameOf, type StepFields, timestampMs, toTimestamp } from "./records.js";
+import { countedSize, excessOf, storeResult, unreadSignalsBytesMax, valueLength } from "./room.js";
 import {
   endingOf,
   findOrAddRun,
@@ -48,7 +49,8 @@ export function signalJob(s: State, request: SignalJobRequest): { jobId: string;
     return refuse("WRONG_STATE", message, { field: "job_id" });
   }
   const wait = known && oldestWait(known, `signal:${name}`, (one) => isInTime(known, one));
-  if (wait !== undefined && !hasRoom(known, countedSize(value.length))) return journalFull(s, row, "value_json");
+  const excess = wait && excessOf(s, known, countedSize(s, value.length));
+  if (excess !== undefined) return journalFull(s, row, "value_json", excess);
   const refusal =
     newValueRefusal(s, row, "value_json", value.length) ??
     (wait === undefined ? unreadRefusal(s, row, request, value.length) : undefined);
@@ -56,7 +58,7 @@ export function signalJob(s: State, request: SignalJobRequest): { jobId: string;
   s.emitJobEvent(EventType.signalled, row);
   s.setEventData({ name });
   const run = findOrAddRun(s, row);
-  const valueJson = storeValue(s, row, value);
+  const valueJson = storeResult(run, value);
   if (wait === undefined) {
     encodeUnreadSignal(w.reset(), { name, valueJson, sentAt: toTimestamp(s.logTimeMs) });
     addSignal(run, w.view());
@@ -69,7 +71,7 @@ export function addSignal(run: Run, bytes: Uint8Array): void {
   const { s, journal } = run;
   const { nameStart, nameEnd, valueJsonStart, valueJsonEnd } = unread.read(bytes);
   const signal = signalTable.add(s, journal.namespace, keyOf(run, textOf(bytes, nameStart, nameEnd)), bytes);
-  signal.size = bytes.length + countedSize(valueLength(bytes, valueJsonStart, valueJsonEnd));
+  signal.size = bytes.length + countedSize(s, valueLength(bytes, valueJsonStart, valueJsonEnd));
   journal.lastSignal = unreadSignals.append(s, journal.lastSignal, signal);
   s.work.archivedBytes += workOfRow;
 }
@@ -102,7 +104,7 @@ function unreadRefusal(s: State, row: number, request: SignalJobRequest, valueBy
   const sizeOf = (signals: Signal[]): number => signals.reduce((sum, { size }) => sum + size, 0);
   const fits =
     own.length < limits.unreadSignalsMax - all.length &&
-    sizeOf(own) + countedSize(valueBytes) <= limits.unreadSignalsBytesMax - sizeOf(all);
+    sizeOf(own) + countedSize(s, valueBytes) <= unreadSignalsBytesMax(s) - sizeOf(all);
   // Job tokens have lower limits, so that a browser leaves room for the application.
   const tokenFits = own.length < limits.tokenSignalsOfNameMax && all.length < limits.tokenSignalsMax;
   if (fits && (tokenFits || !fromToken)) return dataRefusal(s, row, "unread signals");
@@ -129,7 +131,7 @@ export function deleteSignals(s: State, { name }: DeleteSignalsRequest): { delet
   return { deleted: signals.length };
 }
 
-export function journalFull(s: State, row: number, field: string): Refusal {
-  const message = `The steps of job "${s.jobId(row)}" would exceed ${limits.stepsBytesMax} bytes. Send a shorter value.`;
+export function journalFull(s: State, row: number, field: string, excess: string): Refusal {
+  const message = `The steps of job "${s.jobId(row)}" would ${excess}. Send a shorter value.`;
   return refuse("QUOTA_EXCEEDED", message, { field });
 }

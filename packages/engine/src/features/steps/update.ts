@@ -19,7 +19,8 @@ import { reservedByJob } from "../budgets/reservations.js";
 import { emptyUsage, readUsage, type Usage } from "../budgets/usage.js";
 import { jobsRefusal } from "./children.js";
 import { deadlockRefusal } from "./deadlocks.js";
-import { countedSize, findStep, hasRoom, listenerSize, readStep, type StepFields, timestampMs } from "./records.js";
+import { findStep, readStep, type StepFields, timestampMs } from "./records.js";
+import { countedSize, excessOf, listenerSize } from "./room.js";
 import { findRun, type Run } from "./tables.js";
 
 /** A `StepFinish`. It has a `result`, which may be empty, unless the function has failed or snoozed. */
@@ -131,7 +132,7 @@ export function updateRefusal(
   furtherSteps: number,
 ): Refusal | undefined {
   const run = findRun(s, row);
-  let size = 0;
+  const size = { results: 0, others: 0 };
   for (const [i, { name, run: number, result, error }] of finishes.entries()) {
     const step = findStep(run, name);
     if (step?.kind !== StepKind.RUN || number > readStep(step).runs)
@@ -141,10 +142,11 @@ export function updateRefusal(
         refuse("INVALID_VALUE", "the server has not said to run it. Start it first."),
       );
     if (!step.isRunning) continue;
-    size += countedSize(result?.length ?? error?.length ?? 0);
+    size.results += countedSize(s, result?.length ?? 0);
+    size.others += countedSize(s, error?.length ?? 0);
     // An error always fits, so that a function can use up its attempts.
     const refusal = result?.length
-      ? (sizeRefusal(run, size) ?? newValueRefusal(s, row, "finish", result.length))
+      ? (sizeRefusal(s, run, size) ?? newValueRefusal(s, row, "finish", result.length))
       : undefined;
     if (refusal !== undefined) return ofStep(name, `finish[${i}].result_json`, refusal);
   }
@@ -157,17 +159,17 @@ export function updateRefusal(
     const known = findStep(run, start.name);
     if (known?.kind === StepKind.RUN && start.undo && readStep(known).runs === 0) withJobs.push(start);
     if (known !== undefined || added.has(start.name)) continue;
-    size += start.size;
+    size.others += start.size;
     const refusal =
       countRefusal(s, row, added.size + 1 + furtherSteps) ??
-      sizeRefusal(run, size) ??
+      sizeRefusal(s, run, size) ??
       waitRefusal(s, run, start, added);
     if (refusal !== undefined) return ofStep(start.name, `start[${start.position}]`, refusal);
     added.set(start.name, start);
     if (start.child ?? start.undo) withJobs.push(start);
   }
   return (
-    (size > 0 ? dataRefusal(s, row, "steps") : undefined) ??
+    (size.results + size.others > 0 ? dataRefusal(s, row, "steps") : undefined) ??
     budgetWorkRefusal(s, row, finishes, starts) ??
     jobsRefusal(s, row, withJobs) ??
     deadlockRefusal(s, row, [...added.values()])
@@ -182,9 +184,10 @@ function countRefusal(s: State, row: number, added: number): Refusal | undefined
   return refuse("TOO_LARGE", message);
 }
 
-function sizeRefusal(run: Run | undefined, addedBytes: number): Refusal | undefined {
-  if (hasRoom(run, addedBytes)) return undefined;
-  const message = `the job's steps would exceed ${limits.stepsBytesMax} bytes. Store large results elsewhere, and return references to them.`;
+function sizeRefusal(s: State, run: Run | undefined, added: { results: number; others: number }): Refusal | undefined {
+  const excess = excessOf(s, run, added.results, added.others);
+  if (excess === undefined) return undefined;
+  const message = `the job's steps would ${excess}. Store large results elsewhere, and return references to them.`;
   return refuse("TOO_LARGE", message);
 }
 

@@ -1712,8 +1712,8 @@ class ServerInfo:
     Attributes:
         server_version: The server's version, for example `0.5.0`.
         api_version: The version of the API that the server implements.
-        payload_bytes_max: The maximum size of a job's payload in bytes, as set by `--max-payload-size`. If
-            it is 0, only the 16 MiB limit on requests applies.
+        payload_bytes_max: The maximum size in bytes of a payload, result, checkpoint or signal, as set by
+            `--max-payload-size`. If it is 0, only the 16 MiB limit on requests applies.
         features: The optional features that the server supports, such as `flow`, `time_limit` and
             `watch_leases`. If an older server does not list a feature, it ignores that feature's options.
     """
@@ -3887,9 +3887,7 @@ class ScheduleInfo:
 
     @property
     def payload(self) -> Any:
-        """The job's input, as any JSON value. The worker receives it exactly as you sent it. The default is `{}`.
-        The size limit is 256 KiB, unless the server was started with a different `--max-payload-size`.
-        """
+        """The job's input, as any JSON value. The worker receives it exactly as you sent it. The default is `{}`."""
         value: Any = convert.parsed(self.payload_json, {})
         return value
 
