@@ -5865,6 +5865,11 @@ const (
 
 	// The workflow is parked until a person retries or cancels it. `detail` is its error.
 	WaitCodeParked WaitCode = "parked"
+
+	// The workers in `workers` have handed the workflow back, because its recorded steps do not fit their code.
+	// `detail` says what differs. The job is parked at the time given in `until`, unless another worker continues
+	// it.
+	WaitCodeHandedBack WaitCode = "handed_back"
 )
 
 // RemedyAction is what a remedy asks you to do. "The job" is the one in the remedy's `job_id`.

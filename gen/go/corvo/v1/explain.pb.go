@@ -107,6 +107,9 @@ const (
 	ExplainReasonCode_EXPLAIN_REASON_CODE_HANDLER_STOPPING ExplainReasonCode = 29
 	// The workflow is parked until a person retries or cancels it. `detail` is its error.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_PARKED ExplainReasonCode = 28
+	// The workers in `workers` have handed the workflow back, because its recorded steps do not fit their code. `detail`
+	// says what differs. The job is parked at the time given in `until`, unless another worker continues it.
+	ExplainReasonCode_EXPLAIN_REASON_CODE_HANDED_BACK ExplainReasonCode = 80
 )
 
 // Enum value maps for ExplainReasonCode.
@@ -142,6 +145,7 @@ var (
 		27: "EXPLAIN_REASON_CODE_CANCELLING",
 		29: "EXPLAIN_REASON_CODE_HANDLER_STOPPING",
 		28: "EXPLAIN_REASON_CODE_PARKED",
+		80: "EXPLAIN_REASON_CODE_HANDED_BACK",
 	}
 	ExplainReasonCode_value = map[string]int32{
 		"EXPLAIN_REASON_CODE_UNSPECIFIED":            0,
@@ -174,6 +178,7 @@ var (
 		"EXPLAIN_REASON_CODE_CANCELLING":             27,
 		"EXPLAIN_REASON_CODE_HANDLER_STOPPING":       29,
 		"EXPLAIN_REASON_CODE_PARKED":                 28,
+		"EXPLAIN_REASON_CODE_HANDED_BACK":            80,
 	}
 )
 
@@ -874,7 +879,7 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	"\x12estimated_start_at\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\x10estimatedStartAt\x123\n" +
 	"\n" +
 	"root_cause\x18\xaa\x01 \x01(\v2\x13.corvo.v1.RootCauseR\trootCause\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex*\xda\b\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex*\xff\b\n" +
 	"\x11ExplainReasonCode\x12#\n" +
 	"\x1fEXPLAIN_REASON_CODE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19EXPLAIN_REASON_CODE_READY\x10\x01\x12\x1f\n" +
@@ -906,7 +911,8 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	" EXPLAIN_REASON_CODE_SIGNAL_TAKEN\x10\x1a\x12\"\n" +
 	"\x1eEXPLAIN_REASON_CODE_CANCELLING\x10\x1b\x12(\n" +
 	"$EXPLAIN_REASON_CODE_HANDLER_STOPPING\x10\x1d\x12\x1e\n" +
-	"\x1aEXPLAIN_REASON_CODE_PARKED\x10\x1c*\x89\x04\n" +
+	"\x1aEXPLAIN_REASON_CODE_PARKED\x10\x1c\x12#\n" +
+	"\x1fEXPLAIN_REASON_CODE_HANDED_BACK\x10P*\x89\x04\n" +
 	"\fRemedyAction\x12\x1d\n" +
 	"\x19REMEDY_ACTION_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13REMEDY_ACTION_RETRY\x10\x01\x12\x18\n" +

@@ -445,6 +445,8 @@ type StepRecord struct {
 	HoldId string `protobuf:"bytes,27,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
 	// The `fingerprint` with which the step was started.
 	Fingerprint string `protobuf:"bytes,28,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
+	// The `fingerprint_fields` with which the step was started.
+	FingerprintFields string `protobuf:"bytes,225,opt,name=fingerprint_fields,json=fingerprintFields,proto3" json:"fingerprint_fields,omitempty"`
 	// How many attempts of the function have failed since the step started, or since a retry opened it again.
 	Failures uint32 `protobuf:"varint,29,opt,name=failures,proto3" json:"failures,omitempty"`
 	// The maximum number of attempts of the function, or 0 if the job's maximum applies.
@@ -690,6 +692,13 @@ func (x *StepRecord) GetFingerprint() string {
 	return ""
 }
 
+func (x *StepRecord) GetFingerprintFields() string {
+	if x != nil {
+		return x.FingerprintFields
+	}
+	return ""
+}
+
 func (x *StepRecord) GetFailures() uint32 {
 	if x != nil {
 		return x.Failures
@@ -778,6 +787,9 @@ type StepStart struct {
 	Kind StepKind `protobuf:"varint,3,opt,name=kind,proto3,enum=corvo.v1.StepKind" json:"kind,omitempty"`
 	// A hash of the step's input. The server only stores it, so that a replay can detect a change.
 	Fingerprint string `protobuf:"bytes,4,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
+	// The names of the fields in the step's input, so that a replay can ignore fields that were added since. The server
+	// only stores this text. Set it only if the server lists the feature `fingerprint_fields`.
+	FingerprintFields string `protobuf:"bytes,225,opt,name=fingerprint_fields,json=fingerprintFields,proto3" json:"fingerprint_fields,omitempty"`
 	// The maximum number of attempts of a function. By default the job's maximum applies.
 	MaxAttempts uint32 `protobuf:"varint,5,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
 	// Reserves this many US dollars in every budget that covers the job, before each attempt of a function. The function
@@ -861,6 +873,13 @@ func (x *StepStart) GetKind() StepKind {
 func (x *StepStart) GetFingerprint() string {
 	if x != nil {
 		return x.Fingerprint
+	}
+	return ""
+}
+
+func (x *StepStart) GetFingerprintFields() string {
+	if x != nil {
+		return x.FingerprintFields
 	}
 	return ""
 }
@@ -2281,7 +2300,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x05state\x18\x03 \x01(\x0e2\x13.corvo.v1.UndoStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x15\n" +
 	"\x06job_id\x18\x04 \x01(\tR\x05jobId\x12\x1c\n" +
 	"\tundecided\x18\x05 \x01(\bR\tundecided\x12\x12\n" +
-	"\x04kept\x18\x06 \x01(\bR\x04kept\"\xa7\n" +
+	"\x04kept\x18\x06 \x01(\bR\x04kept\"\xd7\n" +
 	"\n" +
 	"\n" +
 	"StepRecord\x12\x1a\n" +
@@ -2316,7 +2335,8 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\freserved_usd\x18\x19 \x01(\x01R\vreservedUsd\x12%\n" +
 	"\x0ecost_estimated\x18\x1a \x01(\bR\rcostEstimated\x12\x1f\n" +
 	"\ahold_id\x18\x1b \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x06holdId\x12 \n" +
-	"\vfingerprint\x18\x1c \x01(\tR\vfingerprint\x12\x1a\n" +
+	"\vfingerprint\x18\x1c \x01(\tR\vfingerprint\x12.\n" +
+	"\x12fingerprint_fields\x18\xe1\x01 \x01(\tR\x11fingerprintFields\x12\x1a\n" +
 	"\bfailures\x18\x1d \x01(\rR\bfailures\x12!\n" +
 	"\fmax_attempts\x18\x1e \x01(\rR\vmaxAttempts\x12\x12\n" +
 	"\x04runs\x18\x1f \x01(\rR\x04runs\x12 \n" +
@@ -2330,12 +2350,14 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"keep_steps\x18* \x03(\tR\tkeepSteps\x12\x1c\n" +
 	"\tskippable\x18+ \x01(\bR\tskippable\x12\x1f\n" +
 	"\vskip_reason\x18, \x01(\tR\n" +
-	"skipReason\"\x8d\x04\n" +
+	"skipReason\"\xc9\x04\n" +
 	"\tStepStart\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12\x1f\n" +
 	"\x06branch\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x06branch\x12&\n" +
 	"\x04kind\x18\x03 \x01(\x0e2\x12.corvo.v1.StepKindR\x04kind\x12(\n" +
-	"\vfingerprint\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02`@R\vfingerprint\x120\n" +
+	"\vfingerprint\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02`@R\vfingerprint\x12:\n" +
+	"\x12fingerprint_fields\x18\xe1\x01 \x01(\tB\n" +
+	"\x8a\xb5\x18\x06`\x80\b\xf8\x02\x02R\x11fingerprintFields\x120\n" +
 	"\fmax_attempts\x18\x05 \x01(\rB\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x00@\x8f@R\vmaxAttempts\x127\n" +
 	"\vreserve_usd\x18\x06 \x01(\x01B\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x80\x84.AR\n" +
 	"reserveUsd\x12,\n" +

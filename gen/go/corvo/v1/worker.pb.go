@@ -5265,6 +5265,11 @@ type ReleaseRequest struct {
 	// Set this if the worker prefetched the job but never started it. The release is then not counted in the job's
 	// `releases` field.
 	Unstarted bool `protobuf:"varint,124,opt,name=unstarted,proto3" json:"unstarted,omitempty"`
+	// Hands a workflow back because its recorded steps do not fit this worker's code, for example during a deploy. Say
+	// what differs in `reason`. The job uses no attempt, and is not offered to this worker again. It is parked if no
+	// other worker has continued it after ten minutes. Set this field only if the server lists the feature `hand_back`.
+	// You cannot combine it with `cancel`, `delay_ms` or `count_attempt`.
+	UnknownHistory bool `protobuf:"varint,225,opt,name=unknown_history,json=unknownHistory,proto3" json:"unknown_history,omitempty"`
 	// Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
 	// It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
 	// 429.
@@ -5389,6 +5394,13 @@ func (x *ReleaseRequest) GetCountAttempt() bool {
 func (x *ReleaseRequest) GetUnstarted() bool {
 	if x != nil {
 		return x.Unstarted
+	}
+	return false
+}
+
+func (x *ReleaseRequest) GetUnknownHistory() bool {
+	if x != nil {
+		return x.UnknownHistory
 	}
 	return false
 }
@@ -7003,7 +7015,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"holdReason\x12\x1c\n" +
 	"\titeration\x18\x04 \x01(\x05R\titeration\x12<\n" +
 	"\boutcomes\x18e \x03(\x0e2\x18.corvo.v1.EnqueueOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\xab\x05\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\xde\x05\n" +
 	"\x0eReleaseRequest\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04@\x03X\x01R\x05jobId\x122\n" +
 	"\x0fcheckpoint_json\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05\b\x01\xb8\r\x01R\x0echeckpointJson\x12\x14\n" +
@@ -7017,7 +7029,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x06cancel\x18y \x01(\bR\x06cancel\x12\x1f\n" +
 	"\x06reason\x18z \x01(\tB\a\x8a\xb5\x18\x03\xb8\x01\x01R\x06reason\x12#\n" +
 	"\rcount_attempt\x18{ \x01(\bR\fcountAttempt\x12\x1c\n" +
-	"\tunstarted\x18| \x01(\bR\tunstarted\x128\n" +
+	"\tunstarted\x18| \x01(\bR\tunstarted\x121\n" +
+	"\x0funknown_history\x18\xe1\x01 \x01(\bB\a\x8a\xb5\x18\x03\xf8\x02\x02R\x0eunknownHistory\x128\n" +
 	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits\x12C\n" +
 	"\tartifacts\x18\x96\x01 \x03(\v2\x15.corvo.v1.JobArtifactB\r\x8a\xb5\x18\t \x01hd\xc0\x01\x80\x80\x10R\tartifacts\x12,\n" +
 	"\vcodeq_error\x18\x98\x01 \x01(\tB\n" +

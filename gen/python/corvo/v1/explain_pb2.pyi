@@ -44,6 +44,7 @@ class ExplainReasonCode(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     EXPLAIN_REASON_CODE_CANCELLING: _ClassVar[ExplainReasonCode]
     EXPLAIN_REASON_CODE_HANDLER_STOPPING: _ClassVar[ExplainReasonCode]
     EXPLAIN_REASON_CODE_PARKED: _ClassVar[ExplainReasonCode]
+    EXPLAIN_REASON_CODE_HANDED_BACK: _ClassVar[ExplainReasonCode]
 
 class RemedyAction(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -93,6 +94,7 @@ EXPLAIN_REASON_CODE_SIGNAL_TAKEN: ExplainReasonCode
 EXPLAIN_REASON_CODE_CANCELLING: ExplainReasonCode
 EXPLAIN_REASON_CODE_HANDLER_STOPPING: ExplainReasonCode
 EXPLAIN_REASON_CODE_PARKED: ExplainReasonCode
+EXPLAIN_REASON_CODE_HANDED_BACK: ExplainReasonCode
 REMEDY_ACTION_UNSPECIFIED: RemedyAction
 REMEDY_ACTION_RETRY: RemedyAction
 REMEDY_ACTION_CANCEL: RemedyAction

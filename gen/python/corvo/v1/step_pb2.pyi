@@ -95,7 +95,7 @@ class StepUndo(_message.Message):
     def __init__(self, step: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[UndoState, str]] = ..., job_id: _Optional[str] = ..., undecided: _Optional[bool] = ..., kept: _Optional[bool] = ...) -> None: ...
 
 class StepRecord(_message.Message):
-    __slots__ = ("name", "kind", "state", "result_json", "error", "reason", "branch", "created_version", "finished_version", "started_at", "finished_at", "key", "signals", "children", "question", "deadline", "signal", "child", "actor", "note", "child_job_id", "detached", "usage", "reserved_usd", "cost_estimated", "hold_id", "fingerprint", "failures", "max_attempts", "runs", "concurrency", "irreversible", "undos", "attached", "undo_steps", "keep_steps", "skippable", "skip_reason")
+    __slots__ = ("name", "kind", "state", "result_json", "error", "reason", "branch", "created_version", "finished_version", "started_at", "finished_at", "key", "signals", "children", "question", "deadline", "signal", "child", "actor", "note", "child_job_id", "detached", "usage", "reserved_usd", "cost_estimated", "hold_id", "fingerprint", "fingerprint_fields", "failures", "max_attempts", "runs", "concurrency", "irreversible", "undos", "attached", "undo_steps", "keep_steps", "skippable", "skip_reason")
     NAME_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -123,6 +123,7 @@ class StepRecord(_message.Message):
     COST_ESTIMATED_FIELD_NUMBER: _ClassVar[int]
     HOLD_ID_FIELD_NUMBER: _ClassVar[int]
     FINGERPRINT_FIELD_NUMBER: _ClassVar[int]
+    FINGERPRINT_FIELDS_FIELD_NUMBER: _ClassVar[int]
     FAILURES_FIELD_NUMBER: _ClassVar[int]
     MAX_ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
     RUNS_FIELD_NUMBER: _ClassVar[int]
@@ -161,6 +162,7 @@ class StepRecord(_message.Message):
     cost_estimated: bool
     hold_id: str
     fingerprint: str
+    fingerprint_fields: str
     failures: int
     max_attempts: int
     runs: int
@@ -172,14 +174,15 @@ class StepRecord(_message.Message):
     keep_steps: _containers.RepeatedScalarFieldContainer[str]
     skippable: bool
     skip_reason: str
-    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., reason: _Optional[_Union[_worker_pb2.FailureReason, str]] = ..., branch: _Optional[str] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., key: _Optional[str] = ..., signals: _Optional[_Iterable[str]] = ..., children: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., signal: _Optional[str] = ..., child: _Optional[str] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., fingerprint: _Optional[str] = ..., failures: _Optional[int] = ..., max_attempts: _Optional[int] = ..., runs: _Optional[int] = ..., concurrency: _Optional[int] = ..., irreversible: _Optional[bool] = ..., undos: _Optional[_Iterable[_Union[StepUndo, _Mapping]]] = ..., attached: _Optional[bool] = ..., undo_steps: _Optional[_Iterable[str]] = ..., keep_steps: _Optional[_Iterable[str]] = ..., skippable: _Optional[bool] = ..., skip_reason: _Optional[str] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., reason: _Optional[_Union[_worker_pb2.FailureReason, str]] = ..., branch: _Optional[str] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., key: _Optional[str] = ..., signals: _Optional[_Iterable[str]] = ..., children: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., signal: _Optional[str] = ..., child: _Optional[str] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., fingerprint: _Optional[str] = ..., fingerprint_fields: _Optional[str] = ..., failures: _Optional[int] = ..., max_attempts: _Optional[int] = ..., runs: _Optional[int] = ..., concurrency: _Optional[int] = ..., irreversible: _Optional[bool] = ..., undos: _Optional[_Iterable[_Union[StepUndo, _Mapping]]] = ..., attached: _Optional[bool] = ..., undo_steps: _Optional[_Iterable[str]] = ..., keep_steps: _Optional[_Iterable[str]] = ..., skippable: _Optional[bool] = ..., skip_reason: _Optional[str] = ...) -> None: ...
 
 class StepStart(_message.Message):
-    __slots__ = ("name", "branch", "kind", "fingerprint", "max_attempts", "reserve_usd", "undo", "irreversible", "wait", "child", "detached", "attached", "concurrency")
+    __slots__ = ("name", "branch", "kind", "fingerprint", "fingerprint_fields", "max_attempts", "reserve_usd", "undo", "irreversible", "wait", "child", "detached", "attached", "concurrency")
     NAME_FIELD_NUMBER: _ClassVar[int]
     BRANCH_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     FINGERPRINT_FIELD_NUMBER: _ClassVar[int]
+    FINGERPRINT_FIELDS_FIELD_NUMBER: _ClassVar[int]
     MAX_ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
     RESERVE_USD_FIELD_NUMBER: _ClassVar[int]
     UNDO_FIELD_NUMBER: _ClassVar[int]
@@ -193,6 +196,7 @@ class StepStart(_message.Message):
     branch: str
     kind: StepKind
     fingerprint: str
+    fingerprint_fields: str
     max_attempts: int
     reserve_usd: float
     undo: _worker_pb2.EnqueueRequest
@@ -202,7 +206,7 @@ class StepStart(_message.Message):
     detached: bool
     attached: bool
     concurrency: int
-    def __init__(self, name: _Optional[str] = ..., branch: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., fingerprint: _Optional[str] = ..., max_attempts: _Optional[int] = ..., reserve_usd: _Optional[float] = ..., undo: _Optional[_Union[_worker_pb2.EnqueueRequest, _Mapping]] = ..., irreversible: _Optional[bool] = ..., wait: _Optional[_Union[StepWait, _Mapping]] = ..., child: _Optional[_Union[_worker_pb2.EnqueueRequest, _Mapping]] = ..., detached: _Optional[bool] = ..., attached: _Optional[bool] = ..., concurrency: _Optional[int] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., branch: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., fingerprint: _Optional[str] = ..., fingerprint_fields: _Optional[str] = ..., max_attempts: _Optional[int] = ..., reserve_usd: _Optional[float] = ..., undo: _Optional[_Union[_worker_pb2.EnqueueRequest, _Mapping]] = ..., irreversible: _Optional[bool] = ..., wait: _Optional[_Union[StepWait, _Mapping]] = ..., child: _Optional[_Union[_worker_pb2.EnqueueRequest, _Mapping]] = ..., detached: _Optional[bool] = ..., attached: _Optional[bool] = ..., concurrency: _Optional[int] = ...) -> None: ...
 
 class StepFinish(_message.Message):
     __slots__ = ("name", "run", "result_json", "error", "discard", "retry_after_ms", "usage", "cost_unknown")

@@ -960,7 +960,7 @@ class CommitResponse(_message.Message):
     def __init__(self, state: _Optional[str] = ..., job_ids: _Optional[_Iterable[str]] = ..., hold_reason: _Optional[str] = ..., iteration: _Optional[int] = ..., outcomes: _Optional[_Iterable[_Union[EnqueueOutcome, str]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class ReleaseRequest(_message.Message):
-    __slots__ = ("job_id", "checkpoint_json", "fence", "worker_id", "attempt", "request_id", "validate_only", "delay_ms", "cancel", "reason", "count_attempt", "unstarted", "limits", "artifacts", "codeq_error", "codeq_result_json")
+    __slots__ = ("job_id", "checkpoint_json", "fence", "worker_id", "attempt", "request_id", "validate_only", "delay_ms", "cancel", "reason", "count_attempt", "unstarted", "unknown_history", "limits", "artifacts", "codeq_error", "codeq_result_json")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     CHECKPOINT_JSON_FIELD_NUMBER: _ClassVar[int]
     FENCE_FIELD_NUMBER: _ClassVar[int]
@@ -973,6 +973,7 @@ class ReleaseRequest(_message.Message):
     REASON_FIELD_NUMBER: _ClassVar[int]
     COUNT_ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     UNSTARTED_FIELD_NUMBER: _ClassVar[int]
+    UNKNOWN_HISTORY_FIELD_NUMBER: _ClassVar[int]
     LIMITS_FIELD_NUMBER: _ClassVar[int]
     ARTIFACTS_FIELD_NUMBER: _ClassVar[int]
     CODEQ_ERROR_FIELD_NUMBER: _ClassVar[int]
@@ -989,11 +990,12 @@ class ReleaseRequest(_message.Message):
     reason: str
     count_attempt: bool
     unstarted: bool
+    unknown_history: bool
     limits: _containers.RepeatedCompositeFieldContainer[_flow_pb2.LimitReport]
     artifacts: _containers.RepeatedCompositeFieldContainer[JobArtifact]
     codeq_error: str
     codeq_result_json: str
-    def __init__(self, job_id: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., delay_ms: _Optional[int] = ..., cancel: _Optional[bool] = ..., reason: _Optional[str] = ..., count_attempt: _Optional[bool] = ..., unstarted: _Optional[bool] = ..., limits: _Optional[_Iterable[_Union[_flow_pb2.LimitReport, _Mapping]]] = ..., artifacts: _Optional[_Iterable[_Union[JobArtifact, _Mapping]]] = ..., codeq_error: _Optional[str] = ..., codeq_result_json: _Optional[str] = ...) -> None: ...
+    def __init__(self, job_id: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., delay_ms: _Optional[int] = ..., cancel: _Optional[bool] = ..., reason: _Optional[str] = ..., count_attempt: _Optional[bool] = ..., unstarted: _Optional[bool] = ..., unknown_history: _Optional[bool] = ..., limits: _Optional[_Iterable[_Union[_flow_pb2.LimitReport, _Mapping]]] = ..., artifacts: _Optional[_Iterable[_Union[JobArtifact, _Mapping]]] = ..., codeq_error: _Optional[str] = ..., codeq_result_json: _Optional[str] = ...) -> None: ...
 
 class ReleaseResponse(_message.Message):
     __slots__ = ("status",)

@@ -338,6 +338,7 @@ export const methods = {
     {"name":"reason","kind":"text","help":["Why the worker released or cancelled the job.","It appears on the job as release_reason.","Text beyond 4 KiB is truncated."]},
     {"name":"count_attempt","kind":"bool","help":["Counts this delivery as an attempt, and moves the job to the back of its priority level so that other jobs run first."]},
     {"name":"unstarted","kind":"bool","help":["Set this if the worker prefetched the job but never started it.","The release is then not counted in the job's releases field."]},
+    {"name":"unknown_history","kind":"bool","help":["Hands a workflow back because its recorded steps do not fit this worker's code, for example during a deploy.","Say what differs in {reason}.","The job uses no attempt, and is not offered to this worker again.","It is parked if no other worker has continued it after ten minutes.","Set this flag only if the server lists the feature hand_back.","You cannot combine it with {cancel}, {delay_ms} or {count_attempt}."]},
     {"name":"limits","kind":"object","repeated":true,"help":["Reports for the limits in the job's flow.limits.","A report can correct how much of a rate limit the attempt used.","It can also pause the jobs that share this job's key in that limit, for example after an API responds with status 429."]},
   ]},
   heartbeat: {"routes":[{"verb":"POST","path":"/api/v1/heartbeat","hasBody":true}],"hasDryRun":true,"fields":[

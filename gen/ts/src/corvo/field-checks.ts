@@ -555,6 +555,7 @@ export function checkStepStart<O, V>(r: StepStartReader, c: FieldChecker<O, V>, 
   if ((v = c.text(buf, r.nameStart, r.nameEnd, "name", StepStartRules.name, o)) !== undefined) return v;
   if (r.branchEnd > r.branchStart && (v = c.text(buf, r.branchStart, r.branchEnd, "branch", StepStartRules.branch, o)) !== undefined) return v;
   if (r.fingerprintEnd > r.fingerprintStart && (v = c.text(buf, r.fingerprintStart, r.fingerprintEnd, "fingerprint", StepStartRules.fingerprint, o)) !== undefined) return v;
+  if (r.fingerprintFieldsEnd > r.fingerprintFieldsStart && (v = c.text(buf, r.fingerprintFieldsStart, r.fingerprintFieldsEnd, "fingerprint_fields", StepStartRules.fingerprintFields, o)) !== undefined) return v;
   if (r.maxAttempts !== 0 && (v = c.number(r.maxAttempts, "max_attempts", StepStartRules.maxAttempts)) !== undefined) return v;
   if (r.reserveUsd !== 0 && (v = c.number(r.reserveUsd, "reserve_usd", StepStartRules.reserveUsd)) !== undefined) return v;
   if (r.hasUndo && (v = checkEnqueueRequest(sharedEnqueueRequest.read(buf, r.undoStart, r.undoEnd), c, o)) !== undefined) return c.within("undo", v);

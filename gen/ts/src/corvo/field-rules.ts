@@ -1011,6 +1011,7 @@ export const StepStartRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255 },
   branch: { ...noRules, maxLength: 255 },
   fingerprint: { ...noRules, maxLength: 64 },
+  fingerprintFields: { ...noRules, maxLength: 1024 },
   maxAttempts: { ...noRules, max: 1000 },
   reserveUsd: { ...noRules, min: 0, max: 1000000 },
 }))();

@@ -1844,6 +1844,7 @@ export interface StepRecord {
   cost_estimated?: boolean;
   hold_id?: string;
   fingerprint?: string;
+  fingerprint_fields?: string;
   failures?: number;
   max_attempts?: number;
   runs?: number;

@@ -531,6 +531,61 @@ func (x *WorkflowFacts) GetTimedOutSignals() []string {
 	return nil
 }
 
+// The workers that have handed a workflow back, because its steps do not fit their code.
+type HandBacks struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The workers, in the order in which they handed the job back.
+	Workers []*HandBacks_Worker `protobuf:"bytes,1,rep,name=workers,proto3" json:"workers,omitempty"`
+	// What the latest of them has said about the difference.
+	Reason        string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HandBacks) Reset() {
+	*x = HandBacks{}
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HandBacks) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HandBacks) ProtoMessage() {}
+
+func (x *HandBacks) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HandBacks.ProtoReflect.Descriptor instead.
+func (*HandBacks) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *HandBacks) GetWorkers() []*HandBacks_Worker {
+	if x != nil {
+		return x.Workers
+	}
+	return nil
+}
+
+func (x *HandBacks) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 // What only the server knows about a step. A stored step has these fields and those of its `corvo.v1.StepRecord`, so the
 // numbers start at 100.
 type StepFacts struct {
@@ -569,7 +624,7 @@ type StepFacts struct {
 
 func (x *StepFacts) Reset() {
 	*x = StepFacts{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -581,7 +636,7 @@ func (x *StepFacts) String() string {
 func (*StepFacts) ProtoMessage() {}
 
 func (x *StepFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -594,7 +649,7 @@ func (x *StepFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepFacts.ProtoReflect.Descriptor instead.
 func (*StepFacts) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{2}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *StepFacts) GetTimeoutMs() uint64 {
@@ -720,7 +775,7 @@ type StoredUndo struct {
 
 func (x *StoredUndo) Reset() {
 	*x = StoredUndo{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -732,7 +787,7 @@ func (x *StoredUndo) String() string {
 func (*StoredUndo) ProtoMessage() {}
 
 func (x *StoredUndo) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -745,7 +800,7 @@ func (x *StoredUndo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredUndo.ProtoReflect.Descriptor instead.
 func (*StoredUndo) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *StoredUndo) GetHolder() string {
@@ -821,7 +876,7 @@ type ArchivedTotals struct {
 
 func (x *ArchivedTotals) Reset() {
 	*x = ArchivedTotals{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -833,7 +888,7 @@ func (x *ArchivedTotals) String() string {
 func (*ArchivedTotals) ProtoMessage() {}
 
 func (x *ArchivedTotals) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -846,7 +901,7 @@ func (x *ArchivedTotals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchivedTotals.ProtoReflect.Descriptor instead.
 func (*ArchivedTotals) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ArchivedTotals) GetNamespace() string {
@@ -888,7 +943,7 @@ type CoveringBudgets struct {
 
 func (x *CoveringBudgets) Reset() {
 	*x = CoveringBudgets{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -900,7 +955,7 @@ func (x *CoveringBudgets) String() string {
 func (*CoveringBudgets) ProtoMessage() {}
 
 func (x *CoveringBudgets) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -913,7 +968,7 @@ func (x *CoveringBudgets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoveringBudgets.ProtoReflect.Descriptor instead.
 func (*CoveringBudgets) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *CoveringBudgets) GetKeys() []string {
@@ -934,7 +989,7 @@ type HoldList struct {
 
 func (x *HoldList) Reset() {
 	*x = HoldList{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -946,7 +1001,7 @@ func (x *HoldList) String() string {
 func (*HoldList) ProtoMessage() {}
 
 func (x *HoldList) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -959,7 +1014,7 @@ func (x *HoldList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldList.ProtoReflect.Descriptor instead.
 func (*HoldList) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *HoldList) GetHolds() []*v1.Hold {
@@ -986,7 +1041,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -998,7 +1053,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1011,7 +1066,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Lineage) GetAncestors() []float64 {
@@ -1067,7 +1122,7 @@ type IterationRecord struct {
 
 func (x *IterationRecord) Reset() {
 	*x = IterationRecord{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1079,7 +1134,7 @@ func (x *IterationRecord) String() string {
 func (*IterationRecord) ProtoMessage() {}
 
 func (x *IterationRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1092,7 +1147,7 @@ func (x *IterationRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IterationRecord.ProtoReflect.Descriptor instead.
 func (*IterationRecord) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *IterationRecord) GetId() uint32 {
@@ -1178,7 +1233,7 @@ type JobFailure struct {
 
 func (x *JobFailure) Reset() {
 	*x = JobFailure{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1190,7 +1245,7 @@ func (x *JobFailure) String() string {
 func (*JobFailure) ProtoMessage() {}
 
 func (x *JobFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1203,7 +1258,7 @@ func (x *JobFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobFailure.ProtoReflect.Descriptor instead.
 func (*JobFailure) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *JobFailure) GetAttempt() uint32 {
@@ -1286,7 +1341,7 @@ type RevokedLease struct {
 
 func (x *RevokedLease) Reset() {
 	*x = RevokedLease{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1298,7 +1353,7 @@ func (x *RevokedLease) String() string {
 func (*RevokedLease) ProtoMessage() {}
 
 func (x *RevokedLease) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1311,7 +1366,7 @@ func (x *RevokedLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokedLease.ProtoReflect.Descriptor instead.
 func (*RevokedLease) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RevokedLease) GetParentSeq() float64 {
@@ -1357,7 +1412,7 @@ type HeldUnits struct {
 
 func (x *HeldUnits) Reset() {
 	*x = HeldUnits{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1369,7 +1424,7 @@ func (x *HeldUnits) String() string {
 func (*HeldUnits) ProtoMessage() {}
 
 func (x *HeldUnits) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1382,7 +1437,7 @@ func (x *HeldUnits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldUnits.ProtoReflect.Descriptor instead.
 func (*HeldUnits) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *HeldUnits) GetLimit() float64 {
@@ -1451,7 +1506,7 @@ type ArchivedJob struct {
 
 func (x *ArchivedJob) Reset() {
 	*x = ArchivedJob{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1463,7 +1518,7 @@ func (x *ArchivedJob) String() string {
 func (*ArchivedJob) ProtoMessage() {}
 
 func (x *ArchivedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1476,7 +1531,7 @@ func (x *ArchivedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchivedJob.ProtoReflect.Descriptor instead.
 func (*ArchivedJob) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ArchivedJob) GetSeq() uint64 {
@@ -1618,7 +1673,7 @@ type OwnedRecord struct {
 
 func (x *OwnedRecord) Reset() {
 	*x = OwnedRecord{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[13]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1630,7 +1685,7 @@ func (x *OwnedRecord) String() string {
 func (*OwnedRecord) ProtoMessage() {}
 
 func (x *OwnedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[13]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1643,7 +1698,7 @@ func (x *OwnedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnedRecord.ProtoReflect.Descriptor instead.
 func (*OwnedRecord) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *OwnedRecord) GetKind() uint32 {
@@ -1673,7 +1728,7 @@ type PausedPattern struct {
 
 func (x *PausedPattern) Reset() {
 	*x = PausedPattern{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[14]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1685,7 +1740,7 @@ func (x *PausedPattern) String() string {
 func (*PausedPattern) ProtoMessage() {}
 
 func (x *PausedPattern) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[14]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1698,7 +1753,7 @@ func (x *PausedPattern) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedPattern.ProtoReflect.Descriptor instead.
 func (*PausedPattern) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PausedPattern) GetActor() string {
@@ -1711,6 +1766,61 @@ func (x *PausedPattern) GetActor() string {
 func (x *PausedPattern) GetReason() string {
 	if x != nil {
 		return x.Reason
+	}
+	return ""
+}
+
+// A worker, as its fetches name it.
+type HandBacks_Worker struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The worker's ID.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The name of its host.
+	Hostname      string `protobuf:"bytes,2,opt,name=hostname,proto3" json:"hostname,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HandBacks_Worker) Reset() {
+	*x = HandBacks_Worker{}
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HandBacks_Worker) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HandBacks_Worker) ProtoMessage() {}
+
+func (x *HandBacks_Worker) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HandBacks_Worker.ProtoReflect.Descriptor instead.
+func (*HandBacks_Worker) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{2, 0}
+}
+
+func (x *HandBacks_Worker) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *HandBacks_Worker) GetHostname() string {
+	if x != nil {
+		return x.Hostname
 	}
 	return ""
 }
@@ -1782,7 +1892,13 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"earlierPin\x12!\n" +
 	"\fwaits_to_end\x18\xdc\x01 \x01(\bR\n" +
 	"waitsToEnd\x12+\n" +
-	"\x11timed_out_signals\x18\xdd\x01 \x03(\tR\x0ftimedOutSignals\"\xaf\x04\n" +
+	"\x11timed_out_signals\x18\xdd\x01 \x03(\tR\x0ftimedOutSignals\"\x98\x01\n" +
+	"\tHandBacks\x12=\n" +
+	"\aworkers\x18\x01 \x03(\v2#.corvo.internal.v1.HandBacks.WorkerR\aworkers\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x1a4\n" +
+	"\x06Worker\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
+	"\bhostname\x18\x02 \x01(\tR\bhostname\"\xaf\x04\n" +
 	"\tStepFacts\x12'\n" +
 	"\n" +
 	"timeout_ms\x18d \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\ttimeoutMs\x12#\n" +
@@ -1900,36 +2016,39 @@ func file_corvo_internal_v1_job_proto_rawDescGZIP() []byte {
 	return file_corvo_internal_v1_job_proto_rawDescData
 }
 
-var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_corvo_internal_v1_job_proto_goTypes = []any{
-	(*JobDocument)(nil),     // 0: corvo.internal.v1.JobDocument
-	(*WorkflowFacts)(nil),   // 1: corvo.internal.v1.WorkflowFacts
-	(*StepFacts)(nil),       // 2: corvo.internal.v1.StepFacts
-	(*StoredUndo)(nil),      // 3: corvo.internal.v1.StoredUndo
-	(*ArchivedTotals)(nil),  // 4: corvo.internal.v1.ArchivedTotals
-	(*CoveringBudgets)(nil), // 5: corvo.internal.v1.CoveringBudgets
-	(*HoldList)(nil),        // 6: corvo.internal.v1.HoldList
-	(*Lineage)(nil),         // 7: corvo.internal.v1.Lineage
-	(*IterationRecord)(nil), // 8: corvo.internal.v1.IterationRecord
-	(*JobFailure)(nil),      // 9: corvo.internal.v1.JobFailure
-	(*RevokedLease)(nil),    // 10: corvo.internal.v1.RevokedLease
-	(*HeldUnits)(nil),       // 11: corvo.internal.v1.HeldUnits
-	(*ArchivedJob)(nil),     // 12: corvo.internal.v1.ArchivedJob
-	(*OwnedRecord)(nil),     // 13: corvo.internal.v1.OwnedRecord
-	(*PausedPattern)(nil),   // 14: corvo.internal.v1.PausedPattern
-	(*v1.Hold)(nil),         // 15: corvo.v1.Hold
+	(*JobDocument)(nil),      // 0: corvo.internal.v1.JobDocument
+	(*WorkflowFacts)(nil),    // 1: corvo.internal.v1.WorkflowFacts
+	(*HandBacks)(nil),        // 2: corvo.internal.v1.HandBacks
+	(*StepFacts)(nil),        // 3: corvo.internal.v1.StepFacts
+	(*StoredUndo)(nil),       // 4: corvo.internal.v1.StoredUndo
+	(*ArchivedTotals)(nil),   // 5: corvo.internal.v1.ArchivedTotals
+	(*CoveringBudgets)(nil),  // 6: corvo.internal.v1.CoveringBudgets
+	(*HoldList)(nil),         // 7: corvo.internal.v1.HoldList
+	(*Lineage)(nil),          // 8: corvo.internal.v1.Lineage
+	(*IterationRecord)(nil),  // 9: corvo.internal.v1.IterationRecord
+	(*JobFailure)(nil),       // 10: corvo.internal.v1.JobFailure
+	(*RevokedLease)(nil),     // 11: corvo.internal.v1.RevokedLease
+	(*HeldUnits)(nil),        // 12: corvo.internal.v1.HeldUnits
+	(*ArchivedJob)(nil),      // 13: corvo.internal.v1.ArchivedJob
+	(*OwnedRecord)(nil),      // 14: corvo.internal.v1.OwnedRecord
+	(*PausedPattern)(nil),    // 15: corvo.internal.v1.PausedPattern
+	(*HandBacks_Worker)(nil), // 16: corvo.internal.v1.HandBacks.Worker
+	(*v1.Hold)(nil),          // 17: corvo.v1.Hold
 }
 var file_corvo_internal_v1_job_proto_depIdxs = []int32{
-	9,  // 0: corvo.internal.v1.JobDocument.failures:type_name -> corvo.internal.v1.JobFailure
-	15, // 1: corvo.internal.v1.WorkflowFacts.holds:type_name -> corvo.v1.Hold
-	15, // 2: corvo.internal.v1.HoldList.holds:type_name -> corvo.v1.Hold
-	11, // 3: corvo.internal.v1.RevokedLease.units:type_name -> corvo.internal.v1.HeldUnits
-	13, // 4: corvo.internal.v1.ArchivedJob.records:type_name -> corvo.internal.v1.OwnedRecord
-	5,  // [5:5] is the sub-list for method output_type
-	5,  // [5:5] is the sub-list for method input_type
-	5,  // [5:5] is the sub-list for extension type_name
-	5,  // [5:5] is the sub-list for extension extendee
-	0,  // [0:5] is the sub-list for field type_name
+	10, // 0: corvo.internal.v1.JobDocument.failures:type_name -> corvo.internal.v1.JobFailure
+	17, // 1: corvo.internal.v1.WorkflowFacts.holds:type_name -> corvo.v1.Hold
+	16, // 2: corvo.internal.v1.HandBacks.workers:type_name -> corvo.internal.v1.HandBacks.Worker
+	17, // 3: corvo.internal.v1.HoldList.holds:type_name -> corvo.v1.Hold
+	12, // 4: corvo.internal.v1.RevokedLease.units:type_name -> corvo.internal.v1.HeldUnits
+	14, // 5: corvo.internal.v1.ArchivedJob.records:type_name -> corvo.internal.v1.OwnedRecord
+	6,  // [6:6] is the sub-list for method output_type
+	6,  // [6:6] is the sub-list for method input_type
+	6,  // [6:6] is the sub-list for extension type_name
+	6,  // [6:6] is the sub-list for extension extendee
+	0,  // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_job_proto_init() }
@@ -1943,7 +2062,7 @@ func file_corvo_internal_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_job_proto_rawDesc), len(file_corvo_internal_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   15,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

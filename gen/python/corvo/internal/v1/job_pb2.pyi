@@ -112,6 +112,21 @@ class WorkflowFacts(_message.Message):
     timed_out_signals: _containers.RepeatedScalarFieldContainer[str]
     def __init__(self, reason: _Optional[int] = ..., failed_steps: _Optional[_Iterable[str]] = ..., ack: _Optional[bytes] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ..., has_undone: _Optional[bool] = ..., ignores_pins: _Optional[bool] = ..., earlier_pin: _Optional[str] = ..., waits_to_end: _Optional[bool] = ..., timed_out_signals: _Optional[_Iterable[str]] = ...) -> None: ...
 
+class HandBacks(_message.Message):
+    __slots__ = ("workers", "reason")
+    class Worker(_message.Message):
+        __slots__ = ("id", "hostname")
+        ID_FIELD_NUMBER: _ClassVar[int]
+        HOSTNAME_FIELD_NUMBER: _ClassVar[int]
+        id: str
+        hostname: str
+        def __init__(self, id: _Optional[str] = ..., hostname: _Optional[str] = ...) -> None: ...
+    WORKERS_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    workers: _containers.RepeatedCompositeFieldContainer[HandBacks.Worker]
+    reason: str
+    def __init__(self, workers: _Optional[_Iterable[_Union[HandBacks.Worker, _Mapping]]] = ..., reason: _Optional[str] = ...) -> None: ...
+
 class StepFacts(_message.Message):
     __slots__ = ("timeout_ms", "reserve_nanos", "child_pin", "child_ended_ms", "child_ended_version", "child_reason", "child_error", "child_result_json", "child_obstacle", "child_runs_on", "child_lacks_result", "skipped_step", "second_offer", "is_undone")
     TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]

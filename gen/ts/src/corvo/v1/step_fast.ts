@@ -249,6 +249,8 @@ export class StepRecordReader extends Reader {
   holdIdEnd = 0;
   fingerprintStart = 0;
   fingerprintEnd = 0;
+  fingerprintFieldsStart = 0;
+  fingerprintFieldsEnd = 0;
   failures = -0;
   maxAttempts = -0;
   runs = -0;
@@ -321,6 +323,8 @@ export class StepRecordReader extends Reader {
     this.holdIdEnd = 0;
     this.fingerprintStart = 0;
     this.fingerprintEnd = 0;
+    this.fingerprintFieldsStart = 0;
+    this.fingerprintFieldsEnd = 0;
     this.failures = 0;
     this.maxAttempts = 0;
     this.runs = 0;
@@ -1017,6 +1021,24 @@ export class StepRecordReader extends Reader {
           this.skipReasonEnd = pos += n;
           break;
         }
+        case 225: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.fingerprintFieldsEnd !== 0) this.hasUnknown = true;
+          this.fingerprintFieldsStart = pos;
+          this.fingerprintFieldsEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1055,6 +1077,7 @@ export const StepRecordTag = {
   costEstimated: 208,
   holdId: 218,
   fingerprint: 226,
+  fingerprintFields: 1802,
   failures: 232,
   maxAttempts: 240,
   runs: 248,
@@ -1097,6 +1120,7 @@ export interface StepRecordInit {
   costEstimated?: boolean;
   holdId?: string | Uint8Array;
   fingerprint?: string | Uint8Array;
+  fingerprintFields?: string | Uint8Array;
   failures?: number;
   maxAttempts?: number;
   runs?: number;
@@ -1177,6 +1201,7 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
   if (init.keepSteps !== undefined) for (const one of init.keepSteps) putStringOrBytes(w, 338, one);
   if (init.skippable !== undefined && init.skippable) putBool(w, 344, init.skippable);
   if (init.skipReason !== undefined && init.skipReason.length > 0) putStringOrBytes(w, 354, init.skipReason);
+  if (init.fingerprintFields !== undefined && init.fingerprintFields.length > 0) putStringOrBytes(w, 1802, init.fingerprintFields);
 }
 
 /** Reads corvo.v1.StepStart. */
@@ -1188,6 +1213,8 @@ export class StepStartReader extends Reader {
   kind = 0;
   fingerprintStart = 0;
   fingerprintEnd = 0;
+  fingerprintFieldsStart = 0;
+  fingerprintFieldsEnd = 0;
   maxAttempts = -0;
   reserveUsd = -0;
   undoStart = 0;
@@ -1216,6 +1243,8 @@ export class StepStartReader extends Reader {
     this.kind = 0;
     this.fingerprintStart = 0;
     this.fingerprintEnd = 0;
+    this.fingerprintFieldsStart = 0;
+    this.fingerprintFieldsEnd = 0;
     this.maxAttempts = 0;
     this.reserveUsd = 0;
     this.undoStart = 0;
@@ -1466,6 +1495,24 @@ export class StepStartReader extends Reader {
           }
           break;
         }
+        case 225: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.fingerprintFieldsEnd !== 0) this.hasUnknown = true;
+          this.fingerprintFieldsStart = pos;
+          this.fingerprintFieldsEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1481,6 +1528,7 @@ export const StepStartTag = {
   branch: 18,
   kind: 24,
   fingerprint: 34,
+  fingerprintFields: 1802,
   maxAttempts: 40,
   reserveUsd: 49,
   undo: 58,
@@ -1498,6 +1546,7 @@ export interface StepStartInit {
   branch?: string | Uint8Array;
   kind?: number;
   fingerprint?: string | Uint8Array;
+  fingerprintFields?: string | Uint8Array;
   maxAttempts?: number;
   reserveUsd?: number;
   undo?: EnqueueRequestInit;
@@ -1539,6 +1588,7 @@ export function encodeStepStart(w: Writer, init: StepStartInit): void {
   if (init.detached !== undefined && init.detached) putBool(w, 88, init.detached);
   if (init.concurrency !== undefined && init.concurrency !== 0) putUint32(w, 96, init.concurrency);
   if (init.attached !== undefined && init.attached) putBool(w, 1760, init.attached);
+  if (init.fingerprintFields !== undefined && init.fingerprintFields.length > 0) putStringOrBytes(w, 1802, init.fingerprintFields);
 }
 
 /** Reads corvo.v1.StepFinish. */

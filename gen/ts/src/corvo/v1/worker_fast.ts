@@ -11020,6 +11020,7 @@ export class ReleaseRequestReader extends Reader {
   reasonEnd = 0;
   countAttempt = false;
   unstarted = false;
+  unknownHistory = false;
   limitsCount = 0;
   limitsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   limitsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
@@ -11057,6 +11058,7 @@ export class ReleaseRequestReader extends Reader {
     this.reasonEnd = 0;
     this.countAttempt = false;
     this.unstarted = false;
+    this.unknownHistory = false;
     this.limitsCount = 0;
     this.artifactsCount = 0;
     this.codeqErrorStart = 0;
@@ -11372,6 +11374,22 @@ export class ReleaseRequestReader extends Reader {
           }
           break;
         }
+        case 225: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 128) !== 0) this.hasUnknown = true;
+          seen |= 128;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.unknownHistory = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.unknownHistory = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -11395,6 +11413,7 @@ export const ReleaseRequestTag = {
   reason: 978,
   countAttempt: 984,
   unstarted: 992,
+  unknownHistory: 1800,
   limits: 1122,
   artifacts: 1202,
   codeqError: 1218,
@@ -11415,6 +11434,7 @@ export interface ReleaseRequestInit {
   reason?: string | Uint8Array;
   countAttempt?: boolean;
   unstarted?: boolean;
+  unknownHistory?: boolean;
   limits?: readonly LimitReportInit[];
   artifacts?: readonly JobArtifactInit[];
   codeqError?: string | Uint8Array;
@@ -11453,6 +11473,7 @@ export function encodeReleaseRequest(w: Writer, init: ReleaseRequestInit): void 
   if (init.codeqError !== undefined && init.codeqError.length > 0) putStringOrBytes(w, 1218, init.codeqError);
   if (init.codeqResultJson !== undefined && init.codeqResultJson.length > 0) putStringOrBytes(w, 1226, init.codeqResultJson);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+  if (init.unknownHistory !== undefined && init.unknownHistory) putBool(w, 1800, init.unknownHistory);
 }
 
 /** Reads corvo.v1.HeartbeatJobUpdate. */

@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/job.proto.
  */
 export const file_corvo_internal_v1_job: GenFile = /*@__PURE__*/
-  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIvwGCgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJYXJ0aWZhY3RzGAcgAygMEhMKC2NvZGVxX2Vycm9yGAggASgMEhkKEWNvZGVxX3Jlc3VsdF9qc29uGAkgASgMEhEKCWl0ZXJhdGlvbhgUIAEoDRIYChBhZ2VudF9jb3N0X25hbm9zGBUgASgEEhIKCmNvc3RfbmFub3MYFiABKAQSFwoPYXR0ZW1wdHNfYmVmb3JlGBcgASgNEhcKD2l0ZXJhdGlvbnNfa2VwdBgYIAEoDRIYChBpdGVyYXRpb25zX3RvdGFsGBkgASgNEhcKD2l0ZXJhdGlvbl9ieXRlcxgaIAEoDRIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhQKDGNhbmNlbF9jYXVzZRgiIAEoDRIUCgxyZXN1bHRfZXJyb3IYIyABKAwSEwoLcGFyZW50X3N0ZXAYJiABKAwSEAoIZGV0YWNoZWQYJyABKA0SDQoFaG9sZHMYMiABKAwSEwoLaG9sZHNfdG90YWwYMyABKA0SEwoLaG9sZHNfaW5kZXgYNCABKAQSFQoNYXBwcm92ZWRfc3RlcBg1IAEoDBIWCg5hcHByb3ZlZF9uYW5vcxg2IAEoBBIPCgdsaW5lYWdlGDcgASgMEhcKD2V4Y2VlZGVkX2xpbWl0cxg4IAEoDBIOCgZ0b3RhbHMYQyABKAwSDgoGZW5kaW5nGFAgASgNEhIKCnVuZG9fY291bnQYUSABKA0SFAoMdW5kb25lX2NvdW50GFIgASgNEhoKEnBvaW50X29mX25vX3JldHVybhhTIAEoDBIPCgd1bmRvaW5nGFQgASgMEhIKCnJldHJpZWRfYXMYVSABKAwSFgoOam9ic19jb21taXR0ZWQYViABKA06Bpq1GAIIASLTAQoNV29ya2Zsb3dGYWN0cxIOCgZyZWFzb24YASABKA0SFAoMZmFpbGVkX3N0ZXBzGAIgAygJEgsKA2FjaxgDIAEoDBIdCgVob2xkcxgEIAMoCzIOLmNvcnZvLnYxLkhvbGQSEgoKaGFzX3VuZG9uZRgFIAEoCBIUCgxpZ25vcmVzX3BpbnMYBiABKAgSEwoLZWFybGllcl9waW4YByABKAkSFQoMd2FpdHNfdG9fZW5kGNwBIAEoCBIaChF0aW1lZF9vdXRfc2lnbmFscxjdASADKAki7wIKCVN0ZXBGYWN0cxIcCgp0aW1lb3V0X21zGGQgASgEQgiKtRgEMgJtcxIVCg1yZXNlcnZlX25hbm9zGGUgASgEEhEKCWNoaWxkX3BpbhhmIAEoCRIgCg5jaGlsZF9lbmRlZF9tcxhnIAEoBEIIirUYBDICbXMSGwoTY2hpbGRfZW5kZWRfdmVyc2lvbhhoIAEoDRIUCgxjaGlsZF9yZWFzb24YaSABKA0SEwoLY2hpbGRfZXJyb3IYaiABKAkSGQoRY2hpbGRfcmVzdWx0X2pzb24YayABKAkSFgoOY2hpbGRfb2JzdGFjbGUYbCABKAkSFgoNY2hpbGRfcnVuc19vbhjcASABKAgSGwoSY2hpbGRfbGFja3NfcmVzdWx0GN0BIAEoCBIVCgxza2lwcGVkX3N0ZXAY3gEgASgJEhUKDHNlY29uZF9vZmZlchjfASABKA0SEgoJaXNfdW5kb25lGOABIAEoCDoGmrUYAggBIpkBCgpTdG9yZWRVbmRvEg4KBmhvbGRlchgBIAEoCRIPCgdyZXF1ZXN0GAIgASgMEg8KB3VuZG9pbmcYAyABKAwSDQoFc3RhdGUYBCABKA0SDgoGam9iX2lkGAUgASgJEhEKCXJlcXVlc3RlZBgGIAEoCBIRCgl1bmRlY2lkZWQYByABKAgSDAoEa2VwdBgIIAEoCDoGmrUYAggBImoKDkFyY2hpdmVkVG90YWxzEhEKCW5hbWVzcGFjZRgBIAEoCRIYChBkZXNjZW5kYW50X25hbm9zGAIgASgBEhIKCmlzX3Vua25vd24YAyABKAgSFwoPaGFzX2luZGVwZW5kZW50GAYgASgIIh8KD0NvdmVyaW5nQnVkZ2V0cxIMCgRrZXlzGAEgAygJIikKCEhvbGRMaXN0Eh0KBWhvbGRzGAEgAygLMg4uY29ydm8udjEuSG9sZCJSCgdMaW5lYWdlEhEKCWFuY2VzdG9ycxgBIAMoARIOCgZxdWV1ZXMYAiADKAkSDAoEdGFncxgDIAMoCRIWCg5tYXhfY29zdF9uYW5vcxgEIAEoASKzAQoPSXRlcmF0aW9uUmVjb3JkEgoKAmlkGAEgASgNEhEKCWl0ZXJhdGlvbhgCIAEoDRIOCgZzdGF0dXMYAyABKA0SFwoPY2hlY2twb2ludF9qc29uGAQgASgMEhMKC2hvbGRfcmVhc29uGAUgASgMEhMKC3Jlc3VsdF9qc29uGAYgASgMEg0KBXVzYWdlGAcgASgMEhcKBWF0X21zGAggASgEQgiKtRgEMgJtczoGmrUYAggBIs4BCgpKb2JGYWlsdXJlEg8KB2F0dGVtcHQYASABKA0SDQoFZXJyb3IYAiABKAwSEQoJYmFja3RyYWNlGAMgASgMEhcKBWF0X21zGAQgASgEQgiKtRgEMgJtcxIRCgl3b3JrZXJfaWQYBSABKAwSHwoNc3RhcnRlZF9hdF9tcxgGIAEoBEIIirUYBDICbXMSFgoOd29ya2VyX3ZlcnNpb24YByABKAwSDAoEa2luZBgIIAEoDRISCgplcnJvcl90eXBlGAkgASgMOgaatRgCCAEidAoMUmV2b2tlZExlYXNlEhIKCnBhcmVudF9zZXEYDyABKAESEQoJd29ya2VyX2lkGAEgASgMEhAKCHNlcXVlbmNlGAIgASgBEisKBXVuaXRzGAMgAygLMhwuY29ydm8uaW50ZXJuYWwudjEuSGVsZFVuaXRzIjUKCUhlbGRVbml0cxINCgVsaW1pdBgBIAEoARILCgNrZXkYAiABKAwSDAoEY29zdBgDIAEoDSKmAwoLQXJjaGl2ZWRKb2ISCwoDc2VxGAEgASgEEhwKCmNyZWF0ZWRfbXMYAiABKARCCIq1GAQyAm1zEg0KBXN0YXRlGAMgASgNEg0KBXF1ZXVlGAQgASgMEg8KB3JlcXVlc3QYBSABKAwSEAoIZG9jdW1lbnQYBiABKAwSDwoHYXR0ZW1wdBgHIAEoDRIcCgpzdGFydGVkX21zGAggASgEQgiKtRgEMgJtcxIaCghlbmRlZF9tcxgJIAEoBEIIirUYBDICbXMSGwoJZmFpbGVkX21zGAogASgEQgiKtRgEMgJtcxIbCglleHBpcmVfbXMYCyABKARCCIq1GAQyAm1zEhEKCXdvcmtlcl9pZBgMIAEoDBIQCghob3N0bmFtZRgNIAEoDBINCgVmZW5jZRgOIAEoBBITCgtlbmRlZF9pbmRleBgPIAEoBBIRCgluYW1lc3BhY2UYECABKAwSEQoJam9iX2ZsYWdzGBEgASgNEi8KB3JlY29yZHMYFCADKAsyHi5jb3J2by5pbnRlcm5hbC52MS5Pd25lZFJlY29yZDoGmrUYAggBIiwKC093bmVkUmVjb3JkEgwKBGtpbmQYASABKA0SDwoHY29udGVudBgCIAEoDCIuCg1QYXVzZWRQYXR0ZXJuEg0KBWFjdG9yGAEgASgJEg4KBnJlYXNvbhgCIAEoCUI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_hold]);
+  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIvwGCgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJYXJ0aWZhY3RzGAcgAygMEhMKC2NvZGVxX2Vycm9yGAggASgMEhkKEWNvZGVxX3Jlc3VsdF9qc29uGAkgASgMEhEKCWl0ZXJhdGlvbhgUIAEoDRIYChBhZ2VudF9jb3N0X25hbm9zGBUgASgEEhIKCmNvc3RfbmFub3MYFiABKAQSFwoPYXR0ZW1wdHNfYmVmb3JlGBcgASgNEhcKD2l0ZXJhdGlvbnNfa2VwdBgYIAEoDRIYChBpdGVyYXRpb25zX3RvdGFsGBkgASgNEhcKD2l0ZXJhdGlvbl9ieXRlcxgaIAEoDRIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhQKDGNhbmNlbF9jYXVzZRgiIAEoDRIUCgxyZXN1bHRfZXJyb3IYIyABKAwSEwoLcGFyZW50X3N0ZXAYJiABKAwSEAoIZGV0YWNoZWQYJyABKA0SDQoFaG9sZHMYMiABKAwSEwoLaG9sZHNfdG90YWwYMyABKA0SEwoLaG9sZHNfaW5kZXgYNCABKAQSFQoNYXBwcm92ZWRfc3RlcBg1IAEoDBIWCg5hcHByb3ZlZF9uYW5vcxg2IAEoBBIPCgdsaW5lYWdlGDcgASgMEhcKD2V4Y2VlZGVkX2xpbWl0cxg4IAEoDBIOCgZ0b3RhbHMYQyABKAwSDgoGZW5kaW5nGFAgASgNEhIKCnVuZG9fY291bnQYUSABKA0SFAoMdW5kb25lX2NvdW50GFIgASgNEhoKEnBvaW50X29mX25vX3JldHVybhhTIAEoDBIPCgd1bmRvaW5nGFQgASgMEhIKCnJldHJpZWRfYXMYVSABKAwSFgoOam9ic19jb21taXR0ZWQYViABKA06Bpq1GAIIASLTAQoNV29ya2Zsb3dGYWN0cxIOCgZyZWFzb24YASABKA0SFAoMZmFpbGVkX3N0ZXBzGAIgAygJEgsKA2FjaxgDIAEoDBIdCgVob2xkcxgEIAMoCzIOLmNvcnZvLnYxLkhvbGQSEgoKaGFzX3VuZG9uZRgFIAEoCBIUCgxpZ25vcmVzX3BpbnMYBiABKAgSEwoLZWFybGllcl9waW4YByABKAkSFQoMd2FpdHNfdG9fZW5kGNwBIAEoCBIaChF0aW1lZF9vdXRfc2lnbmFscxjdASADKAkieQoJSGFuZEJhY2tzEjQKB3dvcmtlcnMYASADKAsyIy5jb3J2by5pbnRlcm5hbC52MS5IYW5kQmFja3MuV29ya2VyEg4KBnJlYXNvbhgCIAEoCRomCgZXb3JrZXISCgoCaWQYASABKAkSEAoIaG9zdG5hbWUYAiABKAki7wIKCVN0ZXBGYWN0cxIcCgp0aW1lb3V0X21zGGQgASgEQgiKtRgEMgJtcxIVCg1yZXNlcnZlX25hbm9zGGUgASgEEhEKCWNoaWxkX3BpbhhmIAEoCRIgCg5jaGlsZF9lbmRlZF9tcxhnIAEoBEIIirUYBDICbXMSGwoTY2hpbGRfZW5kZWRfdmVyc2lvbhhoIAEoDRIUCgxjaGlsZF9yZWFzb24YaSABKA0SEwoLY2hpbGRfZXJyb3IYaiABKAkSGQoRY2hpbGRfcmVzdWx0X2pzb24YayABKAkSFgoOY2hpbGRfb2JzdGFjbGUYbCABKAkSFgoNY2hpbGRfcnVuc19vbhjcASABKAgSGwoSY2hpbGRfbGFja3NfcmVzdWx0GN0BIAEoCBIVCgxza2lwcGVkX3N0ZXAY3gEgASgJEhUKDHNlY29uZF9vZmZlchjfASABKA0SEgoJaXNfdW5kb25lGOABIAEoCDoGmrUYAggBIpkBCgpTdG9yZWRVbmRvEg4KBmhvbGRlchgBIAEoCRIPCgdyZXF1ZXN0GAIgASgMEg8KB3VuZG9pbmcYAyABKAwSDQoFc3RhdGUYBCABKA0SDgoGam9iX2lkGAUgASgJEhEKCXJlcXVlc3RlZBgGIAEoCBIRCgl1bmRlY2lkZWQYByABKAgSDAoEa2VwdBgIIAEoCDoGmrUYAggBImoKDkFyY2hpdmVkVG90YWxzEhEKCW5hbWVzcGFjZRgBIAEoCRIYChBkZXNjZW5kYW50X25hbm9zGAIgASgBEhIKCmlzX3Vua25vd24YAyABKAgSFwoPaGFzX2luZGVwZW5kZW50GAYgASgIIh8KD0NvdmVyaW5nQnVkZ2V0cxIMCgRrZXlzGAEgAygJIikKCEhvbGRMaXN0Eh0KBWhvbGRzGAEgAygLMg4uY29ydm8udjEuSG9sZCJSCgdMaW5lYWdlEhEKCWFuY2VzdG9ycxgBIAMoARIOCgZxdWV1ZXMYAiADKAkSDAoEdGFncxgDIAMoCRIWCg5tYXhfY29zdF9uYW5vcxgEIAEoASKzAQoPSXRlcmF0aW9uUmVjb3JkEgoKAmlkGAEgASgNEhEKCWl0ZXJhdGlvbhgCIAEoDRIOCgZzdGF0dXMYAyABKA0SFwoPY2hlY2twb2ludF9qc29uGAQgASgMEhMKC2hvbGRfcmVhc29uGAUgASgMEhMKC3Jlc3VsdF9qc29uGAYgASgMEg0KBXVzYWdlGAcgASgMEhcKBWF0X21zGAggASgEQgiKtRgEMgJtczoGmrUYAggBIs4BCgpKb2JGYWlsdXJlEg8KB2F0dGVtcHQYASABKA0SDQoFZXJyb3IYAiABKAwSEQoJYmFja3RyYWNlGAMgASgMEhcKBWF0X21zGAQgASgEQgiKtRgEMgJtcxIRCgl3b3JrZXJfaWQYBSABKAwSHwoNc3RhcnRlZF9hdF9tcxgGIAEoBEIIirUYBDICbXMSFgoOd29ya2VyX3ZlcnNpb24YByABKAwSDAoEa2luZBgIIAEoDRISCgplcnJvcl90eXBlGAkgASgMOgaatRgCCAEidAoMUmV2b2tlZExlYXNlEhIKCnBhcmVudF9zZXEYDyABKAESEQoJd29ya2VyX2lkGAEgASgMEhAKCHNlcXVlbmNlGAIgASgBEisKBXVuaXRzGAMgAygLMhwuY29ydm8uaW50ZXJuYWwudjEuSGVsZFVuaXRzIjUKCUhlbGRVbml0cxINCgVsaW1pdBgBIAEoARILCgNrZXkYAiABKAwSDAoEY29zdBgDIAEoDSKmAwoLQXJjaGl2ZWRKb2ISCwoDc2VxGAEgASgEEhwKCmNyZWF0ZWRfbXMYAiABKARCCIq1GAQyAm1zEg0KBXN0YXRlGAMgASgNEg0KBXF1ZXVlGAQgASgMEg8KB3JlcXVlc3QYBSABKAwSEAoIZG9jdW1lbnQYBiABKAwSDwoHYXR0ZW1wdBgHIAEoDRIcCgpzdGFydGVkX21zGAggASgEQgiKtRgEMgJtcxIaCghlbmRlZF9tcxgJIAEoBEIIirUYBDICbXMSGwoJZmFpbGVkX21zGAogASgEQgiKtRgEMgJtcxIbCglleHBpcmVfbXMYCyABKARCCIq1GAQyAm1zEhEKCXdvcmtlcl9pZBgMIAEoDBIQCghob3N0bmFtZRgNIAEoDBINCgVmZW5jZRgOIAEoBBITCgtlbmRlZF9pbmRleBgPIAEoBBIRCgluYW1lc3BhY2UYECABKAwSEQoJam9iX2ZsYWdzGBEgASgNEi8KB3JlY29yZHMYFCADKAsyHi5jb3J2by5pbnRlcm5hbC52MS5Pd25lZFJlY29yZDoGmrUYAggBIiwKC093bmVkUmVjb3JkEgwKBGtpbmQYASABKA0SDwoHY29udGVudBgCIAEoDCIuCg1QYXVzZWRQYXR0ZXJuEg0KBWFjdG9yGAEgASgJEg4KBnJlYXNvbhgCIAEoCUI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_hold]);
 
 /**
  * Variable data of a job outside its table row. It is written anew with each change.
@@ -382,6 +382,62 @@ export const WorkflowFactsSchema: GenMessage<WorkflowFacts> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_job, 1);
 
 /**
+ * The workers that have handed a workflow back, because its steps do not fit their code.
+ *
+ * @generated from message corvo.internal.v1.HandBacks
+ */
+export type HandBacks = Message<"corvo.internal.v1.HandBacks"> & {
+  /**
+   * The workers, in the order in which they handed the job back.
+   *
+   * @generated from field: repeated corvo.internal.v1.HandBacks.Worker workers = 1;
+   */
+  workers: HandBacks_Worker[];
+
+  /**
+   * What the latest of them has said about the difference.
+   *
+   * @generated from field: string reason = 2;
+   */
+  reason: string;
+};
+
+/**
+ * Describes the message corvo.internal.v1.HandBacks.
+ * Use `create(HandBacksSchema)` to create a new message.
+ */
+export const HandBacksSchema: GenMessage<HandBacks> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_job, 2);
+
+/**
+ * A worker, as its fetches name it.
+ *
+ * @generated from message corvo.internal.v1.HandBacks.Worker
+ */
+export type HandBacks_Worker = Message<"corvo.internal.v1.HandBacks.Worker"> & {
+  /**
+   * The worker's ID.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * The name of its host.
+   *
+   * @generated from field: string hostname = 2;
+   */
+  hostname: string;
+};
+
+/**
+ * Describes the message corvo.internal.v1.HandBacks.Worker.
+ * Use `create(HandBacks_WorkerSchema)` to create a new message.
+ */
+export const HandBacks_WorkerSchema: GenMessage<HandBacks_Worker> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_job, 2, 0);
+
+/**
  * What only the server knows about a step. A stored step has these fields and those of its `corvo.v1.StepRecord`, so the
  * numbers start at 100.
  *
@@ -492,7 +548,7 @@ export type StepFacts = Message<"corvo.internal.v1.StepFacts"> & {
  * Use `create(StepFactsSchema)` to create a new message.
  */
 export const StepFactsSchema: GenMessage<StepFacts> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 2);
+  messageDesc(file_corvo_internal_v1_job, 3);
 
 /**
  * An undo of a workflow. The engine cannot read values when it enqueues the undo job, so all texts are inline.
@@ -562,7 +618,7 @@ export type StoredUndo = Message<"corvo.internal.v1.StoredUndo"> & {
  * Use `create(StoredUndoSchema)` to create a new message.
  */
 export const StoredUndoSchema: GenMessage<StoredUndo> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 3);
+  messageDesc(file_corvo_internal_v1_job, 4);
 
 /**
  * The totals of a job's descendants, which the job takes into the archive and brings back when it is retried.
@@ -604,7 +660,7 @@ export type ArchivedTotals = Message<"corvo.internal.v1.ArchivedTotals"> & {
  * Use `create(ArchivedTotalsSchema)` to create a new message.
  */
 export const ArchivedTotalsSchema: GenMessage<ArchivedTotals> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 4);
+  messageDesc(file_corvo_internal_v1_job, 5);
 
 /**
  * The queue and tag budgets with a per-job limit that covered an ancestor when it finished.
@@ -625,7 +681,7 @@ export type CoveringBudgets = Message<"corvo.internal.v1.CoveringBudgets"> & {
  * Use `create(CoveringBudgetsSchema)` to create a new message.
  */
 export const CoveringBudgetsSchema: GenMessage<CoveringBudgets> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 5);
+  messageDesc(file_corvo_internal_v1_job, 6);
 
 /**
  * The holds of a job.
@@ -646,7 +702,7 @@ export type HoldList = Message<"corvo.internal.v1.HoldList"> & {
  * Use `create(HoldListSchema)` to create a new message.
  */
 export const HoldListSchema: GenMessage<HoldList> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 6);
+  messageDesc(file_corvo_internal_v1_job, 7);
 
 /**
  * What the cost of a child job counts against, apart from its own limits. It never changes.
@@ -688,7 +744,7 @@ export type Lineage = Message<"corvo.internal.v1.Lineage"> & {
  * Use `create(LineageSchema)` to create a new message.
  */
 export const LineageSchema: GenMessage<Lineage> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 7);
+  messageDesc(file_corvo_internal_v1_job, 8);
 
 /**
  * One iteration of an agent job, from its ack.
@@ -758,7 +814,7 @@ export type IterationRecord = Message<"corvo.internal.v1.IterationRecord"> & {
  * Use `create(IterationRecordSchema)` to create a new message.
  */
 export const IterationRecordSchema: GenMessage<IterationRecord> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 8);
+  messageDesc(file_corvo_internal_v1_job, 9);
 
 /**
  * One failed attempt.
@@ -835,7 +891,7 @@ export type JobFailure = Message<"corvo.internal.v1.JobFailure"> & {
  * Use `create(JobFailureSchema)` to create a new message.
  */
 export const JobFailureSchema: GenMessage<JobFailure> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 9);
+  messageDesc(file_corvo_internal_v1_job, 10);
 
 /**
  * What a lease keeps after its job has stopped being active. See `lifecycle/stopping.ts` in the engine.
@@ -877,7 +933,7 @@ export type RevokedLease = Message<"corvo.internal.v1.RevokedLease"> & {
  * Use `create(RevokedLeaseSchema)` to create a new message.
  */
 export const RevokedLeaseSchema: GenMessage<RevokedLease> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 10);
+  messageDesc(file_corvo_internal_v1_job, 11);
 
 /**
  * The part of a concurrency limit that a lease uses.
@@ -912,7 +968,7 @@ export type HeldUnits = Message<"corvo.internal.v1.HeldUnits"> & {
  * Use `create(HeldUnitsSchema)` to create a new message.
  */
 export const HeldUnitsSchema: GenMessage<HeldUnits> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 11);
+  messageDesc(file_corvo_internal_v1_job, 12);
 
 /**
  * A finished job: one record of an archive segment.
@@ -1052,7 +1108,7 @@ export type ArchivedJob = Message<"corvo.internal.v1.ArchivedJob"> & {
  * Use `create(ArchivedJobSchema)` to create a new message.
  */
 export const ArchivedJobSchema: GenMessage<ArchivedJob> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 12);
+  messageDesc(file_corvo_internal_v1_job, 13);
 
 /**
  * A row of a feature's table that belongs to one job.
@@ -1080,7 +1136,7 @@ export type OwnedRecord = Message<"corvo.internal.v1.OwnedRecord"> & {
  * Use `create(OwnedRecordSchema)` to create a new message.
  */
 export const OwnedRecordSchema: GenMessage<OwnedRecord> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 13);
+  messageDesc(file_corvo_internal_v1_job, 14);
 
 /**
  * The details of a paused pattern of queues.
@@ -1108,5 +1164,5 @@ export type PausedPattern = Message<"corvo.internal.v1.PausedPattern"> & {
  * Use `create(PausedPatternSchema)` to create a new message.
  */
 export const PausedPatternSchema: GenMessage<PausedPattern> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 14);
+  messageDesc(file_corvo_internal_v1_job, 15);
 
