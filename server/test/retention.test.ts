@@ -78,6 +78,33 @@ test("--retention-max-bytes deletes the oldest finished jobs", async () => {
   expect(await Promise.all(ids.map((id) => exists(server.rest, id)))).toEqual([false, false, false, true, true]);
 });
 
+test.each(["queue", "server"])(
+  "above the size limit of the %s, completed jobs go first and dead ones last",
+  async (of) => {
+    const server = await serve({ ...withoutSearch, ...(of === "server" && { "retention-max-bytes": "45000" }) });
+    const { rest } = server;
+    if (of === "queue") expect((await rest.post("queues/q/retention", { max_bytes: 45_000 })).status).toBe(200);
+    // The server's limit also compares the jobs of different queues.
+    const other = of === "server" ? "other" : "q";
+    const finish = async (queue: string, how: "dead" | "cancelled" | "completed") => {
+      const id = await rest.add(queue, { payload: "x".repeat(10_000) });
+      if (how === "completed") await complete(rest, queue);
+      else if (how === "cancelled") await rest.post(`jobs/${id}/cancel`, {});
+      else await rest.post(`fail/${(await rest.take(queue)).job_id}`, { error: "down", final: true });
+      await server.advance(1000);
+      return id;
+    };
+    const ids = [await finish("q", "dead"), await finish("q", "cancelled")];
+    const existing = () => Promise.all(ids.map((id) => exists(rest, id)));
+    for (let i = 0; i < 4; i++) ids.push(await finish(other, "completed"));
+    expect(await existing()).toEqual([true, true, false, false, true, true]);
+    for (let i = 0; i < 3; i++) await finish(other, "dead");
+    expect(await existing()).toEqual([true, false, false, false, false, false]);
+    await finish(other, "dead");
+    expect(await exists(rest, ids[0])).toBe(false);
+  },
+);
+
 test("a server purges right after its start", async () => {
   const first = await serve(withoutSearch);
   const id = await finishedJob(first.rest);

@@ -178,7 +178,7 @@ export const serverFlags: readonly ServerFlag[] = [
     default: "0",
     min: 0,
     description:
-      "Most disk space that all finished jobs together may use on a node, such as 50GiB. Above it, the oldest finished jobs are deleted early, including dead ones. 0 means no limit.",
+      "Most disk space that all finished jobs together may use on a node, such as 50GiB. Above it, the oldest completed jobs are deleted early, then cancelled ones, and dead ones last. 0 means no limit.",
   },
   {
     name: "retention-interval",

@@ -117,7 +117,7 @@ const set: CommandSpec = {
     {
       flags: "--max-size <size>",
       description:
-        "maximum disk space for the queue's finished jobs, such as 10GB, or 'none' for no limit. Above this size, the oldest finished jobs are deleted early",
+        "maximum disk space for the queue's finished jobs, such as 10GB, or 'none' for no limit. Above this size, the oldest completed jobs are deleted early, and dead ones last",
     },
     requestIdFlag,
   ],

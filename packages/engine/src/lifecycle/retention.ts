@@ -105,6 +105,7 @@ function purge(s: State, request: PurgeCommand): number[] {
   if (request.retention !== undefined) {
     const { generalMs, completedMs, deadMs, cancelledMs, maxBytes, shardMaxBytes } = request.retention;
     const keepMs = [completedMs, deadMs, cancelledMs].map(Number);
+    archive.purgeIndex.setLevel(s.level);
     setDefaults(s, { generalMs: Number(generalMs), keepMs, maxBytes: Number(maxBytes) });
     deletion.removeOldest(archive.purgeIndex.dueQueues(s.servingMs), expiredAt(s, s.servingMs));
     for (const queue of archive.purgeIndex.queuesAboveLimit()) deletion.shrinkQueue(queue);
@@ -245,30 +246,33 @@ class Deletion {
     for (const [queue, cohort] of this.oldest(queues, isExpired)) this.remove(queue, cohort);
   }
 
-  /** Deletes a queue's oldest cohorts until it is within its own limit. */
+  /** Deletes a queue's cohorts until it is within its own limit. */
   shrinkQueue(queue: Queue): void {
     while (queue.finishedBytes > queue.retention.maxBytes) {
-      const cohort = this.s.archive.oldestCohort(queue, this.mayRemove);
+      const cohort = this.s.archive.purgeIndex.nextCohort(queue, this.mayRemove);
       if (cohort === undefined) return;
       this.remove(queue, cohort);
     }
   }
 
   /**
-   * Deletes a namespace's oldest cohorts until its `bytes` have fallen to `maxBytes`. It also deletes the rest of the last
+   * Deletes a namespace's cohorts until its `bytes` have fallen to `maxBytes`. It also deletes the rest of the last
    * ledger if that is small, so that the ledger's segments can be dropped instead of compacted.
    */
   shrink(namespace: number, bytes: number, maxBytes: number): void {
     const { archive } = this.s;
+    const { purgeIndex } = archive;
     const bytesMin = maxBytes - maxBytes / cohortsPerLimit;
-    let last: Ledger | undefined;
+    let last: { ledger: Ledger; tier: number } | undefined;
     for (let left = bytes; left > 0;) {
-      const queue = archive.purgeIndex.oldestQueue(namespace, this.mayRemove);
+      const queue = purgeIndex.nextQueue(namespace, this.mayRemove);
       if (queue === undefined) return;
-      const cohort = archive.oldestCohort(queue, this.mayRemove)!;
+      const cohort = purgeIndex.nextCohort(queue, this.mayRemove)!;
       const ledger = archive.ledgerOf(cohort);
-      if (left <= maxBytes && (ledger !== last || left - ledger.liveBytes < bytesMin)) return;
-      last = ledger;
+      const tier = purgeIndex.tierOf(cohort);
+      const isRestOfLedger = ledger === last?.ledger && tier === last.tier;
+      if (left <= maxBytes && (!isRestOfLedger || left - ledger.liveBytes < bytesMin)) return;
+      last = { ledger, tier };
       left -= cohort.bytes;
       this.remove(queue, cohort);
     }

@@ -173,7 +173,8 @@ function RetentionDialog({ queue: { name, retention }, defaults, onSave, onClose
         <TextField key={field} {...input} value={text} onText={(value) => setTyped({ ...typed, [field]: value })} />
       ))}
       <p className="t-12 muted">
-        Above the size limit, the oldest finished jobs are deleted early. Unfinished jobs are never deleted.
+        Above the size limit, the oldest completed jobs are deleted early, and dead ones last. Unfinished jobs are never
+        deleted.
       </p>
     </Dialog>
   );

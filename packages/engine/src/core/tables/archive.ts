@@ -257,9 +257,9 @@ export class Archive {
     return Math.min(...this.cohorts.firstOf(queue).map((cohort) => this.expiryMs(queue, cohort)));
   }
 
-  /** Returns the cohort that a limit in bytes deletes first. */
-  oldestCohort(queue: Queue, fits?: (cohort: Cohort) => boolean): Cohort | undefined {
-    return this.cohorts.firstOf(queue, fits).sort((a, b) => a.newestMs - b.newestMs || a.id - b.id)[0];
+  /** Returns the queue's oldest cohort that fits, for each state that has one. */
+  oldestCohorts(queue: Queue, fits?: (cohort: Cohort) => boolean): Cohort[] {
+    return this.cohorts.firstOf(queue, fits);
   }
 
   /** Returns undefined if the segment was dropped or has no records yet. */

@@ -2,14 +2,20 @@
 // It is derived from the state, and is not in snapshots. A dry run may update it.
 
 import type { Cohort } from "./cohorts.js";
+import { JobState } from "./job-table.js";
 import type { Queue } from "./queues.js";
 
 /** What the index asks the archive about a queue. */
 interface Source {
   /** Returns the time after which its next cohort expires. Only a reported change of the queue can make that earlier. */
   nextExpiryMs(queue: Queue): number;
-  oldestCohort(queue: Queue, fits?: (cohort: Cohort) => boolean): Cohort | undefined;
+  oldestCohorts(queue: Queue, fits?: (cohort: Cohort) => boolean): Cohort[];
 }
+
+/** The order in which a limit in bytes deletes jobs. Dead jobs go last, because somebody still has to look at them. */
+const deletionOrder: readonly number[] = [JobState.completed, JobState.cancelled, JobState.dead];
+/** This is longer than any serving time, so the state of a cohort counts more than its age. */
+const stateStepMs = 2 ** 48;
 
 export class PurgeIndex {
   /** Add a queue when its cohorts or its retention change. The next query then updates its entries. */
@@ -17,12 +23,36 @@ export class PurgeIndex {
   private readonly byExpiry = new QueueHeap();
   private readonly aboveLimit = new Set<Queue>();
   /** The namespaces that have finished jobs. */
-  private readonly namespaces = new Map<number, { bytes: number; byAge: QueueHeap }>();
-  /** The queues that `oldestQueue` has moved back in `byAge`. They return to their places with `namespaceSizes`. */
+  private readonly namespaces = new Map<number, { bytes: number; byRank: QueueHeap }>();
+  /** The queues that `nextQueue` has moved back in `byRank`. They return to their places with `namespaceSizes`. */
   private readonly movedBack: Queue[] = [];
   private readonly countedBytes = new Map<Queue, number>();
 
+  private ranksByState = false;
+
   constructor(private readonly source: Source) {}
+
+  /** Call this before a purge. At engine level 1, a limit in bytes deleted the oldest jobs, whatever their state. */
+  setLevel(level: number): void {
+    const ranksByState = level >= 2;
+    if (ranksByState === this.ranksByState) return;
+    this.ranksByState = ranksByState;
+    for (const queue of this.countedBytes.keys()) this.changed.add(queue);
+  }
+
+  /** Returns the cohort of a queue that a limit in bytes deletes first, among the cohorts that fit. */
+  nextCohort(queue: Queue, fits?: (cohort: Cohort) => boolean): Cohort | undefined {
+    return this.source.oldestCohorts(queue, fits).sort((a, b) => this.rankOf(a) - this.rankOf(b) || a.id - b.id)[0];
+  }
+
+  /** A limit in bytes deletes all cohorts of a lower tier before any of a higher one. */
+  tierOf({ state }: Cohort): number {
+    return this.ranksByState ? deletionOrder.indexOf(state) : 0;
+  }
+
+  private rankOf(cohort: Cohort): number {
+    return this.tierOf(cohort) * stateStepMs + cohort.newestMs;
+  }
 
   /** Returns the queues in which a cohort may have expired, in any order. */
   dueQueues(nowMs: number): Queue[] {
@@ -46,16 +76,16 @@ export class PurgeIndex {
     return sizes.sort((a, b) => a.bytes - b.bytes || a.namespace - b.namespace);
   }
 
-  /** Returns the queue that has a namespace's oldest cohort, among the cohorts that fit. */
-  oldestQueue(namespace: number, fits: (cohort: Cohort) => boolean): Queue | undefined {
+  /** Returns the queue whose `nextCohort` goes first in a namespace. */
+  nextQueue(namespace: number, fits: (cohort: Cohort) => boolean): Queue | undefined {
     this.update();
-    const byAge = this.namespaces.get(namespace)?.byAge;
-    while (byAge?.first !== undefined) {
-      const { queue, tie } = byAge.first;
-      const cohort = this.source.oldestCohort(queue, fits);
+    const byRank = this.namespaces.get(namespace)?.byRank;
+    while (byRank?.first !== undefined) {
+      const { queue, tie } = byRank.first;
+      const cohort = this.nextCohort(queue, fits);
       if (cohort?.id === tie) return queue;
-      byAge.delete(queue);
-      if (cohort !== undefined) byAge.add(queue, cohort.newestMs, cohort.id);
+      byRank.delete(queue);
+      if (cohort !== undefined) byRank.add(queue, this.rankOf(cohort), cohort.id);
       this.movedBack.push(queue);
     }
     return undefined;
@@ -68,15 +98,15 @@ export class PurgeIndex {
 
   private updateQueue(queue: Queue): void {
     const { namespace, finishedBytes, retention } = queue;
-    const usage = this.namespaces.get(namespace) ?? { bytes: 0, byAge: new QueueHeap() };
+    const usage = this.namespaces.get(namespace) ?? { bytes: 0, byRank: new QueueHeap() };
     usage.bytes += finishedBytes - (this.countedBytes.get(queue) ?? 0);
     if (usage.bytes === 0) this.namespaces.delete(namespace);
     else this.namespaces.set(namespace, usage);
-    for (const entries of [this.byExpiry, usage.byAge, this.aboveLimit, this.countedBytes]) entries.delete(queue);
-    const oldest = this.source.oldestCohort(queue);
-    if (oldest === undefined) return;
+    for (const entries of [this.byExpiry, usage.byRank, this.aboveLimit, this.countedBytes]) entries.delete(queue);
+    const next = this.nextCohort(queue);
+    if (next === undefined) return;
     this.byExpiry.add(queue, this.source.nextExpiryMs(queue), 0);
-    usage.byAge.add(queue, oldest.newestMs, oldest.id);
+    usage.byRank.add(queue, this.rankOf(next), next.id);
     if (retention.maxBytes > 0 && finishedBytes > retention.maxBytes) this.aboveLimit.add(queue);
     this.countedBytes.set(queue, finishedBytes);
   }
