@@ -184,6 +184,7 @@ export function workerLine(
             delayMs: Number(args.get("delay") ?? 0),
             cancel: args.has("cancel"),
             countAttempt: args.has("counted"),
+            unknownHistory: args.has("unknown"),
             reason: args.get("because"),
             ...claim,
             requestId,

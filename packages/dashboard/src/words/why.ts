@@ -59,6 +59,8 @@ export function reasonText(reason: ExplainReason, nowMs: number): string {
       return "blocked by a dependency that did not complete";
     case Code.HANDLER_STOPPING:
       return `waiting for a handler${workers[0] ? ` on ${workers[0]}` : ""} to stop${left && `, for at most ${left}`}`;
+    case Code.HANDED_BACK:
+      return `waiting for a worker whose code fits its steps${left && `, parked in ${left}`}`;
     case Code.CANCELLING:
       return reason.name ? `undoing the step “${reason.name}”` : reason.message;
     case Code.PARKED:

@@ -183,6 +183,8 @@ export interface JobHooks {
   handleAck(s: State, row: number, ack: Acknowledgement, change: DocumentEdit): Acknowledged | undefined;
   /** An attempt is about to fail or to be released. Returns true if the job's counts of attempts and releases ignore it. */
   excusesAttempt(s: State, row: number, isRelease: boolean): true | undefined;
+  /** The job's worker is about to release it, because its code does not fit the job's recorded steps. */
+  handingBack(s: State, row: number, reason: string): void;
   /** The job has failed for good. Returns another error if this one leaves out something that an operator must know. */
   extendFinalError(s: State, row: number, error: Uint8Array, end: End): Uint8Array | undefined;
   /** The job has failed for good. Returns a hold if the job is to be held instead of dying. */
@@ -221,7 +223,7 @@ export interface EngineHooks {
   /** Returns true if fetches must skip this queue. Call `s.wake(queue)` when that changes. */
   blocksQueue(s: State, queue: Queue, nowMs: number): true | undefined;
   /** Runs once for each queue of a fetch. It can return a check that sees each job before it is leased. */
-  beforeLease(s: State, queue: Queue): LeaseCheck | undefined;
+  beforeLease(s: State, queue: Queue, fetch: FetchFields): LeaseCheck | undefined;
   /** An active job is being taken from its worker. Add to `lease` what must stay in use until the handler has stopped. */
   leaseRevoked(s: State, row: number, lease: RevokedLease): void;
   /** The handler of a revoked lease has stopped, or was given up. Its job may have finished, or may no longer exist. */
@@ -365,6 +367,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   recordAck: "job",
   handleAck: "job",
   excusesAttempt: "job",
+  handingBack: "job",
   extendFinalError: "job",
   holdFailedJob: "job",
   failedJobReleased: "job",

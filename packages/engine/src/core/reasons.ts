@@ -38,6 +38,7 @@ export const ReasonCode = {
   cancelling: 27,
   parked: 28,
   handlerStopping: 29,
+  handedBack: 80,
 } as const;
 
 /** One reason why a job is not running. Times are Unix milliseconds. The proto says which fields each code sets. */

@@ -16,6 +16,7 @@ import { dependencies } from "./dependencies/index.js";
 import { documents } from "./documents/index.js";
 import { errorGroups } from "./error-groups/index.js";
 import { flowControl } from "./flow-control/index.js";
+import { handBacks } from "./hand-backs/index.js";
 import { output } from "./output/index.js";
 import { queueLimits } from "./queue-limits/index.js";
 import { queuePatterns } from "./queue-patterns/index.js";
@@ -43,6 +44,7 @@ export const features = [
   timeLimits,
   budgets,
   flowControl,
+  handBacks,
   steps,
   deadlocks,
   schedules,

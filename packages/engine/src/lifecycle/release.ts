@@ -44,6 +44,10 @@ export function release(s: State, c: Command): Refusal | undefined {
     if (s.needsResponse) respondWithStatus(s.out, "released");
     return undefined;
   }
+  if (s.level >= 2 && r.unknownHistory) {
+    const reason = textOf(r.buf, r.reasonStart, cutText(r.buf, r.reasonStart, r.reasonEnd, noteBytesMax));
+    s.hooks.handingBack.each(jobs.flags(row), s, row, reason);
+  }
   const change = changeOf(s, row, r);
   if (!r.cancel) s.emitJobEvent(EventType.released, row, returnToQueue(s, row, change, r));
   if (!r.cancel || endJob(s, row, { state: JobState.cancelled, change }))

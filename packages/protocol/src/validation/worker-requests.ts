@@ -168,6 +168,9 @@ export const validateRelease = hotValidator(
     reportsViolation(r, options) ??
     artifactsViolation(r, options) ??
     (r.cancel && r.delayMs > 0 ? conflict("delay_ms", "cancel") : undefined) ??
+    (r.unknownHistory && (r.cancel || r.delayMs > 0 || r.countAttempt)
+      ? conflict(r.cancel ? "cancel" : r.countAttempt ? "count_attempt" : "delay_ms", "unknown_history")
+      : undefined) ??
     (!r.cancel && (r.artifactsCount || r.codeqErrorEnd || r.codeqResultJsonEnd)
       ? aboutField("REQUIRED", "cancel", "must be set if the request reports how a codeQ task has ended.")
       : undefined),

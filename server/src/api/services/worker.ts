@@ -16,6 +16,8 @@ const featureLevels: Record<string, number> = {
   watch_leases: 1,
   steps: 1,
   output: 1,
+  hand_back: 2,
+  fingerprint_fields: 2,
 };
 
 function featuresAt(level: number): string[] {

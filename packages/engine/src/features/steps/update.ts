@@ -86,13 +86,14 @@ export function readStarts(s: State, { buf, startCount, startStart, startEnd }: 
     const { kind, concurrency, maxAttempts } = r;
     const branch = buf.subarray(r.branchStart, r.branchEnd);
     const fingerprint = buf.subarray(r.fingerprintStart, r.fingerprintEnd);
+    const fingerprintFields = s.level >= 2 ? buf.subarray(r.fingerprintFieldsStart, r.fingerprintFieldsEnd) : undefined;
     const isWait = kind === StepKind.WAIT || kind === StepKind.QUESTION || kind === StepKind.SLEEP;
     const wait = isWait ? readWait(s, waitReader.read(buf, r.waitStart, r.waitEnd)) : undefined;
     const listeners = wait ? wait.signals.length + wait.children.length : 0;
     starts.push({
       name: textOf(buf, r.nameStart, r.nameEnd),
       position,
-      common: { kind, branch, fingerprint, concurrency },
+      common: { kind, branch, fingerprint, fingerprintFields, concurrency },
       size: recordOverhead + r.end - r.start - (r.childEnd - r.childStart) + listeners * listenerSize,
       maxAttempts,
       reserveNanos: r.reserveUsd > 0 ? Math.max(1, nanosOf(r.reserveUsd)) : 0,

@@ -1,0 +1,163 @@
+// Lets workers with different code share a queue during a deploy. A worker whose code does not fit a workflow's recorded
+// steps hands the job back, and is not offered it again. If no other worker continues the job in time, it is parked.
+//
+// As in `lifecycle/crash-isolation.ts`, a fetch that may not take the next job postpones that job. It then blocks no job
+// behind it, and long polls need to know nothing about workers.
+
+import { HandBacksSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
+import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
+import { defineFeature, onTimer } from "../../core/feature.js";
+import type { FetchFields, LeaseCheck, RetryOptions } from "../../core/hooks.js";
+import { enter, leave } from "../../core/lists.js";
+import { type ExplainSubject, formatTime, listedMax, type Reason, ReasonCode } from "../../core/reasons.js";
+import { liveJobRow } from "../../core/resolve.js";
+import type { State } from "../../core/state.js";
+import { defineTable, type RowIn } from "../../core/table.js";
+import { noBytes, numericKey, textOf } from "../../core/tables/bytes.js";
+import { hashNumber } from "../../core/tables/hash-index.js";
+import { ensure } from "../../core/tables/invariant.js";
+import { JobState } from "../../core/tables/job-table.js";
+import { type Queue, resumesAttempt } from "../../core/tables/queues.js";
+import { parkWithError } from "../steps/ending.js";
+import { liveRetryRefusal } from "../steps/retry.js";
+import { endingOf, findRun, findRunBySeq, usesSteps } from "../steps/tables.js";
+
+/** How long a job that was handed back waits for a worker that can continue it. */
+const patienceMs = 10 * 60_000;
+/** A job remembers this many workers. An earlier one may get it again, and hands it back again. */
+const workersMax = 100;
+/** The bounds of a postponed job's delay. Jitter adds up to the same amount again. */
+const postponeMsMin = 100;
+const postponeMsMax = 2_000;
+
+/**
+ * The key is the job's sequence number. The timer parks the job, and runs only while the job makes no progress.
+ *
+ * - `fence` belongs to the latest lease that has handed the job back.
+ * - `isOverdue` says that the timer has fired while yet another worker was trying the job.
+ */
+const handBackTable = defineTable({
+  kind: 76,
+  owner: "namespace",
+  value: HandBacksSchema,
+  servingTimers: true,
+  numbers: ["seq", "fence"],
+  flags: ["isOverdue"],
+});
+type HandBacks = RowIn<typeof handBackTable>;
+
+export const handBacks = defineFeature({
+  tables: [handBackTable],
+  watchedFlags: [usesSteps],
+  timers: [onTimer(handBackTable, giveUp)],
+  hooks: {
+    handingBack,
+    beforeLease: skipForWorker,
+    leaseEnded(s, row) {
+      // A lease that ends in any other way counts as progress, because the job's own attempts limit its failures.
+      const record = findHandBacks(s, row);
+      if (record !== undefined && record.fence !== s.jobs.fence(row)) stopTimer(record);
+    },
+    handleRetry: forgetOnRetry,
+    iterationEnded: forget,
+    jobRemoved: forget,
+    explainJob,
+    check(s) {
+      for (const { seq } of handBackTable.rows(s)) ensure(liveJobRow(s, seq) !== -1, `hand-backs outlive job ${seq}`);
+    },
+  },
+});
+
+function findHandBacks(s: State, row: number): HandBacks | undefined {
+  if (handBackTable.count(s) === 0 || !s.jobs.hasFlag(row, usesSteps)) return undefined;
+  return handBackTable.find(s, s.queueOfJob(row).namespace, numericKey(s.jobs.seq(row)));
+}
+
+function handingBack(s: State, row: number, reason: string): void {
+  const { jobs } = s;
+  const run = findRun(s, row);
+  if (run === undefined || endingOf(run) !== 0) return;
+  const worker = s.workers.byNumber[jobs.worker(row)];
+  const refuser = { id: textOf(worker?.id ?? noBytes), hostname: textOf(worker?.host ?? noBytes) };
+  const record = handBackTable.findOrAdd(s, run.journal.namespace, numericKey(jobs.seq(row)));
+  record.seq = jobs.seq(row);
+  record.fence = jobs.fence(row);
+  record.save({ workers: [...record.load().workers, refuser].slice(-workersMax), reason });
+  startTimer(s, record);
+  // The job goes on like one that has woken up, so it keeps its place and pays no rate limit again.
+  jobs.setFlag(row, resumesAttempt);
+}
+
+function startTimer(s: State, record: HandBacks): void {
+  if (record.dueMs === 0) record.dueMs = Math.max(1, s.servingMs + (record.isOverdue ? 0 : patienceMs));
+}
+
+function stopTimer(record: HandBacks): void {
+  record.dueMs = 0;
+  record.isOverdue = false;
+}
+
+function skipForWorker(s: State, _queue: Queue, fetch: FetchFields): LeaseCheck | undefined {
+  if (handBackTable.count(s) === 0) return undefined;
+  return (row) => {
+    const record = findHandBacks(s, row);
+    if (record === undefined) return undefined;
+    const id = textOf(fetch.buf, fetch.workerIdStart, fetch.workerIdEnd);
+    const hostname = textOf(fetch.buf, fetch.hostnameStart, fetch.hostnameEnd);
+    const hasRefused = record.load().workers.some((worker) => worker.id === id && worker.hostname === hostname);
+    return hasRefused ? () => postpone(s, row, record) : undefined;
+  };
+}
+
+/** The delay grows with the wait, so that jobs which nobody can continue cause little work. */
+function postpone(s: State, row: number, record: HandBacks): void {
+  const queue = leave(s, row);
+  // After progress, the worker that made it may be gone again.
+  startTimer(s, record);
+  const waitedMs = patienceMs - (record.dueMs - s.servingMs);
+  const leastMs = Math.min(Math.max(Math.floor(waitedMs / 4), postponeMsMin), postponeMsMax);
+  const jitterMs = hashNumber(record.seq, s.logTimeMs % patienceMs) % (leastMs + 1);
+  s.jobs.setDueMs(row, s.logTimeMs + leastMs + jitterMs);
+  enter(s, row, queue, JobState.scheduled);
+}
+
+/** Reports whether a job waits for nothing but a worker, or for the end of its postponement. */
+function awaitsWorker({ jobs }: State, row: number): boolean {
+  return jobs.state(row) === JobState.pending || jobs.waitsForTime(row);
+}
+
+function giveUp(s: State, record: HandBacks): void {
+  const run = findRunBySeq(s, record.seq);
+  if (run === undefined) return;
+  if (s.jobs.state(run.row) === JobState.active) record.isOverdue = true;
+  else stopTimer(record);
+  if (!awaitsWorker(s, run.row) || endingOf(run) !== 0) return;
+  const error = `${record.load().reason} (No other worker has continued the job within ${patienceMs / 60_000} minutes.)`;
+  parkWithError(run, error, FailureKind.HANDLER);
+}
+
+function forget(s: State, row: number): undefined {
+  findHandBacks(s, row)?.remove();
+}
+
+/** The steps or the lifecycle then carry out the retry. */
+function forgetOnRetry(s: State, row: number, options: RetryOptions): undefined {
+  if (row < 0 || findHandBacks(s, row) === undefined) return;
+  const state = s.jobs.state(row);
+  const isRetried = state === JobState.parked || state === JobState.waiting || s.jobs.waitsForTime(row);
+  if (isRetried && liveRetryRefusal(s, row, options) === undefined) forget(s, row);
+}
+
+function explainJob({ s, row }: ExplainSubject, reasons: Reason[]): void {
+  const record = findHandBacks(s, row);
+  if (record === undefined || record.dueMs === 0 || !awaitsWorker(s, row)) return;
+  const { workers, reason: detail } = record.load();
+  const names = workers.slice(-listedMax).map(({ id, hostname }) => id || hostname);
+  const untilMs = record.dueMs + s.pausedMs;
+  const who = workers.length === 1 ? "A worker has" : `${workers.length} workers have`;
+  const message = `${who} handed the job back, because its recorded steps do not fit the code. It is parked at ${formatTime(untilMs)}, unless another worker continues it. The error was: ${detail}`;
+  // The job's own delay only postpones it, and says nothing about when it will run.
+  const others = reasons.filter(({ code }) => code !== ReasonCode.scheduled);
+  reasons.length = 0;
+  reasons.push({ code: ReasonCode.handedBack, message, detail, untilMs, workers: names.filter(Boolean) }, ...others);
+}
