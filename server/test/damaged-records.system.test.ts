@@ -187,6 +187,28 @@ test.each(["comes back", "is deleted"])("an erasure waits until an unreadable jo
   expect(findInArchive(server.dir, "<secret 0>")).toBeUndefined();
 });
 
+test("an erasure that a lost record delays is a condition until it has finished", async () => {
+  const server = await start();
+  const delays = async () => {
+    const { conditions = [] } = (await server.rest.get("cluster/status")).json;
+    return conditions.filter(({ kind }: { kind: string }) => kind === "erasure_delayed");
+  };
+  const [deleted, lost] = await addFinished(server.rest, 0, 1, 2);
+  await backUp(server);
+  damageArchive(server.dir, "<job 1>");
+  await server.rest.delete(`jobs/${deleted}`);
+  await letErasureRun(server);
+  expect(await delays()).toEqual([]);
+  await server.advance(2000);
+  expect(await delays()).toMatchObject([{ message: expect.stringMatching(/deleted 22s ago.*damaged records/) }]);
+  expect(findInArchive(server.dir, "<secret 0>")).toBeDefined();
+
+  await server.rest.delete(`jobs/${lost}`);
+  await letErasureRun(server);
+  expect(findInArchive(server.dir, "<secret 0>")).toBeUndefined();
+  expect(await delays()).toEqual([]);
+});
+
 test("damage in a record that no job needs is no loss", async () => {
   const server = await start();
   const [retried] = await addFinished(server.rest, 0, 1, 2);

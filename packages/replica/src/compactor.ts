@@ -19,6 +19,7 @@ import {
   restOfSegment,
 } from "@corvo/storage";
 import type { ArchiveRepair } from "./archive-repair.js";
+import { ErasureBacklog } from "./erasure-backlog.js";
 import { GarbageCounter } from "./garbage-counter.js";
 import { HistoryErasure, type HistoryParts } from "./history-erasure.js";
 import { findInUse } from "./records-in-use.js";
@@ -69,6 +70,9 @@ interface Erasure {
   segments: Set<number> | undefined;
 }
 
+/** What keeps an erasure from finishing. `callback` is an undelivered callback, which needs the record of its job. */
+type ErasureObstacle = "disk" | "damage" | "callback" | "other";
+
 /** Compacts archive segments and carries out erasures in the background, one step at a time. */
 export class Compactor {
   /** How many segments have been rewritten, and how many erasures have been completed, since startup. */
@@ -108,9 +112,11 @@ export class Compactor {
   /** The applied index at which no segment was worth compacting, so that an idle node need not look again. */
   private denseIndex = -1;
   private readonly garbage: GarbageCounter;
+  private readonly backlog: ErasureBacklog;
 
   constructor(private readonly parts: CompactorParts) {
     this.garbage = new GarbageCounter(parts.replica.engine, parts.archive);
+    this.backlog = new ErasureBacklog(parts.clock, parts.nowMs);
   }
 
   /** Starts the periodic checks. Nothing is compacted or erased before this call. */
@@ -142,6 +148,22 @@ export class Compactor {
     await this.running;
   }
 
+  /** Describes the oldest deletion that has not been erased, if it is older than `eraseWithinMs`. */
+  get lateErasure(): { ageMs: number; obstacle: ErasureObstacle } | undefined {
+    const { ageMs } = this.backlog;
+    const isLate = this.options !== undefined && ageMs > this.options.eraseWithinMs;
+    return isLate ? { ageMs, obstacle: this.findObstacle() } : undefined;
+  }
+
+  private findObstacle(): ErasureObstacle {
+    const { diskPressure, repair, replica } = this.parts;
+    if (diskPressure()) return "disk";
+    const segments = [...(this.erasure?.segments ?? [])];
+    if (segments.some((number) => repair.damage.has(number))) return "damage";
+    const { pinnedSegments } = replica.engine;
+    return segments.some((number) => pinnedSegments.has(number)) ? "callback" : "other";
+  }
+
   /** Tells the compactor that log entries with this total size were applied. It is cheap enough to call every time. */
   entriesApplied(bytes: number): void {
     this.period.logBytes += bytes;
@@ -160,6 +182,7 @@ export class Compactor {
     const { options } = this;
     if (options === undefined) return;
     const { replica } = this.parts;
+    this.backlog.update(replica.engine, options.eraseWithinMs);
     if (this.shouldRequestErasure(options)) this.requestErasure(options);
     if (this.running !== undefined) return;
     this.seenIndex = replica.engine.erasureIndex;
@@ -404,6 +427,7 @@ export class Compactor {
     }
     this.erasure = undefined;
     this.erasedIndex = Math.max(this.erasedIndex, erasure.index);
+    this.backlog.finish(erasure.index);
     if (erasure.index > 0) this.counters.erasures++;
     this.finishedBytesPeak = 0;
     this.unavoidableExcessBytes = await this.excessSnapshotBytes();

@@ -45,6 +45,7 @@ function healthy(): Server {
   const replica = { serving: true, engine, rejectsNewWork: () => undefined, counters: { overloaded: 0 } };
   Object.assign(replica, { overdueMs: { leases: 0, scheduled: 0 } });
   const shard = { number: 0, replica, view: { overflows: 0 }, stores: { log: { counters: { syncMsSum: 0 } } } };
+  Object.assign(shard, { compactor: {} });
   const reports = {
     backupMs: nowMs,
     writable: gib,
@@ -122,6 +123,7 @@ const cases: [Kind, fault: (server: Server) => unknown, says: string][] = [
   [Kind.DISK_SLOW, (s) => (s.reports.syncTimes.median = () => 600), "600 ms"],
   [Kind.RECORDS_LOST, (s) => (s.data.archive = { lostRecords: 1, lostJobIds: [jobId] }), jobId],
   [Kind.RECORDS_DAMAGED, (s) => (s.data.archive = { damagedRecords: 2, problem: "b is down" }), "yet: b is down"],
+  [Kind.ERASURE_DELAYED, (s) => (s.shard.compactor.lateErasure = { ageMs: dayMs, obstacle: "disk" }), "too full"],
   [Kind.ARCHIVE_UNCHECKED, (s) => (s.data.archive = { problem: "EMFILE" }), "EMFILE"],
   [Kind.RECORDS_REPAIRED, (s) => (s.data.archive = { repairedRecords: 2 }), "2 damaged records"],
   [Kind.OVERLOADED, (s) => s.replica.counters.overloaded++, "overloaded: raft apply overloaded"],

@@ -15,6 +15,7 @@ import type { Shard } from "../../shards/shard.js";
 import type { Closable } from "../../util/closers.js";
 import { timestamp } from "../../util/messages.js";
 import { clusterRows, servingRows } from "./cluster.js";
+import { erasureRow } from "./erasure.js";
 import { isTemporary, namespaceRows, queueRows } from "./jobs.js";
 import { Load, loadRows } from "./load.js";
 import { bySeverity, evaluate, type Holding, type Jobs, type JobsRow, type Node, type ServerRow } from "./row.js";
@@ -22,7 +23,7 @@ import { setupRows } from "./setup.js";
 import { storageRows } from "./storage.js";
 import { Tracker } from "./tracker.js";
 
-export const serverRows = [...servingRows, ...storageRows, ...clusterRows, ...loadRows, ...setupRows];
+export const serverRows = [...servingRows, ...storageRows, erasureRow, ...clusterRows, ...loadRows, ...setupRows];
 
 const checkIntervalMs = 1000;
 /** A server can have 100,000 queues, so each check examines this many, and the next one continues from there. */
