@@ -20,7 +20,7 @@ export { Interrupted, StepFailed } from "./steps/step-errors.js";
 export type { TlsOptions } from "./transport/sockets.js";
 export type { QueuePattern } from "./worker/handlers.js";
 export type { Handler, JobContext, OnError } from "./worker/job-context.js";
-export { captureConsole, jobLogStream } from "./worker/loggers.js";
+export { captureConsole, captureWinston, jobLogStream, type WinstonLogger } from "./worker/loggers.js";
 export type { Middleware } from "./worker/middleware.js";
 export * from "./worker/worker.js";
 export type { WorkerEvent, WorkerOptions } from "./worker/worker-options.js";
