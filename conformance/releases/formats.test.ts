@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { corvoVersion } from "@corvo/protocol/formats";
 import { expect, test } from "vitest";
-import { listFormats, unversionedChanges } from "./listing.js";
+import { additionsWithoutLevel, listFormats, unversionedChanges } from "./listing.js";
 import { folderOf, releases } from "./recordings.js";
 
 test("this version has a recording", () => {
@@ -17,6 +17,18 @@ test("formats change only with their version, and grow only with the engine leve
   const remedy =
     'if this engine level is unreleased, run npm run record:release -- --overwrite; otherwise see "Compatibility" in conformance/releases/README.md';
   expect(changes, remedy).toEqual([]);
+});
+
+test("each command and field that the last release lacks names its engine level", () => {
+  const lastRelease = releases().findLast((release) => release !== corvoVersion);
+  const listing = readFileSync(join(folderOf(lastRelease), "formats.txt"), "utf8");
+  expect(additionsWithoutLevel(listing), "give each the option engine_level").toEqual([]);
+
+  const without = listing.replace(" FAIL=7", "").replace(" 124=unstarted/8", "");
+  expect(additionsWithoutLevel(without).sort()).toEqual([
+    "corvo.v1.ReleaseRequest.unstarted",
+    "corvo.v1.WorkerService.Fail",
+  ]);
 });
 
 test("each kind of change needs its own version", () => {

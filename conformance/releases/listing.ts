@@ -2,8 +2,9 @@
 // items without spaces. formats.test.ts compares the listings of the releases with each other and with this one.
 import { createHash } from "node:crypto";
 import { readdirSync } from "node:fs";
-import type { DescEnum, DescFile, DescMessage } from "@bufbuild/protobuf";
+import { type DescEnum, type DescFile, type DescMessage, getOption } from "@bufbuild/protobuf";
 import { commandTable } from "@corvo/gen/corvo/commands.js";
+import { command as commandOption, field as fieldOption } from "@corvo/gen/corvo/options/v1/options_pb.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandFlags, EntryWriter, engineLevel, requestHash, Verb } from "@corvo/protocol";
 import { formats } from "@corvo/protocol/formats";
@@ -155,6 +156,24 @@ export function unversionedChanges(older: string, newer: string): string[] {
   const removed = [...before].filter((item) => !after.has(item) && !isFree(item));
   const added = [...after].filter((item) => !before.has(item) && !isFree(item) && !hasRisen("engineLevel"));
   return [...removed.map((item) => `removed ${item}`), ...added.map((item) => `added ${item}`)];
+}
+
+/** Returns the commands, and the fields of older commands, that a listing lacks and that name no engine level. */
+export function additionsWithoutLevel(listing: string): string[] {
+  const known = itemsOf(listing);
+  const found: string[] = [];
+  const messages = new Set<DescMessage>();
+  for (const { verb, method } of commandTable) {
+    if (known.has(`verbs: ${Verb[verb]}=${verb}`)) messages.add(method.input);
+    else if (getOption(method, commandOption).engineLevel === 0) found.push(`${method.parent.typeName}.${method.name}`);
+  }
+  for (const { typeName, fields } of messages)
+    for (const field of fields) {
+      if (!known.has(`${typeName}: ${field.number}=${field.name}/${field.proto.type}`)) {
+        if (getOption(field, fieldOption).engineLevel === 0) found.push(`${typeName}.${field.name}`);
+      } else if (field.message?.typeName.startsWith("corvo.")) messages.add(field.message);
+    }
+  return found;
 }
 
 function itemsOf(listing: string): Set<string> {

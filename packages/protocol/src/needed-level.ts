@@ -5,6 +5,7 @@ import { type DescField, type DescMessage, getOption } from "@bufbuild/protobuf"
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { commandTable } from "@corvo/gen/corvo/commands.js";
 import { command as commandOption, field as fieldOption } from "@corvo/gen/corvo/options/v1/options_pb.js";
+import { commandFlags } from "./entry.js";
 
 /** The fields of a message that have an engine level or contain such a field, by their numbers. */
 type LaterFields = ReadonlyMap<number, { readonly level: number; readonly contents?: () => LaterFields }>;
@@ -17,10 +18,13 @@ const methodsByVerb = new Map<number, (typeof commandTable)[number]["method"]>(
   commandTable.map(({ verb, method }) => [verb, method]),
 );
 
-/** Returns 1 for the server's own commands, which have no method. The code that creates them asks for the level. */
-export function levelNeededBy({ verb, body }: { verb: number; body: Uint8Array }): number {
+/**
+ * Returns 1 for the server's own commands, which have no method or wrap its request. The code that creates them asks
+ * for the level.
+ */
+export function levelNeededBy({ verb, flags, body }: { verb: number; flags: number; body: Uint8Array }): number {
   const method = methodsByVerb.get(verb);
-  if (method === undefined) return 1;
+  if (method === undefined || (flags & commandFlags.finishedJob) !== 0) return 1;
   return Math.max(getOption(method, commandOption).engineLevel, levelOf(body, laterFieldsOf(method.input)));
 }
 
