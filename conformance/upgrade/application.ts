@@ -1,5 +1,6 @@
 // The application that keeps running during upgrade.proof.test.ts. It has a producer, and a worker in each language. All of
-// them use the SDKs of the last release, with the default timeouts, retries and leases.
+// them use the SDKs of the last release, with the default timeouts, retries and leases. Workers with the current SDKs join
+// them later.
 import { execFile } from "node:child_process";
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
@@ -50,7 +51,7 @@ export class Application {
   /** The workflows that get their signals only at the end. */
   private readonly unsignalled: string[] = [];
   private readonly startedSteps = new Set<string>();
-  /** How many steps each language's worker has started. */
+  /** How many steps each worker has started. */
   private readonly stepCounts: Record<string, number> = {};
   /**
    * The jobs for which a worker has reported `lease_lost`. If the response to a suspension is lost, the worker resends
@@ -61,18 +62,17 @@ export class Application {
   private isProducing = true;
   private producing: Promise<unknown> | undefined;
 
-  private constructor(readonly corvo: CorvoClient) {}
+  private constructor(
+    readonly corvo: CorvoClient,
+    private readonly url: string,
+  ) {}
 
   static async start(release: Build, nodes: readonly ClusterNode[]): Promise<Application> {
     const url = nodes.map((node) => node.url).join();
     const sdk: typeof import("@corvo/sdk") = await import(join(release.folder, "sdks/typescript/dist/index.mjs"));
-    const application = new Application(sdk.connect({ url }));
+    const application = new Application(sdk.connect({ url }), url);
     await application.corvo.pauseQueue(pausedQueue);
-    const { commands, env } = await prepareWorkers(release);
-    for (const [language, command] of Object.entries(commands)) {
-      application.stepCounts[language] = 0;
-      startProgram(command, { ...env, CORVO_SERVER: url }, (line) => application.onLine(language, line));
-    }
+    await application.startWorkers("old", release);
     application.producing = application.produce().catch((error) => application.failures.push(`producer: ${error}`));
     cleanUps.push(async () => {
       application.isProducing = false;
@@ -80,6 +80,16 @@ export class Application {
       await application.producing;
     });
     return application;
+  }
+
+  /** Starts a worker in each language with the SDKs of a build. All workers serve the same queues. */
+  async startWorkers(label: string, build: Build): Promise<void> {
+    const { commands, env } = await prepareWorkers(build);
+    for (const [language, command] of Object.entries(commands)) {
+      const worker = `${label} ${language}`;
+      this.stepCounts[worker] = 0;
+      startProgram(command, { ...env, CORVO_SERVER: this.url }, (line) => this.onLine(worker, line));
+    }
   }
 
   /** Starts workflows that wait for a signal or a child until `finish` is called, and others that sleep for this long. */
@@ -103,12 +113,12 @@ export class Application {
     return jobs.filter(({ state }) => state === "waiting").length;
   }
 
-  /** Resolves when the worker of each language has run more steps. */
+  /** Resolves when each worker has run more steps. */
   async makesProgress(): Promise<void> {
     const before = { ...this.stepCounts };
     await until(async () => {
       this.assertNoFailure();
-      return Object.entries(before).every(([language, count]) => this.stepCounts[language] >= count + 3);
+      return Object.entries(before).every(([worker, count]) => this.stepCounts[worker] >= count + 3);
     });
   }
 
@@ -140,7 +150,7 @@ export class Application {
     const undisturbed = { queue: "workflows", attempt: 1, errors: [], releaseReason: "" };
     for (const id of this.lostLeases) expect(await corvo.job(id), "a job with lease_lost").toMatchObject(undisturbed);
     this.assertNoFailure();
-    return `${workflows.length} workflows have finished, with these steps by language: ${JSON.stringify(this.stepCounts)}`;
+    return `${workflows.length} workflows have finished, with these steps by worker: ${JSON.stringify(this.stepCounts)}`;
   }
 
   private async produce(): Promise<void> {
@@ -163,14 +173,14 @@ export class Application {
   }
 
   /** No worker is killed here, so no step may start twice, whether or not it was recorded. */
-  private onLine(language: string, line: string): void {
+  private onLine(worker: string, line: string): void {
     const [kind, name, jobId] = line.split(" ");
     if (kind === "enqueued") this.enqueued.push(name);
     else if (kind === "step") {
-      if (this.startedSteps.has(name)) this.failures.push(`${language}: the step ${name} has run again`);
+      if (this.startedSteps.has(name)) this.failures.push(`${worker}: the step ${name} has run again`);
       this.startedSteps.add(name);
-      this.stepCounts[language]++;
+      this.stepCounts[worker]++;
     } else if (name === "lease_lost") this.lostLeases.push(jobId);
-    else if (!harmlessEvents.has(name)) this.failures.push(`${language}: ${line}`);
+    else if (!harmlessEvents.has(name)) this.failures.push(`${worker}: ${line}`);
   }
 }

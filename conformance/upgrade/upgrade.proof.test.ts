@@ -166,6 +166,11 @@ test("a loaded cluster is upgraded, rolled back and upgraded again, and then the
   await deployment.moveTo("upgrade again", current);
   expect(await application.countSuspended()).toBe(suspended);
 
+  await deployment.stage("new workers join the old ones", async () => {
+    await application.startWorkers("new", current);
+    await deployment.assertHealthy();
+  });
+
   const lastStartMs = Math.max(...nodes.map(({ process }) => process.startedMs));
   const rises = async () => {
     await until(async () => {

@@ -1,4 +1,4 @@
-// A worker of upgrade.proof.test.ts. It runs on the SDK of the last release, so it may use only what that SDK has. It prints
+// A worker of upgrade.proof.test.ts. It runs on the SDK of the last release too, so it may use only what that SDK has. It prints
 // a line for each event, each step that starts, and each job that it has enqueued.
 import { connect, Worker } from "@corvo/sdk";
 
