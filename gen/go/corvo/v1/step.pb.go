@@ -2350,7 +2350,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"keep_steps\x18* \x03(\tR\tkeepSteps\x12\x1c\n" +
 	"\tskippable\x18+ \x01(\bR\tskippable\x12\x1f\n" +
 	"\vskip_reason\x18, \x01(\tR\n" +
-	"skipReason\"\xc9\x04\n" +
+	"skipReason\"\xd2\x04\n" +
 	"\tStepStart\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12\x1f\n" +
 	"\x06branch\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x06branch\x12&\n" +
@@ -2366,8 +2366,8 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x04wait\x18\t \x01(\v2\x12.corvo.v1.StepWaitR\x04wait\x12.\n" +
 	"\x05child\x18\n" +
 	" \x01(\v2\x18.corvo.v1.EnqueueRequestR\x05child\x12\x1a\n" +
-	"\bdetached\x18\v \x01(\bR\bdetached\x12\x1b\n" +
-	"\battached\x18\xdc\x01 \x01(\bR\battached\x12 \n" +
+	"\bdetached\x18\v \x01(\bR\bdetached\x12$\n" +
+	"\battached\x18\xdc\x01 \x01(\bB\a\x8a\xb5\x18\x03\xf8\x02\x01R\battached\x12 \n" +
 	"\vconcurrency\x18\f \x01(\rR\vconcurrency\"\xe1\x02\n" +
 	"\n" +
 	"StepFinish\x12\x1d\n" +
