@@ -45,7 +45,7 @@ export function link(s: State, row: number, queue: Queue, list: number): void {
   queue.count[list]++;
   if (list >= priorities) return;
   s.queuePositions.set(row, queue.order(list).draw());
-  if (jobs.hasFlag(row, resumesAttempt)) queue.addResumed(list, row);
+  if (jobs.hasFlag(row, resumesAttempt)) queue.addResumed(s, list, row);
 }
 
 export function* rowsInList({ jobs }: State, queue: Queue, list: number): Iterable<number> {
@@ -70,7 +70,7 @@ export function unlink(s: State, row: number, queue: Queue, list: number): void 
   queue.count[list]--;
   if (list >= priorities) return;
   queue.order(list).giveBack(s.queuePositions.of(row));
-  if (jobs.hasFlag(row, resumesAttempt)) queue.resumed!.remove(jobs, list, row);
+  if (jobs.hasFlag(row, resumesAttempt)) queue.resumed!.remove(list, row);
 }
 
 /** Makes a job pending and puts it ahead of all other jobs of its priority. The job must not be in a list. */
@@ -98,7 +98,7 @@ export function enterFirst(s: State, row: number, queue: Queue): void {
       row,
       head === -1 ? queue.order(list).draw() : queue.order(list).drawBefore(s.queuePositions.of(head)),
     );
-  if (list < priorities && jobs.hasFlag(row, resumesAttempt)) queue.addResumed(list, row);
+  if (list < priorities && jobs.hasFlag(row, resumesAttempt)) queue.addResumed(s, list, row);
   entered(s, row, queue, JobState.pending, list);
 }
 
@@ -212,17 +212,17 @@ export function unpark(s: State, row: number, counter: ParkingCounter): void {
 export function positionInQueue(s: State, row: number, queue: Queue): number {
   const { jobs, queuePositions: tickets } = s;
   const priority = jobs.priority(row);
-  let ahead = 0;
-  for (let higher = 0; higher < priority; higher++) ahead += queue.count[higher];
   const order = queue.orders[priority]!;
   const ticket = tickets.of(row);
-  ahead += order.before(ticket);
+  let ahead = order.before(ticket);
   for (
     let before = jobs.prev(row);
     before !== -1 && order.sameBlock(ticket, tickets.of(before));
     before = jobs.prev(before)
   )
     ahead++;
+  ahead = queue.resumed?.countAhead(priority, row, ahead) ?? ahead;
+  for (let higher = 0; higher < priority; higher++) ahead += queue.count[higher];
   return ahead + 1;
 }
 
@@ -230,17 +230,18 @@ export function positionInQueue(s: State, row: number, queue: Queue): number {
 export function checkPositions(s: State, queue: Queue, list: number): void {
   let ahead = 0;
   for (let higher = 0; higher < list; higher++) ahead += queue.count[higher];
-  let before = Number.NEGATIVE_INFINITY;
-  let firstResumed = -1;
-  for (let row = queue.head[list]; row !== -1; row = s.jobs.next(row)) {
-    if (firstResumed === -1 && s.jobs.hasFlag(row, resumesAttempt)) firstResumed = row;
-    const ticket = s.queuePositions.of(row);
-    ensure(ticket > before, `row ${row} has a lower position than the one before it`);
-    before = ticket;
+  const rows = [...rowsInList(s, queue, list)];
+  for (const [i, row] of rows.entries())
+    if (i > 0 && s.queuePositions.of(row) <= s.queuePositions.of(rows[i - 1]))
+      ensure(false, `row ${row} has a lower position than the one before it`);
+  const isWoken = (row: number): boolean => s.jobs.hasFlag(row, resumesAttempt);
+  const woken = rows.filter(isWoken);
+  if (s.level >= 2) woken.sort((a, b) => s.jobs.seq(a) - s.jobs.seq(b));
+  for (const row of s.level >= 2 ? [...woken, ...rows.filter((one) => !isWoken(one))] : rows) {
     ahead++;
     if (ahead % 97 === 1 || row === queue.tail[list])
       ensure(positionInQueue(s, row, queue) === ahead, `row ${row} has another position than ${ahead}`);
   }
-  ensure(queue.firstOf(list, true) === firstResumed, `queue ${queue.name}, list ${list}: wrong first woken job`);
+  ensure(queue.firstOf(list, true) === (woken[0] ?? -1), `queue ${queue.name}, list ${list}: wrong first woken job`);
   ensure((queue.orders[list]?.jobs ?? 0) === queue.count[list], `queue ${queue.name}, list ${list}: wrong positions`);
 }

@@ -53,8 +53,8 @@ export function suspend(s: State, row: number, question: NewHold | undefined): v
 }
 
 /**
- * Makes a suspended job pending, unless it has another hold. It joins the end of the line, because jobs that wake up
- * again and again would otherwise keep new jobs from ever starting.
+ * Makes a suspended job pending, unless it has another hold. It keeps the place that its creation gave it (see
+ * `core/tables/woken-jobs.ts`). New jobs still get to start, because an iteration has a limited number of steps.
  */
 export function resume(s: State, row: number): void {
   endSuspension(s, row);

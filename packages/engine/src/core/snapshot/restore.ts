@@ -254,7 +254,7 @@ class Restore {
         for (let row = queue.head[list]; row !== -1; row = jobs.next(row)) {
           ensure(row >= 0 && row < rows && left-- > 0, `a list of queue ${queue.number} has invalid rows`);
           s.queuePositions.set(row, queue.order(list).draw());
-          if (jobs.hasFlag(row, resumesAttempt)) queue.addResumed(list, row);
+          if (jobs.hasFlag(row, resumesAttempt)) queue.addResumed(s, list, row);
         }
       }
     }

@@ -8,6 +8,7 @@ import { HashIndex, hashBytes, hashMore, sameBytes } from "./hash-index.js";
 import { JobState, type JobTable } from "./job-table.js";
 import { Activity, type QueueTotals, RateMeter } from "./queue-metrics.js";
 import { QueuePositions } from "./queue-positions.js";
+import { type JobRows, WokenJobs } from "./woken-jobs.js";
 
 /**
  * Lets a feature limit how many jobs of a queue may start. A gate is stored in snapshots together with its queue, and
@@ -186,7 +187,7 @@ export class Queue {
   /** The positions in each list of pending jobs, created on first use. */
   readonly orders: (QueuePositions | undefined)[] = new Array(priorities).fill(undefined);
   /** Finds the jobs with `resumesAttempt` in the lists of the priorities. It is created on first use. */
-  resumed: ResumedJobs | undefined = undefined;
+  resumed: WokenJobs | undefined = undefined;
   /** The rate at which jobs are leased. */
   readonly grants = new RateMeter();
   /** The value of `activity`, created on first use. */
@@ -253,8 +254,8 @@ export class Queue {
   }
 
   /** Call this when a job with `resumesAttempt` was added at either end of the list of its priority. */
-  addResumed(priority: number, row: number): void {
-    (this.resumed ??= new ResumedJobs()).add(priority, row, this.head[priority] === row);
+  addResumed(s: JobRows, priority: number, row: number): void {
+    (this.resumed ??= new WokenJobs(s, resumesAttempt)).add(priority, row, this.head[priority] === row);
   }
 
   /** The number of pending jobs that are not parked. Use `grantable` to find out whether any of them can start. */
@@ -316,9 +317,12 @@ export class Queue {
     return false;
   }
 
-  /** Returns the first job in the list of a priority, or -1. */
+  /** Returns the job in the list of a priority that starts next, or -1. */
   firstOf(priority: number, onlyResumed: boolean): number {
-    return onlyResumed ? (this.resumed?.first[priority] ?? -1) : this.head[priority];
+    const { resumed } = this;
+    if (resumed === undefined) return onlyResumed ? -1 : this.head[priority];
+    const woken = resumed.first(priority);
+    return onlyResumed || (woken !== -1 && resumed.goFirst) ? woken : this.head[priority];
   }
 
   /** The number of pending jobs in the lists of the priorities, which no scheduler holds back. */
@@ -331,39 +335,6 @@ export class Queue {
     if (state === JobState.completed) this.completed += by;
     else if (state === JobState.dead) this.dead += by;
     else this.cancelled += by;
-  }
-}
-
-/**
- * Finds the jobs with `resumesAttempt` in a queue's lists, so that they can pass the new jobs that wait for a rate limit.
- * They normally join a list at its end, so the search for the next one passes each other job at most once.
- */
-class ResumedJobs {
-  /** The row of the first job for each priority, or -1. */
-  readonly first = new Int32Array(priorities).fill(-1);
-  private readonly count = new Int32Array(priorities);
-  total = 0;
-
-  add(priority: number, row: number, isAtFront: boolean): void {
-    if (this.count[priority]++ === 0 || isAtFront) this.first[priority] = row;
-    this.total++;
-  }
-
-  /** Call this when one of the jobs leaves a list, while it still has its link to the next job. */
-  remove(jobs: JobTable, priority: number, row: number): void {
-    this.total--;
-    if (--this.count[priority] === 0) this.first[priority] = -1;
-    if (this.first[priority] !== row) return;
-    let next = jobs.next(row);
-    while (!jobs.hasFlag(next, resumesAttempt)) next = jobs.next(next);
-    this.first[priority] = next;
-  }
-
-  /** Call this when a whole list was removed. */
-  reset(priority: number): void {
-    this.total -= this.count[priority];
-    this.count[priority] = 0;
-    this.first[priority] = -1;
   }
 }
 

@@ -21,7 +21,7 @@ export class SortedNumbers {
   remove(value: number): void {
     const at = this.blockOf(value);
     const block = this.blocks[at];
-    block.splice(block.indexOf(value), 1);
+    block.splice(this.placeIn(at, value), 1);
     if (block.length === 0) this.blocks.splice(at, 1);
     this.size--;
   }
@@ -32,6 +32,29 @@ export class SortedNumbers {
     let left = position;
     while (left >= this.blocks[at].length) left -= this.blocks[at++].length;
     return this.blocks[at][left];
+  }
+
+  /** Returns how many numbers are smaller than `value`. */
+  countBelow(value: number): number {
+    if (this.size === 0) return 0;
+    const at = this.blockOf(value);
+    let count = this.placeIn(at, value);
+    for (let before = 0; before < at; before++) count += this.blocks[before].length;
+    return count;
+  }
+
+  /** Returns the largest number that is smaller than `value`, if there is one. */
+  highestBelow(value: number): number | undefined {
+    if (this.size === 0) return undefined;
+    const at = this.blockOf(value);
+    const place = this.placeIn(at, value);
+    if (place > 0) return this.blocks[at][place - 1];
+    return at === 0 ? undefined : this.blocks[at - 1].at(-1);
+  }
+
+  private placeIn(at: number, value: number): number {
+    const block = this.blocks[at];
+    return firstWhere(block.length, (i) => block[i] >= value);
   }
 
   private blockOf(value: number): number {

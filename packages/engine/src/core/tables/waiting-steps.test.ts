@@ -26,6 +26,10 @@ test("numbers stay sorted across blocks, whatever the order of changes", () => {
   for (const value of all) numbers.add(value);
   for (const value of all.splice(500, 4000)) numbers.remove(value);
   expect(Array.from({ length: numbers.size }, (_, i) => numbers.at(i))).toEqual(all.sort((a, b) => a - b));
+  for (let value = 0; value <= 1000; value++) {
+    const below = all.filter((one) => one < value);
+    expect([numbers.countBelow(value), numbers.highestBelow(value)]).toEqual([below.length, below.at(-1)]);
+  }
 });
 
 const queue = {} as Queue;

@@ -222,6 +222,11 @@ export class LinkedLists {
     this.join(owner, none, item);
   }
 
+  insertAfter(owner: number, before: number, item: number): void {
+    this.join(owner, item, this.next.get(before));
+    this.join(owner, before, item);
+  }
+
   remove(owner: number, item: number): void {
     this.join(owner, this.prev.get(item), this.next.get(item));
   }

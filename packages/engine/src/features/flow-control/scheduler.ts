@@ -4,7 +4,7 @@
 // 1. priority, or with ageing, the time at which it became pending plus its priority times `ageingMs`;
 // 2. the lowest share of its group, which is the group's active jobs divided by its weight and rounded down;
 // 3. the earliest turn of its group;
-// 4. the order in which the jobs became pending, with released jobs first.
+// 4. woken jobs in the order of their creation, then released jobs, then the order in which the jobs became pending.
 //
 // Turns alone would let a group with slow jobs occupy all workers, which is why rule 2 comes first. Plain jobs, which have
 // neither limits nor a group, stay in the queue's own lists and together count as one more group with weight 1.
@@ -26,6 +26,7 @@ import { DryRun } from "./demand.js";
 import { addSharedUnits, capacityOf, chargeUse, hasRoom, refreshKey } from "./keys.js";
 import { type FlowState, flowOf, type Limit } from "./state.js";
 import { isOpenFor } from "./tables.js";
+import { arrivalOfWoken } from "./woken-order.js";
 
 const gateKind = 2;
 /** How far the turn of a group with weight 1 advances at a start. It is divisible by 1 to 12, so ties are exact. */
@@ -192,20 +193,30 @@ export class Scheduler implements QueueScheduler {
   }
 
   next(onlyResumed = false): number {
-    const { jobs } = this.flow.s;
     let best = none;
     let bestMs = Infinity;
     for (let priority = 0; priority < priorities; priority++) {
       const row = this.nextOfPriority(priority, onlyResumed);
       if (row === none) continue;
       if (this.ageingMs === 0) return row;
-      // The due time of a pending job is when it became pending.
-      const agedMs = jobs.dueMs(row) + priority * this.ageingMs;
+      const agedMs = this.waitingSinceMs(row, priority, onlyResumed) + priority * this.ageingMs;
       if (agedMs >= bestMs) continue;
       best = row;
       bestMs = agedMs;
     }
     return best;
+  }
+
+  /** A woken job counts as old as the jobs that it has passed, because it would otherwise keep them from ageing. */
+  private waitingSinceMs(row: number, priority: number, onlyResumed: boolean): number {
+    const { s, tree, tickets } = this.flow;
+    // The due time of a pending job is when it became pending.
+    let sinceMs = s.jobs.dueMs(row);
+    if (s.level < 2 || onlyResumed || !s.jobs.hasFlag(row, resumesAttempt)) return sinceMs;
+    const plain = this.queue.head[priority];
+    if (plain !== none) sinceMs = Math.min(sinceMs, s.jobs.dueMs(plain));
+    if (this.startableBelow(priority) === none) return sinceMs;
+    return Math.min(sinceMs, s.jobs.dueMs(tickets.job.get(tree.bestTicket(this.roots[priority]))));
   }
 
   private nextOfPriority(priority: number, onlyResumed: boolean): number {
@@ -270,7 +281,10 @@ export class Scheduler implements QueueScheduler {
     if (state === JobState.active) return this.start(ticket, s.jobs.hasFlag(row, resumesAttempt));
     if (state !== JobState.pending) return;
     countPending(flow, ticket, 1);
-    if (s.jobs.waits(row) === 0) this.addToTree(row, ticket, atFront ? -++this.arrivals : ++this.arrivals);
+    if (s.jobs.waits(row) !== 0) return;
+    if (s.level >= 2 && s.jobs.hasFlag(row, resumesAttempt))
+      this.addToTree(row, ticket, arrivalOfWoken(s.jobs.seq(row)));
+    else this.addToTree(row, ticket, atFront ? -++this.arrivals : ++this.arrivals);
   }
 
   private addToTree(row: number, ticket: number, arrival: number): void {
@@ -336,7 +350,7 @@ export class Scheduler implements QueueScheduler {
     const rows = kept.filter((row) => s.jobs.hasFlag(row, schedulerFlag));
     for (const row of rows) this.ticketsByState[s.jobs.state(row)]++;
     const inTree = rows.filter((row) => tickets.node.get(flow.ticketOf(row)) !== none);
-    // The tree only adds jobs at its ends, so they must arrive in their original order.
+    // The tree adds most jobs only at its ends, so they must arrive in their original order.
     for (const row of inTree.sort((a, b) => Math.abs(this.arrivalOf(a)) - Math.abs(this.arrivalOf(b)))) {
       tree.remove(flow.ticketOf(row));
       this.addToTree(row, flow.ticketOf(row), this.arrivalOf(row));

@@ -23,6 +23,7 @@ import {
   type TicketTable,
   type UseTable,
 } from "./tables.js";
+import { keepsPlace, WokenOrder } from "./woken-order.js";
 
 /** A job uses at most this many limits. */
 export const usesMax = 4;
@@ -33,6 +34,7 @@ export interface TreeTables {
   readonly nodes: NodeTable;
   readonly tickets: TicketTable;
   readonly uses: UseTable;
+  ticketOf(row: number): number;
 }
 
 export class Tree {
@@ -47,6 +49,7 @@ export class Tree {
   private readonly nodes: NodeTable;
   /** Finds a node by its parent and its key or group. It lacks the first node of a key or group, which is often its only node. */
   private index = new HashIndex();
+  private woken = new WokenOrder();
   /** The keys of the path that `insert` is building. */
   private readonly pathKeys = new Int32Array(usesMax);
 
@@ -105,7 +108,10 @@ export class Tree {
 
     tickets.arrival.set(ticket, arrival);
     tickets.node.set(ticket, node);
-    if (arrival < 0) this.ticketsOfNode.prepend(node, ticket);
+    const followed = keepsPlace(arrival) ? this.woken.add(node, arrival) : undefined;
+    if (followed !== undefined)
+      this.ticketsOfNode.insertAfter(node, this.tables.ticketOf(this.s.sequences.get(followed)), ticket);
+    else if (arrival < 0) this.ticketsOfNode.prepend(node, ticket);
     else this.ticketsOfNode.append(node, ticket);
     if (this.nodes.firstTicket.get(node) === ticket) this.update(node);
   }
@@ -117,6 +123,8 @@ export class Tree {
     let node = tickets.node.get(ticket);
     const wasFirst = nodes.firstTicket.get(node) === ticket;
     this.ticketsOfNode.remove(node, ticket);
+    const arrival = tickets.arrival.get(ticket);
+    if (keepsPlace(arrival)) this.woken.remove(node, arrival);
     tickets.node.set(ticket, none);
     if (!wasFirst) return;
     this.update(node);
@@ -143,6 +151,12 @@ export class Tree {
     for (const node of nodes.rows.all()) {
       if (nodes.prev.get(node) !== none) this.index.add(this.hashOf(node), node);
       if (nodes.kind.get(node) === NodeKind.paidKey) this.paidKeyNodes++;
+    }
+    const { tickets } = this.tables;
+    this.woken = new WokenOrder();
+    for (const ticket of tickets.rows.all()) {
+      const [node, arrival] = [tickets.node.get(ticket), tickets.arrival.get(ticket)];
+      if (node !== none && keepsPlace(arrival)) this.woken.add(node, arrival);
     }
   }
 
