@@ -1,6 +1,7 @@
-// Deleting a namespace ends its access. It keeps its keys and data, so its name must not go to another tenant.
-import { beforeAll, describe, expect, it } from "vitest";
+// Deleting a namespace ends its access and its activity. It keeps its keys and data, so its name must not go to another tenant.
+import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import type { TestServer } from "./harness.js";
+import { Receiver } from "./receiver.js";
 import type { Rest } from "./rest.js";
 import { allLayouts } from "./tenant-layouts.js";
 
@@ -8,7 +9,7 @@ describe.each(allLayouts)("$name", (layout) => {
   let server: TestServer;
   let root: Rest;
   beforeAll(async () => {
-    server = await layout.serve({ "admin-password": "open sesame" });
+    server = await layout.serve({ "admin-password": "open sesame", "webhook-allow-private": "true" });
     root = server.rest.with({ "x-api-key": "open sesame" });
   });
 
@@ -61,6 +62,35 @@ describe.each(allLayouts)("$name", (layout) => {
 
     await create("former", { restore: true });
     expect(await statuses()).toEqual([200, 200, 200, 200]);
+  });
+
+  it("its webhooks and callbacks are not called until it is restored", async () => {
+    const receiver = await new Receiver().start();
+    onTestFinished(() => receiver.stop());
+    const tenant = inside("acme");
+    await create("acme");
+    await tenant.post("webhooks", { url: `${receiver.url}/events`, events: ["cancelled"] });
+    const cancelJob = async (options = {}) => {
+      const id = await tenant.add("q", options);
+      await tenant.post(`jobs/${id}/cancel`, {});
+      await server.idle();
+      return id;
+    };
+    receiver.behave = () => 500;
+    const before = await cancelJob();
+    await root.delete("namespaces/acme");
+    receiver.behave = () => 200;
+    receiver.received.length = 0;
+    const after = await cancelJob({ callback_url: `${receiver.url}/callback` });
+    await server.advance(60_000);
+    expect(receiver.received).toEqual([]);
+
+    await create("acme", { restore: true });
+    await server.advance(60_000);
+    expect(receiver.received.toSorted((a, b) => a.path.localeCompare(b.path))).toMatchObject([
+      { path: "/callback", body: expect.stringContaining(after) },
+      { path: "/events", body: expect.stringContaining(before) },
+    ]);
   });
 
   it("disabling a key does not bring its namespace back", async () => {

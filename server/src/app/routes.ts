@@ -80,11 +80,11 @@ import type { ShardWiring, Wiring } from "./wiring.js";
  * shard that stores the caller's namespace.
  */
 export function publicRoutes({ node, backup, ofShards }: Wiring, traces: Tracing | undefined): Route[] {
-  const [{ rpc, clusterServices }] = ofShards;
+  const [{ rpc, services, clusterServices }] = ofShards;
   const ofServer = {
     rpc,
     auth: authService(rpc),
-    namespaces: namespaceService(clusterServices),
+    namespaces: namespaceService(clusterServices, services.serverSettings),
     admin: adminService({ ...backup, replica: rpc.replica }),
   };
   const routes = ofShards.map((shard) => shardRoutes(shard, ofServer, traces));

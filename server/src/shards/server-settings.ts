@@ -1,6 +1,6 @@
-// Copies the server-wide webhooks and approval policies to all shards, because they apply to the jobs of every shard.
-// Shard 0 has the originals. The leader of each other shard reads them from its own node's replica of shard 0, and
-// writes them to its shard's log.
+// Copies the server-wide webhooks, the approval policies and the names of deleted namespaces to all shards, because they
+// apply to the jobs of every shard. Shard 0 has the originals. The leader of each other shard reads them from its own
+// node's replica of shard 0, and writes them to its shard's log.
 
 import { type Clock, ConditionWaits, isRefusal, Verb } from "@corvo/protocol";
 import { internalCommand } from "@corvo/replica";
@@ -61,6 +61,8 @@ export class ServerSettings {
   private update(shard: Shard): void {
     const version = versionIn(this.shards[0]);
     if (!shard.replica.serving || versionIn(shard) >= version || this.proposed.get(shard) === version) return;
+    // Shards rise to a new engine level a moment apart, and would ignore the settings that the level has brought.
+    if (shard.replica.engine.level < this.shards[0].replica.engine.level) return;
     this.proposed.set(shard, version);
     const command = internalCommand(Verb.SERVER_SETTINGS, this.shards[0].replica.engine.serverSettings());
     const copied = shard.replica.call(command).then((outcome) => {

@@ -6,12 +6,16 @@ import { defaultNamespace, type Principal } from "../../auth/principal.js";
 import { commands } from "../../rpc/commands.js";
 import type { Handlers } from "../../rpc/service.js";
 import { leaderName } from "../../shards/node-status.js";
+import type { ServerSettings } from "../../shards/server-settings.js";
 import { callOf } from "../../util/call-context.js";
 import { timestamp } from "../../util/messages.js";
 import { invalid, principal } from "./auth-checks.js";
 import type { ClusterServiceDeps } from "./deps.js";
 
-export const namespaceService = (deps: ClusterServiceDeps): Handlers<typeof pb.NamespaceService> => {
+export const namespaceService = (
+  deps: ClusterServiceDeps,
+  serverSettings: ServerSettings,
+): Handlers<typeof pb.NamespaceService> => {
   const changes = commands(deps, pb.NamespaceService);
   return {
     listNamespaces(_request, context) {
@@ -31,17 +35,21 @@ export const namespaceService = (deps: ClusterServiceDeps): Handlers<typeof pb.N
         })),
       };
     },
-    createNamespace(request, context) {
+    async createNamespace(request, context) {
       const call = callOf(context);
       checkShard(deps, request.shard);
       if (!principal(call).overAll) checkQuota(deps, request.name);
       if (!request.restore) checkNothingIsInherited(deps, request.name);
-      return changes.createNamespace(request, context);
+      const response = await changes.createNamespace(request, context);
+      if (request.restore) await serverSettings.whenCopied();
+      return response;
     },
-    deleteNamespace(request, context) {
+    async deleteNamespace(request, context) {
       if (request.name === defaultNamespace)
         throw invalid("name", "the default namespace cannot be deleted", "VALIDATION_ERROR");
-      return changes.deleteNamespace(request, context);
+      const response = await changes.deleteNamespace(request, context);
+      await serverSettings.whenCopied(); // The namespace's own shard must stop it before the caller hears of success.
+      return response;
     },
     getNamespaceRateLimit({ name }, context) {
       const only = onlyNamespace(callOf(context));

@@ -30,6 +30,7 @@ test("other work runs while thousands of subscribers learn of thousands of queue
 /** A notifier whose queues all have one task, and the event types that it has posted. */
 function notifierOf(subscriptions: object[]) {
   const engine = { documentsVersion: 1, allDocuments: () => subscriptions, pendingByPriority: () => [1] };
+  Object.assign(engine, { namespaceName: (number: number) => ["default", "acme", "gone"][number] });
   const clock = new ManualClock();
   const group = {
     replica: { engine, serving: true },
@@ -38,6 +39,7 @@ function notifierOf(subscriptions: object[]) {
     options: { socketsPerUseMax: 256, codeq: { webhookHmacSecret: "secret" } },
     codeq: { buckets: { webhook: { waitMs: () => 0 } } },
     codeqMetrics: { countNotification: () => {} },
+    guard: { directory: { wasDeleted: (name: string) => name === "gone" } },
   };
   const posted: string[] = [];
   const post = async (_url: string, _headers: object, body: Uint8Array) => {
@@ -95,5 +97,16 @@ test("a subscription that ends within its interval is not told what has waited f
   clock.advance(10);
   await notifier.whenIdle();
   expect(posted).toEqual(["a", "c", "d"]);
+  notifier.stop();
+});
+
+test("the subscribers of a deleted namespace are not notified", async () => {
+  const { notifier, posted } = notifierOf([
+    { ...subscriptionTo(["a"]), namespace: 1 },
+    { ...subscriptionTo(["b"]), namespace: 2 },
+  ]);
+  notifier.refilled(["acme::a", "gone::b"]);
+  await notifier.whenIdle();
+  expect(posted).toEqual(["a"]);
   notifier.stop();
 });

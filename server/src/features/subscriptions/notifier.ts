@@ -139,14 +139,16 @@ export class ReadyNotifier {
 
   /**
    * Reports whether a subscriber may be notified about this queue. The API key that created the subscription must still
-   * have permission to subscribe, and must have access to the queue.
+   * have permission to subscribe, and must have access to the queue. A deleted namespace notifies nobody.
    */
   private mayKnow({ keyHash }: Subscriber, queue: string): boolean {
-    if (keyHash === undefined) return true;
     const { guard } = this.deps;
+    const namespace = tenantPrefix(queue).slice(0, -2);
+    if (namespace !== "" && guard.directory.wasDeleted(namespace)) return false;
+    if (keyHash === undefined) return true;
     const identity = guard.directory.identityOf(keyHash);
     if (identity === undefined) return false;
-    const who = new Principal(identity, tenantPrefix(queue).slice(0, -2) || defaultNamespace);
+    const who = new Principal(identity, namespace || defaultNamespace);
     return guard.lost(who, subscribeAccess) === undefined && mayKnowQueue(who, queue);
   }
 

@@ -22,6 +22,7 @@ function delivererOf(post: DelivererOptions["post"], urlOf?: (serial: number) =>
     lastDeliverySerial: pending.length,
     webhooks: () => [{ ...hook, secret: "", ...(urlOf && { url: "" }) } as WebhookRecord],
     webhookPending: () => pending,
+    isNamespaceStopped: () => false,
     webhookDelivery: (serial: number) => ({ ...event, serial, eventId: `evt_${serial}`, url: urlOf?.(serial) ?? "" }),
   };
   return new WebhookDeliverer({

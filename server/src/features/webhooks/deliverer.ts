@@ -24,7 +24,10 @@ export interface Message {
 }
 
 export interface DelivererOptions {
-  engine: Pick<Engine, "lastDeliverySerial" | "webhookDelivery" | "webhookPending" | "webhooks" | "webhooksVersion">;
+  engine: Pick<
+    Engine,
+    "isNamespaceStopped" | "lastDeliverySerial" | "webhookDelivery" | "webhookPending" | "webhooks" | "webhooksVersion"
+  >;
   /** Reports whether this node is the leader, which is the only node that delivers. */
   serving: () => boolean;
   /** Writes a command to the Raft log that records the outcomes of webhook deliveries. */
@@ -302,8 +305,9 @@ export class WebhookDeliverer {
     const event = engine.webhookDelivery(first.serial);
     const hook = this.hooks.get(receiver.webhook)!;
     if (event === undefined || event.dead) return this.next(receiver, line);
-    // A disabled webhook keeps its pending deliveries. Test events are sent anyway.
-    if (!hook.enabled && event.type !== "webhook_test") return this.retryAfter(receiver, line, 5000);
+    // A disabled webhook keeps its pending deliveries, and so does a deleted namespace. Test events are sent anyway.
+    const isOff = !hook.enabled || engine.isNamespaceStopped(hook.namespace);
+    if (isOff && event.type !== "webhook_test") return this.retryAfter(receiver, line, 5000);
     let message = this.eventMessage(hook, event);
     let result: PostResult;
     try {

@@ -42,6 +42,7 @@ function healthy(): Server {
     pendingTrend: () => data.trend,
   };
   const engine = { errorGroups: () => data.groups, reads: () => reads };
+  Object.assign(engine, { isNamespaceStopped: (name: string) => name === "gone" });
   const replica = { serving: true, engine, rejectsNewWork: () => undefined, counters: { overloaded: 0 } };
   Object.assign(replica, { overdueMs: { leases: 0, scheduled: 0 } });
   const shard = { number: 0, replica, view: { overflows: 0 }, stores: { log: { counters: { syncMsSum: 0 } } } };
@@ -180,6 +181,7 @@ it.each<[string, (server: Server) => unknown]>([
   ["corvo dev", (s) => set(s.options, { isForDevelopment: true, durable: false }) && (s.reports.backupMs = 0)],
   ["a job that has just become ready", (s) => waitsFor(s, 0.5, ReasonCode.noWorker)],
   ["a paused queue", (s) => set(waitsFor(s, 11), { paused: true })],
+  ["a deleted namespace", (s) => set(waitsFor(s, 11, ReasonCode.noWorker), { name: "gone::mail" })],
   ["a temporary queue", (s) => set(waitsFor(s, 11, ReasonCode.noWorker), { name: "acme::celery-temp.results.1" })],
 ])("finds nothing wrong with %s", (_, change) => expect(conditionsAfter(change)).toEqual([]));
 

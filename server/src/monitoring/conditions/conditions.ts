@@ -1,7 +1,7 @@
 // Evaluates the table of conditions, which is the one place that decides what is wrong. See row.ts for its rows.
 import type { QueueActivity, Reads } from "@corvo/engine";
 import type { Condition } from "@corvo/gen/corvo/v1/condition_pb.js";
-import { repeat } from "@corvo/protocol";
+import { namespaceIn, repeat } from "@corvo/protocol";
 import { knownQueues, ownName } from "../../auth/names.js";
 import type { Principal } from "../../auth/principal.js";
 import { watchLeaders } from "../../cluster/election-log.js";
@@ -119,7 +119,9 @@ export class Conditions {
     const rows = queueRows.filter(isWanted);
     for (const queue of queues) {
       const source = { ...jobs, queue };
-      yield isTemporary(queue.name) ? [] : rows.flatMap((row) => evaluate(row, source, queue.name));
+      // Nobody can work in a deleted namespace, so only an admin who has selected it hears of its queues.
+      const isIgnored = isTemporary(queue.name) || engine.isNamespaceStopped(namespaceIn(queue.name));
+      yield isIgnored ? [] : rows.flatMap((row) => evaluate(row, source, queue.name));
     }
   }
 

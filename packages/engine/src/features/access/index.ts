@@ -9,12 +9,7 @@ import {
   EndSessionCommandSchema,
   KeysUsedCommandSchema,
 } from "@corvo/gen/corvo/internal/v1/auth_pb.js";
-import {
-  AuthService,
-  SetApiKeyResponseSchema,
-  SetRoleRequestSchema,
-  SetSsoSettingsRequestSchema,
-} from "@corvo/gen/corvo/v1/auth_pb.js";
+import { AuthService, SetApiKeyResponseSchema, SetRoleRequestSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { NamespaceService, SetNamespaceRateLimitRequestSchema } from "@corvo/gen/corvo/v1/namespace_pb.js";
 import { type Refusal, refuse, Verb } from "@corvo/protocol";
 import { command, defineFeature, internalCommand, perEngine, respond } from "../../core/feature.js";
@@ -26,6 +21,16 @@ import { type AnyRow, defineTable, type Key, type RowIn, type Table } from "../.
 import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { noNamespace } from "../../core/tables/entities.js";
 import { defaultNamespace, getOrCreateNamespace, isOther, unknownNamespace } from "../../core/tenant.js";
+import {
+  addSharedMark,
+  deletedNamespaces,
+  isNamespaceStopped,
+  listSharedMarks,
+  markDeleted,
+  shareMarks,
+  unmarkDeleted,
+} from "./deleted-namespaces.js";
+import { settings } from "./settings.js";
 
 const server = { owner: "server", administrative: true } as const;
 /** The key is the hash. Each time that a key is disabled, its sessions end, so `timesDisabled` is a part of them. */
@@ -47,17 +52,6 @@ const namespaces = defineTable({
 });
 /** The key is the user, and the value is the session's ID. The user's sessions that expire by `allUntilMs` are over too. */
 const signOuts = defineTable({ kind: 53, ...server, numbers: ["expiresAtMs", "allUntilMs", "pausedMs"] });
-/**
- * The rows are "sso", "auth_secret", and a `deletedMark` for each deleted namespace. After the first enabled API key,
- * `hadKeys` requires authentication permanently.
- */
-const settings = defineTable({
-  kind: 20,
-  ...server,
-  value: SetSsoSettingsRequestSchema,
-  numbers: ["updatedMs"],
-  flags: ["hadKeys"],
-});
 
 /** A change of who may do what. A key is named by its hash and includes its roles; sign-outs are named by their user. */
 export interface AuthChange {
@@ -135,12 +129,11 @@ export const access = defineFeature({
       if (ensureNamespace(s, name, shard) === undefined) return tooManyNamespaces();
       return { name, status: "created", shard: s.placement.shards > 1 ? s.placement.byName.get(name) : undefined };
     }),
-    // The namespace's keys, queues and jobs stay. A mark blocks its credentials, and keeps its name from another tenant.
     command(NamespaceService.method.deleteNamespace, (s, { name }) => {
       const namespace = find(s, namespaces, name);
       if (namespace === undefined) return refuse("NOT_FOUND", `namespace "${name}" not found`);
       namespace.remove();
-      settings.add(s, noNamespace, deletedMark(name));
+      markDeleted(s, name);
       noteChange(s, "namespace", name);
       return { status: "deleted" };
     }),
@@ -181,10 +174,8 @@ export const access = defineFeature({
     namespaces: (s): StoredNamespace[] => Array.from(namespaces.rows(s), readNamespace),
     namespace: (s, _tenant, name: string): StoredNamespace | undefined =>
       namespaces.findAll(s, noNamespace, name).map(readNamespace)[0],
-    deletedNamespaces: (s): string[] =>
-      Array.from(settings.rows(s), ({ key }) => key)
-        .filter((key) => key.startsWith(deletedPrefix))
-        .map((key) => key.slice(deletedPrefix.length)),
+    deletedNamespaces,
+    isNamespaceStopped: (s, _tenant, name: string): boolean => isNamespaceStopped(s, name),
     /** Returns the sessions that a user has ended. All sessions that expire by `allUntilMs` are over too. */
     signOuts(s, _tenant, user: string): { ids: string[]; allUntilMs: number } {
       const rows = signOuts.findAll(s, noNamespace, user);
@@ -207,17 +198,18 @@ export const access = defineFeature({
     takeAuthChanges: (s): AuthChange[] => changes(s).list.splice(0),
   },
   properties: { authVersion: (s): number => changes(s).version },
-  hooks: { hasNamespaces: (s) => namespaces.count(s) > 0 || undefined },
+  hooks: {
+    hasNamespaces: (s) => namespaces.count(s) > 0 || undefined,
+    listSharedSettings: listSharedMarks,
+    addSharedSetting: addSharedMark,
+    afterSplit(s) {
+      if (deletedNamespaces(s).length > 0) shareMarks(s);
+    },
+  },
 });
 
 function find<R extends AnyRow>(s: State, table: Table<R>, key: Key): R | undefined {
   return table.find(s, noNamespace, key);
-}
-
-const deletedPrefix = "deleted ";
-
-function deletedMark(namespace: string): string {
-  return deletedPrefix + namespace;
 }
 
 function noteChange(s: State, what: AuthChange["what"], name: string): void {
@@ -255,7 +247,7 @@ function ensureNamespace(s: State, name: string, shard?: number): RowIn<typeof n
   const known = find(s, namespaces, name);
   const bytes = encodeUtf8(name);
   if (known !== undefined || getOrCreateNamespace(s, bytes, 0, bytes.length, shard) === unknownNamespace) return known;
-  find(s, settings, deletedMark(name))?.remove();
+  unmarkDeleted(s, name);
   const row = namespaces.add(s, noNamespace, name);
   row.createdMs = s.logTimeMs;
   noteChange(s, "namespace", name);

@@ -1,5 +1,5 @@
-// Server-wide webhooks and approval policies apply to the jobs of every namespace, so every shard needs them. Shard 0 has
-// the originals and counts their changes. The leader of each other shard notices a new version, and logs a
+// Every shard needs the server-wide webhooks and approval policies, and the names of deleted namespaces. Shard 0 has the
+// originals and counts their changes. The leader of each other shard notices a new version, and logs a
 // `SERVER_SETTINGS` command with all of them. Features take part through the hook `listSharedSettings`.
 
 import { type ServerSettingsCommand, ServerSettingsCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";

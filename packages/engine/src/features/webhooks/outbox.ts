@@ -16,6 +16,7 @@ import { defineTable, type RowIn } from "../../core/table.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { EventType, eventTypes } from "../../core/tables/event-types.js";
 import { ownerName, queuesOf } from "../../core/tenant.js";
+import { isNamespaceStopped } from "../access/deleted-namespaces.js";
 
 /**
  * The key is the webhook's ID. `gapFrom` and `gapTo` are the first and last event that were dropped since the last stored
@@ -121,6 +122,7 @@ export function flushOutbox(s: State): void {
     for (const { serial, pendingMax } of subscriptions) {
       const webhook = webhookTable.bySerial(s, serial);
       if (webhook === undefined) continue; // The same command has deleted it.
+      if (isNamespaceStopped(s, ownerName(s, webhook.namespace))) continue;
       if (!admitDelivery(s, webhook, pendingMax)) {
         webhook.gapFrom ||= delivery.seq;
         webhook.gapTo = delivery.seq;

@@ -1,0 +1,58 @@
+// A deleted namespace keeps its data, and gets a mark. The mark blocks its credentials, keeps its name from another tenant,
+// and stops whatever the namespace would do by itself until it is restored. Shard 0 has the marks, and the other shards
+// get copies of them as shared settings.
+
+import type { ServerSetting } from "@corvo/gen/corvo/internal/v1/log_pb.js";
+import type { SharedSetting } from "../../core/hooks.js";
+import type { State } from "../../core/state.js";
+import { noNamespace, wholeServer } from "../../core/tables/entities.js";
+import { isOther } from "../../core/tenant.js";
+import { sharedSettingChanged } from "../shards/index.js";
+import { settings } from "./settings.js";
+
+const markPrefix = "deleted ";
+
+/** At engine level 1, a mark stayed in shard 0 and stopped nothing in the engine. */
+const marksStop = (s: State): boolean => s.level >= 2;
+
+function marks(s: State) {
+  return [...settings.rows(s)].filter(({ key }) => key.startsWith(markPrefix));
+}
+
+export function deletedNamespaces(s: State): string[] {
+  return marks(s).map(({ key }) => key.slice(markPrefix.length));
+}
+
+/** Reports whether the schedules and webhooks of the namespace with this name must rest, because it was deleted. */
+export function isNamespaceStopped(s: State, name: string): boolean {
+  return isOther(name) && marksStop(s) && settings.find(s, noNamespace, markPrefix + name) !== undefined;
+}
+
+export function markDeleted(s: State, name: string): void {
+  settings.add(s, noNamespace, markPrefix + name);
+  shareMarks(s);
+}
+
+export function unmarkDeleted(s: State, name: string): void {
+  const mark = settings.find(s, noNamespace, markPrefix + name);
+  if (mark === undefined) return;
+  mark.remove();
+  shareMarks(s);
+}
+
+/** Has the marks copied to the other shards again. */
+export function shareMarks(s: State): void {
+  if (marksStop(s)) sharedSettingChanged(s, wholeServer);
+}
+
+export function listSharedMarks(s: State, shared: SharedSetting[]): void {
+  for (const row of marksStop(s) ? marks(s) : []) {
+    const name = row.key.slice(markPrefix.length);
+    // The key alone identifies a mark.
+    shared.push({ kind: settings.kind, row, originalSerial: 0, remove: () => unmarkDeleted(s, name) });
+  }
+}
+
+export function addSharedMark(s: State, { kind, id }: ServerSetting): void {
+  if (marksStop(s) && kind === settings.kind && id.startsWith(markPrefix)) markDeleted(s, id.slice(markPrefix.length));
+}
