@@ -40,14 +40,17 @@ function git(args: string[], { cwd = root, env = {} } = {}): string {
   return execFileSync("git", args, { cwd, env: { ...process.env, ...env }, encoding: "utf8", stdio: "pipe" }).trim();
 }
 
-/** Returns the newest tag of a release before HEAD. Until there is one, it returns the commit that has frozen 0.5.0. */
+/** The commit of 0.5.0, which has no tag. */
+export const firstRelease = "58a7ec338";
+
+/** Returns the newest tag of a release before HEAD, or else the first release. */
 export function findLastRelease(cwd = root): string {
   if (git(["rev-parse", "--is-shallow-repository"], { cwd }) === "true")
     throw new Error(
       "This clone is shallow, so the last release cannot be built from its history. Run: git fetch --unshallow --tags",
     );
   const [tag] = git(["tag", "--list", "v[0-9]*", "--merged", "HEAD", "--sort=-version:refname"], { cwd }).split("\n");
-  return tag || git(["log", "-1", "--format=%h", "--", "conformance/releases/0.5.0"], { cwd });
+  return tag || firstRelease;
 }
 
 /** Returns a Git tree of the working directory with its uncommitted changes and these patches. It changes no file. */
