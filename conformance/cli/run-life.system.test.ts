@@ -43,6 +43,17 @@ test.each([
   expect((await jobIs(id)).state).toBe(state);
 });
 
+test("a program that exits with 0 when a shutdown stops it does not complete its job", async () => {
+  const id = JSON.parse((await corvo("enqueue obliging '{}' -o json")).out).job_id;
+  const stop = new AbortController();
+  const program = script("obliging.sh", `trap 'echo 2; exit 0' TERM\ntouch ${folder}/${id}\nsleep 1000 & wait`);
+  const running = corvo(`run -q obliging --shutdown-timeout 0s -- ${program}`, { interrupt: stop.signal });
+  await until(() => existsSync(join(folder, id)));
+  stop.abort();
+  await running;
+  expect(await jobIs(id)).toMatchObject({ state: "pending", attempt: 0 });
+});
+
 test("a program that does not hear SIGTERM is ended by SIGKILL", async () => {
   const id = await added("deaf");
   const stop = new AbortController();

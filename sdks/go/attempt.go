@@ -243,7 +243,7 @@ func (w *Worker) callHandler(ctx context.Context, d *Delivery) error {
 		return fmt.Errorf("this worker has no handler for queue %q; add one with corvo.Handle", d.Queue)
 	}
 	if len(w.middleware) == 0 {
-		return w.applyOnError(d, recoverPanic(func() error { return withTimeoutCause(ctx, d.handler.do(ctx, d)) }))
+		return w.applyOnError(d, recoverPanic(func() error { return withTimeoutCause(ctx, d.unlessShutDown(d.handler.do(ctx, d))) }))
 	}
 	kept := &keptHandler{do: d.handler.do, err: errHandlerSkipped}
 	err := recoverPanic(func() error {
@@ -262,6 +262,18 @@ func (w *Worker) callHandler(ctx context.Context, d *Delivery) error {
 		e.Skip(err)
 	}
 	return err
+}
+
+// unlessShutDown returns a handler's error. It replaces nil if a shutdown has told the handler to stop, because the
+// handler may then have left its work unfinished.
+func (d *Delivery) unlessShutDown(err error) error {
+	if err != nil || d.handlerContext.Err() == nil || d.isAcknowledged() {
+		return err
+	}
+	if cause := context.Cause(d.handlerContext); errors.Is(cause, Shutdown) {
+		return cause
+	}
+	return nil
 }
 
 // keptHandler remembers how a handler has ended, so that middleware cannot drop that by accident.
@@ -285,7 +297,7 @@ func (k *keptHandler) call(ctx context.Context, d *Delivery) error {
 		return errors.New("corvo: middleware has called the handler after returning, so the handler did not run")
 	}
 	k.err = errHandlerLeft
-	err := k.do(ctx, d)
+	err := d.unlessShutDown(k.do(ctx, d))
 	k.err = recoverPanic(func() error { return withTimeoutCause(ctx, err) })
 	return k.err
 }

@@ -79,6 +79,7 @@ func (f OnErrorOption) applyToWorker(o *workerOptions) { o.onError = f }
 // The handler's context is cancelled when the job is cancelled or its lease expires ([LeaseLost]), after
 // [WithHandlerTimeout] or [WithTimeLimit] ([Timeout]), and after [WithShutdownTimeout] ([Shutdown]). context.Cause returns
 // the reason. The context has the values of the context given to [Worker.Run], but is not cancelled with it.
+// After [Shutdown], returning nil counts as stopping, and only [Delivery.Commit] completes the job.
 // Cancelling a job with steps lets its running functions finish, and its next step returns [ErrInterrupted].
 //
 // Handlers share goroutines, so a handler that calls runtime.LockOSThread must unlock the thread before it returns.

@@ -137,6 +137,33 @@
     - *exhausted
     - { acted: {}, gives: [] }
 
+- name: a step that returns when a shutdown has told it to stop has completed, but its handler has not
+  steps:
+    - work:
+        worker: =old
+        options: { shutdownTimeoutMs: 1 }
+        handlers: [{ queue: =q, program: [&returnsWhenStopped { step: ship, program: [{ catchAll: *endless, catch: [] }, { return: shipped }] }] }]
+    - { enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1 } }, as: job }
+    - event: { event: ran }
+    - stop: { worker: =old }
+    - event: { event: stopped, worker: =old }
+    - { job: { id: $job.id }, gives: { state: pending, attempt: 0, errors: [] } }
+    - deploy: { =q: [*returnsWhenStopped] }
+    - { reaches: completed, gives: { result: [shipped] } }
+    - { acted: {}, gives: [] }
+
+- name: a workflow that returns between its steps when a shutdown has told it to stop goes back to its queue
+  steps:
+    - work:
+        worker: =old
+        options: { shutdownTimeoutMs: 1 }
+        handlers: [{ queue: =q, program: [{ step: charge }, { catchAll: *endless, catch: [] }, { return: early }] }]
+    - *enqueue
+    - recorded: { id: $job.id, name: charge, state: completed }
+    - stop: { worker: =old }
+    - event: { event: stopped, worker: =old }
+    - { job: { id: $job.id }, gives: { state: pending, attempt: 0, errors: [] } }
+
 - name: "each step acts once although {what}"
   each:
     - { what: the answer to an update is cut, net: { cutAnswerAfter: 10 } }

@@ -247,6 +247,21 @@
       eventually: true
     - finish: { run: $run.run, outcome: { return: too late } }
 
+- name: "a handler with {attempts} attempts that {does} when a shutdown has told it to stop leaves its job {state}"
+  each:
+    - { does: returns, outcome: { return: 2 rows }, attempts: 3, state: pending }
+    - { does: returns, outcome: { return: 2 rows }, attempts: 1, state: dead }
+    - { does: says that it is done, outcome: { done: { result: 100 rows } }, attempts: 3, state: completed }
+  steps:
+    - work: { worker: =w, options: { shutdownTimeoutMs: 1 }, handlers: [{ queue: =q }] }
+    - { enqueue: { queue: =q, payload: 1, options: { maxAttempts: $attempts } }, as: job }
+    - { event: { event: started, worker: =w }, as: run }
+    - stop: { worker: =w }
+    - event: { event: cancelled, run: $run.run, reason: SHUTDOWN }
+    - finish: { run: $run.run, outcome: $outcome }
+    - event: { event: stopped, worker: =w }
+    - { job: { id: $job.id }, gives: { state: $state } }
+
 - name: "a shutdown leaves a job with a single attempt {state} after {what}"
   each:
     - { what: progress, verb: progress, value: { at: 5 }, state: dead, attempts: 1 }

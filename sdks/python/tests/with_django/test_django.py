@@ -236,10 +236,20 @@ def test_a_task_can_run_in_the_pool(tasks, finish) -> None:
     assert "in overrun" in error.traceback
 
 
+async def test_a_task_that_a_shutdown_has_stopped_succeeds_only_if_it_says_so(tasks, client: corvo.Client) -> None:
+    kinds = [tasks.run_until_shutdown, tasks.run_until_shutdown_in_pool]
+    results = [await task.aenqueue(ending) for task in kinds for ending in ("return", "done")]
+    async with python(SITE, "manage.py", "corvo_worker", "--queues", "stopping", "--shutdown-timeout", "0") as worker:
+        for _ in results:
+            await worker.prints("waiting for the shutdown")
+        assert await worker.terminate() == 0
+    assert [(await client.job(one.id)).state for one in results] == ["dead", "completed"] * 2
+
+
 async def test_a_shutdown_releases_only_tasks_with_several_attempts(tasks, client: corvo.Client) -> None:
     kinds = [tasks.run_until_shutdown, tasks.run_until_shutdown_in_pool]
     kinds += [task.using(backend="retrying") for task in kinds]
-    results = [await task.aenqueue(own_error) for task in kinds for own_error in (False, True)]
+    results = [await task.aenqueue(ending) for task in kinds for ending in ("cancelled", "own error")]
     async with python(SITE, "manage.py", "corvo_worker", "--queues", "stopping", "--shutdown-timeout", "0") as worker:
         for _ in results:
             await worker.prints("waiting for the shutdown")

@@ -86,7 +86,10 @@ const briefPauseMs = 1000;
 
 /** The type of `outcome`. */
 export interface Outcomes {
-  /** Completes the job with `result`, like a plain return value. Use it to attach artifacts or to leave a chain. */
+  /**
+   * Completes the job with `result`, even after a shutdown has told the handler to stop. Also use it to attach artifacts
+   * or to leave a chain.
+   */
   complete(result?: unknown, options?: CompleteOptions): never;
   /**
    * Fails the attempt with `cause` as its error, and retries after `afterMs` (up to 366 days) instead of the job's

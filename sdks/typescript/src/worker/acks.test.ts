@@ -63,7 +63,9 @@ test("a result of the last moment of a shutdown is sent, even if that takes anot
   // The first job finishes in the turn of the event loop before the worker gives up the second.
   worker.handle("q", (n, { signal }) => {
     if (n === 2) worker.stop();
-    return new Promise((resolve) => n === 1 && signal.addEventListener("abort", () => setTimeout(resolve, 1_999)));
+    return new Promise((resolve) => n === 1 && signal.addEventListener("abort", () => setTimeout(resolve, 1_999))).then(
+      () => outcome.complete(),
+    );
   });
   await worker.run();
   expect(events.of("acked").map(({ job }) => job.id)).toEqual(["job_1"]);

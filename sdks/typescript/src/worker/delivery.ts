@@ -59,8 +59,8 @@ export class Delivery implements Holder, StepHost {
   private reports: Set<Promise<unknown>> | undefined;
   /** Settles the promise that `run` has returned. */
   private settleRun: ((result: unknown) => void) | undefined;
-  /** The handler's promise, once it has settled in a workflow. */
-  private handlerEnd: Promise<unknown> | undefined;
+  /** Settles that promise as the handler has ended. It is set once the handler of a workflow has ended. */
+  private settleAsHandler: (() => void) | undefined;
   private hasSavedCheckpoint = false;
   private hasDroppedProgress = false;
   private abort: AbortController | undefined;
@@ -83,7 +83,7 @@ export class Delivery implements Holder, StepHost {
       const end = (settle: (value: unknown) => void, value: unknown) => {
         this.phase = "after";
         if (!this.execution) return settle(value);
-        this.handlerEnd = running;
+        this.settleAsHandler = () => settle(value);
         this.execution.end(this.execution.root, settle === reject ? value : undefined);
       };
       this.phase = "handler";
@@ -96,7 +96,8 @@ export class Delivery implements Holder, StepHost {
         running = Promise.reject(thrown);
       }
       running.then(
-        (result) => end(resolve, result),
+        // A handler that returns after a shutdown has told it to stop may have left its work unfinished.
+        (result) => (this.isShuttingDown && !this.acknowledged ? end(reject, this.stoppedBy) : end(resolve, result)),
         (thrown) => end(reject, thrown),
       );
     });
@@ -105,7 +106,7 @@ export class Delivery implements Holder, StepHost {
   private async runSteps(execution: Execution): Promise<void> {
     await execution.run();
     const { halt } = execution;
-    if (!halt) this.settleRun?.(this.handlerEnd);
+    if (!halt) this.settleAsHandler?.();
     else this.settleRun?.("thrown" in halt ? Promise.reject(halt.thrown) : undefined);
   }
 

@@ -49,6 +49,7 @@ export interface JobContext<Payload = unknown> extends JobFields<Payload>, StepC
    * `handlerTimeoutMs`, and a result that you still return then completes the job. It is `LEASE_LOST` if the job was
    * cancelled, held, retried or deleted, or if its lease has expired. It is `SHUTDOWN` after the worker's
    * `shutdownTimeoutMs`, and you then have `shutdownGraceMs` to save a checkpoint before the job is released to another worker.
+   * A plain return then counts as stopping, so call `outcome.complete` if the work is done.
    *
    * Neither a suspension nor the cancellation of a workflow aborts the signal, unless the cancellation is forced.
    */

@@ -61,6 +61,11 @@ class LeaseState:
             error.args = (f"a budget has stopped the job: {self.stop_reason}",)
         return error
 
+    def raise_if_shut_down(self) -> None:
+        """Call it when a handler has returned. If a shutdown has told it to stop, its work may be unfinished."""
+        if self.cancelled == "SHUTDOWN" and not self.acknowledged:
+            raise self.error()
+
     def limit_reports(self, job: FetchBatchJob, last_pause: dict[str, float] | None = None) -> list[LimitReport]:
         """Returns the sum of the charges, and the pause, for each of the job's limits that has either."""
         pauses = self.pauses | (last_pause or {})

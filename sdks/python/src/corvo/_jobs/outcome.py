@@ -135,7 +135,7 @@ class RateLimited(Release):
 
 
 class Done(Outcome):
-    """Completes the job, like a plain return value. Use it to also report usage or attach artifacts.
+    """Completes the job, even after a shutdown has told the handler to stop. It can also report usage and artifacts.
 
     Args:
         result: The job's result.

@@ -224,6 +224,8 @@ async def _call(definition: JobDefinition[Any, Any], job: Job[Any, Any], given: 
             returned = await returned
         elif inspect.isawaitable(returned):  # A decorator has hidden an `async def` handler behind a `def`.
             returned = await context.call(_awaited(returned, context), blocking=True)
+        if not isinstance(returned, Outcome):
+            context.lease.raise_if_shut_down()
     except BaseException as error:
         if context.execution and not is_collected(error, task):
             await context.end_steps(error, blocking=blocking)

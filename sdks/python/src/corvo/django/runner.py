@@ -20,6 +20,7 @@ from corvo import (
     Cancel,
     CorvoError,
     Discard,
+    Done,
     JobCancelledError,
     JobDefinition,
     Outcome,
@@ -92,6 +93,8 @@ class TaskRunner:
         signals.task_started.send_robust(sender, task_result=result)
         try:
             value = task.call(*context, *result.args, **result.kwargs)
+            if not isinstance(value, Outcome):  # Otherwise `task_finished` would report a success.
+                delivery._lease_state.raise_if_shut_down()
         except BaseException as error:  # noqa: BLE001 - even `sys.exit` fails only this task
             outcome = self._outcome_of(error, delivery)
             _record(result, outcome, is_last_attempt=not delivery.attempts_left)
@@ -147,12 +150,14 @@ def _flow_of(payload: Any) -> Any:
 
 
 def _record(result: Any, outcome: Outcome, *, is_last_attempt: bool) -> None:
-    """Shows in the `TaskResult` what the server will make of an attempt that did not succeed."""
+    """Shows in the `TaskResult` what the server will make of an attempt that has ended with an exception."""
     if isinstance(outcome, (Retry, Discard, Failed)):
         error = outcome.__cause__ or outcome
         text = "".join(traceback.format_exception(error))
         result.errors.append(TaskError(exception_class_path=_class_path(error), traceback=text))
-    if isinstance(outcome, (Discard, Cancel, Final)) or (isinstance(outcome, Retry) and is_last_attempt):
+    if isinstance(outcome, Done):
+        update(result, status=Status.SUCCESSFUL, finished_at=timezone.now(), _return_value=outcome.result)
+    elif isinstance(outcome, (Discard, Cancel, Final)) or (isinstance(outcome, Retry) and is_last_attempt):
         update(result, status=Status.FAILED, finished_at=timezone.now())
     else:
         update(result, status=Status.READY)

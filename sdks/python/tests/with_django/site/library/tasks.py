@@ -114,19 +114,22 @@ def overrun():
 
 
 @task(queue_name="stopping")
-def run_until_shutdown(own_error):
+def run_until_shutdown(ending):
     os.write(1, b"waiting for the shutdown\n")
     while not current_job().cancelled:
         time.sleep(0.01)
-    if own_error:
+    if ending == "own error":
         raise RuntimeError("the export was aborted")
-    current_job().raise_if_cancelled()
+    if ending == "done":
+        raise corvo.Done("exported")
+    if ending == "cancelled":
+        current_job().raise_if_cancelled()
 
 
 @task(queue_name="stopping")
 @job_options(process=True)
-def run_until_shutdown_in_pool(own_error):
-    run_until_shutdown.call(own_error)
+def run_until_shutdown_in_pool(ending):
+    run_until_shutdown.call(ending)
 
 
 @corvo.job("thread")
