@@ -4,6 +4,8 @@ import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import http, { type IncomingMessage, type ServerResponse } from "node:http";
 import https from "node:https";
+import { createRequire } from "node:module";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -161,10 +163,11 @@ test.concurrent("the response decides how the attempt ends", async () => {
   corvoRun(`-q responses -c 4 --url ${url}`);
   const errorOf = async (id: string, state = "retrying") => (await reaches(id, state)).errors[0].error;
 
-  expect(await errorOf(await responding(200, "<h1>Sign in"))).toBe(
-    "HTTP 200 (respond with JSON or an empty body): <h1>Sign in",
+  expect(await errorOf(await responding(200, "\ufeff\n<!DOCTYPE html>Sign in"))).toMatch(
+    /^HTTP 200 \(a web page, such as a sign-in page, does not complete a job\): \s*<!DOCTYPE html>Sign in$/,
   );
-  expect(await errorOf(await responding(200, "<h1>", {}, 200_000))).toMatch(/^HTTP 200 [^<]+<.{1023}$/);
+  expect(await errorOf(await responding(200, "<html>", {}, 200_000))).toMatch(/^HTTP 200 [^<]+<.{1023}$/);
+  expect((await reaches(await responding(200, "<ok/>\n"), "completed")).result).toBe("<ok/>");
   expect(await errorOf(await responding(302, "", { location: url }))).toBe("HTTP 302 (redirects are not followed)");
   const never = await responding(422, "No such order", { "corvo-retry": "never", "retry-after": "3" });
   expect(await errorOf(never, "dead")).toBe("HTTP 422: No such order");
@@ -172,6 +175,39 @@ test.concurrent("the response decides how the attempt ends", async () => {
   expect(Date.parse(later.scheduled_at) - Date.parse(later.failed_at)).toBe(3000);
   expect((await reaches(await responding(200, '"', {}, 200_000), "completed")).result_error).toContain("256 KiB");
   await reaches(await responding(204), "completed");
+  const dates = { date: "Fri, 06 Nov 2026 08:00:00 GMT", "retry-after": "Fri, 06 Nov 2026 08:02:00 GMT" };
+  const unavailable = await reaches(await responding(503, "", dates), "retrying");
+  expect(Date.parse(unavailable.scheduled_at) - Date.parse(unavailable.failed_at)).toBe(120_000);
+  expect(await errorOf(await responding(501, "", { "corvo-retry": "never" }), "dead")).toBe("HTTP 501");
+});
+
+test.concurrent("every success of Express completes its job at the first attempt", async () => {
+  const { installPackages } = await import(new URL("../../tools/lib.mjs", import.meta.url).href);
+  const example = fileURLToPath(new URL("../../examples/express/", import.meta.url));
+  await installPackages("install the packages of the Express example", example);
+  const express = createRequire(example)("express");
+  type ExpressResponse = Record<string, (argument: unknown) => unknown>;
+  const app = express().use(express.json());
+  app.post("/jobs", ({ body }: { body: { payload: [string, unknown] } }, response: ExpressResponse) => {
+    const [method, argument] = body.payload;
+    response[method](argument);
+  });
+  const handler = http.createServer(app).listen(0, "127.0.0.1");
+  await once(handler, "listening");
+  cleanUps.push(() => handler.close().closeAllConnections());
+  corvoRun(`-q express -c 4 --url http://127.0.0.1:${(handler.address() as AddressInfo).port}/jobs`);
+
+  for (const [method, argument, result] of [
+    ["sendStatus", 200, "OK"],
+    ["sendStatus", 201, "Created"],
+    ["sendStatus", 204, {}],
+    ["send", "sent", "sent"],
+    ["json", { invoice: 7 }, { invoice: 7 }],
+  ]) {
+    const id = await add("express", { payload: [method, argument], max_retries: 1 });
+    const job = await until(() => jobIs(id).then((one) => ["completed", "dead"].includes(one.state) && one));
+    expect([job.state, job.result]).toEqual(["completed", result]);
+  }
 });
 
 test.concurrent("a job's error does not repeat the credentials of the request", async () => {
@@ -193,7 +229,7 @@ test.concurrent("a job's error does not repeat the credentials of the request", 
   expect(printed()).not.toContain("s3c");
 });
 
-test.concurrent.for(["SIGKILL", "SIGTERM", "a 504", "a broken connection", "a cancellation"])(
+test.concurrent.for(["SIGKILL", "SIGTERM", "a 503", "a 504", "a 524", "a broken connection", "a cancellation"])(
   "two jobs of a sequence do not overlap after %s",
   async (fault) => {
     const queue = `overlap-${fault.split(" ").at(-1)}`;
@@ -202,7 +238,7 @@ test.concurrent.for(["SIGKILL", "SIGTERM", "a 504", "a broken connection", "a ca
     const url = await listen(async (response, body, request) => {
       if (log.push("start") === 1) {
         holder = workers[Number(request.url!.at(-1))].child;
-        if (fault === "a 504") response.writeHead(504).end();
+        if (/^a \d+$/.test(fault)) response.writeHead(Number(fault.slice(2))).end();
         else if (fault === "a broken connection") response.destroy();
         else if (fault === "a cancellation") await server.rest.post(`jobs/${JSON.parse(body).job_id}/cancel`, {});
         else holder.kill(fault as NodeJS.Signals);

@@ -28,6 +28,7 @@ export * from "./queue-scope.js";
 export * from "./reasons.js";
 export * from "./refusal.js";
 export * from "./request-id.js";
+export { retryAfterMsOf } from "./retry-after.js";
 export * from "./short-copy.js";
 export { putRejectedUpdate } from "./step-action.js";
 export * from "./to-message.js";

@@ -2,19 +2,19 @@
 // have arrived is never given back before a response has come or the handler timeout has passed. It uses `node:http`,
 // because `fetch` does not say whether a connection was established.
 
-import { isUtf8 } from "node:buffer";
 import http, { type ClientRequest, type IncomingMessage } from "node:http";
 import https from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
-import { NotUtf8 } from "@corvo/protocol/saved-text";
+import { retryAfterMsOf } from "@corvo/protocol";
 import { standardHeaders } from "@corvo/protocol/webhook-signature";
 import { type JobContext, outcome } from "@corvo/sdk";
 import { trustSystemCertificates } from "@corvo/server/outgoing";
 import { shortDuration } from "../text/format.js";
-import { encodeObject, isJson, RawJson } from "../text/json.js";
+import { encodeObject, RawJson } from "../text/json.js";
 import type { HttpTarget } from "./http-target.js";
 import { credentialMask } from "./mask-credentials.js";
 import type { Pace } from "./pace.js";
+import { resultOf } from "./result.js";
 import type { JobHandler } from "./work.js";
 
 /** The lease is this much longer than the handler timeout, so that it outlasts the handler even if this process is killed. */
@@ -25,7 +25,8 @@ const startMsMax = 2_000;
 const responseBytesMax = 256 * 1024;
 const errorBytesMax = 1024;
 /** The server's limit for the delay before a retry. */
-const retryAfterSecondsMax = 366 * 86_400;
+const retryAfterMsMax = 366 * 86_400_000;
+const webPage = /^\s*<(!doctype html|html)/i;
 
 export function httpHandler(target: HttpTarget): JobHandler {
   const { timeoutMs } = target;
@@ -36,11 +37,21 @@ export function httpHandler(target: HttpTarget): JobHandler {
     );
     pace.started(job);
     const deadlineMs = performance.now() + timeoutMs;
-    const response = await exchange(request, timeoutMs).catch(async (error: Error) => {
+    const failAtDeadline = async (why: string): Promise<never> => {
       await sleep(Math.max(0, deadlineMs - performance.now()), undefined, { ref: false });
-      return outcome.retry({ cause: `The handler's outcome is unknown: ${error.message}` });
-    });
-    report(response, mask);
+      return outcome.retry({ cause: `The handler's outcome is unknown: ${why}` });
+    };
+    const response = await exchange(request, timeoutMs).catch((error: Error) => failAtDeadline(error.message));
+    const { status, headers, body } = response;
+    if (isSuccess(status) && !webPage.test(body.toString())) complete(body);
+
+    const cause = errorOf(response, mask);
+    if (String(headers["corvo-retry"]).toLowerCase() === "never") outcome.discard({ cause });
+    const afterMs = retryAfterMsOf(headers, Date.now());
+    // A gateway that gives up on a running handler can respond with any status above 500.
+    const isRefused = status === 503 && afterMs !== undefined;
+    if (status > 500 && !isRefused) await failAtDeadline(cause);
+    outcome.retry({ cause, afterMs: afterMs && Math.min(afterMs, retryAfterMsMax) });
   }
   const options = {
     leaseSeconds: Math.ceil((timeoutMs + leaseMarginMs) / 1000),
@@ -145,7 +156,6 @@ function exchange({ request, body }: OpenRequest, timeoutMs: number): Promise<Ha
 
 async function read(response: IncomingMessage): Promise<HandlerResponse> {
   const { statusCode: status = 0, headers } = response;
-  if (status === 502 || status === 504) throw new Error(`a gateway responded with HTTP ${status}`);
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of response) {
@@ -156,24 +166,22 @@ async function read(response: IncomingMessage): Promise<HandlerResponse> {
   return { status, headers, body: Buffer.concat(chunks) };
 }
 
-/** Ends the attempt as the handler's response says. */
-function report({ status, headers, body }: HandlerResponse, mask: (text: string) => string): never {
-  const text = body.toString().trim();
-  let problem = status >= 300 && status < 400 ? " (redirects are not followed)" : "";
-  if (status >= 200 && status < 300) {
-    // Of a long body, only the beginning is known. That is enough to tell it from a web page.
-    if (body.length > responseBytesMax && /^[{["]/.test(text))
-      outcome.complete(undefined, { resultError: "The handler's response exceeds 256 KiB." });
-    if (isJson(text) && !isUtf8(body))
-      outcome.complete(undefined, { resultError: `${new NotUtf8("The handler's response").message}.` });
-    if (text === "" || isJson(text)) outcome.complete(undefined, { resultJson: text });
-    problem = " (respond with JSON or an empty body)";
-  }
+const isSuccess = (status: number): boolean => status >= 200 && status < 300;
+
+function complete(body: Buffer): never {
+  if (body.length > responseBytesMax)
+    outcome.complete(undefined, { resultError: "The handler's response exceeds 256 KiB." });
+  const { resultJson, resultError } = resultOf(body, "The handler's response");
+  return outcome.complete(undefined, { resultJson, resultError });
+}
+
+/** Returns the error of an attempt whose response does not complete the job. */
+function errorOf({ status, body }: HandlerResponse, mask: (text: string) => string): string {
+  let problem = "";
+  if (isSuccess(status)) problem = " (a web page, such as a sign-in page, does not complete a job)";
+  else if (status >= 300 && status < 400) problem = " (redirects are not followed)";
+  const text = body.toString();
   // Masking comes first, because the cut could leave the start of a token.
-  const excerpt = Buffer.from(mask(body.toString())).toString("utf8", 0, errorBytesMax);
-  const cause = `HTTP ${status}${problem}${text && `: ${excerpt}`}`;
-  if (String(headers["corvo-retry"]).toLowerCase() === "never") outcome.discard({ cause });
-  const seconds = /^\d+$/.exec(headers["retry-after"] ?? "")?.[0];
-  const afterMs = seconds === undefined ? undefined : Math.min(Number(seconds), retryAfterSecondsMax) * 1000;
-  return outcome.retry({ cause, afterMs });
+  const excerpt = Buffer.from(mask(text)).toString("utf8", 0, errorBytesMax);
+  return `HTTP ${status}${problem}${text.trim() && `: ${excerpt}`}`;
 }

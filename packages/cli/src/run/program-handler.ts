@@ -1,14 +1,13 @@
 // The handler of `corvo run` that starts a program for each job.
 
 import { inspect } from "node:util";
-import { NotUtf8, savedText } from "@corvo/protocol/saved-text";
 import { type JobContext, outcome } from "@corvo/sdk";
 import { exitCodes, Failure } from "../core/failure.js";
 import type { ProgramCall, ProgramEnd, RunningProgram } from "../core/io.js";
 import type { Session } from "../core/session.js";
-import { isJson } from "../text/json.js";
 import { passCheckpoint } from "./checkpoint-file.js";
 import type { Pace } from "./pace.js";
+import { type HandlerResult, resultOf } from "./result.js";
 import type { JobHandler } from "./work.js";
 
 /** How long a program has to exit after SIGTERM, before it gets SIGKILL. */
@@ -45,7 +44,7 @@ export function programHandler(session: Session, command: readonly string[]): Jo
       if (job.maxAttempts <= 1 && (await hasCheckpoint(session, job))) outcome.release();
       throw stop;
     }
-    const { isJsonOutput, ...result } = resultOf(end.stdout);
+    const { isJsonOutput, ...result } = resultOfProgram(end);
     // For the same reason, a program that was stopped has succeeded only if it has also printed JSON.
     if (end.code !== 0 || (stop && !isJsonOutput)) throw new ProgramError(end, stop?.message);
     outcome.complete(undefined, result);
@@ -53,23 +52,9 @@ export function programHandler(session: Session, command: readonly string[]): Jo
   return { handle, options: { stuckGraceMs: graceMs, shutdownGraceMs: graceMs } };
 }
 
-interface ProgramResult {
-  resultJson?: string;
-  resultError?: string;
-  isJsonOutput?: boolean;
-}
-
-/** Makes a result of a program's standard output. Output that is not JSON becomes a string, so that nothing is lost. */
-function resultOf(stdout: Uint8Array | undefined): ProgramResult {
+function resultOfProgram({ stdout }: ProgramEnd): HandlerResult {
   if (stdout === undefined) return { resultError: "The program's standard output exceeds 16 MiB." };
-  try {
-    const text = savedText(stdout, "The program's standard output");
-    if (isJson(text)) return { resultJson: text.trim(), isJsonOutput: true };
-    return text.trim() === "" ? {} : { resultJson: JSON.stringify(text.replace(/\r?\n$/, "")) };
-  } catch (error) {
-    if (error instanceof NotUtf8) return { resultError: `${error.message}.` };
-    throw error;
-  }
+  return resultOf(stdout, "The program's standard output");
 }
 
 /** Returns the environment variables that describe a job to its program. JSON values are passed unchanged. */
