@@ -37,6 +37,22 @@ export const stepVerbs: Record<string, (player: Player, args: Args) => Promise<u
     }
   },
 
+  /** `{ ids }`: lets the clock run until these jobs have come to rest, and returns their distinct states and errors. */
+  async runOut(player, { ids }) {
+    const untilMs = performance.now() + player.limitMs;
+    const jobs: Args[] = [];
+    for (const id of ids as string[]) {
+      let job = await player.must("job", { id });
+      for (; !restingStates.has(String(job.state)); job = await player.must("job", { id })) {
+        if (performance.now() > untilMs) throw new Error(`job ${id} is still ${job.state}`);
+        player.scope.nowMs = await player.bed.advance(100, false);
+      }
+      jobs.push(job);
+    }
+    const errors = jobs.flatMap((job) => (job.errors as Args[]).map(({ error }) => error));
+    return { states: [...new Set(jobs.map(({ state }) => state))], errors: [...new Set(errors)] };
+  },
+
   /** Lists the functions and undo jobs that have begun since the last call, in order, as in `["charge", "undo charge"]`. */
   acted: async ({ process }) =>
     process

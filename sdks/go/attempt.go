@@ -421,6 +421,7 @@ func (d *Delivery) report(ack *corvov1.AckBatchItem, o *outcome) worker.Ending {
 		switch w := d.worker; {
 		case o == nil:
 			attempt{d}.leave(WorkerEvent{Type: EventAcked})
+		case w.handBack(d, o):
 		case o.isFailure():
 			w.fail(d, o)
 		default:

@@ -171,7 +171,7 @@ const (
 	EventAcked          WorkerEventType = "acked"           // The server has stored the job's result.
 	EventFailed         WorkerEventType = "failed"          // The server has recorded a failed attempt.
 	EventFailRefused    WorkerEventType = "fail_refused"    // A failed attempt could not be reported.
-	EventReleased       WorkerEventType = "released"        // The job was released, snoozed or rate limited.
+	EventReleased       WorkerEventType = "released"        // The job was released, snoozed or rate limited. With Err, its steps do not fit this code.
 	EventSuspended      WorkerEventType = "suspended"       // The job has left the worker to wait for a step.
 	EventOutputDropped  WorkerEventType = "output_dropped"  // Some of the job's output or progress could not be stored.
 	EventResultDropped  WorkerEventType = "result_dropped"  // The job completes without its result, which cannot be stored.
@@ -226,8 +226,12 @@ var eventMessages = map[WorkerEventType]string{
 func logEvent(e WorkerEvent) {
 	level := slog.LevelWarn
 	switch e.Type {
-	case EventStarted, EventAcked, EventReleased, EventSuspended, EventCancelled:
+	case EventStarted, EventAcked, EventSuspended, EventCancelled:
 		return
+	case EventReleased:
+		if e.Err == nil {
+			return
+		}
 	case EventAckRefused, EventFailRefused, EventReleaseRefused:
 		if e.Job.endedBy(LeaseLost) { // the report has only ended the lease of a job that was taken away
 			return

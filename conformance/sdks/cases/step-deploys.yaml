@@ -1,5 +1,5 @@
 # New code meets a job that the old code has started. `steps.yaml` says how to read these cases.
-- name: "a deploy that {does} parks the job, and a retry continues it after a fix"
+- name: "a deploy that {does} has the job handed back and then parked, and a retry continues it after a fix"
   each:
     - does: renames a step
       broken: [{ step: charge-card }, &paid { waitFor: paid }, &ship { step: ship }]
@@ -10,8 +10,6 @@
       error: "/HISTORY_CHANGED(?=[^]*vat)(?=[^]*charge)/"
     - { does: discards at the top, broken: [{ discard: { cause: no currency } }], error: /HISTORY_CHANGED/ }
     - { does: returns early, broken: [*charge, { return: done }], error: "/HISTORY_CHANGED[^]*paid/" }
-    - { does: has a bug at the top, broken: [{ throw: a bug }], error: /a bug/ }
-    - { does: has a bug after the wait, broken: [*charge, *paid, { throw: a bug }], error: /a bug/ }
     - does: catches the error of a changed history
       broken: [{ catchAll: [{ step: charge-card }], catch: [{ step: refund }] }]
       error: /HISTORY_CHANGED/
@@ -21,11 +19,57 @@
     - reaches: waiting
     - deploy: { =q: $broken }
     - &pay { signalJob: { id: $job.id, name: paid, value: true } }
+    - &handedBack
+      explain: { id: $job.id }
+      gives: { reasons: { 0: { code: handed_back } } }
+      eventually: true
+    - &tenMinutes { advance: 600000 }
     - { reaches: parked, gives: { error: $error } }
     - *deploy
     - retry: { id: $job.id }
     - reaches: completed
     - { acted: {}, gives: [charge, ship] }
+
+- name: "a bug {where} uses the job's attempts, because an error may not come again"
+  each:
+    - { where: at the top, broken: [{ throw: a bug }] }
+    - { where: after the wait, broken: [*charge, &pack-all { all: pack, branches: { a: [{ step: box }] } }, *paid, { throw: a bug }] }
+    - { where: in a branch, broken: [*charge, { try: [{ all: pack, branches: { a: [{ throw: a bug }] } }], catch: [] }, *paid] }
+  steps:
+    - deploy: { =q: [*charge, *pack-all, *paid] }
+    - *enqueue
+    - reaches: waiting
+    - deploy: { =q: $broken }
+    - *pay
+    - { reaches: parked, gives: { attempt: 3, error: /a bug/ } }
+
+- name: old code hands back a job that has taken a patch, which uses no attempt, and goes on with other jobs
+  steps:
+    - &new { deploy: { =q: [*charge, { patched: v2, program: [{ step: vat }] }, *paid, *ship] } }
+    - { enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1 } }, as: job }
+    - reaches: waiting
+    - *deploy
+    - *pay
+    - *handedBack
+    - { enqueue: { queue: =q, payload: 2 }, as: other }
+    - reaches: { id: $other.id, state: waiting }
+    - *new
+    - advance: 200
+    - { reaches: completed, gives: { attempt: 1, errors: [] } }
+    - { acted: {}, gives: [charge, vat, charge, ship] }
+
+- name: one worker of each version completes every job without a failed attempt
+  steps:
+    - work:
+        worker: =old
+        options: { concurrency: 2 }
+        handlers: [{ queue: =q, program: [&one { sleep: one, ms: 100 }, &two { sleep: two, ms: 100 }, *ship] }]
+    - work:
+        worker: =new
+        options: { concurrency: 2 }
+        handlers: [{ queue: =q, program: [*one, { patched: v2, program: [{ step: vat }] }, *two, *ship] }]
+    - { flood: { queue: =q, count: 40 }, as: added }
+    - { runOut: { ids: $added.ids }, gives: { states: [completed], errors: [] } }
 
 - name: a step whose name changes in every run acts once, and parks the job
   steps:
@@ -33,6 +77,8 @@
     - *enqueue
     - reaches: waiting
     - advance: 1000
+    - *handedBack
+    - *tenMinutes
     - { reaches: parked, gives: { error: /HISTORY_CHANGED/ } }
     - { acted: {}, gives: [charge] }
 
@@ -54,6 +100,8 @@
     - reaches: waiting
     - deploy: { =q: [$new, *paid, *ship] }
     - *pay
+    - *handedBack
+    - *tenMinutes
     - { reaches: parked, gives: { error: "/STEP_CHANGED[^]*culprit/" } }
     - { acted: {}, gives: [] }
 

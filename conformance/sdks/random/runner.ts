@@ -144,9 +144,10 @@ class Run implements Controls {
       for (const trial of this.running)
         if (trial.isBusy && performance.now() > trial.heardMs + patienceMs) trial.fault ??= "a handler never ends";
       if (!isDisturbed && this.events > disturbAt) isDisturbed = await this.disturb();
-      const { pending = 0, active = 0, retrying = 0 } = await this.counts();
+      const { pending = 0, active = 0, retrying = 0, scheduled = 0 } = await this.counts();
       const isBusy = pending + active > 0 || this.running.some((trial) => trial.isBusy);
-      idleTicks = isBusy || retrying > 0 || this.events > eventsBefore ? 0 : idleTicks + 1;
+      // A job that was handed back is scheduled most of the time, until it is parked.
+      idleTicks = isBusy || retrying + scheduled > 0 || this.events > eventsBefore ? 0 : idleTicks + 1;
       if (this.events > eventsBefore) [eventsBefore, progressMs] = [this.events, performance.now()];
       else if (performance.now() > progressMs + patienceMs) return this.giveUp();
       else if (isBusy) await sleep(10);
@@ -154,7 +155,7 @@ class Run implements Controls {
     }
   }
 
-  private async counts(): Promise<{ pending?: number; active?: number; retrying?: number }> {
+  private async counts(): Promise<{ pending?: number; active?: number; retrying?: number; scheduled?: number }> {
     return (await this.bed.call("GET", `queues/${queue}`)).json() as Promise<object>;
   }
 

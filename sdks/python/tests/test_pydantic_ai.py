@@ -41,7 +41,7 @@ from pydantic_ai.models.function import DeltaToolCall, FunctionModel
 from pydantic_ai.models.test import TestModel
 from pydantic_ai.toolsets import AbstractToolset, CombinedToolset, DynamicToolset, FunctionToolset, WrapperToolset
 from real_server import RealServer
-from watching import stopped
+from watching import handed_back, stopped
 
 import corvo
 from corvo.pydantic_ai import CorvoDurability
@@ -591,7 +591,10 @@ async def test_a_deploy_cannot_change_approved_arguments(
     else:
         bench.deploy(durable(model, refund(), capabilities=[Hooks(**{place: inflate})]))
     await bench.client.approve(bench.id, hold_id=question.hold_id)
-    assert ("STEP_CHANGED" if place == "after_tool_validate" else "not the approved ones") in await bench.error()
+    if place == "after_tool_validate":
+        assert "STEP_CHANGED" in await handed_back(bench.client, bench.id)
+    else:
+        assert "not the approved ones" in await bench.error()
     assert paid == []
 
 
@@ -601,7 +604,7 @@ async def test_a_deploy_cannot_drop_a_question(bench: Bench, refund: Any, paid: 
     question = await bench.question()
     bench.deploy(durable(model, refund(requires_approval=False)))
     await bench.client.reject(bench.id, hold_id=question.hold_id)
-    assert "HISTORY_CHANGED" in await bench.error()
+    assert "HISTORY_CHANGED" in await handed_back(bench.client, bench.id)
     bench.deploy(durable(model, refund()))
     await bench.client.retry(bench.id)
     assert (await bench.result(), paid) == ("sorry", [])

@@ -7,7 +7,7 @@ from typing import Any
 
 import handlers
 import pytest
-from watching import stopped, until
+from watching import handed_back, stopped, until
 
 import corvo
 from corvo._core.errors import error_of, unavailable
@@ -67,8 +67,8 @@ async def test_middleware_cannot_end_a_job_before_its_replay(
         added = await client.enqueue(definition, None, max_attempts=1)
         await suspended.wait()
         await client.signal(added.id, "paid", 7)
-        job = await stopped(client, added.id)
-    assert (job.state, job.errors[-1].error.partition(":")[0]) == ("parked", "HISTORY_CHANGED")
+        assert (await handed_back(client, added.id)).startswith("HISTORY_CHANGED")
+    await client.cancel(added.id, force=True)  # The next test's worker would otherwise get the job.
 
 
 async def test_jobs_share_requests_and_reuse_cached_records(

@@ -32,6 +32,16 @@ async def stopped(client: corvo.Client, job_id: str) -> corvo.JobInfo:
     return job
 
 
+async def handed_back(client: corvo.Client, job_id: str) -> str:
+    """Waits until a worker has handed a job back, and returns its reason."""
+    async with asyncio.timeout(60):
+        while True:
+            for reason in (await client.explain(job_id)).reasons:
+                if reason.code == "handed_back":
+                    return reason.detail or ""
+            await asyncio.sleep(0.02)
+
+
 async def until(condition, seconds: float = 60) -> None:
     async with asyncio.timeout(seconds):
         while not condition():

@@ -309,7 +309,7 @@ func (c *call) runBranch(index int, b *Branch, isTooLate bool) {
 		if g.ended++; err != nil {
 			g.errors = append(g.errors, err)
 		}
-		b.end()
+		b.end(err)
 		c.advanceGroup()
 	}()
 	if isTooLate {
@@ -319,7 +319,8 @@ func (c *call) runBranch(index int, b *Branch, isTooLate bool) {
 	}
 }
 
-func (b *Branch) end() {
+func (b *Branch) end(err error) {
+	b.e.hasFailed = b.e.hasFailed || (err != nil && b.e.job.IsOrdinary(err))
 	if b.open != nil {
 		b.e.mistaken(fmt.Errorf("CALL_NOT_AWAITED: a branch has returned while %q was open; "+
 			"use corvo.All or corvo.Start instead of a goroutine", b.open.name))
@@ -353,5 +354,6 @@ func invalidStep(name string, problem error) error {
 }
 
 func stepChanged(name, problem string) error {
-	return fmt.Errorf("STEP_CHANGED: %q %s; restore the earlier code or guard the change with corvo.Patched, and then retry the job", name, problem)
+	const remedy = "restore the earlier code or guard the change with corvo.Patched, and then retry the job"
+	return &Misfit{fmt.Errorf("STEP_CHANGED: %q %s; %s", name, problem, remedy)}
 }

@@ -33,6 +33,9 @@ const (
 // ErrInterrupted is corvo.ErrInterrupted.
 var ErrInterrupted = errors.New("corvo: the handler is interrupted and will run again if its job continues; return this error")
 
+// Misfit is the error of an execution whose records do not fit the handler's code. Its job is handed back.
+type Misfit struct{ error }
+
 // Job is the leased job of an execution.
 type Job struct {
 	ID    string
@@ -57,6 +60,8 @@ type Host interface {
 	Lose()
 	// Unwinding says that the handler's calls now return ErrInterrupted, so that it should return soon.
 	Unwinding()
+	// IsOrdinary reports whether an error is neither a failed step nor a decision, so that it may not come again.
+	IsOrdinary(error) bool
 }
 
 // Execution is one run of a handler from the top.
@@ -91,6 +96,7 @@ type Execution struct {
 	outbox
 
 	returned    error // by the handler
+	hasFailed   bool  // a branch has returned an ordinary error, which explains unreached records better than other code does
 	halt        error // is why the execution stops before the handler has ended
 	mistake     error
 	isSuspended bool
@@ -135,7 +141,7 @@ func (e *Execution) Start() bool {
 func (e *Execution) End(returned error) {
 	e.mu.Lock()
 	e.returned = returned
-	e.Root.end()
+	e.Root.end(returned)
 	e.mu.Unlock()
 	<-e.done
 	e.endLease()
@@ -347,6 +353,10 @@ func (e *Execution) historyChanged(instead string) error {
 	first := slices.MinFunc(slices.Collect(maps.Values(e.unreached)), func(a, b *Record) int {
 		return cmp.Compare(a.CreatedVersion, b.CreatedVersion)
 	})
-	return fmt.Errorf("HISTORY_CHANGED: the job has recorded %q, but the handler %s before it got there; "+
+	err := fmt.Errorf("HISTORY_CHANGED: the job has recorded %q, but the handler %s before it got there; "+
 		"restore the earlier code or guard the change with corvo.Patched, and then retry the job", first.Name, instead)
+	if e.hasFailed {
+		return err
+	}
+	return &Misfit{err}
 }

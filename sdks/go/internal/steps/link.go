@@ -4,6 +4,8 @@ package steps
 
 import (
 	"context"
+	"slices"
+	"sync"
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
@@ -19,13 +21,34 @@ type Link struct {
 	worker  *worker.Worker
 	cache   cache
 	updates core.Batcher[*corvov1.StepUpdate, *corvov1.StepUpdateResult]
+
+	featuresMu    sync.Mutex // is held while the server is asked
+	features      []string
+	featuresUntil time.Time
 }
+
+// featuresTime is how long a list of the server's features is good for. It grows when a cluster has been upgraded.
+const featuresTime = 10 * time.Second
 
 // NewLink returns the link of a worker.
 func NewLink(client *transport.Client, w *worker.Worker) *Link {
 	l := &Link{client: client, worker: w}
 	l.updates.Send, l.updates.InFlightMax = l.write, 2
 	return l
+}
+
+// Supports reports whether the server lists a feature. It waits for the end of an outage.
+func (l *Link) Supports(feature string) bool {
+	l.featuresMu.Lock()
+	defer l.featuresMu.Unlock()
+	if !slices.Contains(l.features, feature) && time.Now().After(l.featuresUntil) {
+		info, err := transport.CallUntilDone(l.worker.Over, l.client, l.client.Worker.GetServerInfo, &corvov1.GetServerInfoRequest{})
+		if err == nil {
+			l.features = info.Features
+		}
+		l.featuresUntil = time.Now().Add(featuresTime)
+	}
+	return slices.Contains(l.features, feature)
 }
 
 // write sends the updates of many jobs, and keeps retrying during an outage.

@@ -408,7 +408,7 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
       expect(text).toContain('"usd":5}');
       tools.pay = tool(pay, { needsApproval: true, inputSchema: inCents });
       await client.approve(job.id, { holdId });
-      expect(await job.end()).toMatchObject(parked(/STEP_CHANGED.*"tools:1.a.approval"/));
+      expect(await job.handedBack()).toMatch(/STEP_CHANGED.*"tools:1.a.approval"/);
       expect(pay).not.toHaveBeenCalled();
     });
 
@@ -479,12 +479,12 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
       const { holdId } = await job.question();
       change(settings);
       await client.approve(job.id, { holdId });
-      return { ...(await job.end()), look, calls: settings.model.calls };
+      return { ...job, look, calls: settings.model.calls };
     }
 
     test("a new prompt applies to the calls that are left", async () => {
-      const { result, calls } = await deploy((settings) => (settings.prompt = "Hello again"));
-      expect(result).toBe("found|paid");
+      const { end, calls } = await deploy((settings) => (settings.prompt = "Hello again"));
+      expect((await end()).result).toBe("found|paid");
       expect(calls.mock.calls.map((call) => JSON.stringify(call).includes("Hello again"))).toEqual([
         false,
         false,
@@ -496,14 +496,15 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
       ["a removed tool", ({ tools }) => delete tools!.look],
       ["a stricter schema", ({ tools }) => Object.assign(tools!.look, { inputSchema: z.object({ id: z.string() }) })],
       ["a switch to streamText", (settings) => (settings.streams = true)],
-    ])("%s parks the job", async (_, change) => {
-      expect(await deploy(change)).toMatchObject(parked(/(STEP|HISTORY)_CHANGED.*"(tools|model):1"/));
+    ])("%s has the job handed back", async (_, change) => {
+      const job = await deploy(change);
+      expect(await job.handedBack()).toMatch(/(STEP|HISTORY)_CHANGED.*"(tools|model):1"/);
     });
 
     test("a new tool does not run for a call that had failed as unknown", async () => {
       const added = vi.fn();
-      const ended = await deploy(({ tools }) => (tools!.added = tool(added)), use("added"));
-      expect(ended).toMatchObject(parked(/HISTORY_CHANGED/));
+      const job = await deploy(({ tools }) => (tools!.added = tool(added)), use("added"));
+      expect(await job.handedBack()).toMatch(/HISTORY_CHANGED/);
       expect(added).not.toHaveBeenCalled();
     });
   });

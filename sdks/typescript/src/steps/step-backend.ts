@@ -25,6 +25,8 @@ type Chunk = MessageInitShape<typeof OutputChunkSchema>;
 
 const requestTimeoutMs = 30_000;
 const outputIntervalMs = 100;
+/** How long a list of the server's features is good for. It grows when a cluster has been upgraded. */
+const featuresMs = 10_000;
 
 /** True if the server has no room for a write. */
 export const isServerFull = ({ reason }: CorvoError): boolean => reason === "MEMORY_FULL" || reason === "DISK_FULL";
@@ -67,6 +69,8 @@ export class StepBackend {
   private readonly chunks = new Batcher((chunks: Chunk[]) =>
     this.request(async (options) => resultsFor(chunks, await this.output.appendOutput({ chunks }, options))),
   );
+  private features: { list: Promise<string[]>; untilMs: number } | undefined;
+  private readonly supported = new Set<string>();
   private readonly unflushed = new Set<{ flush(): unknown }>();
 
   constructor(
@@ -77,6 +81,18 @@ export class StepBackend {
   ) {
     this.steps = createClient(StepService, client.routes.transport);
     this.output = createClient(OutputService, client.routes.transport);
+  }
+
+  /** Resolves with true if the server lists a feature. Never rejects. */
+  async supports(feature: "hand_back" | "fingerprint_fields"): Promise<boolean> {
+    if (this.supported.has(feature)) return true;
+    if (this.features === undefined || this.features.untilMs < performance.now()) {
+      const info = this.request((options) => this.client.rpc.worker.getServerInfo({}, options));
+      const list = info.then(({ features }) => features).catch(() => []);
+      this.features = { list, untilMs: performance.now() + featuresMs };
+    }
+    for (const listed of await this.features.list) this.supported.add(listed);
+    return this.supported.has(feature);
   }
 
   list(jobId: string, cursor: string): Promise<ListStepsResponse> {
@@ -115,7 +131,8 @@ export class StepBackend {
     this.unflushed.clear();
   }
 
-  private request<T>(call: (options: CallOptions) => Promise<T>): Promise<T> {
+  /** Makes a call, and repeats it through an outage. */
+  request<T>(call: (options: CallOptions) => Promise<T>): Promise<T> {
     return this.retry(() => call({ signal: this.stopped, timeoutMs: requestTimeoutMs }), isTransient);
   }
 

@@ -70,8 +70,15 @@ export class Mistake extends CorvoError {
   }
 }
 
+/** The job's records do not fit this worker's code, so the job is handed back. The handler never sees it. */
+export class Misfit extends CorvoError {
+  constructor(reason: "HISTORY_CHANGED" | "STEP_CHANGED", message: string) {
+    super(`${reason}: ${message}`, { code: "failed_precondition", reason });
+  }
+}
+
 /** Returns an error that fails the attempt without the handler seeing it. */
-export function replayError(reason: "HISTORY_CHANGED" | "STEP_CHANGED" | "BRANCH_BLOCKED", message: string) {
+export function replayError(reason: "HISTORY_CHANGED" | "BRANCH_BLOCKED", message: string) {
   return new CorvoError(`${reason}: ${message}`, { code: "failed_precondition", reason });
 }
 
@@ -109,6 +116,9 @@ export function errorOfGroup(errors: readonly unknown[]): unknown {
   if (meaning) failedStepsOfGroups.set(meaning, [...new Set(errors.flatMap(failedStepsOf))]);
   return chosen;
 }
+
+/** True if an error is neither a failed step nor a decision, so that it may not come again in the next attempt. */
+export const isOrdinary = (thrown: unknown): boolean => rankOf(thrown) === 0;
 
 /** An ordinary error comes before a decision, and that before `exhausted`. A success must hide none of them. */
 function rankOf(thrown: unknown): number {

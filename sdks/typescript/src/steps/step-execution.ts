@@ -8,7 +8,7 @@ import { describe } from "../jobs/failure.js";
 import { encodeReports } from "../jobs/limit-reports.js";
 import type { Verdict } from "../jobs/outcome.js";
 import { actionOf } from "./step-backend.js";
-import { Interrupted, Mistake, replayError } from "./step-errors.js";
+import { Interrupted, isOrdinary, Misfit, Mistake, replayError } from "./step-errors.js";
 import type { StepFunction } from "./step-function.js";
 import type { StepHost } from "./step-host.js";
 import { type Finish, hasOutcome, Journal, type Start } from "./step-journal.js";
@@ -45,6 +45,8 @@ export class Execution {
   /** The latest update. Only one is in flight at a time, so that replies apply in order. */
   private sending: Promise<void> | undefined;
   private handlerError: unknown;
+  /** True once a branch has thrown an ordinary error, which explains unreached records better than other code does. */
+  private hasThrown = false;
   private interruptions = 0;
   private isStuck = false;
   private isOver = false;
@@ -115,7 +117,7 @@ export class Execution {
     const ending = this.handlerError ? `ended with the error "${describe(this.handlerError).error}"` : "ended";
     const instead = call === undefined ? (this.root.hasEnded ? ending : "went another way") : `called "${call}"`;
     const message = `The job has recorded the step "${record}", but its handler ${instead} instead. Restore the old code, or guard the change with job.patched().`;
-    this.fail(replayError("HISTORY_CHANGED", message));
+    this.fail(this.hasThrown ? replayError("HISTORY_CHANGED", message) : new Misfit("HISTORY_CHANGED", message));
   }
 
   /** Lets the running functions end and records them, and then interrupts the branches in turns. */
@@ -200,6 +202,7 @@ export class Execution {
   end(branch: Branch, error?: unknown): void {
     branch.hasEnded = true;
     if (branch === this.root) this.handlerError = error;
+    this.hasThrown ||= error !== undefined && isOrdinary(error);
     if (branch.openCall !== undefined) {
       const message = `The code that called "${branch.openCall}" has ended without waiting for it. Await every call, and use job.first() instead of Promise.race().`;
       this.park(new Mistake("CALL_NOT_AWAITED", message), branch);
@@ -218,7 +221,7 @@ export class Execution {
 
   changed(name: string, difference: string): void {
     const message = `The step "${name}" no longer fits its record. ${difference} Restore the old code, or guard the change with job.patched().`;
-    this.fail(replayError("STEP_CHANGED", message));
+    this.fail(new Misfit("STEP_CHANGED", message));
   }
 
   private fail(error: unknown): void {

@@ -54,12 +54,14 @@ async function runGroup(call: Call, entries: [string, Body][], concurrency: numb
       const branch = new Branch(`${call.name}/${escaped(key)}/`);
       unfinished++;
       await turns.enqueue(branch);
+      let error: unknown;
       try {
         if (mayBegin()) results[index] = await body(execution.host.jobOf(branch) as never);
       } catch (thrown) {
+        error = thrown;
         errors.push(thrown);
       }
-      execution.end(branch);
+      execution.end(branch, error);
       unfinished--;
       if (next < entries.length && mayBegin()) void runBranch(next++);
       resumeIfEnded();

@@ -63,6 +63,14 @@ export async function serveJobs() {
         const job = await client.job(id);
         return { ...job, error: job.errors.at(-1)?.error };
       },
+      /** Waits until the worker has handed the job back, and returns its reason. */
+      async handedBack(): Promise<string | undefined> {
+        for (; ; await server.idle()) {
+          const { state, reasons } = await client.explain(id);
+          if (reasons[0]?.code === "handed_back") return reasons[0].detail;
+          if (["completed", "dead", "cancelled", "parked"].includes(state)) throw new Error(`The job is ${state}.`);
+        }
+      },
       /** The text that a browser shows when the job has finished. */
       async text(): Promise<string> {
         const texts = new Map<string, string>();

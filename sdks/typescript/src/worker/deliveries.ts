@@ -12,8 +12,10 @@ import { scopes } from "../core/job-scope.js";
 import { jitteredMs, pause } from "../core/retry.js";
 import type { AckFields } from "../jobs/agent.js";
 import { describe } from "../jobs/failure.js";
+import { encodeReports } from "../jobs/limit-reports.js";
 import type { FailOptions, Verdict } from "../jobs/outcome.js";
 import { StepBackend } from "../steps/step-backend.js";
+import { Misfit } from "../steps/step-errors.js";
 import { attempt } from "./attempt.js";
 import { Delivery, type DeliveryListener } from "./delivery.js";
 import { type Handlers, lacksFlow } from "./handlers.js";
@@ -263,6 +265,8 @@ export class Deliveries {
       delivery.notePause(verdict.by);
       void this.release(delivery, verdict.how);
     }
+    // A handler that was told to stop may have left its path for that reason.
+    else if (verdict.thrown instanceof Misfit && !delivery.stoppedBy) void this.handBack(delivery, verdict.thrown);
     // An error that was caused by the shutdown is not the job's fault.
     else if (verdict.by === undefined && delivery.isShuttingDown) void this.reportShutdown(delivery);
     else void this.fail(delivery, verdict.thrown, verdict.how);
@@ -313,6 +317,20 @@ export class Deliveries {
       if (!(cause instanceof CorvoError) || isAboutContent(cause)) return this.fail(delivery, cause);
       if (delivery.stopCause && isLeaseLost(cause)) return this.forget(delivery);
       this.forget(delivery, { type: "release_refused", job, cause });
+    }
+  }
+
+  /** Leaves a job to the workers whose code fits its records. An older server gets a failed attempt instead. Never rejects. */
+  private async handBack(delivery: Delivery, error: Misfit): Promise<void> {
+    const { job, backend, limitReports } = delivery;
+    if (!(await this.counted(backend.supports("hand_back")))) return this.fail(delivery, error);
+    const lease = { jobId: job.id, fence: BigInt(job.fence), limits: encodeReports(limitReports) };
+    const request = { ...lease, unknownHistory: true, reason: describe(error).error, requestId: newRequestId() };
+    try {
+      await this.counted(backend.request((options) => this.worker.client.rpc.worker.release(request, options)));
+      this.forget(delivery, { type: "released", job, error });
+    } catch (cause) {
+      this.forget(delivery, { type: "release_refused", job, cause: toCorvoError(cause) });
     }
   }
 

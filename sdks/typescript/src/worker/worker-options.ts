@@ -152,9 +152,10 @@ export type WorkerEvent =
   | { type: "given_up"; job: FetchedJob }
   /**
    * The job went back to the server: it was prefetched but not started, the worker shut down, or its handler released
-   * it, snoozed it or called `outcome.rateLimited`.
+   * it, snoozed it or called `outcome.rateLimited`. With `error`, the job's recorded steps do not fit this worker's code,
+   * and the job is left to other workers.
    */
-  | { type: "released"; job: FetchedJob }
+  | { type: "released"; job: FetchedJob; error?: CorvoError }
   /** The job has left the worker to wait for a step, such as a sleep, a signal or a child job. */
   | { type: "suspended"; job: FetchedJob }
   /** The handler has cancelled the job with `outcome.cancel`. */
@@ -239,6 +240,11 @@ function warningOf(event: WorkerEvent): string | undefined {
   switch (event.type) {
     case "failed":
       return `Job ${event.job.id} in queue "${event.job.queue}" failed and is now ${event.status}: ${describe(event.error).error}`;
+    case "released":
+      return (
+        event.error &&
+        `Job ${event.job.id} in queue "${event.job.queue}" was left to other workers. ${event.error.message}`
+      );
     case "fail_refused":
     case "release_refused":
       return `Could not report the outcome of job ${event.job.id} to the server: ${event.cause.message}`;

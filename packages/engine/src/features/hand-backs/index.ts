@@ -7,13 +7,14 @@
 import { HandBacksSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { defineFeature, onTimer } from "../../core/feature.js";
-import type { FetchFields, LeaseCheck, RetryOptions } from "../../core/hooks.js";
+import type { FetchFields, JobRef, LeaseCheck, RetryOptions } from "../../core/hooks.js";
 import { enter, leave } from "../../core/lists.js";
 import { type ExplainSubject, formatTime, listedMax, type Reason, ReasonCode } from "../../core/reasons.js";
 import { liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import { noBytes, numericKey, textOf } from "../../core/tables/bytes.js";
+import { EventType } from "../../core/tables/event-types.js";
 import { hashNumber } from "../../core/tables/hash-index.js";
 import { ensure } from "../../core/tables/invariant.js";
 import { JobState } from "../../core/tables/job-table.js";
@@ -140,12 +141,16 @@ function forget(s: State, row: number): undefined {
   findHandBacks(s, row)?.remove();
 }
 
-/** The steps or the lifecycle then carry out the retry. */
-function forgetOnRetry(s: State, row: number, options: RetryOptions): undefined {
-  if (row < 0 || findHandBacks(s, row) === undefined) return;
+/** Offers a job to all workers again. Unless the job is pending, the steps or the lifecycle do the rest of the retry. */
+function forgetOnRetry(s: State, row: number, options: RetryOptions): JobRef | undefined {
+  if (row < 0 || findHandBacks(s, row) === undefined) return undefined;
   const state = s.jobs.state(row);
-  const isRetried = state === JobState.parked || state === JobState.waiting || s.jobs.waitsForTime(row);
-  if (isRetried && liveRetryRefusal(s, row, options) === undefined) forget(s, row);
+  const mayRetry = state === JobState.parked || state === JobState.waiting || awaitsWorker(s, row);
+  if (!mayRetry || liveRetryRefusal(s, row, options) !== undefined) return undefined;
+  forget(s, row);
+  if (state !== JobState.pending) return undefined;
+  s.emitJobEvent(EventType.retried, row);
+  return { seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) };
 }
 
 function explainJob({ s, row }: ExplainSubject, reasons: Reason[]): void {

@@ -60,6 +60,11 @@ def outcome_in(error: BaseException) -> Outcome | None:
     return outcome
 
 
+def is_ordinary(error: BaseException) -> bool:
+    """Whether an error is neither a failed step nor a decision, so that it may not come again in the next attempt."""
+    return _rank(meaning_of(error)) == 0
+
+
 def error_of_group(errors: Sequence[BaseException]) -> BaseException:
     """Chooses what a group raises, which then stands for the failed steps of all its branches."""
     chosen = min(errors, key=lambda error: _rank(meaning_of(error)))

@@ -36,10 +36,16 @@ _NEVER_EMPTY = (EnqueueResponse, EnqueueBatchResponse, GetServerInfoResponse)
 
 
 class ServerCheck:
-    """Whether a client has seen that its server is new enough, and the lookup that is finding that out."""
+    """Whether a client has seen that its server is new enough, and the lookup that is finding that out.
+
+    Attributes:
+        features: What the server listed when a worker last asked. It asks again after `features_until`.
+    """
 
     def __init__(self) -> None:
         self.has_passed = False
+        self.features: tuple[str, ...] = ()
+        self.features_until = 0.0
         self.waiting = 0
         self.lookups: PerLoop[list[asyncio.Event]] = PerLoop(list)
 

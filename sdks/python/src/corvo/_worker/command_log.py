@@ -70,7 +70,7 @@ class WorkerLog:
             log.error(text, self._describe(job), attempt, event.detail, event.error, exc_info=raised)
         elif event.type == "suspended":
             log.info("%s is %s", self._describe(job), event.detail)
-        elif event.type == "released" and seconds:  # a job that never started is not worth a line
+        elif event.type == "released" and seconds and not event.detail:  # a job that never started is not worth a line
             log.info("%s was released: %s", self._describe(job), event.error)
         else:
             log_event(event)

@@ -4,13 +4,17 @@ import asyncio
 from functools import partial
 from typing import Any
 
+from corvo.v1.worker_pb2 import ReleaseRequest, ReleaseResponse
+
 from .._client.client import Client
 from .._core.errors import CorvoError, JobCancelledError, is_lease_lost
 from .._core.payload import MISSING
 from .._core.retry import Backoff
 from .._jobs.failures import described
+from .._jobs.flow import encode_reports
 from .._jobs.outcome import Cancel, Discard, Failed, Final, Outcome, Parked, Release, Retry, Snooze, Suspend
 from .._jobs.requests import new_request_id
+from ..steps.problems import Misfit
 from .delivery import Job
 from .worker_options import WorkerEvent
 
@@ -35,7 +39,10 @@ async def report(client: Client, job: Job[Any, Any], outcome: Outcome) -> Worker
     while True:
         try:
             state = await _report(client, job, outcome, request_id)
-            return WorkerEvent("released" if state is None else "failed", job=job, error=cause, detail=state)
+            if state is None:
+                detail = "it is left to other workers" if isinstance(outcome, Misfit) else None
+                return WorkerEvent("released", job=job, error=cause, detail=detail)
+            return WorkerEvent("failed", job=job, error=cause, detail=state)
         except CorvoError as refused:
             if refused.code == "invalid_argument" and getattr(outcome, "checkpoint", MISSING) is not MISSING:
                 return await report(client, job, Failed(refused))
@@ -67,6 +74,12 @@ async def _report(client: Client, job: Job[Any, Any], outcome: Outcome, request_
         await client.release(job.id, fence=job.fence, cancel=True, reason=reason, limits=limits, request_id=request_id)
         return None
     text, backtrace = described(outcome)
+    # A handler that was told to stop may have left its path for that reason. An older server gets a failed attempt.
+    if isinstance(outcome, Misfit) and not job._lease_state.cancelled and await job._context.host.supports("hand_back"):
+        request = ReleaseRequest(job_id=job.id, fence=job.fence, limits=encode_reports(limits), request_id=request_id)
+        request.unknown_history, request.reason = True, text
+        await client._connection.call(request, ReleaseResponse)
+        return None
     why: Any = outcome._why if isinstance(outcome, Discard) else None
     fail = partial(
         client.fail,

@@ -95,7 +95,8 @@ _EVENT_TEXTS = {
 
 def log_event(event: WorkerEvent) -> None:
     """The default `on_event`. It logs problems as warnings to the logger `corvo`, and other events at level DEBUG."""
-    level = logging.DEBUG if event.type in _QUIET else logging.WARNING
+    is_handed_back = event.type == "released" and event.detail is not None
+    level = logging.DEBUG if event.type in _QUIET and not is_handed_back else logging.WARNING
     if log.isEnabledFor(level):
         text = _EVENT_TEXTS[event.type].format(job=event.job, detail=event.detail, order=event.order or "resume")
         details = (None if event.type in ("connection_lost", "failed") else event.detail, event.error)

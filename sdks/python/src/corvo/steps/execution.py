@@ -17,6 +17,7 @@ from corvo.v1.worker_pb2 import FetchBatchJob
 from .._core.calls import fill
 from .._core.errors import Interrupted
 from .._core.threads import post, soon
+from .._jobs.failures import is_ordinary
 from .._jobs.flow import encode_reports
 from .._jobs.lease import LeaseState
 from .._jobs.outcome import Failed, Outcome, Parked, Release, Suspend
@@ -67,6 +68,8 @@ class Execution:
         self._waiting_for_end: Caller | None = None
         self._refusals = 0
         self._is_aborted = self._is_stuck = self._has_run_function = False
+        self._has_raised = False
+        """A branch has raised an ordinary error, which explains unreached records better than other code does."""
         lease.on_cursor = partial(post, self.loop, self._take_notice)
 
     def tell(self, method: Callable[..., object], *arguments: object) -> None:
@@ -328,6 +331,7 @@ class Execution:
         """Takes what a branch has returned or raised."""
         if (name := branch.open or next(iter(branch.unawaited), None)) and not (self.verdict or self._lease.cancelled):
             self._park(problems.not_awaited(name))
+        self._has_raised |= error is not None and is_ordinary(error)
         self.turns.end(branch, value, error)
         self._changed.set()
 
@@ -362,7 +366,8 @@ class Execution:
             soon(holder.task.get_loop(), holder.task.cancel, reason)
 
     def _history_changed(self) -> Outcome:
-        return problems.history_changed(next(iter(self.unreached)), list(self._starts), self._handler_error)
+        unreached = next(iter(self.unreached))
+        return problems.history_changed(unreached, list(self._starts), self._handler_error, self._has_raised)
 
     def _halt(self, verdict: Outcome) -> None:
         self.verdict = self.verdict or verdict

@@ -2,6 +2,7 @@
 
 import asyncio
 import threading
+import time
 from collections import OrderedDict
 from collections.abc import Callable, Coroutine, Sequence
 from contextvars import Context
@@ -9,10 +10,10 @@ from dataclasses import replace
 from itertools import count
 from typing import Any
 
-from corvo.v1 import output_pb2, step_pb2
+from corvo.v1 import output_pb2, step_pb2, worker_pb2
 
 from .._client.step_records import Records
-from .._core.errors import CorvoError, OutOfSpaceError, frame_error, is_lease_lost
+from .._core.errors import CorvoError, OutOfSpaceError, frame_error, is_lease_lost, is_temporary
 from .._core.retry import Backoff
 from .._core.threads import post
 from .._transport.connection import Connection
@@ -20,6 +21,8 @@ from .batcher import Batcher
 
 _FLUSH_INTERVAL_S = 0.1
 _CACHE_BYTES_MAX = 64 * 1024 * 1024
+_FEATURES_S = 10.0
+"""How long a list of the server's features is good for. It grows when a cluster has been upgraded."""
 
 
 class RecordCache:
@@ -91,6 +94,7 @@ class StepHost:
         self._closed = asyncio.Event()
         self._tasks: set[asyncio.Task[None]] = set()
         self._flushes: list[Callable[[], object]] = []
+        self._features_lock = asyncio.Lock()
 
     @property
     def loop(self) -> asyncio.AbstractEventLoop:
@@ -118,6 +122,22 @@ class StepHost:
             if rejection.action != step_pb2.STEP_ACTION_RESEND:
                 raise rejection
             await asyncio.sleep(Backoff().wait(next(tries), rejection.retry_after or None))
+
+    async def supports(self, feature: str) -> bool:
+        """Whether the server lists a feature. It waits for the end of an outage."""
+        known = self.connection.server_check
+        async with self._features_lock:
+            tries = count()
+            while feature not in known.features and known.features_until <= time.monotonic():
+                try:
+                    request = worker_pb2.GetServerInfoRequest()
+                    known.features = tuple((await self.connection.call(request, worker_pb2.GetServerInfoResponse)).features)
+                except CorvoError as error:
+                    if is_temporary(error) and not self._closed.is_set():
+                        await asyncio.sleep(Backoff().wait(next(tries), error.retry_after))
+                        continue
+                known.features_until = time.monotonic() + _FEATURES_S
+        return feature in known.features
 
     def keep(self, work: Coroutine[Any, Any, None]) -> None:
         """Runs something in the background, outside of any job's context."""

@@ -1,4 +1,4 @@
-"""The errors with which an execution stops. A mistake parks the job at once, and the others fail the attempt."""
+"""The errors with which an execution stops. A mistake parks the job, a misfit hands it back, and others fail."""
 
 from collections.abc import Sequence
 
@@ -10,6 +10,10 @@ from .._jobs.failures import described
 from .._jobs.outcome import Failed, Parked
 
 _USE_GROUPS = "To make calls in parallel, use job.all or job.map, and the job that each branch is given."
+
+
+class Misfit(Failed):
+    """The job's records do not fit this worker's code, so the job is left to other workers."""
 
 
 def _error(reason: str, text: str) -> CorvoError:
@@ -56,28 +60,28 @@ def rejected(error: CorvoError) -> Parked:
     return Parked(_error("INVALID_STEP", str(error)))
 
 
-def step_changed(record: pb.StepRecord, start: pb.StepStart) -> Failed:
+def step_changed(record: pb.StepRecord, start: pb.StepStart) -> Misfit:
     """A call differs from its record."""
     old, new = (enum_word(pb.StepKind, "STEP_KIND_", one.kind) for one in (record, start))
     change = f"has the kind {new}, but was recorded with the kind {old}" if old != new else "has another input now"
     remedy = "Restore the earlier code, and build each input from the payload or from the results of earlier steps."
-    return Failed(_error("STEP_CHANGED", f'"{start.name}" {change}. {remedy}'))
+    return Misfit(_error("STEP_CHANGED", f'"{start.name}" {change}. {remedy}'))
 
 
-def result_changed(name: str, type_name: str, error: Exception) -> Failed:
+def result_changed(name: str, type_name: str, error: Exception) -> Misfit:
     """A stored value does not fit the type that the handler now expects."""
-    return Failed(_error("STEP_CHANGED", f'"{name}" has a stored value that does not fit {type_name}: {error}'))
+    return Misfit(_error("STEP_CHANGED", f'"{name}" has a stored value that does not fit {type_name}: {error}'))
 
 
-def history_changed(unreached: str, new_calls: Sequence[str], error: BaseException | None) -> Failed:
-    """The handler has left the path that its records describe."""
+def history_changed(unreached: str, new_calls: Sequence[str], error: BaseException | None, has_raised: bool) -> Failed:
+    """The handler has left the path that its records describe. `has_raised` blames an error that may not come again."""
     instead = f'called "{new_calls[-1]}"' if new_calls else "ended or waited"
     if error is not None:
         instead = f"raised an error ({described(Failed(error))[0]})"
     remedy = "Restore the earlier code, guard changes with job.patched, and read changing data only inside steps."
     changed = _error("HISTORY_CHANGED", f'"{unreached}" is recorded, but the handler {instead} instead. {remedy}')
     changed.__context__ = error
-    return Failed(changed)
+    return Failed(changed) if has_raised else Misfit(changed)
 
 
 def no_thread(path: str, error: RuntimeError) -> Failed:
