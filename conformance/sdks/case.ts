@@ -29,8 +29,8 @@ export interface Step {
   as?: string;
   /** What the result contains. */
   gives?: Json;
-  /** The reason with which it is refused, and the field. */
-  fails?: { reason: string; field?: string };
+  /** The reason with which it is refused, the field, and what the message matches. */
+  fails?: { reason: string; field?: string; message?: string };
   /** Repeats the call until the result is as expected. */
   eventually: boolean;
   /** How long an event or a repeated call may take, for cases about a stall that would end by itself. */

@@ -366,8 +366,11 @@ export class Player {
     const answer = runner
       ? { result: await runner(this, args) }
       : await limited(this.request(step.verb, args), 2 * waitMsMax, `${step.verb} has no answer`);
-    if ("error" in answer)
-      return fails ? wrongFailure(answer.error, this.reasonsOf(fails)) : `refused: ${JSON.stringify(answer.error)}`;
+    if ("error" in answer) {
+      if (!fails) return `refused: ${JSON.stringify(answer.error)}`;
+      const wrong = wrongFailure(answer.error, this.reasonsOf(fails));
+      return wrong ?? (fails.message === undefined ? undefined : difference(answer.error.message, fails.message));
+    }
     if (fails) return `accepted with ${JSON.stringify(answer.result)}, not refused as ${fails.reason}`;
     if (as !== undefined) this.scope.values[as] = answer.result;
     return gives === undefined ? undefined : difference(answer.result, filled(gives, this.scope));

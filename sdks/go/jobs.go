@@ -5,7 +5,9 @@ package corvo
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
@@ -91,12 +93,37 @@ func (c *Client) Revise(ctx context.Context, id string, revision Revision, optio
 // Finished waits until a job is completed, dead or cancelled, and returns it. It waits as long as the context allows,
 // even through server outages, and fails with [NotFound] if the job does not exist or was deleted. Many calls can wait
 // at once, because they share their requests.
+//
+// After the context's deadline it takes up to a second to read the job, so that the error has its state and last error.
 func (c *Client) Finished(ctx context.Context, id string) (*JobInfo, error) {
 	job, err := c.waiters.Finished(ctx, id)
+	if errors.Is(err, Timeout) && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return c.jobAtDeadline(ctx, id)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return new(decodeJobInfo(job)), nil
+}
+
+// jobAtDeadline reads a job once more when its caller's time is up, so that the error can say where the job is.
+func (c *Client) jobAtDeadline(ctx context.Context, id string) (*JobInfo, error) {
+	briefly, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	where := "which may still run"
+	if job, err := c.Job(briefly, id); err == nil {
+		if job.State.Ended() {
+			return job, nil
+		}
+		where = "which is still " + string(job.State)
+		if n := len(job.Errors); n > 0 {
+			where += ": " + job.Errors[n-1].Error
+		} else if job.ReleaseReason != "" {
+			where += ": " + job.ReleaseReason
+		}
+	}
+	message := "timed out while waiting for job " + id + ", " + where
+	return nil, core.CausedBy(context.Cause(ctx), Error{Reason: Timeout, Code: "deadline_exceeded", Message: message})
 }
 
 // Call enqueues a job, waits for it to finish, and decodes its result into the value that result points to. Pass nil if

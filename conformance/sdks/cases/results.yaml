@@ -49,3 +49,13 @@
     - { metric: { name: corvo_awaited_jobs }, gives: { value: 1001..9999 }, eventually: true }
     - rest: { path: jobs/bulk, body: { action: cancel, job_ids: $jobs.ids } }
     - { answer: {}, gives: { cancelled: 1001 } }
+
+- name: a caller whose time is up learns the job's ID, state and last error
+  tags: [sdk]
+  steps:
+    - deploy: { =q: [{ step: charge }, { throw: a bug }] }
+    - { enqueue: { queue: =q, payload: 1, options: &once { maxAttempts: 1, uniqueKey: k } }, as: job }
+    - reaches: parked
+    - call: { queue: =q, payload: 1, options: *once, timeoutMs: 200 }
+      fails: { reason: TIMEOUT, message: "/job_\\w+, which is still parked: .*a bug/" }
+      eventually: true

@@ -21,7 +21,7 @@ import type { Connecting } from "../transport/node-transport.js";
 import { validating } from "../transport/validate-only.js";
 import { Access, Batches, Budgets } from "./call-groups.js";
 import { ClientBase } from "./client-base.gen.js";
-import { JobWaiters, resultOf } from "./finished.js";
+import { JobWaiters, resultAtTimeout, resultOf } from "./finished.js";
 import { JobReads } from "./job-reads.js";
 import { Schedules } from "./schedules.js";
 import { Search } from "./search.js";
@@ -174,7 +174,7 @@ export class CorvoClient extends ClientBase {
    * Enqueues a job, waits for it to finish, and returns its result. By default it waits as long as the job takes.
    *
    * Rejects with the reason `JOB_FAILED` and the job's last error if the job is dead or cancelled. Rejects with
-   * `TIMEOUT` after `timeoutMs`, which does not cancel the job.
+   * `TIMEOUT` and the job's state and last error after `timeoutMs`, which does not cancel the job.
    */
   async call<Payload, Result>(
     job: JobDefinition<Payload, Result, unknown> | string,
@@ -185,13 +185,14 @@ export class CorvoClient extends ClientBase {
     const late = timeoutMs === undefined ? undefined : AbortSignal.timeout(checkedMs("timeoutMs", timeoutMs));
     const signals = [options.signal, late].filter((one) => one !== undefined);
     const signal = signals.length > 1 ? AbortSignal.any(signals) : signals[0];
+    let id = "";
     try {
-      const { id } = await this.enqueue(job, payload, { ...others, signal });
+      ({ id } = await this.enqueue(job, payload, { ...others, signal }));
       return resultOf(await this.finished(id, { signal })) as Result;
     } catch (thrown) {
       if (!late?.aborted || options.signal?.aborted) throw thrown;
-      const message = `The job did not finish within ${timeoutMs} ms. It was not cancelled, and may still run.`;
-      throw new CorvoError(message, { code: "deadline_exceeded", reason: "TIMEOUT", cause: thrown });
+      const found = id ? await this.job(id, { requestTimeoutMs: 1000 }).catch(() => undefined) : undefined;
+      return resultAtTimeout(id, found, thrown) as Result;
     }
   }
 

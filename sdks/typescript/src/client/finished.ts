@@ -138,3 +138,12 @@ export function resultOf({ id, state, resultJson, resultError, errors, releaseRe
   const why = state === "cancelled" ? releaseReason : errors.at(-1)?.error;
   throw new CorvoError(why || `job ${id} is ${state}`, { code: "aborted", reason: "JOB_FAILED", job: id });
 }
+
+/** Says where a job is when its caller's time is up, or returns its result after all. `id` is empty if the enqueue was late. */
+export function resultAtTimeout(id: string, job: JobInfo | undefined, cause: unknown): unknown {
+  if (job && ["completed", "dead", "cancelled"].includes(job.state)) return resultOf(job);
+  const problem = job?.errors.at(-1)?.error || job?.releaseReason;
+  const where = job ? `which is still ${job.state}${problem ? `: ${problem}` : "."}` : "which may still run.";
+  const message = `Timed out while waiting for ${id ? `job ${id}` : "the job"}, ${where}`;
+  throw new CorvoError(message, { code: "deadline_exceeded", reason: "TIMEOUT", job: id || undefined, cause });
+}

@@ -18,7 +18,7 @@ export interface ErrorFacts {
   field?: string | undefined;
   /** How long the server asks you to wait before you retry, in ms. */
   retryAfterMs?: number | undefined;
-  /** The ID of the job that `call` waited for, if the reason is `JOB_FAILED` or `RESULT_NOT_STORED`. */
+  /** The ID of the job that `call` waited for, if the reason is `JOB_FAILED`, `RESULT_NOT_STORED` or `TIMEOUT`. */
   job?: string | undefined;
   cause?: unknown;
 }

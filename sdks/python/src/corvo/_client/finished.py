@@ -167,4 +167,6 @@ async def _after_timeout(connection: Connection, job_id: str) -> JobInfo:
         if job.state in ("completed", "dead", "cancelled"):
             return job
         why = f"which is still {job.state}"
+        if problem := (job.errors[-1].error if job.errors else job.release_reason):
+            why += f": {problem}"
     raise error_of(f"timed out while waiting for job {job_id}, {why}", reason="TIMEOUT", code="deadline_exceeded")
