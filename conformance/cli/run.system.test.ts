@@ -72,10 +72,13 @@ test("of a long standard error the last 16 KiB are kept, whole characters only",
 test("a result that is too large does not fail the job, and the job that depends on it runs", async () => {
   const long = await added("much");
   const next = await added("much", { depends_on: [long] });
-  const print = script("long.sh", `printf '"'; head -c 300000 /dev/zero | tr '\\0' x; printf '"'`);
+  const print = script("long.sh", `printf '"'; head -c 4000000 /dev/zero | tr '\\0' x; printf '"'`);
   const { out } = await corvo(`run -q much --limit 1 -- ${print}`);
-  expect(out).toMatch(/completed .* The result has 300002 bytes/);
-  expect(await jobIs(long)).toMatchObject({ state: "completed", result_error: expect.stringContaining("262144") });
+  expect(out).toMatch(/completed .* has 4000002 bytes/);
+  expect(await jobIs(long)).toMatchObject({
+    state: "completed",
+    result_error: expect.stringContaining("the limit is 4000000"),
+  });
   await corvo(`run -q much --limit 1 -- ${script("endless.sh", "head -c 17000000 /dev/zero")}`);
   expect(await jobIs(next)).toMatchObject({ state: "completed", result_error: expect.stringContaining("16 MiB") });
 });

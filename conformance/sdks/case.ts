@@ -68,7 +68,7 @@ export function isAboutDeployment(one: Case): boolean {
   return one.tags.includes("slow") || ["proxy", "process", "serveAt"].some((verb) => hasStep(one, verb));
 }
 
-function casesOf(file: string, written: readonly Written[]): Case[] {
+export function casesOf(file: string, written: readonly Written[]): Case[] {
   return written.flatMap(({ name, each = [{}], tags = [], steps }) =>
     each.map((given, row) => ({
       name: `${file}: ${name.replace(/\{(\w+)\}/g, (_, key: string) => shown(given[key]))}`,

@@ -456,17 +456,7 @@ func ackOf(d *Delivery, o *outcome) (item *corvov1.AckBatchItem, err error) {
 	}
 	d.warnOfResult(resultError)
 	item.ResultJson, item.ResultError = result, resultError
-	return item, storable("checkpoint", item.CheckpointJson)
-}
-
-// storable checks the server's limit for a result or a checkpoint.
-func storable(what, text string) error {
-	const bytesMax = 256 << 10
-	if len(text) <= bytesMax {
-		return nil
-	}
-	const remedy = "store it elsewhere and return a reference to it"
-	return fmt.Errorf("the %s has %d bytes, and the limit is %d; %s", what, len(text), bytesMax, remedy)
+	return item, nil
 }
 
 // fail reports a failed attempt, and keeps retrying during an outage.

@@ -43,13 +43,13 @@ func (u Usage) wire() *corvov1.UsageReport {
 type Commit struct {
 	// Jobs lists up to 10,000 jobs to enqueue. They become children of this job unless they have [WithParentID].
 	Jobs []NewJob
-	// Checkpoint replaces the job's checkpoint unless it is nil. It can be up to 256 KiB as JSON.
+	// Checkpoint replaces the job's checkpoint unless it is nil. It can be up to 4 MB of JSON by default.
 	Checkpoint any
 	// Usage holds the tokens and cost that were used since the last report.
 	Usage Usage
 	// Keep keeps the job running. By default, the commit completes the job, and the handler's return value is ignored.
 	Keep bool
-	// Result is the job's result, at most 256 KiB as JSON. You cannot combine it with Keep.
+	// Result is the job's result, at most 4 MB of JSON by default. You cannot combine it with Keep.
 	Result any
 	// ExitChain skips the remaining jobs of the chain. You cannot combine it with Keep.
 	ExitChain bool

@@ -51,7 +51,7 @@ func (c *Client) Enqueue(ctx context.Context, payload Payload, options ...Enqueu
 		if err != nil {
 			return Enqueued{}, invalid("options", "cannot be encoded: "+err.Error())
 		}
-		if len(item) <= enqueue.PayloadBytesDefault {
+		if len(item) <= enqueue.SharedBytesMax {
 			return c.enqueuer.Enqueue(ctx, item)
 		}
 	}

@@ -150,7 +150,7 @@ func (d *Delivery) LeaseExpiresAt() time.Time {
 }
 
 // SetResult sets the job's result, which is stored when the handler returns nil. Without a call, it is an empty object. If JSON
-// would lose a part of it, or if it exceeds 256 KiB, the job completes without it, and only code that reads it gets an error.
+// would lose a part of it, or if it is too large, the job completes without it, and only code that reads it gets an error.
 //
 // SetResult fails only for a function or a channel, or a list of them, because that work has not run. Returning that error
 // fails the job at once.
@@ -177,7 +177,7 @@ func isUnfinishedWork(result any) bool {
 func encodeResult(result any) (text, problem string) {
 	err := recoverPanic(func() (err error) { // MarshalJSON is the program's code
 		text, err = jsonText("result", result)
-		return cmp.Or(err, storable("result", text))
+		return err
 	})
 	if err != nil {
 		return "", fit(err.Error())
@@ -208,7 +208,7 @@ func (d *Delivery) Result() json.RawMessage {
 }
 
 // Checkpoint saves the handler's state, so that the next attempt can resume from [Delivery.LastCheckpoint]. The value
-// can be up to 256 KiB as JSON. It fails with [LeaseLost] if this worker no longer has the job. After the context was
+// can be up to 4 MB as JSON. It fails with [LeaseLost] if this worker no longer has the job. After the context was
 // cancelled with [Timeout] or [Shutdown], you can still call it with that context for 2 seconds.
 func (d *Delivery) Checkpoint(ctx context.Context, checkpoint any) error {
 	text, err := jsonText("checkpoint", checkpoint)
@@ -310,6 +310,11 @@ func (d *Delivery) Commit(ctx context.Context, commit Commit) (Committed, error)
 		}
 	}
 	committed, err := d.client.commit(ctx, d.ID, d.Fence, commit, resultError)
+	if problem := oversizedResult(err); problem != "" && commit.Result != nil {
+		commit.Result = nil
+		d.warnOfResult(problem)
+		committed, err = d.client.commit(ctx, d.ID, d.Fence, commit, problem)
+	}
 	if err == nil && commit.Checkpoint != nil {
 		d.hasSavedCheckpoint.Store(true)
 	}
@@ -322,6 +327,15 @@ func (d *Delivery) Commit(ctx context.Context, commit Commit) (Committed, error)
 		d.mu.Unlock()
 	}
 	return committed, err
+}
+
+// oversizedResult returns the message of an error that rejects a result or its whole request as too large, and otherwise "".
+// Only the server knows the limit.
+func oversizedResult(err error) string {
+	if e, ok := errors.AsType[*Error](err); ok && e.Reason == TooLarge && (e.Field == "" || e.Field == "result_json") {
+		return fit(e.Message)
+	}
+	return ""
 }
 
 func (d *Delivery) warnOfResult(problem string) {

@@ -229,7 +229,7 @@ func WithTags(tags map[string]any) EnqueueOption {
 	})
 }
 
-// WithCheckpoint sets the value that [Delivery.LastCheckpoint] returns in the first attempt, at most 256 KiB as JSON.
+// WithCheckpoint sets the value that [Delivery.LastCheckpoint] returns in the first attempt, at most 4 MB as JSON.
 func WithCheckpoint(checkpoint any) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) (err error) {
 		job.CheckpointJson, err = jsonText("checkpoint", checkpoint)

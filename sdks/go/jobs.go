@@ -71,9 +71,9 @@ func (c *Client) Jobs(ctx context.Context, ids ...string) ([]*JobInfo, error) {
 
 // Revision holds the changes to a held job. Set at least one field.
 type Revision struct {
-	// Payload replaces the job's payload unless it is nil. It can be up to 256 KiB as JSON.
+	// Payload replaces the job's payload unless it is nil. It can be up to 4 MB of JSON by default.
 	Payload any
-	// Checkpoint replaces the job's checkpoint unless it is nil. It can be up to 256 KiB as JSON.
+	// Checkpoint replaces the job's checkpoint unless it is nil. It can be up to 4 MB of JSON by default.
 	Checkpoint any
 	// Note is a message of at most 4 KiB, which the handler reads from [Delivery].RevisionNote.
 	Note string

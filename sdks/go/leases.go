@@ -83,9 +83,9 @@ type AckOptions struct {
 	// Fence is the job's fencing token. Always pass it, so that the call fails with [StaleFence] if another worker now has
 	// the job.
 	Fence uint64
-	// Result is the job's result, at most 256 KiB as JSON. Default: an empty object.
+	// Result is the job's result, at most 4 MB of JSON by default. Default: an empty object.
 	Result any
-	// Checkpoint replaces the job's checkpoint unless it is nil. It can be up to 256 KiB as JSON.
+	// Checkpoint replaces the job's checkpoint unless it is nil. It can be up to 4 MB of JSON by default.
 	Checkpoint any
 	// Usage holds the tokens and cost that were used since the last report.
 	Usage Usage
@@ -221,7 +221,7 @@ func failRequest(id, message string, o FailOptions) (*corvov1.FailRequest, error
 type ReleaseOptions struct {
 	// Fence is the job's fencing token. See AckOptions.Fence.
 	Fence uint64
-	// Checkpoint replaces the job's checkpoint unless it is nil. It can be up to 256 KiB as JSON.
+	// Checkpoint replaces the job's checkpoint unless it is nil. It can be up to 4 MB of JSON by default.
 	Checkpoint any
 	// Delay is how long the job waits before it can be fetched again, up to 366 days. Default: 0.
 	Delay time.Duration
@@ -269,7 +269,7 @@ type Heartbeat struct {
 	Lease time.Duration
 	// Progress replaces the job's progress unless it is nil. It must encode as a JSON object.
 	Progress any
-	// Checkpoint replaces the job's checkpoint unless it is nil. It must encode as a JSON object of at most 256 KiB.
+	// Checkpoint replaces the job's checkpoint unless it is nil. It must encode as a JSON object of at most 4 MB.
 	Checkpoint any
 	// Usage holds the tokens and cost that were used since the last report.
 	Usage Usage

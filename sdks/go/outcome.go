@@ -125,12 +125,12 @@ func RateLimited(limit string, pause time.Duration) error {
 
 // Iteration holds what to store at the end of a job's iteration.
 type Iteration struct {
-	// Checkpoint is the state for the next iteration, at most 256 KiB as JSON. If it is nil, the previous checkpoint is
+	// Checkpoint is the state for the next iteration, at most 4 MB as JSON. If it is nil, the previous checkpoint is
 	// kept.
 	Checkpoint any
 	// Usage holds the tokens and cost that were used since the last report.
 	Usage Usage
-	// Result is the iteration's result, at most 256 KiB as JSON. If it is nil, the value from [Delivery.SetResult] is
+	// Result is the iteration's result, at most 4 MB as JSON. If it is nil, the value from [Delivery.SetResult] is
 	// used.
 	Result any
 }

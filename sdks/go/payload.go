@@ -9,7 +9,7 @@ import (
 )
 
 // Payload is a job's input, and its type defines the kind of job. Queue must return the same name (1 to 255 bytes) for
-// every value of the type. Payloads are sent as JSON, and can be up to 256 KiB unless the server has another limit.
+// every value of the type. Payloads are sent as JSON, and can be up to 4 MB unless the server has another limit.
 //
 //	type Mail struct{ To, Text string }
 //

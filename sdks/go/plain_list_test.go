@@ -52,7 +52,7 @@ func TestOtherListsAreNotPlain(t *testing.T) {
 		"no queue":        {Add(To("", 1))},
 		"no JSON":         {Add(To("q", json.RawMessage("[")))},
 		"no UTF-8":        {Add(To("q", json.RawMessage("\"\xff\"")))},
-		"a large payload": {Add(To("q", strings.Repeat("x", enqueue.PayloadBytesDefault)))},
+		"a large payload": {Add(To("q", strings.Repeat("x", enqueue.SharedBytesMax)))},
 		"too many jobs":   slices.Repeat([]NewJob{plain}, enqueue.JobsMax),
 		"too many bytes":  slices.Repeat([]NewJob{Add(To("q", strings.Repeat("x", 200<<10)))}, 80),
 	} {

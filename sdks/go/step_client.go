@@ -15,7 +15,7 @@ import (
 )
 
 // Signal sends a signal to an unfinished job. If the job is not waiting for it yet, the server keeps it for the job's next
-// [WaitFor]. The value can be up to 256 KiB as JSON, and nil is sent as true. Signal fails with [WrongState] if the job has
+// [WaitFor]. The value can be up to 4 MB as JSON, and nil is sent as true. Signal fails with [WrongState] if the job has
 // finished or is rolling back, and with [QuotaExceeded] if it has no room for more unread signals of that name.
 func (c *Client) Signal(ctx context.Context, jobID, name string, value any, options ...CallOption) error {
 	check := new(convert.Check)

@@ -171,7 +171,7 @@ func (s *StepRun) newFinish() *corvov1.StepFinish {
 }
 
 // Step runs a function and records its result, or returns the recorded result if the step has already completed. The result goes
-// through JSON, and can be up to 256 KiB. A crash before it is stored repeats the function, so pass [StepRun].Key to other systems.
+// through JSON, and can be up to 4 MB. A crash before it is stored repeats the function, so pass [StepRun].Key to other systems.
 //
 // If the function fails or panics, it runs again after the job's backoff. After its last attempt or a [Discard], Step returns a
 // [*StepFailed]. The function can also return [RetryAfter] or [Snooze]. The only other error is [ErrInterrupted].

@@ -397,7 +397,7 @@ func (c *Case) CheckResults() {
 	c.serve(asynq.Config{}, func(_ context.Context, t *asynq.Task) error { return errorOf(t.ResultWriter().Write([]byte("7"))) })
 	c.work(func(_ context.Context, job *corvo.Job[Text]) error {
 		if job.Payload == "large" {
-			return job.SetResult(strings.Repeat("x", 256<<10))
+			return job.SetResult(strings.Repeat("x", 4_000_000))
 		}
 		return job.SetResult(7)
 	})

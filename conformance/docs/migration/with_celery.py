@@ -736,5 +736,5 @@ def check_forwarding(client):
     assert client.enqueue("emails.welcome", {"to": "switched"}, idempotency_key="delivered-twice").duplicate
     same(take(client, "emails.welcome"), [{"to": "waiting", "language": "en"}, {"to": "delayed", "language": "de"}])
     # Celery keeps no copy of a task that has run out of retries.
-    rejected = app.send_task("tasks.send_welcome_email", ["x" * 300_000], queue="forward", retries=1000)
+    rejected = app.send_task("tasks.send_welcome_email", ["x" * 4_000_000], queue="forward", retries=1000)
     becomes(lambda: rejected.state, "RETRY")

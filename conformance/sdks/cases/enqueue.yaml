@@ -106,11 +106,11 @@
     - fetch: { queues: [=q], waitMs: 0 }
       gives: { jobs: [] }
 
-- name: a payload above 256 KiB is refused
+- name: a payload above 4 MB is refused
   steps:
-    - enqueue: { queue: =q, payload: $long:262143 }
+    - enqueue: { queue: =q, payload: $long:3999999 }
       fails: PAYLOAD_TOO_LARGE
-    - enqueue: { queue: =q, payload: $long:262142 }
+    - enqueue: { queue: =q, payload: $long:3999998 }
 
 - name: a list is added whole or not at all
   steps:

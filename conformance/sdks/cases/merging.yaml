@@ -27,7 +27,7 @@
     - { what: depends on an unknown job, bad: { queue: =q, payload: 0, options: { dependsOn: [job_00000000000000000000000000] } }, error: { reason: NOT_FOUND, field: "depends_on[0]" } }
     - { what: finds its queue full, bad: { queue: =full, payload: 0 }, error: { reason: QUEUE_FULL } }
     - { what: has an invalid option, bad: { queue: =q, payload: 0, options: { callbackUrl: not a URL } }, error: { reason: /INVALID/ } }
-    - { what: is too large, bad: { queue: =q, payload: $long:1100000 }, error: { message: /large|limit|exceeds/ } }
+    - { what: is too large, bad: { queue: =q, payload: $long:4100000 }, error: { message: /large|limit|exceeds/ } }
   steps:
     - enqueue: { queue: =full, payload: 1 }
     - setDepthLimit: { queue: =full, max: 1 }

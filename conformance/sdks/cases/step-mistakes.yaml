@@ -41,7 +41,7 @@
     - { what: a value whose content JSON cannot see, result: { edge: opaque } }
     - { what: a map whose keys are not text, result: { edge: odd keys } }
     - { what: a function, result: { edge: function } }
-    - { what: too much, result: { text: 300000 } }
+    - { what: too much, result: { text: 4000000 } }
   steps:
     - deploy: { =q: [*charge, { step: ship, attempts: 1, program: [$result] }] }
     - *enqueue

@@ -15,7 +15,7 @@
 
 - name: "a job whose result {what} is completed, and the job that depends on it runs"
   each:
-    - { what: is above 256 KiB, outcome: { return: "$long:300000" }, why: "/300002[^]*262144/" }
+    - { what: is above 4 MB, outcome: { return: "$long:4000000" }, why: "/4000002[^]*4000000/" }
     - { what: has no JSON form, outcome: { returnEdge: opaque }, why: $any }
     - { what: is NaN, outcome: { returnEdge: nan }, why: $any }
   steps:

@@ -211,7 +211,7 @@ func (r *recorder) EnqueueBatch(
 func (r *recorder) GetServerInfo(
 	context.Context, *connect.Request[corvov1.GetServerInfoRequest],
 ) (*connect.Response[corvov1.GetServerInfoResponse], error) {
-	return connect.NewResponse(&corvov1.GetServerInfoResponse{PayloadBytesMax: 256 << 10, Features: []string{"flow", "time_limit"}}), nil
+	return connect.NewResponse(&corvov1.GetServerInfoResponse{Features: []string{"flow", "time_limit"}}), nil
 }
 
 // Heartbeat implements the service.

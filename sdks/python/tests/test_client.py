@@ -17,8 +17,8 @@ async def test_errors_are_precise(client: corvo.Client, queue: str) -> None:
     (job,) = await client.fetch([queue])
     with pytest.raises(corvo.StaleFenceError):
         await client.ack(added.id, fence=job.fence + 1)
-    with pytest.raises(corvo.PayloadTooLargeError, match=r"payload too large: 300002 bytes \(max 262144\)"):
-        await client.enqueue(queue, "x" * 300_000)
+    with pytest.raises(corvo.PayloadTooLargeError, match=r"payload too large: 4000002 bytes \(max 4000000\)"):
+        await client.enqueue(queue, "x" * 4_000_000)
     with pytest.raises(corvo.InvalidRequestError) as invalid:
         await client.fetch([queue] * 101)
     assert invalid.value.field

@@ -27,7 +27,7 @@ def discard(error: Exception) -> None:
         (GeneratorExit(), None, "GeneratorExit"),
         (UnprintableError(), None, "UnprintableError"),
         (ValueError(), lambda _: False, "on_error must return an outcome or None, not bool"),
-        (corvo.Snooze(1, checkpoint="x" * 300_000), None, "the limit is 262144"),
+        (corvo.Snooze(1, checkpoint="x" * 4_000_000), None, "the limit is 4000000"),
     ],
 )
 async def test_the_attempt_fails(client: corvo.Client, queue: str, raised: BaseException, rule, stored: str) -> None:

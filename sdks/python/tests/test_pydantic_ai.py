@@ -862,8 +862,8 @@ def returning(value: Any) -> Agent[Any, Any]:
 @pytest.mark.parametrize(
     ("make_handler", "error"),
     [
-        (lambda: running(durable(Script("x" * 300_000))), "INVALID_STEP.*model:1"),
-        (lambda: running(returning("x" * 300_000)), "INVALID_STEP.*tool:1:get:c"),
+        (lambda: running(durable(Script("x" * 4_000_000))), "INVALID_STEP.*model:1"),
+        (lambda: running(returning("x" * 4_000_000)), "INVALID_STEP.*tool:1:get:c"),
         (lambda: running(returning(object())), "INVALID_STEP.*tool:1:get:c.*cannot be stored as JSON"),
         (lambda: running(durable(Script("x")), times=2), "OVERLAPPING_CALLS"),
         (lambda: running(durable(Script("x"), toolsets=[OwnToolset()])), "OwnToolset.*Wrap it"),

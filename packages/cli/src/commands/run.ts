@@ -60,7 +60,7 @@ export const run: CommandSpec = {
   ],
   notes: [
     "Your program runs in the current directory and receives the job's payload on standard input. Its environment contains CORVO_JOB_ID, CORVO_STABLE_KEY, CORVO_QUEUE, CORVO_ATTEMPT, CORVO_MAX_ATTEMPTS (also as CORVO_MAX_RETRIES), CORVO_FENCE and CORVO_TAGS. If the job has a checkpoint, CORVO_CHECKPOINT_FILE names a temporary file with it. One below 128 KiB is also in CORVO_CHECKPOINT.",
-    "If the program exits with code 0, the job is completed. Its standard output becomes the job's result, as a string unless it is JSON. If that is larger than 256 KiB or not UTF-8, the job is completed without a result.",
+    "If the program exits with code 0, the job is completed. Its standard output becomes the job's result, as a string unless it is JSON. If that is larger than the server's --max-payload-size or not UTF-8, the job is completed without a result.",
 
     "Any other exit code fails the attempt. The last line of standard error becomes the error message, and the last 16 KiB become the backtrace.",
     "If the job reaches its time limit, is cancelled or is leased to another worker, the program receives SIGTERM, followed by SIGKILL 5 seconds later. After a time limit, exit code 0 completes the job only if the program has also printed a JSON result. After the program exits, any child processes get 2 seconds to finish writing output.",

@@ -15,8 +15,8 @@ const (
 	// jobBytesMax leaves room for the request ID, and for the callback of a batch.
 	jobBytesMax = transport.MessageBytesMax - 512<<10
 	JobsMax     = 10_000
-	// PayloadBytesDefault is the largest payload, unless the server runs with another --max-payload-size.
-	PayloadBytesDefault = 256 << 10
+	// SharedBytesMax is the largest job that shares a frame. A larger one would delay other callers' jobs.
+	SharedBytesMax = 256 << 10
 )
 
 // CheckFit fails if jobs do not fit into one request. They are never split, because a failure would then leave some of

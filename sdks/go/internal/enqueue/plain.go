@@ -48,7 +48,7 @@ func AppendPlain(b []byte, job interface{ Queue() string }, traceparent, tracest
 	if payload == nil {
 		payload, err = core.JSONBytes(job)
 	}
-	if err != nil || len(payload) > PayloadBytesDefault || !utf8.Valid(payload) {
+	if err != nil || len(payload) > SharedBytesMax || !utf8.Valid(payload) {
 		return nil
 	}
 	b = slices.Grow(b, len(queue)+len(payload)+len(traceparent)+len(tracestate)+32)

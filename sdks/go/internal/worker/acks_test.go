@@ -18,7 +18,6 @@ func TestARefusedResultHoldsUpNoOtherAcknowledgement(t *testing.T) {
 	wanted := map[int]string{
 		1: "", 60_000: "", 60_001: "", 60_002: "",
 		150_000: "client_max_body_size", // is too large for the proxy
-		300_000: "the limit is 262144",  // is too large for the server
 	}
 	ids := make(map[int]string)
 	for bytes := range wanted {

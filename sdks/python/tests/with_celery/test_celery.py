@@ -446,7 +446,7 @@ async def test_the_example_works_as_its_readme_says(server: RealServer) -> None:
 def test_a_sender_gets_an_error_at_once_for_a_task_that_cannot_be_stored(open_shop: Any) -> None:
     shop = open_shop()
     with pytest.raises(corvo.PayloadTooLargeError):
-        shop.add.delay("x" * 300_000, "")
+        shop.add.delay("x" * 4_000_000, "")
     with pytest.raises(ValueError, match="has a sequence"):
         shop.in_order.delay()
     with pytest.raises(ValueError, match="No queue is bound"):

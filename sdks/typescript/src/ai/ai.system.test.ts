@@ -384,7 +384,7 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
   });
 
   test("a response that is too large parks the job", async () => {
-    const job = await run({ model: scripted([say("x".repeat(300_000))]) });
+    const job = await run({ model: scripted([say("x".repeat(4_000_000))]) });
     expect(await job.end()).toMatchObject(parked(/INVALID_STEP/));
   });
 

@@ -52,7 +52,7 @@ test("many at once, all or none; unique keys; scheduled jobs", async () => {
   expect(await client.jobs([])).toEqual([]);
   const none = client.enqueueMany([
     { job: "none", payload: 1 },
-    { job: "none", payload: "x".repeat(300_000) },
+    { job: "none", payload: "x".repeat(4_000_000) },
   ]);
   expect(await refused(none)).toMatchObject({
     code: "invalid_argument",

@@ -127,7 +127,7 @@ export class CorvoClient extends ClientBase {
 
   /**
    * Returns a held job to its queue with changes, and resets its attempts. Pass at least one of a new `payload` or
-   * `checkpoint` (each at most 256 KiB as JSON), or a `note` (at most 4 KiB) that the handler reads from
+   * `checkpoint` (each at most 4 MB of JSON by default), or a `note` (at most 4 KiB) that the handler reads from
    * `job.revisionNote`. You cannot replace the payload of a workflow.
    */
   async revise(
@@ -198,7 +198,7 @@ export class CorvoClient extends ClientBase {
 
   /**
    * Sends a signal to a job, which receives it with `job.waitFor`. If the job is not waiting yet, the signal is kept.
-   * `value` can be up to 256 KiB as JSON.
+   * `value` can be up to 4 MB of JSON by default.
    *
    * Returns the job's ID and the name of the step that received the signal, which is empty if the signal was kept. Rejects
    * with the reason `WRONG_STATE` if the job has finished, and with `QUOTA_EXCEEDED` if it has no room for more

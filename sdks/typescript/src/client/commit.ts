@@ -2,6 +2,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { CommitRequestSchema, EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { newRequestId } from "../core/calls.js";
+import type { CorvoError } from "../core/errors.js";
 import { jsonText } from "../core/json.js";
 import { type Usage, usageReport } from "../jobs/agent.js";
 import { encodeReports, type LimitReportOptions } from "../jobs/limit-reports.js";
@@ -16,13 +17,13 @@ export interface CommitOptions<Payloads extends readonly unknown[] = readonly un
    * they cannot have `dependsOn`.
    */
   jobs?: { readonly [I in keyof Payloads]: JobToAdd<Payloads[I]> };
-  /** State for the next attempt or iteration, at most 256 KiB as JSON. By default, the previous checkpoint is kept. */
+  /** State for the next attempt or iteration, at most 4 MB as JSON. By default, the previous checkpoint is kept. */
   checkpoint?: unknown;
   /** The tokens and cost that were used since the last report. */
   usage?: Usage;
   /** True keeps the job running. By default, the commit completes the job. */
   keep?: boolean;
-  /** The job's result, at most 256 KiB as JSON. You cannot combine it with `keep`. */
+  /** The job's result, at most 4 MB of JSON by default. You cannot combine it with `keep`. */
   result?: unknown;
   /** True skips the remaining steps of the job's chain. You cannot combine it with `keep`. */
   exitChain?: boolean;
@@ -44,6 +45,21 @@ export interface Committed {
   state: "completed" | "active" | "pending" | "held" | "cancelled";
   /** The IDs of the enqueued jobs, in order. For a duplicate, this is the ID of the existing job. */
   jobIds: string[];
+}
+
+/**
+ * Sends a request that ends a job. Only the server knows how large a result may be. If it rejects the result, the request
+ * is sent again with the reason in its place, because another attempt would repeat the job's work.
+ */
+export function sendResult<Request extends { resultJson?: string }, Response>(
+  request: Request,
+  send: (request: Request) => Promise<Response>,
+): Promise<Response> {
+  return send(request).catch((error: CorvoError) => {
+    const isTooLarge = error.reason === "TOO_LARGE" && (!error.field || error.field === "result_json");
+    if (!isTooLarge || !request.resultJson) throw error;
+    return send({ ...request, resultJson: "", resultError: error.message });
+  });
 }
 
 export async function commitRequest(

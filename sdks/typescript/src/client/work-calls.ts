@@ -42,7 +42,7 @@ import { isTracing, traced } from "../jobs/trace.js";
 import { bytesAtMost, checkJobsFit, messageBytesMax, split } from "../transport/message-size.js";
 import { serverTimeoutMs } from "../transport/transport-options.js";
 import type { FetchOptions, LeaseOptions } from "./client-options.js";
-import { type CommitOptions, type Committed, commitRequest } from "./commit.js";
+import { type CommitOptions, type Committed, commitRequest, sendResult } from "./commit.js";
 import { Connection } from "./connection.js";
 
 /** The options that `ack`, `fail`, `release` and `commit` have in common. */
@@ -94,7 +94,7 @@ const heartbeatNames: OptionNames<Heartbeat> = { fence: true, leaseSeconds: true
 export class WorkCalls extends Connection {
   /**
    * Enqueues a job, and resolves when the server has stored it on disk. `job` is a job definition or a queue's name.
-   * The payload can be up to 256 KiB as JSON, unless the server has another limit. On Node, concurrent calls share
+   * The payload can be up to 4 MB as JSON, unless the server has another limit. On Node, concurrent calls share
    * requests, so you do not need to batch them yourself.
    *
    * Rejects with a `TypeError` or `RangeError` for an invalid option, and with a `CorvoError` if the schema or the
@@ -250,7 +250,9 @@ export class WorkCalls extends Connection {
       stepStatus: options.exitChain ? "exit" : "",
       requestId: options.requestId ?? newRequestId(),
     };
-    const { state, holdReason } = await this.repeat(options, (o) => this.rpc.worker.ack(request, o));
+    const { state, holdReason } = await sendResult(request, (sent) =>
+      this.repeat(options, (o) => this.rpc.worker.ack(sent, o)),
+    );
     return { state: (state || "completed") as "completed" | "pending" | "held", holdReason };
   }
 
@@ -302,7 +304,7 @@ export class WorkCalls extends Connection {
     const request = await commitRequest(id, commit);
     checkJobsFit(request.jobs);
     if (request.jobs.length > 0) await this.caller.checkServer(commit);
-    const answer = await this.repeat(commit, (o) => this.rpc.worker.commit(request, o));
+    const answer = await sendResult(request, (sent) => this.repeat(commit, (o) => this.rpc.worker.commit(sent, o)));
     return { state: answer.state as Committed["state"], jobIds: answer.jobIds };
   }
 
@@ -393,7 +395,7 @@ export type FailedStatus = "retrying" | "dead" | "held" | "cancelled" | "parked"
 
 /** The options of `client.release`. */
 export interface ReleaseOptions extends LeaseOptions, LimitReportOptions {
-  /** State for the next attempt, at most 256 KiB as JSON. By default, the previous checkpoint is kept. */
+  /** State for the next attempt, at most 4 MB of JSON by default. By default, the previous checkpoint is kept. */
   checkpoint?: unknown;
   /** How long the job waits before it can be fetched again, in ms, up to 366 days. Default: 0. */
   delayMs?: number;
@@ -429,11 +431,14 @@ function enqueuedOf({ jobIds, outcomes }: { jobIds: string[]; outcomes: EnqueueO
   return jobIds.map((id, i) => enqueuedAs(id, outcomes[i]));
 }
 
+/** A job with more text is sent alone, so that it does not delay the jobs of other callers. */
+const sharedTextLengthMax = 256 * 1024;
+
 /**
  * A caller's request ID must mean the same as in any other client's call of `Enqueue`. Dependencies count toward a limit of
  * the whole frame. The other exceptions may be large, or have values that only the general encoder checks.
  */
 function canShareFrame(request: EnqueueRequest): boolean {
   const { requestId, dependsOn, agent } = request;
-  return requestId === "" && dependsOn.length === 0 && !agent && textLengthOf(request) <= 256 * 1024;
+  return requestId === "" && dependsOn.length === 0 && !agent && textLengthOf(request) <= sharedTextLengthMax;
 }

@@ -66,7 +66,6 @@ test("work: a step is rejected before it runs, and an undo's handler gets its st
 
 test.each<[string, unknown, object]>([
   ["a Response", new Response(), { outcome: "complete", resultError: expect.stringContaining("Response") }],
-  ["too large", "x".repeat(300_000), { outcome: "complete", resultError: expect.stringContaining("bytes") }],
   ["a function", () => {}, { outcome: "fail" }],
   ["a generator", (function* () {})(), { outcome: "fail" }],
   ["an asynchronous generator", (async function* () {})(), { outcome: "fail" }],

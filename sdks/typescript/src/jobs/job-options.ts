@@ -89,7 +89,7 @@ export interface EnqueueOptions {
   timeLimitMs?: number;
   /** Labels that you can search for, such as `{ tenant: "acme" }`. At most 16 KiB as JSON. */
   tags?: Record<string, unknown>;
-  /** The initial value of `job.lastCheckpoint`, at most 256 KiB as JSON. */
+  /** The initial value of `job.lastCheckpoint`, at most 4 MB of JSON by default. */
   checkpoint?: unknown;
   /** The ID of a parent job. `client.batches.children` lists a parent's children. */
   parentId?: string;

@@ -210,7 +210,7 @@ export function verdictOnOutcome({ ending: by }: Outcome, job: FetchedJob): Verd
     default: {
       const fields = () => ({
         ...resultFields(by.result, by.kind === "done" ? by : undefined),
-        checkpointJson: storable(jsonText(by.checkpoint, "checkpoint"), "checkpoint"),
+        checkpointJson: jsonText(by.checkpoint, "checkpoint"),
         agentStatus: by.kind === "done" && !job.agent ? "" : by.kind,
         holdReason: by.kind === "hold" ? String(by.reason) : "",
         usage: usageReport(by.usage),
@@ -240,8 +240,7 @@ function acknowledgement(fields: () => AckFields, by?: Ending): Verdict {
 export function resultFields(result: unknown, given?: CompleteOptions): Pick<AckFields, "resultJson" | "resultError"> {
   if (given?.resultError !== undefined) return { resultJson: "", resultError: wellFormed(given.resultError) };
   try {
-    const text = given?.resultJson === undefined ? jsonText(result, "result") : wellFormed(given.resultJson);
-    return { resultJson: storable(text, "result") };
+    return { resultJson: given?.resultJson === undefined ? jsonText(result, "result") : wellFormed(given.resultJson) };
   } catch (thrown) {
     const work = unfinishedWork(result);
     if (work) throw new TypeError(`The result is ${work}, so its work has not finished. Run it and await it first.`);
@@ -260,18 +259,6 @@ function unfinishedWork(result: unknown): string | undefined {
   if (Array.isArray(result)) return result.some((item) => item instanceof Promise) ? "a list of promises" : undefined;
   const tag = Object(result)[Symbol.toStringTag];
   return tag === "Generator" || tag === "AsyncGenerator" ? "a generator" : undefined;
-}
-
-/** The server's limit for a result or a checkpoint. */
-const storedBytesMax = 256 * 1024;
-
-function storable(text: string, what: string): string {
-  if (text.length * 3 <= storedBytesMax) return text; // a UTF-16 unit takes at most 3 bytes
-  const bytes = new TextEncoder().encode(text).length;
-  if (bytes <= storedBytesMax) return text;
-  throw new RangeError(
-    `The ${what} has ${bytes} bytes, and the limit is ${storedBytesMax}. Store it elsewhere and return a reference to it.`,
-  );
 }
 
 function retryAfter({ afterMs }: { afterMs?: number }): FailOptions {

@@ -26,7 +26,7 @@ export interface StepCalls<Job> {
     options: StepOptions<UndoPayload> & ParsedBy<T>,
   ): Promise<T>;
   /**
-   * Runs a function and stores its result (up to 256 KiB as JSON), or returns the result that is already stored. The
+   * Runs a function and stores its result (up to 4 MB as JSON), or returns the result that is already stored. The
    * function runs again if it throws or its worker crashes, so pass `step.key` to other services. A result that JSON
    * would lose, such as `NaN`, a `Set` or a `Response`, parks the job.
    *

@@ -61,7 +61,7 @@ export interface JobContext<Payload = unknown> extends JobFields<Payload>, StepC
   readonly leaseExpiresAt: Date | undefined;
   /**
    * Saves the handler's state, so that the next attempt can resume from `job.lastCheckpoint`. The value can be any JSON of
-   * up to 256 KiB. Rejects with the reason `LEASE_LOST` if this worker no longer has the job.
+   * up to 4 MB by default. Rejects with the reason `LEASE_LOST` if this worker no longer has the job.
    */
   checkpoint(value: unknown): Promise<void>;
   /**

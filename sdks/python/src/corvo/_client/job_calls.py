@@ -62,7 +62,7 @@ class JobCalls(ClientBase):
         """Returns a held job to its queue with changes, and resets its attempts.
 
         Args:
-            payload, checkpoint: New values, each at most 256 KiB as JSON. By default, the stored values are kept.
+            payload, checkpoint: New values, each at most 4 MB as JSON. By default, the stored values are kept.
                 The payload of a job with steps cannot be replaced.
             note: A message of at most 4 KiB, which the handler reads from `job.revision_note`.
             hold_id: The hold that you reviewed. The call raises `StaleHoldError` if it has ended. Default: the job's

@@ -150,7 +150,7 @@ class StepCalls(Calls):
         """Sends a signal to an unfinished job. If the job is not waiting for it yet, Corvo keeps it until it does.
 
         Args:
-            value: What `job.wait_for` returns, at most 256 KiB as JSON.
+            value: What `job.wait_for` returns, at most 4 MB of JSON by default.
             request_id: An ID of up to 128 bytes that makes it safe to retry this call within an hour.
 
         Raises:

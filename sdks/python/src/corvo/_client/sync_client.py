@@ -165,7 +165,7 @@ class SyncClient(SyncClientBase):
 
         Args:
             job: A job definition, or the name of a queue.
-            payload: A value of the definition's payload type. It can be up to 256 KiB as JSON, unless the server has
+            payload: A value of the definition's payload type. It can be up to 4 MB as JSON, unless the server has
                 another limit.
             **options: Options such as `priority`, `delay` or `unique_key`, which override the definition's. Durations
                 are seconds or a `timedelta`. See `EnqueueOptions`.

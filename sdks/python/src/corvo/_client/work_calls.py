@@ -206,7 +206,7 @@ class WorkCalls(EnqueueCalls):
 
         Args:
             fence: The fencing token from `job.fence`. Without it, the call applies to whichever lease is current.
-            result: The job's result, at most 256 KiB as JSON.
+            result: The job's result, at most 4 MB of JSON by default.
             result_error: Why the result cannot be stored. Pass it in place of `result`.
             checkpoint: A new checkpoint. By default, the previous checkpoint is kept.
             exit_chain: True skips the remaining steps of the job's chain.

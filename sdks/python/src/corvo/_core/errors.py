@@ -72,7 +72,7 @@ class InvalidRequestError(CorvoError, ValueError):
 
 
 class PayloadTooLargeError(InvalidRequestError):
-    """A payload exceeds the server's limit: 256 KiB, or its `--max-payload-size`."""
+    """A payload exceeds the server's `--max-payload-size`, which is 4 MB by default."""
 
 
 class RequestIdReusedError(InvalidRequestError):

@@ -48,7 +48,7 @@ class JobOptions[In = Any](TypedDict, total=False):
         flow: The job's limits, group and sequence, or a function that returns them for a payload. A call's flow is
             merged into the definition's: its group and sequence take precedence, and limits are combined by name.
         tags: Labels that you can search for, at most 16 KiB as JSON.
-        checkpoint: The initial value of `job.last_checkpoint`, at most 256 KiB as JSON.
+        checkpoint: The initial value of `job.last_checkpoint`, at most 4 MB of JSON by default.
         parent_id: The ID of a parent job. `client.batches.children` lists a parent's children.
         batch_id: Adds the job to an open batch from `client.batches.create`.
         depends_on: The IDs of up to 1,000 jobs that must complete before this job can run. They must exist.

@@ -9,23 +9,12 @@ from .._core.payload import MISSING
 from .outcome import text_of
 
 log = logging.getLogger("corvo")
-_STORED_BYTES_MAX = 256 * 1024
-"""The server's limit for a result or a checkpoint."""
 
 
 class Unstored(NamedTuple):
     """Stands for a result that cannot be stored."""
 
     reason: str
-
-
-def storable(text: str, what: str) -> str:
-    """Returns JSON text, or raises `ValueError` if it is too large for the server."""
-    size = len(text) if text.isascii() else len(text.encode())
-    if size <= _STORED_BYTES_MAX:
-        return text
-    remedy = "store it elsewhere and return a reference to it"
-    raise ValueError(f"the {what} has {size} bytes, and the limit is {_STORED_BYTES_MAX}; {remedy}")
 
 
 def stored_result(job_id: str, result: Any, encode: Callable[[Any], str]) -> str | Unstored:
@@ -35,7 +24,7 @@ def stored_result(job_id: str, result: Any, encode: Callable[[Any], str]) -> str
     if isinstance(result, Unstored):  # It comes from a process of the pool.
         return result
     try:
-        return storable(encode(result), "result")
+        return encode(result)
     except Exception as error:  # noqa: BLE001 - a serializer can raise anything
         parts = result.values() if isinstance(result, Mapping) else result if isinstance(result, (list, tuple)) else ()
         if work := next(filter(_is_work, (result, *parts)), None):

@@ -8,7 +8,7 @@ from corvo.v1 import worker_pb2 as pb
 from .._core.payload import MISSING, optional_json
 from .._jobs.outcome import Continue, Done, Hold
 from .._jobs.requests import artifact_messages, usage_report
-from .._jobs.results import storable, stored_result
+from .._jobs.results import stored_result
 
 
 def ack_item(job: Any, outcome: Done | Continue | Hold, encode: Callable[[Any], str]) -> pb.AckBatchItem:
@@ -25,7 +25,7 @@ def ack_item(job: Any, outcome: Done | Continue | Hold, encode: Callable[[Any], 
         fence=job.fence,
         result_json=stored if isinstance(stored, str) else "",
         result_error="" if isinstance(stored, str) else stored.reason,
-        checkpoint_json=storable(optional_json(outcome.checkpoint, "checkpoint"), "checkpoint"),
+        checkpoint_json=optional_json(outcome.checkpoint, "checkpoint"),
         agent_status="" if status == "done" and not is_agent else status,
         hold_reason=outcome.reason if isinstance(outcome, Hold) else "",
         usage=usage_report(outcome.usage),

@@ -23,7 +23,7 @@ from .._jobs.flow import LimitReport, units
 from .._jobs.job import NewJob
 from .._jobs.lease import LeaseState
 from .._jobs.outcome import Final, Outcome, RateLimited, Release, Usage
-from .._jobs.results import Unstored, stored_result
+from .._jobs.results import Unstored, stored_result, unstored
 from .._transport.connection import Connection
 from ..steps.calls import Steps
 from ..steps.context import StepContext
@@ -147,7 +147,7 @@ class _Held[In = Any, State = Any](FetchedJob[In]):
                 words.update(result=MISSING, result_error=stored.reason)
         limits = () if keep else self._limit_reports()
         try:
-            committed = await self._calls().commit(self.id, fence=self.fence, limits=limits, **words)
+            committed = await self._send_commit(limits=limits, **words)
         except (StaleFenceError, WrongStateError, NotFoundError) as error:
             raise self._taken_away() from error
         if words.get("checkpoint", MISSING) is not MISSING:
@@ -157,6 +157,17 @@ class _Held[In = Any, State = Any](FetchedJob[In]):
                 raise self._taken_away(by_budget=True)
             self._lease_state.acknowledged = True
         return committed
+
+    async def _send_commit(self, **words: Any) -> Committed:
+        """Commits without the result if the server, which alone knows the limit, finds it too large."""
+        try:
+            return await self._calls().commit(self.id, fence=self.fence, **words)
+        except CorvoError as error:
+            is_too_large = error.reason == "TOO_LARGE" and (not error.field or error.field == "result_json")
+            if not is_too_large or words.get("result", MISSING) is MISSING:
+                raise
+            words.update(result=MISSING, result_error=unstored(self.id, error).reason)
+        return await self._calls().commit(self.id, fence=self.fence, **words)
 
     async def _progress(self, value: Mapping[str, Any]) -> None:
         if self._context.is_replaying:
@@ -189,7 +200,7 @@ class SyncJob[In = Any, State = Any](_Held[In, State], SyncSteps):
     __slots__ = ()
 
     def checkpoint(self, value: Any) -> None:
-        """Saves the handler's state (at most 256 KiB as JSON), so that a retry can resume from `last_checkpoint`."""
+        """Saves the handler's state (at most 4 MB as JSON), so that a retry can resume from `last_checkpoint`."""
         run(self._commit(checkpoint=value, keep=True))
 
     def progress(self, value: Mapping[str, Any]) -> None:
@@ -231,7 +242,7 @@ class Job[In = Any, State = Any](_Held[In, State], Steps):
     __slots__ = ()
 
     async def checkpoint(self, value: Any) -> None:
-        """Saves the handler's state (at most 256 KiB as JSON), so that a retry can resume from `last_checkpoint`.
+        """Saves the handler's state (at most 4 MB as JSON), so that a retry can resume from `last_checkpoint`.
 
         A handler that is cancelled by the worker's shutdown still has 2 seconds to call it.
         """
@@ -267,10 +278,10 @@ class Job[In = Any, State = Any](_Held[In, State], Steps):
 
         Args:
             add: The jobs to enqueue as children of this job, created with `corvo.add`. At most 10,000 and 15 MiB.
-            checkpoint: State for the next attempt, at most 256 KiB as JSON. By default, the previous checkpoint is
+            checkpoint: State for the next attempt, at most 4 MB as JSON. By default, the previous checkpoint is
                 kept.
             usage: The tokens and cost that were used since the last report.
-            result: The job's result, at most 256 KiB as JSON.
+            result: The job's result, at most 4 MB of JSON by default.
             keep: True keeps the job running. Otherwise the call completes the job, and the handler's return value is
                 ignored. You cannot combine it with `result`, `exit_chain` or `agent_status`.
             exit_chain: True skips the remaining steps of the job's chain.

@@ -130,7 +130,7 @@ class Steps:
 
         Args:
             function: Takes a `StepRun` or no argument, and must not make other calls. It runs in a task of its own,
-                and its result is awaited if necessary. The result passes through JSON, and can have up to 256 KiB.
+                and its result is awaited if necessary. The result passes through JSON, and can have up to 4 MB.
             returns: The result's type. Default: the function's return annotation, or else plain JSON values, which
                 do not include times. A result that does not fit, or cannot be stored, parks the job.
             reserve_usd: Reserves this many US dollars in the job's budgets before the function runs. If the function
