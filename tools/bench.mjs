@@ -19,6 +19,7 @@ Examples:
   npm run bench -- --publish report.json                 update the performance page, its charts and packages/bench/RESULTS.md
   npm run bench -- --corvo-only --only "three shards"    measure the gain from sharding on three nodes (about 3 minutes, Linux only)
   npm run bench -- --corvo-only --only backup            measure the cost of continuous backup, and a restore (12 GB of disk, Linux only)
+  npm run bench -- --corvo-only --only "3 MB"            measure how much large payloads delay small jobs (about 2 minutes, Linux only)
   npm run bench -- --corvo-only --only history           measure a server with a week of finished jobs (20 GB of disk, Linux only)
 
   --corvo-only      measure failover, memory, restarts and the costs of features instead; all of these rows take up to two hours

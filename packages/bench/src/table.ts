@@ -11,6 +11,7 @@ import type { Installer } from "./program.js";
 import { backupCostRow, restoreGroup } from "./rows-of-backup.js";
 import { clusterGroup } from "./rows-of-clusters.js";
 import { historyGroup } from "./rows-of-history.js";
+import { largeValueRows } from "./rows-of-large-values.js";
 import { queueRows } from "./rows-of-queues.js";
 import { sdkRows } from "./rows-of-sdks.js";
 import { shardGroup } from "./rows-of-shards.js";
@@ -98,7 +99,13 @@ export async function* runCorvoOnly(options: TableOptions, installer: Installer)
 
 /** Returns the rows that start a new server for each run. */
 export function aloneRows(bed: TestBed, installer: Installer): RowPlan<string>[] {
-  return [...sizeRows(bed), ...queueRows(bed), ...sdkRows(bed, installer), backupCostRow(bed, installer)];
+  return [
+    ...sizeRows(bed),
+    ...queueRows(bed),
+    ...largeValueRows(bed),
+    ...sdkRows(bed, installer),
+    backupCostRow(bed, installer),
+  ];
 }
 
 /** The other rows of the table. */

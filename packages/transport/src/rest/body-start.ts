@@ -5,6 +5,8 @@ import { JsonCursor, openBracket } from "../json/cursor.js";
 
 /** `hasList` finds a field only if it starts within this many bytes. */
 const startBytesMax = 256 * 1024;
+/** Above this size, the native search for a name is faster than a loop. */
+const shortBytesMax = 1024;
 
 /**
  * Reports whether a body has a list with this name. It reads only the start of the body. For an invalid body it returns
@@ -12,8 +14,10 @@ const startBytesMax = 256 * 1024;
  */
 export function hasList(body: Uint8Array, name: string): boolean {
   const length = Math.min(body.length, startBytesMax);
-  if (!hasQuoted(body, length, name)) return false;
+  const isShort = length <= shortBytesMax;
+  if (isShort && !hasQuoted(body, length, name)) return false;
   const start = Buffer.from(body.buffer, body.byteOffset, length);
+  if (!isShort && !start.includes(`"${name}"`)) return false;
   const cursor = new JsonCursor(start);
   try {
     for (const field of cursor.fields()) {
