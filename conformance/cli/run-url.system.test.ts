@@ -173,7 +173,10 @@ test.concurrent("the response decides how the attempt ends", async () => {
   expect(await errorOf(never, "dead")).toBe("HTTP 422: No such order");
   const later = await reaches(await responding(429, "", { "retry-after": "3" }), "retrying");
   expect(Date.parse(later.scheduled_at) - Date.parse(later.failed_at)).toBe(3000);
-  expect((await reaches(await responding(200, '"', {}, 200_000), "completed")).result_error).toContain("256 KiB");
+  const withBytes = async (bytes: number) => reaches(await responding(200, "ok", {}, bytes / 2 - 1), "completed");
+  expect((await withBytes(3_000_000)).result.length).toBe(3_000_000);
+  expect((await withBytes(4_000_000)).result_error).toContain("the limit is 4000000");
+  expect((await withBytes(17_000_000)).result_error).toContain("16 MiB");
   await reaches(await responding(204), "completed");
   const dates = { date: "Fri, 06 Nov 2026 08:00:00 GMT", "retry-after": "Fri, 06 Nov 2026 08:02:00 GMT" };
   const unavailable = await reaches(await responding(503, "", dates), "retrying");

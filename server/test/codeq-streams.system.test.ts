@@ -276,7 +276,7 @@ test("a batch of tasks fits the 4 MiB that gRPC clients read, and the others kee
   const stream = workers();
   stream.send({ event: { case: "hello", value: { token: "worker" } } });
   await stream.next();
-  for (const count of [16, 1]) {
+  for (const count of [14, 3]) {
     stream.send({ event: { case: "ready", value: { commands: ["large"], count: 64 } } });
     const event = (await stream.next())?.event;
     expect(event?.case === "taskBatch" && event.value.tasks.map((task) => task.attempts)).toEqual(Array(count).fill(1));

@@ -19,7 +19,7 @@ let rest: AdminRest;
 let serial = 0;
 
 beforeAll(async () => {
-  server = await serve({ "admin-password": password, "webhook-allow-private": "true" });
+  server = await serve({ "admin-password": password, "webhook-allow-private": "true", "max-payload-size": "256KiB" });
   rest = new AdminRest(server.port, password);
   await rest.call("PUT", "limits/shared", { queues: ["q"] });
   return () => rest.close();

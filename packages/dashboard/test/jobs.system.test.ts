@@ -94,6 +94,14 @@ it("approves a held job from a window of the size of a phone", async () => {
   await page.getByRole("status").getByText("Approved").waitFor();
 });
 
+it("shows an approver a payload that is too large for the inbox's polls", async () => {
+  const id = await server.rest.add("large.held", { payload: { text: `needle ${"x".repeat(300_000)}` } });
+  await server.rest.post(`jobs/${id}/hold`);
+  const { page } = await open(`${server.ui}inbox?job=${id}`);
+  await page.getByText("needle").waitFor();
+  await server.rest.post(`jobs/${id}/approve`);
+});
+
 it("works with the keyboard alone", async () => {
   const { page } = await open(`${server.ui}queues`);
   await page.getByRole("link", { name: "emails.send" }).waitFor();

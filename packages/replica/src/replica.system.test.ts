@@ -227,14 +227,14 @@ test("a heartbeat that changes large jobs takes several entries, and reports the
   expect(timestampMs(response.leaseExpiresAt!)).toBe(timestampMs(response.jobs[ids[0]].leaseExpiresAt!) - 90_000);
 });
 
-/** Creates a leader whose queue has jobs for 10 fetches of 4 MiB. `said` records the responses in order. */
+/** Creates a leader whose queue has jobs for 12 fetches of 3.5 MB. `said` records the responses in order. */
 function withCostlyFetches() {
   const { clock, core, engine, lead, replica } = node();
   lead();
   clock.endTurn();
   const job = create(EnqueueRequestSchema, { queue: "q", payloadJson: JSON.stringify("x".repeat(250_000)) });
   const enqueue = { ...pause("a"), verb: Verb.ENQUEUE, body: toBinary(EnqueueRequestSchema, job) };
-  for (let i = 0; i < 170; i++) void replica.call(enqueue);
+  for (let i = 0; i < 168; i++) void replica.call(enqueue);
   clock.endTurn();
   const said: string[] = [];
   const fetch = (client: string): void => {
@@ -256,9 +256,9 @@ test("an entry does a limited amount of work, also on other members, and clients
   const { clock, core, engine, fetch, replica, said } = withCostlyFetches();
   const entries: string[][] = [];
   replica.onApplied = () => void entries.push(said.splice(0));
-  for (const client of [..."aaaaaaaaaaab"]) fetch(client);
+  for (const client of [..."aaaaaaaaaaaaab"]) fetch(client);
   clock.endTurn();
-  expect(entries).toEqual([Array(8).fill("a 17"), ["a 17", "b 17", "a 0", "a 0"]]);
+  expect(entries).toEqual([Array(10).fill("a 14"), ["a 14", "b 14", "a 0", "a 0"]]);
   expect(replica.pending).toBe(0);
 
   const follower = node().engine;
@@ -268,10 +268,10 @@ test("an entry does a limited amount of work, also on other members, and clients
 
 test("commands that an entry leaves out are refused as not executed if this node does not lead any more", () => {
   const { clock, fetch, replica, said } = withCostlyFetches();
-  for (let i = 0; i < 9; i++) fetch("a");
+  for (let i = 0; i < 11; i++) fetch("a");
   clock.soon(() => replica.roleChanged(false)); // This runs after the entry was proposed.
   clock.endTurn();
-  expect(said).toEqual([...Array(8).fill("a 17"), "NOT_LEADER"]);
+  expect(said).toEqual([...Array(10).fill("a 14"), "NOT_LEADER"]);
   expect(replica.pending).toBe(0);
 });
 

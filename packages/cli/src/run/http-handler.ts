@@ -22,7 +22,8 @@ const leaseMarginMs = 15_000;
 const connectMsMax = 5_000;
 /** Covers a job's wait for a free slot, and its request's way to the handler. */
 const startMsMax = 2_000;
-const responseBytesMax = 256 * 1024;
+/** No request could carry a longer result. Below this size, the server decides by its `--max-payload-size`. */
+const responseBytesMax = 16 * 1024 * 1024;
 const errorBytesMax = 1024;
 /** The server's limit for the delay before a retry. */
 const retryAfterMsMax = 366 * 86_400_000;
@@ -170,7 +171,7 @@ const isSuccess = (status: number): boolean => status >= 200 && status < 300;
 
 function complete(body: Buffer): never {
   if (body.length > responseBytesMax)
-    outcome.complete(undefined, { resultError: "The handler's response exceeds 256 KiB." });
+    outcome.complete(undefined, { resultError: "The handler's response exceeds 16 MiB." });
   const { resultJson, resultError } = resultOf(body, "The handler's response");
   return outcome.complete(undefined, { resultJson, resultError });
 }
