@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { createHash, hash as hashAtOnce } from "node:crypto";
 
 /** Returns the SHA-256 of a list, in hexadecimal. Each part follows its length, so different lists never look alike. */
 export function hashParts(parts: readonly (string | number | Uint8Array)[]): string {
@@ -8,4 +8,8 @@ export function hashParts(parts: readonly (string | number | Uint8Array)[]): str
     hash.update(`${bytes.length}:`).update(bytes);
   }
   return hash.digest("hex");
+}
+
+export function sha256(bytes: Uint8Array): Buffer {
+  return hashAtOnce("sha256", bytes, "buffer");
 }

@@ -1,6 +1,7 @@
 /** The requests whose method names or routes do not make a plain phrase. A `*` stands for one segment of the path. */
 const phrases: readonly (readonly [rpc: string, route: string, text: string])[] = [
   ["PurgeJobs", "POST admin/purge", "Purge finished jobs"],
+  ["ForgetKeys", "POST admin/forget-keys", "Release idempotency keys"],
   ["RebuildView", "POST admin/rebuild-sqlite", "Rebuild search index"],
   ["FindMissingJobs", "POST admin/missing-jobs", "Find missing jobs"],
   ["UndeleteJobs", "POST admin/undelete", "Undelete jobs"],

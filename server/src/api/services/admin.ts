@@ -8,6 +8,7 @@ import { backupArchive } from "../../backup/backup.js";
 import { exportJobs } from "../../backup/export-jobs.js";
 import { importJobs } from "../../backup/import-jobs.js";
 import { IncomingBackup } from "../../backup/restore.js";
+import { forgetKeys } from "../../features/retention/forget-keys.js";
 import { purgeJobs } from "../../features/retention/purge.js";
 import { captureProfile } from "../../monitoring/profiling/profile.js";
 import { assertCaller } from "../../rpc/admin-caller.js";
@@ -39,6 +40,7 @@ export const adminService = (deps: AdminServiceDeps): Handlers<typeof AdminServi
       skippedWorkflowJobs: BigInt(imported.skippedWorkflowJobs),
     };
   },
+  forgetKeys: (request, context) => forgetKeys(deps, callOf(context), request),
   purgeJobs: (request, context) => purgeJobs(deps, callOf(context), request),
   async captureProfile({ kind, seconds }, context) {
     const call = callOf(context);

@@ -6,18 +6,20 @@
 // see the keys that were taken outside its scope either.
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { type ForgetKeysCommand, ForgetKeysResultSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
-import { jobFlag } from "../../core/feature.js";
+import { jobFlag, respond } from "../../core/feature.js";
 import type { JobRef } from "../../core/hooks.js";
 import { isVisible, liveJobRow, tenantOfQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
+import { Hashed } from "../../core/tables/rolling-hash.js";
 import { type Tenant, tenantOf, unknownNamespace, writtenNameFor } from "../../core/tenant.js";
 import { keyOfOtherQueue } from "../../lifecycle/enqueue.js";
-import { dayMs, locks, Mark, separator } from "./locks.js";
+import { dayMs, locks, Mark } from "./locks.js";
 
 /** Marks a job whose key applies only to its queue. The flag is archived with the job, so a retry takes the key in the same way. */
 export const hasKeyInQueue = jobFlag(29);
@@ -192,18 +194,36 @@ export function expireIdempotencyKey(s: State, lock: number): void {
   else table.remember(lock, table.untilMs(lock));
 }
 
+/** A `ForgetKeysCommand` stops after this many keys. */
+const forgottenKeysMax = 5000;
+
+/** Ends the day of the keys that were taken before a time. The key of an unfinished job is then released with that job. */
+export function forgetKeys(s: State, { takenBeforeMs }: ForgetKeysCommand): Refusal | undefined {
+  if (s.level < 2) return refuse("UNSUPPORTED", "Releasing keys needs engine level 2.");
+  const table = locks.of(s);
+  const laterMs = s.servingMs + 1 + dayMs;
+  const endMs = Math.min(Number(takenBeforeMs) + dayMs, laterMs);
+  let keys = 0;
+  const hasMore = table.visitIdempotencyKeys(endMs, forgottenKeysMax, (lock) => {
+    const row = table.has(lock, Mark.followsJob) ? liveJobRow(s, table.seq(lock)) : -1;
+    if (row !== -1 && isVisible(s, row)) return table.update(lock, table.marks(lock) | Mark.overdue, laterMs);
+    table.remove(lock);
+    keys++;
+  });
+  s.hash.mix(Hashed.pagedTable, endMs, keys);
+  respond(s, ForgetKeysResultSchema, { keys, hasMore });
+  return undefined;
+}
+
 function put(s: State, job: JobRef, r: EnqueueRequestReader, queue: Queue, marks: number): number {
   const table = locks.of(s);
   const { namespace } = queue;
   const key = keyOf(r);
   if (marks & Mark.allQueues) for (const lock of locksOf(s, namespace, key)) if (!isHeld(s, lock)) table.remove(lock);
-  const text = Buffer.concat([key, separatorBytes, encodeUtf8(addedTo(s, namespace, r))]);
-  const lock = table.put(namespaceScope(namespace), namespace, text, job);
+  const lock = table.putIdempotencyKey(s.level, namespace, key, addedTo(s, namespace, r), job);
   table.keepUntil(lock, s.servingMs + dayMs, marks);
   return lock;
 }
-
-const separatorBytes = Uint8Array.of(separator);
 
 function isInFirstDay(s: State, lock: number): boolean {
   const table = locks.of(s);
@@ -219,12 +239,7 @@ function ownLock(s: State, seq: number, r: EnqueueRequestReader, queue: Queue): 
 }
 
 function locksOf(s: State, namespace: number, key: Uint8Array): number[] {
-  return namespace === unknownNamespace ? [] : locks.of(s).findInAllQueues(namespaceScope(namespace), key);
-}
-
-/** The scope of a lock is the serial of a queue, or this negative number for a whole namespace. */
-function namespaceScope(namespace: number): number {
-  return -1 - namespace;
+  return namespace === unknownNamespace ? [] : locks.of(s).findInAllQueues(namespace, key);
 }
 
 function keyOf(r: EnqueueRequestReader): Uint8Array {

@@ -6,10 +6,11 @@
 // `idempotency.ts` has the rules for idempotency keys. `FindJob` looks up both kinds of key.
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { ForgetKeysCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { formatJobId, isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
-import { defineFeature, jobFlag } from "../../core/feature.js";
+import { formatJobId, isRefusal, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
+import { defineFeature, internalCommand, jobFlag } from "../../core/feature.js";
 import type { JobRef } from "../../core/hooks.js";
 import { findQueue, findQueueByFullName, findQueueNamed, isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
@@ -24,6 +25,7 @@ import {
   expireIdempotencyKey,
   findOriginal,
   finishIdempotencyKey,
+  forgetKeys,
   hasIdempotencyKey,
   hasKeyInQueue,
   lockOfIdempotencyKey,
@@ -41,6 +43,7 @@ export const uniqueKeys = defineFeature({
   pagedTables: [locks],
   jobOptions: [EnqueueRequestSchema.field.uniqueKey, EnqueueRequestSchema.field.idempotencyKey],
   jobFlags: [holdsKey, hasIdempotencyKey, hasKeyInQueue],
+  commands: [internalCommand(Verb.FORGET_KEYS, ForgetKeysCommandSchema, forgetKeys)],
   queries: {
     /**
      * Returns the ID of the job that holds a key or has held it last, or an empty string. Look the job up before you show
@@ -120,13 +123,13 @@ export const uniqueKeys = defineFeature({
     afterSplit(s, isOwn) {
       const table = locks.of(s);
       for (let lock = 0; lock < table.rows; lock++)
-        if (!table.isFree(lock) && !isOwn(table.namespace(lock))) table.remove(lock);
+        if (table.isLock(lock) && !isOwn(table.namespace(lock))) table.remove(lock);
     },
     check(s) {
       const table = locks.of(s);
-      for (const heap of table.heaps) heap.check("locks", (lock) => table.untilMs(lock));
+      table.check();
       for (let lock = 0; lock < table.rows; lock++) {
-        if (table.isFree(lock) || table.untilMs(lock) !== 0) continue;
+        if (!table.isLock(lock) || table.untilMs(lock) !== 0) continue;
         const row = liveJobRow(s, table.seq(lock));
         ensure(row !== -1 && lockOfJob(s, row) === lock, `the unique key of job ${table.seq(lock)} is held by no job`);
       }

@@ -2,20 +2,26 @@
 // to a job, and lasts until that job ends or until a given time. The locks of a deleted queue are never found again,
 // because their scope is the queue's serial. A row is free if it has no key.
 //
+// From engine level 2, the lock of an idempotency key has no text, so its size does not depend on the key. It stores a digest
+// of the key, and refers to a row with the name of its queue, which all such locks of that queue share.
+//
 // When its key is released, a lock is remembered for a while, so that the key still identifies its last job. Such locks block
 // nothing. Their number is limited, so they are not charged to their namespace.
 
+import { sha256 } from "@corvo/protocol";
 import type { JobRef } from "../../core/hooks.js";
 import { forgetMax } from "../../core/limits.js";
 import type { State } from "../../core/state.js";
 import { definePagedTable, type PagedTable, pagedTextOwner } from "../../core/table.js";
 import { type Arena, TextKind } from "../../core/tables/arena.js";
-import { textOf } from "../../core/tables/bytes.js";
+import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { HashIndex, hashBytes, hashMore, sameBytes } from "../../core/tables/hash-index.js";
+import { ensure } from "../../core/tables/invariant.js";
 import type { NamespaceMemory } from "../../core/tables/namespace-memory.js";
 import { Pages } from "../../core/tables/pages.js";
 import { Hashed, type RollingHash } from "../../core/tables/rolling-hash.js";
-import { TimerHeap } from "../../core/tables/timer-heap.js";
+import { DigestIndex } from "./digest-index.js";
+import { LockHeap } from "./lock-heap.js";
 
 enum F {
   seq = 0,
@@ -30,6 +36,13 @@ enum I {
   /** The namespace is in the low 16 bits, and the `Mark`s are above it. */
   namespaceAndMarks = 11,
 }
+
+/** This bit of `namespaceAndMarks` says that the lock has a digest. Its `key` is then the row of its queue's name, plus 1. */
+const digested = 1 << 30;
+/** The first 96 bits of the key's SHA-256 take the place of `scope` and `next`. */
+const digestFields = [6, 7, I.next] as const;
+/** The scope of the rows with names of queues. Their `seq` counts the locks that refer to them. */
+const nameScope = 0;
 
 export enum Mark {
   remembered = 1,
@@ -47,10 +60,12 @@ export enum Mark {
   mayHaveRun = 64,
 }
 
-/** Separates an idempotency key from its queue's name. This byte cannot occur in UTF-8. */
-export const separator = 0xff;
+/** At level 1, this separates an idempotency key from its queue's name. The byte cannot occur in UTF-8. */
+const separator = 0xff;
 export const dayMs = 86_400_000;
 const rowBytes = 64;
+/** The memory of a lock with a digest: its row, and its entries in the index and the heap. */
+const digestedBytes = 60;
 /** These limits apply to the keys of completed jobs and to those of failed jobs separately, so neither displaces the other. */
 const rememberedMax = 50_000;
 const rememberedMaxWithLowMemory = 1000;
@@ -59,13 +74,14 @@ export const locks = definePagedTable((s, slot) => new UniqueLocks(s, slot));
 
 export class UniqueLocks extends Pages implements PagedTable {
   /** The unique periods. They count log time, because an outage must not make them drop new jobs for longer. */
-  private readonly periods = new TimerHeap(this, I.timer);
+  private readonly periods = new LockHeap(this, I.timer);
   /** The idempotency keys. This heap and the two below count serving time. */
-  private readonly expiries = new TimerHeap(this, I.timer);
-  private readonly ofCompleted = new TimerHeap(this, I.timer);
-  private readonly ofFailed = new TimerHeap(this, I.timer);
-  readonly heaps = [this.periods, this.expiries, this.ofCompleted, this.ofFailed];
+  private readonly expiries = new LockHeap(this, I.timer);
+  private readonly ofCompleted = new LockHeap(this, I.timer);
+  private readonly ofFailed = new LockHeap(this, I.timer);
+  private readonly heaps = [this.periods, this.expiries, this.ofCompleted, this.ofFailed];
   private readonly index = new HashIndex();
+  private readonly digests = new DigestIndex((lock) => this.hashOfDigest(this.namespace(lock), this.int(lock, I.next)));
 
   private readonly arena: Arena;
   private readonly memory: NamespaceMemory;
@@ -85,7 +101,7 @@ export class UniqueLocks extends Pages implements PagedTable {
   }
 
   override get bytes(): number {
-    return super.bytes + this.index.bytes + this.heaps.reduce((sum, heap) => sum + heap.bytes, 0);
+    return super.bytes + this.index.bytes + this.digests.bytes + this.heaps.reduce((sum, heap) => sum + heap.bytes, 0);
   }
 
   /** Returns the lock of a key, even if it has expired, or -1 if there is none. */
@@ -100,43 +116,80 @@ export class UniqueLocks extends Pages implements PagedTable {
     return -1;
   }
 
-  /** Returns the locks that an idempotency key has in all queues, with the latest job first. */
-  findInAllQueues(scope: number, key: Uint8Array): number[] {
+  /** Returns the locks that an idempotency key has in all queues of a namespace, with the latest job first. */
+  findInAllQueues(namespace: number, key: Uint8Array): number[] {
     const found: number[] = [];
+    const scope = namespaceScope(namespace);
     for (let lock = this.index.first(this.hash(scope, key, 0, key.length)); lock !== -1; lock = this.index.next()) {
       const text = this.arena.view(this.textAddress(lock));
       const isSame = text[key.length] === separator && sameBytes(text, 0, key.length, key, 0, key.length);
       if (isSame && this.scope(lock) === scope) found.push(lock);
+    }
+    const digest = digestOf(key);
+    const { digests } = this;
+    for (let lock = digests.first(this.hashOfDigest(namespace, digest[2])); lock !== -1; lock = digests.after(lock)) {
+      const isSame = digestFields.every((field, i) => this.int(lock, field) === digest[i]);
+      if (isSame && this.namespace(lock) === namespace) found.push(lock);
     }
     return found.sort((a, b) => this.seq(b) - this.seq(a) || (this.queueName(a) < this.queueName(b) ? -1 : 1));
   }
 
   /** Returns the name of the queue in which an idempotency key was taken, without its namespace. */
   queueName(lock: number): string {
-    const text = this.arena.view(this.textAddress(lock));
+    const text = this.arena.view(this.textAddress(this.hasDigest(lock) ? this.nameRow(lock) : lock));
     return textOf(text, text.indexOf(separator) + 1, text.length);
   }
 
-  /** Gives a key to a job. It replaces any earlier lock of that key. */
-  put(scope: number, namespace: number, bytes: Uint8Array, { seq, createdMs }: JobRef): number {
+  /** Gives a unique key to a job. It replaces any earlier lock of that key. */
+  put(scope: number, namespace: number, bytes: Uint8Array, job: JobRef): number {
     const earlier = this.find(scope, bytes);
     if (earlier !== -1) this.remove(earlier);
-    const lock = this.allocate();
-    this.stateHash.mix(Hashed.pagedTable, seq, 0);
-    this.setNum(lock, F.seq, seq);
-    this.setNum(lock, F.createdMs, createdMs);
-    this.setNum(lock, F.untilMs, 0);
+    const lock = this.addRow(job, namespace);
     this.setNum(lock, F.scope, scope);
-    this.setInt(lock, I.timer, 0);
     this.setInt(
       lock,
       I.key,
       this.arena.put(TextKind.feature, pagedTextOwner(this.slot, lock), bytes, 0, bytes.length) | 0,
     );
-    this.setInt(lock, I.namespaceAndMarks, namespace);
     this.index.add(this.hash(scope, bytes, 0, bytes.length), lock);
     this.count(lock, 1);
     return lock;
+  }
+
+  /** Gives an idempotency key to a job. It replaces any earlier lock of that key in the same queue. */
+  putIdempotencyKey(level: number, namespace: number, key: Uint8Array, queueName: string, job: JobRef): number {
+    const name = encodeUtf8(queueName);
+    if (level < 2)
+      return this.put(namespaceScope(namespace), namespace, Buffer.concat([key, Uint8Array.of(separator), name]), job);
+    for (const earlier of this.findInAllQueues(namespace, key))
+      if (this.queueName(earlier) === queueName) this.remove(earlier);
+    let nameRow = this.find(nameScope, name);
+    if (nameRow === -1) nameRow = this.put(nameScope, 0, name, { seq: 0, createdMs: 0 });
+    this.countReference(nameRow, 1);
+    const lock = this.addRow(job, namespace | digested);
+    const digest = digestOf(key);
+    for (const [i, field] of digestFields.entries()) this.setInt(lock, field, digest[i]);
+    this.setInt(lock, I.key, nameRow + 1);
+    this.digests.add(lock);
+    this.count(lock, 1);
+    return lock;
+  }
+
+  private addRow({ seq, createdMs }: JobRef, namespaceAndMarks: number): number {
+    const lock = this.allocate();
+    this.stateHash.mix(Hashed.pagedTable, seq, 0);
+    this.setNum(lock, F.seq, seq);
+    this.setNum(lock, F.createdMs, createdMs);
+    this.setNum(lock, F.untilMs, 0);
+    this.setInt(lock, I.timer, 0);
+    this.setInt(lock, I.namespaceAndMarks, namespaceAndMarks);
+    return lock;
+  }
+
+  private countReference(nameRow: number, by: 1 | -1): void {
+    this.touch(nameRow);
+    this.setNum(nameRow, F.seq, this.seq(nameRow) + by);
+    if (this.seq(nameRow) === 0) this.remove(nameRow);
   }
 
   /** Keeps the key until this time, even if its job has finished. */
@@ -149,9 +202,13 @@ export class UniqueLocks extends Pages implements PagedTable {
     this.touch(lock);
     this.count(lock, -1);
     this.heapOf(lock).remove(lock);
-    this.setInt(lock, I.namespaceAndMarks, this.namespace(lock) | (marks << 16));
+    this.setInt(
+      lock,
+      I.namespaceAndMarks,
+      this.namespace(lock) | (marks << 16) | (this.hasDigest(lock) ? digested : 0),
+    );
     this.setNum(lock, F.untilMs, untilMs);
-    this.heapOf(lock).add(lock, untilMs, this.seq(lock));
+    this.heapOf(lock).add(lock);
     this.count(lock, 1);
   }
 
@@ -168,14 +225,28 @@ export class UniqueLocks extends Pages implements PagedTable {
       const nowMs = heap === this.periods ? s.logTimeMs : s.servingMs;
       const max = !isRemembered ? Infinity : s.freeBytes === Infinity ? rememberedMax : rememberedMaxWithLowMemory;
       const countMax = forgetMax + (isRemembered ? Math.max(0, heap.size - rememberedMax) : 0);
-      for (let count = 0; count < countMax && (heap.nextMs <= nowMs || heap.size > max);) {
-        // Replicas can order the locks of one job and time differently, so these are handled together.
-        const { nextMs } = heap;
-        for (const seq = this.seq(heap.next); heap.nextMs === nextMs && this.seq(heap.next) === seq; count++)
-          if (isRemembered) this.remove(heap.next);
-          else expire(s, this, heap.next);
-      }
+      for (let count = 0; count < countMax && (heap.nextMs <= nowMs || heap.size > max);)
+        count += this.visitFirst(heap, (lock) => (isRemembered ? this.remove(lock) : expire(s, this, lock)));
     }
+  }
+
+  /**
+   * Passes about `countMax` of the idempotency keys that end before a time to `visit`, which must remove them or let them
+   * end later. Returns true if there are more.
+   */
+  visitIdempotencyKeys(endMs: number, countMax: number, visit: (lock: number) => void): boolean {
+    const heap = this.expiries;
+    for (let count = 0; count < countMax && heap.nextMs < endMs;) count += this.visitFirst(heap, visit);
+    return heap.nextMs < endMs;
+  }
+
+  /** Replicas can order the locks of one job and time differently, so these are handled together. Returns how many. */
+  private visitFirst(heap: LockHeap, visit: (lock: number) => void): number {
+    const { nextMs } = heap;
+    let count = 0;
+    for (const seq = this.seq(heap.next); heap.nextMs === nextMs && this.seq(heap.next) === seq; count++)
+      visit(heap.next);
+    return count;
   }
 
   /** Moves the ends of the unique periods after the clock was set. */
@@ -185,20 +256,20 @@ export class UniqueLocks extends Pages implements PagedTable {
       this.touch(lock);
       this.setNum(lock, F.untilMs, Math.max(1, this.untilMs(lock) + ms));
     }
-    this.periods.reorder((lock) => this.untilMs(lock));
+    this.periods.order();
   }
 
   remove(lock: number): void {
     this.touch(lock);
     this.count(lock, -1);
-    const key = this.textAddress(lock);
-    const at = this.arena.start(key);
-    this.index.remove(
-      this.hash(this.num(lock, F.scope), this.arena.memory(key), at, at + this.arena.length(key)),
-      lock,
-    );
     this.heapOf(lock).remove(lock);
-    this.arena.free(key);
+    if (this.hasDigest(lock)) {
+      this.digests.remove(lock);
+      this.countReference(this.nameRow(lock), -1);
+    } else {
+      this.index.remove(this.hashOfText(lock), lock);
+      this.arena.free(this.textAddress(lock));
+    }
     this.setInt(lock, I.key, 0);
     this.release(lock);
   }
@@ -218,27 +289,31 @@ export class UniqueLocks extends Pages implements PagedTable {
     return this.num(lock, F.untilMs);
   }
   scope(lock: number): number {
-    return this.num(lock, F.scope);
+    return this.hasDigest(lock) ? namespaceScope(this.namespace(lock)) : this.num(lock, F.scope);
   }
   /** Returns the number of the lock's namespace. */
   namespace(lock: number): number {
     return this.int(lock, I.namespaceAndMarks) & 0xffff;
   }
   marks(lock: number): number {
-    return this.int(lock, I.namespaceAndMarks) >>> 16;
+    return (this.int(lock, I.namespaceAndMarks) & ~digested) >>> 16;
   }
   has(lock: number, mark: Mark): boolean {
     return (this.marks(lock) & mark) !== 0;
   }
   /** Returns the memory that a lock is charged with, including its key and index entries. */
   bytesOf(lock: number): number {
-    return this.has(lock, Mark.remembered) ? 0 : rowBytes + this.arena.size(this.textAddress(lock));
+    if (this.has(lock, Mark.remembered) || !this.isLock(lock)) return 0;
+    return this.hasDigest(lock) ? digestedBytes : rowBytes + this.arena.size(this.textAddress(lock));
   }
   content(lock: number): number[] {
-    return [this.seq(lock), this.createdMs(lock), this.untilMs(lock), this.scope(lock), this.marks(lock)];
+    const numbers = [this.seq(lock), this.createdMs(lock), this.untilMs(lock), this.scope(lock), this.marks(lock)];
+    if (!this.hasDigest(lock)) return numbers;
+    const name = this.arena.view(this.textAddress(this.nameRow(lock)));
+    return [...numbers, ...digestFields.map((field) => this.int(lock, field) >>> 0), ...name];
   }
   textAddress(lock: number): number {
-    return this.int(lock, I.key) >>> 0;
+    return this.hasDigest(lock) ? 0 : this.int(lock, I.key) >>> 0;
   }
   setTextAddress(lock: number, address: number): void {
     this.touch(lock);
@@ -248,26 +323,50 @@ export class UniqueLocks extends Pages implements PagedTable {
     return this.int(lock, I.key) === 0;
   }
 
+  /** Reports whether a row is a lock, and neither free nor the name of a queue. */
+  isLock(row: number): boolean {
+    return !this.isFree(row) && this.scope(row) !== nameScope;
+  }
+  private hasDigest(lock: number): boolean {
+    return (this.int(lock, I.namespaceAndMarks) & digested) !== 0;
+  }
+  private nameRow(lock: number): number {
+    return this.int(lock, I.key) - 1;
+  }
+
   /** Call it after restoring pages and texts. */
   restored(rows: number): void {
     this.finishRestore(rows, (lock) => this.isFree(lock));
     for (let lock = 0; lock < rows; lock++) {
       if (this.isFree(lock)) continue;
-      const key = this.textAddress(lock);
-      this.arena.restoreLive(TextKind.feature, pagedTextOwner(this.slot, lock), key);
-      const at = this.arena.start(key);
-      this.index.add(this.hash(this.scope(lock), this.arena.memory(key), at, at + this.arena.length(key)), lock);
+      if (this.hasDigest(lock)) this.digests.add(lock);
+      else {
+        this.arena.restoreLive(TextKind.feature, pagedTextOwner(this.slot, lock), this.textAddress(lock));
+        this.index.add(this.hashOfText(lock), lock);
+      }
       this.count(lock, 1);
-      if (this.untilMs(lock) !== 0) this.heapOf(lock).addUnordered(lock, this.untilMs(lock), this.seq(lock));
+      if (this.untilMs(lock) !== 0) this.heapOf(lock).addUnordered(lock);
     }
     for (const heap of this.heaps) heap.order();
+  }
+
+  /** Checks the heaps, and the references to names. */
+  check(): void {
+    for (const heap of this.heaps) heap.check();
+    const references = new Map<number, number>();
+    for (let row = 0; row < this.rows; row++) {
+      if (this.isFree(row)) continue;
+      if (!this.isLock(row)) references.set(row, (references.get(row) ?? 0) - this.seq(row));
+      else if (this.hasDigest(row)) references.set(this.nameRow(row), (references.get(this.nameRow(row)) ?? 0) + 1);
+    }
+    for (const [row, surplus] of references) ensure(surplus === 0, `the name in row ${row} has miscounted its locks`);
   }
 
   freeRows(): number {
     return this.countFree((lock) => this.isFree(lock));
   }
 
-  private heapOf(lock: number): TimerHeap {
+  private heapOf(lock: number): LockHeap {
     if (!this.has(lock, Mark.remembered)) return this.scope(lock) < 0 ? this.expiries : this.periods;
     return this.has(lock, Mark.failed) ? this.ofFailed : this.ofCompleted;
   }
@@ -278,10 +377,37 @@ export class UniqueLocks extends Pages implements PagedTable {
     this.keyMemory.add(this.namespace(lock), bytes);
   }
 
+  private hashOfDigest(namespace: number, lastWord: number): number {
+    return hashMore(hashMore(this.seed, lastWord >>> 0), namespace);
+  }
+
+  private hashOfText(lock: number): number {
+    const key = this.textAddress(lock);
+    const at = this.arena.start(key);
+    return this.hash(this.scope(lock), this.arena.memory(key), at, at + this.arena.length(key));
+  }
+
   /** The hash leaves out the queue of an idempotency key, so that the key alone finds its locks. */
   private hash(scope: number, bytes: Uint8Array, start: number, end: number): number {
     let keyEnd = start;
     while (keyEnd < end && bytes[keyEnd] !== separator) keyEnd++;
     return hashMore(hashBytes(this.seed, bytes, start, keyEnd), scope);
   }
+}
+
+/** The scope of a lock is the serial of a queue, or this negative number for a whole namespace. */
+function namespaceScope(namespace: number): number {
+  return -1 - namespace;
+}
+
+/** One command asks for the same key several times. */
+const latest = { key: Uint8Array.of(separator), digest: [0, 0, 0] };
+
+function digestOf(key: Uint8Array): readonly number[] {
+  if (!sameBytes(key, 0, key.length, latest.key, 0, latest.key.length)) {
+    const hash = sha256(key);
+    latest.key = new Uint8Array(key);
+    latest.digest = [hash.readInt32LE(0), hash.readInt32LE(4), hash.readInt32LE(8)];
+  }
+  return latest.digest;
 }
