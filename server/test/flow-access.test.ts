@@ -102,6 +102,9 @@ describe("when a namespace has used its share of the memory", () => {
     const flow = { group: "busy", limits: [{ name: "api", key: "busy" }] };
     const job = { queue: "q", ...inMemory(200_000), flow };
     for (let added = 0; (await acme.post("enqueue", job)).status === 201; added++) expect(added).toBeLessThan(100);
+    // The last part of the share is kept for queues that hold little.
+    for (let i = 0; (await acme.post("enqueue", { ...inMemory(200_000), queue: `q${i}` })).status === 201; i++)
+      expect(i).toBeLessThan(100);
 
     const settings = async (key: string) => [
       await acme.post("limits/api/pause", { key }),

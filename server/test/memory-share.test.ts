@@ -23,7 +23,7 @@ async function fill(key: string): Promise<{ added: number; error: unknown }> {
 it("a worker key of one namespace fills its share of the memory, and others still add jobs", async () => {
   const { added, error } = await fill(acme);
   expect(added).toBeGreaterThan(50);
-  expect(error).toEqual([429, "MEMORY_FULL", expect.stringMatching(/^Namespace acme has \d+ MiB of unfinished jobs/)]);
+  expect(error).toEqual([429, "MEMORY_FULL", expect.stringMatching(/^Namespace acme has almost used up its share/)]);
   expect((await fill(beta)).added).toBeGreaterThan(20);
   expect((await call("POST", "/enqueue", job, admin)).status).toBe(201);
   const { json } = await call("GET", "/namespaces", undefined, admin);

@@ -5,9 +5,11 @@ import { inMemory } from "./in-memory.js";
 
 const start = () => serve({ "max-memory": "12MiB", "read-view": "false" });
 
-/** Adds jobs until the memory is full. Returns a function that frees it again. */
+/** Adds jobs until the memory is full even for an empty queue. Returns a function that frees some again. */
 async function fill({ rest }: TestServer): Promise<() => Promise<unknown>> {
-  while ((await rest.post("enqueue", { queue: "filler", ...inMemory(200_000) })).status === 201);
+  const add = async (queue: string) => (await rest.post("enqueue", { queue, ...inMemory(200_000) })).status === 201;
+  while (await add("filler"));
+  for (let i = 0; await add(`filler-${i}`); i++);
   return () => rest.post("queues/filler/clear");
 }
 

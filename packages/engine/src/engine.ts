@@ -120,6 +120,7 @@ export class Engine extends Reads {
     this.term = term;
     this.work = 0;
     s.freeBytes = reader.freeMemoryBytes;
+    s.measuredBytes = reader.usedMemoryBytes ?? s.memory.total;
     if (reader.clockStepMs !== 0) stepClock(s, reader.clockStepMs);
     if (reader.logTimeMs > s.logTimeMs) s.logTimeMs = reader.logTimeMs;
     s.counters.advance(s.logTimeMs, s.queueBySerial);
@@ -137,6 +138,7 @@ export class Engine extends Reads {
     s.requestIds.shrinkTo(rememberedBytesMax(s), forgetMax + 2 * (s.requestIds.used - rememberedBefore));
     s.counters.trim(s.queueBySerial);
     sweepGarbage(s);
+    s.hooks.afterEntry.each(always, s);
     cleanUpArchive(s);
     s.arena.compact(s, compactBytesMax, s.freeBytes !== Infinity);
     s.hash.mix(Hashed.entry, index, s.logTimeMs);

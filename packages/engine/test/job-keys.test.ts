@@ -1,6 +1,7 @@
 // How long keys identify their jobs and block duplicates. `server/test/job-keys.test.ts` covers access and the API.
 
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { ForgetKeysCommandSchema, ForgetKeysResultSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { ClearQueueRequestSchema } from "@corvo/gen/corvo/v1/queue_pb.js";
 import {
@@ -153,7 +154,62 @@ test("MEMORY_FULL says whether jobs or keys take the memory", () => {
   add(once);
   expect(bench.engine.memoryRefusal("", 0)?.message).toContain("unfinished jobs");
   complete();
-  expect(bench.engine.memoryRefusal("", 0)?.message).toContain("idempotency keys");
+  expect(bench.engine.memoryRefusal("", 0)?.message).toMatch(/idempotency keys.*corvo job forget-keys.*a second job/);
+});
+
+/** Adds and completes this many jobs with idempotency keys of a length, or without keys if that is 0. */
+function completeWithKeys(count: number, length = 200): void {
+  const keys = Array.from({ length: count }, (_, i) => `${i}`.padEnd(length, "-").slice(0, length));
+  const added = bench.applyAll(keys.map((idempotencyKey) => enqueue({ idempotencyKey })));
+  bench.applyAll(added.map(() => command(Verb.FETCH, FetchRequestSchema, { queues: ["q"] })));
+  bench.applyAll(added.map(({ bytes }) => onJob(Verb.ACK, fromBinary(EnqueueResponseSchema, bytes!).jobId)));
+}
+
+test("an idempotency key takes at most 64 bytes, whatever its length", () => {
+  completeWithKeys(2000, 0);
+  const before = bench.engine.stateBytes;
+  completeWithKeys(2000);
+  expect(bench.engine.memoryOf("")).toBeLessThanOrEqual(2000 * 64);
+  expect(bench.engine.stateBytes - before).toBeLessThanOrEqual(2000 * 64);
+});
+
+test("keys from level 1 hold beside newer ones, and both expire", async () => {
+  bench.level = 1;
+  const old = add(once);
+  complete();
+  bench.level = 2;
+  passDays(0.5);
+  const newer = add({ idempotencyKey: "newer" });
+  complete();
+  bench.engine = await bench.restored();
+  expect([add(once), add({ idempotencyKey: "newer" })]).toEqual([old, newer]);
+  expect(bench.apply(enqueue({ ...once, queue: "other" })).refusal?.message).toContain('in the queue "q"');
+  passDays(0.6);
+  const again = add(once);
+  expect([again === old, add(once), findOnce(), add({ idempotencyKey: "newer" })]).toEqual([
+    false,
+    again,
+    again,
+    newer,
+  ]);
+  complete();
+  passDays(1.1);
+  expect(bench.engine.memoryOf("")).toBe(0);
+});
+
+test("old keys are released in short commands, and those of unfinished jobs stay", () => {
+  bench.level = 1;
+  const waiting = add({ ...once, queue: "slow" });
+  bench.level = 2;
+  completeWithKeys(6000);
+  const forget = command(Verb.FORGET_KEYS, ForgetKeysCommandSchema, { takenBeforeMs: BigInt(bench.nowMs + 1) });
+  const results = [1, 2].map(() => fromBinary(ForgetKeysResultSchema, bench.apply(forget).bytes!));
+  expect(results).toMatchObject([
+    { keys: 4999, hasMore: true },
+    { keys: 1001, hasMore: false },
+  ]);
+  expect(add({ ...once, queue: "slow" })).toBe(waiting);
+  expect(bench.engine.memoryOf("")).toBeLessThan(1000);
 });
 
 test("a late scheduled run was due at its planned time", () => {

@@ -1,7 +1,15 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { encodeFinishedJobCommand, type FinishedJobFactInit } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import { commandFlags, EntryWriter, engineLevel, mayNeedArchive, parseJobId, type Refusal, type Verb } from "@corvo/protocol";
+import {
+  commandFlags,
+  EntryWriter,
+  engineLevel,
+  mayNeedArchive,
+  parseJobId,
+  type Refusal,
+  type Verb,
+} from "@corvo/protocol";
 import { keyOfValue } from "../src/core/tables/value-reference.js";
 import { type ArchivePlace, Engine, type EngineOptions, ValueUnreadable } from "../src/index.js";
 
@@ -61,6 +69,8 @@ export class Bench {
   clockStepMs = 0;
   /** Free memory for live jobs, as the leader says it. */
   freeMemoryBytes: number | undefined;
+  /** Makes `freeMemoryBytes` follow what the namespaces use. */
+  memoryLimitBytes: number | undefined;
   readonly log: { entry: Uint8Array; index: number }[] = [];
   keepLog = false;
   /** The engine level of the next entries. */
@@ -99,6 +109,7 @@ export class Bench {
         principal: c.principal,
         queueScope: c.queueScope,
       });
+    if (this.memoryLimitBytes !== undefined) this.freeMemoryBytes = this.memoryLimitBytes - this.engine.namespaceBytes;
     const bytes = this.entry.finish(undefined, this.clockStepMs, this.freeMemoryBytes);
     this.clockStepMs = 0;
     const answers: Answer[] = commands.map(() => ({}));

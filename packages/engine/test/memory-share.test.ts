@@ -6,6 +6,7 @@ import { encodePutScheduleRequest, encodeRunScheduleRequest } from "@corvo/gen/c
 import { encodeSetWebhookRequest } from "@corvo/gen/corvo/v1/webhook_fast.js";
 import {
   encodeAckRequest,
+  encodeCommitRequest,
   encodeEnqueueBatchRequest,
   encodeEnqueueRequest,
   encodeFailRequest,
@@ -62,9 +63,36 @@ test("default alone may use all memory, and nobody more than that", () => {
   const bench = new Bench();
   for (let i = 0; i < 10; i++) enqueue(bench, "default");
   bench.freeMemoryBytes = 1;
-  expect(enqueue(bench, "default")).toMatch(/^job_/);
+  expect(enqueue(bench, "default", "second")).toMatch(/^job_/);
   bench.freeMemoryBytes = 0;
-  expect(enqueue(bench, "default")).toBe("MEMORY_FULL");
+  expect(enqueue(bench, "default", "third")).toBe("MEMORY_FULL");
+});
+
+test.each([1, 7, 40])("a flood in lists of %i jobs leaves the last part of the memory to other queues", (length) => {
+  const bench = new Bench();
+  bench.memoryLimitBytes = 1_000_000;
+  const jobs = Array.from({ length }, () => ({ queue: "flood", tagsJson }));
+  const w = new Writer();
+  encodeEnqueueBatchRequest(w, { jobs });
+  // The lists share one entry, and with it the leader's measurement.
+  const answers = bench.applyAll(Array.from({ length: 100 }, () => ({ verb: Verb.ENQUEUE_BATCH, body: w.copy() })));
+  expect(answers.at(-1)?.refusal?.reason).toBe("MEMORY_FULL");
+  expect(bench.engine.memoryOf("")).toBeGreaterThan(800_000);
+  expect(enqueue(bench, "default", "password-resets")).toMatch(/^job_/);
+});
+
+test("the children of a commit may use the reserve, but not all of it", () => {
+  const bench = new Bench();
+  for (let i = 0; i < 20; i++) enqueue(bench, "default");
+  const { bytes } = send(bench, "default", Verb.FETCH, (w) => encodeFetchRequest(w, { queues: ["mail"] }));
+  const request = {
+    jobId: fromBinary(FetchResponseSchema, bytes!).jobId,
+    keep: true,
+    jobs: [{ queue: "mail", tagsJson }],
+  };
+  bench.memoryLimitBytes = bench.engine.memoryOf("");
+  const commit = () => send(bench, "default", Verb.COMMIT, (w) => encodeCommitRequest(w, request)).refusal?.reason;
+  expect([commit(), commit(), commit(), commit()]).toEqual([undefined, undefined, undefined, "MEMORY_FULL"]);
 });
 
 test("no other way of adding jobs goes around the share", () => {

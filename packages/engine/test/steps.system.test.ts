@@ -150,8 +150,9 @@ test("the children of a finished parent are cancelled in portions", () => {
   expect(bench.engine.nextTimerMs()).toBe(Infinity);
 });
 
-test("a retry continues the children in order, once memory has room", () => {
+test("a retry continues the children in order, and at level 1 only once memory has room", () => {
   const bench = new StepBench();
+  bench.level = 1;
   const [job] = bench.start();
   bench.write(
     job,
@@ -163,7 +164,7 @@ test("a retry continues the children in order, once memory has room", () => {
   bench.fetch("q");
   bench.freeMemoryBytes = 0;
   expect(bench.continueCalls()).toEqual(["MEMORY_FULL", ...times(1099, () => "WRONG_STATE")]);
-  bench.freeMemoryBytes = undefined;
+  bench.level = 2;
   bench.continueCalls();
   expect(bench.engine.queues().find(({ name }) => name === "child")?.pending).toBe(1100);
   bench.engine.checkInvariants();
@@ -222,7 +223,10 @@ test("a workflow that has filled its steps at level 1 goes on when the level ris
   bench.level = 1;
   const [job] = bench.start();
   const result = json(limitsOfLevel1.payloadBytesMax);
-  bench.write(job, times(31, (i) => `run:r${i}:${result}`));
+  bench.write(
+    job,
+    times(31, (i) => `run:r${i}:${result}`),
+  );
   const more = times(50, (i) => `run:more${i}:${result}`);
   expect(bench.write(job, more).error?.message).toMatch(/would exceed 8388608 bytes/);
   bench.level = 2;
@@ -238,7 +242,10 @@ test("thousands of short results stay on disk too", () => {
   const [job] = bench.start();
   const result = json(1000);
   const names = times(9000, (i) => `run:r${i}`);
-  const update = bench.prepare(job, names.map((name) => `${name}:${result}`));
+  const update = bench.prepare(
+    job,
+    names.map((name) => `${name}:${result}`),
+  );
   const memory = bench.engine.stateBytes;
   bench.apply(writeCommand([update]));
   expect(bench.engine.stateBytes - memory).toBeLessThan(2_000_000);
@@ -266,7 +273,10 @@ test("undos have a lower limit, because they are in memory, and a restored node 
     const start = [{ name, kind: StepKind.RUN, undo: { queue: "undo", payloadJson: large } }];
     return bench.write(job, [], { start }).error?.message;
   };
-  bench.write(job, times(5, (i) => `run:r${i}:${large}`));
+  bench.write(
+    job,
+    times(5, (i) => `run:r${i}:${large}`),
+  );
   expect(times(3, (i) => startWithUndo(`u${i}`))).toEqual(times(3, () => undefined));
   bench.write(job, [`run:later:${large}`]);
   bench.engine.checkInvariants();
@@ -279,7 +289,10 @@ test("responses with step records and unread signals stay below gRPC's limit of 
   const bench = new StepBench();
   const [job] = bench.start();
   const sizes = [2_000_000, 3_000_000, 10, 4_000_000];
-  const written = bench.write(job, sizes.map((bytes, i) => `run:r${i}:${json(bytes)}`));
+  const written = bench.write(
+    job,
+    sizes.map((bytes, i) => `run:r${i}:${json(bytes)}`),
+  );
   expect([written.steps.length, written.hasMore]).toEqual([1, true]);
   for (const bytes of [3_000_000, 3_000_000, 2000])
     expect(bench.apply(signalCommand(job.jobId, "s", json(bytes))).refusal).toBeUndefined();
@@ -298,7 +311,6 @@ test("a signal that wakes a job is accepted even if the job or the memory has no
   expect(answers.flatMap(({ refusal }) => refusal?.reason ?? [])).toEqual(["QUOTA_EXCEEDED"]);
   bench.freeMemoryBytes = -1_000_000;
   expect(bench.apply(signalCommand(other.jobId, "noise")).refusal?.reason).toBe("MEMORY_FULL");
-  expect(bench.write(job, ["begin:a"]).error).toMatchObject({ reason: "MEMORY_FULL", retryAfterMs: 1000 });
   expect(bench.write(job, [], bench.suspension(job, 1)).action).toBe(StepAction.SUSPENDED);
   bench.apply(signalCommand(job.jobId, "go"));
   expect(bench.job(job.jobId)?.state).toBe(JobState.pending);

@@ -221,6 +221,9 @@ export class Transcript {
       case "free-memory":
         bench.freeMemoryBytes = Number(words[0]);
         return "done";
+      case "memory-fill": // Sets the limit so that the jobs take this part of it.
+        bench.memoryLimitBytes = Math.round(bench.engine.namespaceBytes / Number(words[0]));
+        return "done";
       case "back-up":
         this.copies.backUp();
         return "done";

@@ -117,10 +117,16 @@ export class EntryWriter {
    * Returns the encoded entry, which later calls do not change. A `logTimeMs` replaces the time that was passed to
    * `start`, because the last value of a protobuf field wins. The other arguments are described in `LogEntry`.
    */
-  finish(logTimeMs?: number, clockStepMs = 0, freeMemoryBytes?: number): Uint8Array<ArrayBuffer> {
+  finish(
+    logTimeMs?: number,
+    clockStepMs = 0,
+    freeMemoryBytes?: number,
+    usedMemoryBytes?: number,
+  ): Uint8Array<ArrayBuffer> {
     if (logTimeMs !== undefined) putUint64(this.w, LogEntryTag.logTimeMs, logTimeMs);
     if (clockStepMs !== 0) putInt64(this.w, LogEntryTag.clockStepMs, clockStepMs);
     if (freeMemoryBytes !== undefined) putInt64(this.w, LogEntryTag.freeMemoryBytes, freeMemoryBytes);
+    if (usedMemoryBytes !== undefined) putUint64(this.w, LogEntryTag.usedMemoryBytes, usedMemoryBytes);
     const { w } = this;
     if (w.pos <= copyBytesMax || w.pos < w.buf.length * 0.9) return this.blocks.copy(w.view());
     this.w = new Writer(bufferBytes);
@@ -159,6 +165,10 @@ export class EntryReader {
    */
   get freeMemoryBytes(): number {
     return this.entry.hasFreeMemoryBytes ? this.entry.freeMemoryBytes : Infinity;
+  }
+  /** The memory that was in use when `freeMemoryBytes` was measured, if the entry says so. */
+  get usedMemoryBytes(): number | undefined {
+    return this.entry.hasUsedMemoryBytes ? this.entry.usedMemoryBytes : undefined;
   }
   /** Returns a reader for one command. It is valid until the next call. */
   command(i: number): CommandReader {

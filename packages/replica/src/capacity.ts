@@ -33,6 +33,12 @@ export interface FreeDisk {
   readonly bytes: number;
 }
 
+/**
+ * Who asks for room. The producers of a large queue are rejected first. A running job may use the memory's reserve, so the
+ * engine decides about its children.
+ */
+export type Asker = "anyProducer" | "largeQueue" | "runningJob";
+
 /** Decides whether disk and memory have room for new jobs. */
 export class Capacity {
   private measuredIndex = -1;
@@ -51,7 +57,7 @@ export class Capacity {
    * Returns the error for new jobs in a namespace, or undefined if there is room. An empty string means the namespace
    * `default`. Without a namespace, the shares of individual namespaces are not checked.
    */
-  refusal(namespace?: string): Refusal | undefined {
+  refusal(namespace?: string, asker: Asker = "anyProducer"): Refusal | undefined {
     if (this.diskPressure())
       return refuse(
         "DISK_FULL",
@@ -60,9 +66,15 @@ export class Capacity {
           retryAfterMs: 1000,
         },
       );
-    const { lowMemoryBytes } = this;
-    const noMemory = lowMemoryBytes === undefined ? undefined : this.engine.memoryRefusal(namespace, lowMemoryBytes);
+    const noMemory = this.memoryRefusal(namespace, asker);
     return noMemory ?? (namespace === undefined ? undefined : this.diskShareRefusal(namespace || "default"));
+  }
+
+  private memoryRefusal(namespace: string | undefined, asker: Asker): Refusal | undefined {
+    const { engine, lowMemoryBytes } = this;
+    if (lowMemoryBytes === undefined || (asker === "runningJob" && engine.level >= 2)) return undefined;
+    const refusal = engine.memoryRefusal(namespace, lowMemoryBytes);
+    return refusal ?? (asker === "largeQueue" ? engine.largeQueueRefusal(namespace, lowMemoryBytes) : undefined);
   }
 
   /**
@@ -108,8 +120,15 @@ export class Capacity {
    */
   get lowMemoryBytes(): number | undefined {
     const used = this.stateBytes();
-    const free = Math.min(this.memoryBytesMax - used - this.otherShardsMemory(), this.engine.freeTextBytes);
-    return free > used ? undefined : free;
+    const { engine } = this;
+    const free = this.memoryBytesMax - used - this.otherShardsMemory();
+    if (Math.min(free, engine.freeTextBytes) > used) return undefined;
+    return Math.min(free + (engine.level >= 2 ? engine.historyBytes : 0), engine.freeTextBytes);
+  }
+
+  /** The `used_memory_bytes` of an entry that has `lowMemoryBytes`. */
+  get usedMemoryBytes(): number | undefined {
+    return this.engine.level >= 2 && this.lowMemoryBytes !== undefined ? this.engine.namespaceBytes : undefined;
   }
 
   /**

@@ -15,7 +15,7 @@ export {
   restoreBackup,
   writeBackup,
 } from "./backup.js";
-export type { FreeDisk } from "./capacity.js";
+export type { Asker, FreeDisk } from "./capacity.js";
 export { Acknowledgements } from "./cluster/acknowledged.js";
 export { Agreement } from "./cluster/agreement.js";
 export { ClusterClock } from "./cluster/cluster-clock.js";

@@ -8,7 +8,7 @@ import type { Engine } from "@corvo/engine";
 import { ConditionWaits, EntryWriter, failpoint, limits, type Refusal, Verb } from "@corvo/protocol";
 import type { CommittedEntry, RaftNode } from "@corvo/raft";
 import { CallContinuer } from "./call-continuer.js";
-import { Capacity, logFullRefusal } from "./capacity.js";
+import { type Asker, Capacity, logFullRefusal } from "./capacity.js";
 import { Batch, type Command, loggedFlags, notLeader, overloaded, type Reply, shuttingDown } from "./commands.js";
 import { CronScheduler } from "./cron-scheduler.js";
 import { FairShare } from "./fair-share.js";
@@ -218,8 +218,8 @@ export class Replica {
   }
 
   /** Returns the error for new jobs in a namespace, if there is no room for them (see `Capacity.refusal`). */
-  rejectsNewWork(namespace?: string): Refusal | undefined {
-    return this.frozen ?? this.capacity.refusal(namespace);
+  rejectsNewWork(namespace?: string, asker?: Asker): Refusal | undefined {
+    return this.frozen ?? this.capacity.refusal(namespace, asker);
   }
 
   /**
@@ -456,7 +456,8 @@ export class Replica {
     const stepMs = this.clock.stepMs();
     const nowMs = this.clock.nowMs();
     this.proposePause(this.raft, nowMs);
-    const data = this.entry.finish(nowMs + stepMs, stepMs, this.capacity.lowMemoryBytes);
+    const { lowMemoryBytes, usedMemoryBytes } = this.capacity;
+    const data = this.entry.finish(nowMs + stepMs, stepMs, lowMemoryBytes, usedMemoryBytes);
     failpoint("propose-before");
     const place = this.raft.propose(data);
     failpoint("propose-after");

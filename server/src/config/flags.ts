@@ -137,7 +137,7 @@ export const serverFlags: readonly ServerFlag[] = [
     default: "0",
     min: 0,
     description:
-      "Memory limit for unfinished jobs, such as 4GiB. Payloads, checkpoints and results of 1 KiB or more stay on disk and do not count. New jobs are rejected when the limit is reached. The minimum is 12MiB for each shard, and 0 means half of the machine's or container's memory.",
+      "Memory limit for unfinished jobs, such as 4GiB. Payloads, checkpoints and results of 1 KiB or more stay on disk and do not count. New jobs are rejected near the limit, and accepted ones may exceed it by a third in order to finish. The minimum is 12MiB for each shard, and 0 means half of the machine's or container's memory.",
   },
   {
     name: "max-payload-size",

@@ -2,6 +2,7 @@
 // Examples are a message on a worker's stream, and a request that saves a job's step results.
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Reason, type Refusal, refuse } from "@corvo/protocol";
+import type { Asker } from "@corvo/replica";
 import { accessOf, type Call, type RpcError, restExtensions } from "@corvo/transport";
 import { principalOf } from "../auth/principal.js";
 import { namespaceOfJobs } from "./context.js";
@@ -22,10 +23,15 @@ export function enqueueDenial({ guard }: RpcDeps, call: Call): Refusal | undefin
  * Counts new jobs against the caller's rate limit. Returns an error if that limit is exceeded, or if the server is too
  * low on memory or disk space to accept new jobs.
  */
-export function enqueueRefusal({ guard, replica }: RpcDeps, call: Call, jobs: number): Refusal | undefined {
+export function enqueueRefusal(
+  { guard, replica }: RpcDeps,
+  call: Call,
+  jobs: number,
+  asker?: Asker,
+): Refusal | undefined {
   const who = principalOf(call);
   const limited = who && guard.limits.spend(who, enqueueAccess, jobs, (name) => call.header(name), call.peer);
-  return (limited && asRefusal(limited)) ?? replica.rejectsNewWork(namespaceOfJobs(call));
+  return (limited && asRefusal(limited)) ?? replica.rejectsNewWork(namespaceOfJobs(call), asker);
 }
 
 /**
@@ -39,6 +45,6 @@ const smallBytesMax = 4096;
  * namespace has used up its share of the disk. Small writes are always allowed.
  */
 export function diskRefusal({ replica }: RpcDeps, call: Call, bytes: number): Refusal | undefined {
-  const refusal = bytes > smallBytesMax ? replica.rejectsNewWork(namespaceOfJobs(call)) : undefined;
+  const refusal = bytes > smallBytesMax ? replica.rejectsNewWork(namespaceOfJobs(call), "runningJob") : undefined;
   return refusal?.reason === "DISK_FULL" ? refusal : undefined;
 }

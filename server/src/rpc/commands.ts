@@ -152,7 +152,7 @@ function acceptNewJobs(
   call: Call,
   { verb, body, requestHash }: Pick<Command, "verb" | "body"> & Partial<Command>,
 ): void {
-  const refusal = replica.rejectsNewWork(namespaceOfJobs(call));
+  const refusal = replica.rejectsNewWork(namespaceOfJobs(call), verb === Verb.COMMIT ? "runningJob" : "anyProducer");
   if (refusal && !replica.engine.remembers(verb, callerOf(call).namespace, body, requestHash))
     throw toRpcError(refusal);
 }

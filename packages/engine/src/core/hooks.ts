@@ -284,6 +284,8 @@ export interface EngineHooks {
   /** Is called before the commands of each entry, unless the entry pauses serving time. */
   beforeEntry(s: State): void;
   afterCommand(s: State): void;
+  /** Is called when an entry has made all its changes, including freeing the rows of cleared queues. */
+  afterEntry(s: State): void;
   /** The system clock was set by `ms`, and log time has already been changed with it. */
   clockStepped(s: State, ms: number): void;
   /** Recreates a gate of this kind from what its `save` returned. */
@@ -410,6 +412,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   hasNamespaces: "engine",
   beforeEntry: "engine",
   afterCommand: "engine",
+  afterEntry: "engine",
   clockStepped: "engine",
   restoreGate: "engine",
   restored: "engine",

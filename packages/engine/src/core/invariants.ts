@@ -9,6 +9,7 @@ import type { Cohort } from "./tables/cohorts.js";
 import { checkEntities, EntityCounts, entityKindsMax } from "./tables/entities.js";
 import { ensure, InvariantBroken } from "./tables/invariant.js";
 import { JobState, Suspicion } from "./tables/job-table.js";
+import { waitsForMemory } from "./tables/memory-lines.js";
 import { NamespaceMemory } from "./tables/namespace-memory.js";
 import { listOf, listsPerQueue, priorities, type Queue } from "./tables/queues.js";
 import { checkValues, referencesOfJob } from "./values.js";
@@ -62,8 +63,14 @@ export function checkInvariants(s: State): void {
 /** Recomputes the memory of each namespace, and compares it with the running total. */
 function checkMemory(s: State): void {
   const counted = new NamespaceMemory();
+  const ofQueues = new Float64Array(s.queues.byNumber.length);
   for (let row = 0; row < s.jobs.rows; row++)
-    if (s.jobs.state(row) !== 0) counted.add(s.queues.of(s.jobs.queue(row)).namespace, bytesOfJob(s, row));
+    if (s.jobs.state(row) !== 0) ofQueues[s.jobs.queue(row)] += bytesOfJob(s, row);
+  for (const queue of s.queues.byNumber) {
+    if (queue === undefined) continue;
+    ensure(queue.memoryBytes === ofQueues[queue.number], `queue ${queue.name} has miscounted its memory`);
+    counted.add(queue.namespace, queue.memoryBytes);
+  }
   for (const table of s.pagedTables)
     for (let row = 0; row < table.rows; row++)
       if (!table.isFree(row)) counted.add(table.namespace(row), table.bytesOf(row));
@@ -109,7 +116,8 @@ function checkRows(s: State): void {
     ensure(s.sequences.get(jobs.seq(row)) === row, `row ${row} is not found by its sequence`);
     ensure(jobs.seq(row) <= s.lastSeq, `row ${row} is newer than the state`);
     ensure(jobs.fence(row) <= s.lastFence, `the fence of row ${row} is newer than the state`);
-    ensure(jobs.waits(row) === 0 || state !== JobState.active, `row ${row} is both active and parked`);
+    const isParked = (jobs.waits(row) & ~waitsForMemory.mask) !== 0;
+    ensure(!isParked || state !== JobState.active, `row ${row} is both active and parked`);
     ensure(s.holds(0, row, jobs.request(row)), `row ${row} has no request`);
     const timer = state === JobState.active || jobs.waitsForTime(row);
     const heap = state === JobState.active ? s.leases : s.due;

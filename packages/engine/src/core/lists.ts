@@ -7,7 +7,7 @@ import type { State } from "./state.js";
 import { EventType } from "./tables/event-types.js";
 import { ensure } from "./tables/invariant.js";
 import { JobState, Suspicion } from "./tables/job-table.js";
-import { listOf, priorities, type Queue, resumesAttempt } from "./tables/queues.js";
+import { listOf, parkedList, priorities, type Queue, resumesAttempt } from "./tables/queues.js";
 import { Hashed } from "./tables/rolling-hash.js";
 
 /** Parks a job while a handler that was asked to stop is still running it. See `lifecycle/stopping.ts`. */
@@ -121,7 +121,7 @@ function entered(s: State, row: number, queue: Queue, state: number, list: numbe
       // Test the cheap condition first: the queue's only pending job must also be the only one in its list.
       if (queue.count[list] === 1 && queue.pending === 1) s.refill(queue);
       s.wake(queue);
-    }
+    } else if (state === JobState.pending) s.memoryLines.add(queue, row);
     if (jobs.expireMs(row) > 0) s.expiries.add(row, jobs.expireMs(row), seq);
   }
   s.hash.mix(state, seq, queue.serial);
@@ -135,7 +135,9 @@ export function leave(s: State, row: number): Queue {
   const queue = s.queues.of(jobs.queue(row));
   s.touchQueue(queue);
   const state = jobs.state(row);
-  unlink(s, row, queue, listOf(jobs, row, state));
+  const list = listOf(jobs, row, state);
+  unlink(s, row, queue, list);
+  if (list === parkedList) s.memoryLines.remove(queue, row);
   if (queue.scheduler !== undefined) queue.scheduler.left(row);
   if (state === JobState.active) {
     const ranMs = s.logTimeMs - jobs.startedMs(row);

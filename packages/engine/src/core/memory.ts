@@ -1,5 +1,5 @@
-// Accounts for the memory of unfinished jobs, and decides who may use more when it is short. The leader writes the free
-// memory into each log entry, so all replicas reject the same requests.
+// Accounts for the memory of unfinished jobs, and gives each namespace its share. The leader writes the free memory into
+// each log entry, so all replicas reject the same requests. `reserve.ts` divides a share among the kinds of work.
 
 import { EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { type Refusal, refuse } from "@corvo/protocol";
@@ -10,16 +10,19 @@ import { replaceField } from "./tables/bytes.js";
 import { keepsPayloadInline, referencesOfTexts, releaseUnused, resemblesReference, storeValue } from "./values.js";
 
 /** The memory of a job's row, including its entries in indexes and timers. */
-const rowBytes = 168;
+export const jobRowBytes = 168;
 
 /** Returns the memory that an unfinished job takes. */
 export function bytesOfJob({ arena, jobs }: State, row: number): number {
-  return rowBytes + arena.size(jobs.request(row)) + arena.size(jobs.document(row));
+  return jobRowBytes + arena.size(jobs.request(row)) + arena.size(jobs.document(row));
 }
 
-/** Adds a job's memory to its namespace (`by` is 1) or subtracts it (-1). The job's queue must be set. */
+/** Adds a job's memory to its queue and namespace (`by` is 1) or subtracts it (-1). The job's queue must be set. */
 export function countJobMemory(s: State, row: number, by: 1 | -1): void {
-  s.memory.add(s.queues.of(s.jobs.queue(row)).namespace, by * bytesOfJob(s, row));
+  const queue = s.queues.of(s.jobs.queue(row));
+  const bytes = by * bytesOfJob(s, row);
+  queue.memoryBytes += bytes;
+  s.memory.add(queue.namespace, bytes);
 }
 
 /** Replaces the stored enqueue request of an unfinished job. To change its payload, use `replacePayload`. */
@@ -50,29 +53,40 @@ export function memoryRefusal(s: State, namespace: number, freeBytes = s.freeByt
   if (freeBytes <= 0)
     return memoryFull(
       2 * s.keyMemory.total > s.memory.total
-        ? `The server has reached its memory limit, ${keysAsCause}`
+        ? `The server has reached its memory limit, ${keysAsCause(s)}`
         : "The server has reached its memory limit for unfinished jobs. New jobs are rejected until some jobs finish.",
     );
   const held = s.memory.of(namespace);
   if (held <= freeBytes || !hasOthers(s)) return undefined;
   const name = s.namespaceNames[namespace];
-  if (2 * s.keyMemory.of(namespace) > held)
-    return memoryFull(`Namespace ${name} has used up its share of the memory, ${keysAsCause}`);
+  if (isMostlyKeys(s, namespace))
+    return memoryFull(`Namespace ${name} has used up its share of the memory, ${keysAsCause(s)}`);
   const size = `${Math.ceil(held / 1_048_576)} MiB`;
   return memoryFull(
     `Namespace ${name} has ${size} of unfinished jobs, which uses up its share of the memory. New jobs are rejected until some of its jobs finish.`,
   );
 }
 
-const keysAsCause =
-  "mostly because of idempotency keys and unique periods, which outlast their jobs. New jobs are rejected until some keys expire or you raise --max-memory.";
+export function isMostlyKeys(s: State, namespace: number): boolean {
+  return 2 * s.keyMemory.of(namespace) > s.memory.of(namespace);
+}
+
+export function keysAsCause({ level }: State): string {
+  const cause = "mostly because of idempotency keys and unique periods, which outlast their jobs.";
+  if (level < 2) return `${cause} New jobs are rejected until some keys expire or you raise --max-memory.`;
+  return `${cause} Raise --max-memory, or make room with \`corvo job forget-keys --older-than 1h\`. After that, a request that repeats one of the older idempotency keys creates a second job.`;
+}
 
 /** This is enough for about 30,000 request IDs, so recent requests can be retried even when memory is full. */
 const rememberedBytesMin = 4 * 1024 * 1024;
 
-/** Returns how much memory request IDs may use. When memory is low, they make room for jobs. */
-export function rememberedBytesMax({ memory, freeBytes }: State): number {
-  return Math.max(rememberedBytesMin, (memory.total + freeBytes) / 3);
+/**
+ * Returns how much memory request IDs may use. They do not count against the limit, because workers would otherwise fill
+ * the reserve with the IDs of their own requests. They borrow free memory instead, and give it back as jobs arrive.
+ */
+export function rememberedBytesMax({ level, memory, freeBytes }: State): number {
+  if (level < 2) return Math.max(rememberedBytesMin, (memory.total + freeBytes) / 3);
+  return Math.max(rememberedBytesMin, (memory.total + freeBytes) / 16, freeBytes / 3);
 }
 
 /** When memory is low, a job's checkpoint, progress or error can still grow to this size. */

@@ -22,6 +22,7 @@ import { type EventQueue, Events } from "./tables/events.js";
 import { Garbage } from "./tables/garbage.js";
 import { expiryField, JobTable, timerField } from "./tables/job-table.js";
 import { LeaseTimers } from "./tables/lease-timers.js";
+import { MemoryLines } from "./tables/memory-lines.js";
 import { NamespaceMemory } from "./tables/namespace-memory.js";
 import type { Pages } from "./tables/pages.js";
 import { Measurements } from "./tables/queue-metrics.js";
@@ -99,6 +100,7 @@ export class State implements TextOwners {
   /** The ticket of each pending job, from which its position in the queue is computed. */
   readonly queuePositions = new RowPositions();
   readonly waitingSteps = new WaitingSteps();
+  readonly memoryLines = new MemoryLines(this.jobs);
 
   /** Active jobs, ordered by when their lease expires in serving time, and then by fencing token. */
   readonly leases = new LeaseTimers(this.jobs, timerField);
@@ -128,6 +130,8 @@ export class State implements TextOwners {
    * negative when the limit is exceeded.
    */
   freeBytes = Infinity;
+  /** What `memory.total` was when the leader measured `freeBytes`. */
+  measuredBytes = 0;
   readonly queuesMax: number;
 
   /** Statistics for each queue and minute. */
@@ -376,10 +380,10 @@ export class State implements TextOwners {
     const { jobs, requestIds, marks, deleted, entities, counters, archive } = this;
     return [jobs, requestIds, marks, deleted, entities, counters, archive.cohorts, ...this.pagedTables];
   }
-  /** The memory of the state in bytes, including texts and indexes. */
+  /** The memory of the state in bytes, including texts and indexes, but without the room that new rows and texts reuse. */
   get stateBytes(): number {
-    const others = [this.arena, this.sequences, this.leases, this.due, this.expiries, this.events, this.queuePositions];
-    return [...this.pages(), ...others, this.archive].reduce((sum, { bytes }) => sum + bytes, 0);
+    const others = [this.sequences, this.leases, this.due, this.expiries, this.events, this.queuePositions];
+    return [...this.pages(), ...others, this.archive].reduce((sum, { bytes }) => sum + bytes, this.arena.takenBytes);
   }
 }
 

@@ -73,7 +73,7 @@ export function commit(s: State, c: Command): Refusal | undefined {
   // A workflow that was cancelled is not going to complete, so nothing may follow it.
   const isCancelled = !r.keep && s.jobs.hasFlag(row, cancellingFlag);
   const inheritance = r.jobsCount === 0 || isCancelled ? undefined : new Inheritance(s, row);
-  const jobs = inheritance && (writeChildren(r, inheritance) ?? checkJobs(s, children.read(w.view())));
+  const jobs = inheritance && (writeChildren(r, inheritance) ?? checkJobs(s, children.read(w.view()), "commit"));
   if (jobs !== undefined && isRefusal(jobs)) return jobs;
   const refusal = r.keep
     ? (checkpointRefusal(s, row, progressIn(r)) ?? applyReports(s, row, r))

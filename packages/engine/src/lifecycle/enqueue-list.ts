@@ -9,9 +9,12 @@ import {
 import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
 import { isRefusal, limits, namespaceIn, type Refusal, WordView } from "@corvo/protocol";
 import { staleLookup } from "../core/command.js";
+import { jobRowBytes } from "../core/memory.js";
+import { commitRefusal } from "../core/reserve.js";
 import { findQueue, queueQuota, tenantOfQueue } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { putJobIdField, textOf } from "../core/tables/bytes.js";
+import { inlineBytes } from "../core/values.js";
 import {
   EnqueueOutcome,
   findOriginal,
@@ -73,12 +76,16 @@ function addItem(s: State, onCreated: OnCreated | undefined): Inserted | Refusal
 }
 
 /**
- * Checks whether all jobs of a list can be added, and returns the first error if they cannot. With `ignoresDepth`, the jobs
- * may exceed the maximum sizes of their queues and groups.
+ * Who adds a list of jobs. The children of a commit may use the memory's reserve. Those of a step may also exceed the
+ * maximum sizes of their queues and groups, and their workflow has asked for their memory.
  */
-export function checkJobs(s: State, r: EnqueueBatchRequestReader, ignoresDepth = false): CheckedJobs | Refusal {
+type Origin = "client" | "commit" | "step";
+
+/** Checks whether all jobs of a list can be added, and returns the first error if they cannot. */
+export function checkJobs(s: State, r: EnqueueBatchRequestReader, origin: Origin = "client"): CheckedJobs | Refusal {
   const { tenant } = s;
   const seen = new SeenItems();
+  const listBytes = s.freeBytes === Infinity ? 0 : memoryOfList(r);
   const recalled = new Map<number, Inserted>();
   // A job that differs from the previous one only in its payload needs no check, unless it has a request ID or its
   // queue has a depth limit.
@@ -92,7 +99,7 @@ export function checkJobs(s: State, r: EnqueueBatchRequestReader, ignoresDepth =
       const known = ItemKeys.find(s, item);
       if (known > 0) recalled.set(i, ItemKeys.recall());
       if (tenant.allNamespaces) s.tenant = tenantOfQueue(s, r.buf, item.queueStart, item.queueEnd);
-      const refusal = itemRefusal(s, seen, known, ignoresDepth);
+      const refusal = itemRefusal(s, seen, known, origin, listBytes);
       s.tenant = tenant;
       if (refusal === staleLookup) return refusal;
       if (refusal !== undefined)
@@ -114,7 +121,7 @@ class SeenItems {
 }
 
 /** Returns an error if the job in `item` cannot be added. `found` is the result of `ItemKeys.find` for it. */
-function itemRefusal(s: State, seen: SeenItems, found: number, ignoresDepth: boolean): Refusal | undefined {
+function itemRefusal(s: State, seen: SeenItems, found: number, origin: Origin, listBytes: number): Refusal | undefined {
   const { buf } = item;
 
   if (item.hasScheduledAt) timestamp.read(buf, item.scheduledAtStart, item.scheduledAtEnd);
@@ -127,10 +134,26 @@ function itemRefusal(s: State, seen: SeenItems, found: number, ignoresDepth: boo
     checkIdempotencyKey(s, seen.keys) ??
     s.hooks.admit.first(s.registry.optionsIn(item), s, item, false) ??
     checkRequestId(found, seen.ids) ??
-    (ignoresDepth ? undefined : gateRefusal(s, item, true)) ??
-    jobMemoryRefusal(s, item) ??
+    (origin === "step" ? undefined : gateRefusal(s, item, true)) ??
+    itemMemoryRefusal(s, origin, listBytes) ??
     newQueueRefusal(s, seen.queues)
   );
+}
+
+function itemMemoryRefusal(s: State, origin: Origin, listBytes: number): Refusal | undefined {
+  if (origin === "client" || s.level < 2) return jobMemoryRefusal(s, item, listBytes);
+  return origin === "commit" ? commitRefusal(s, s.tenant.namespace) : undefined;
+}
+
+/** Estimates the memory that the jobs of a list will take. Large payloads stay on disk. */
+function memoryOfList({ buf, jobsCount, jobsStart, jobsEnd }: EnqueueBatchRequestReader): number {
+  let bytes = 0;
+  for (let i = 0; i < jobsCount; i++) {
+    const { start, end, payloadJsonStart, payloadJsonEnd } = item.read(buf, jobsStart[i], jobsEnd[i]);
+    const payloadBytes = payloadJsonEnd - payloadJsonStart;
+    bytes += jobRowBytes + end - start - payloadBytes + inlineBytes(payloadBytes);
+  }
+  return bytes;
 }
 
 /** Returns an error if an earlier item takes the same key for another queue. With a queue scope, each queue has its own keys. */

@@ -12,8 +12,9 @@ import { textTooLong } from "../core/command.js";
 import { always, type JobRef } from "../core/hooks.js";
 import { noteBytesMax } from "../core/limits.js";
 import { enter } from "../core/lists.js";
-import { countJobMemory, memoryRefusal } from "../core/memory.js";
+import { countJobMemory } from "../core/memory.js";
 import { shareOf } from "../core/quotas.js";
+import { doorRefusal } from "../core/reserve.js";
 import { createQueue, findQueue, queueRefusal, tenantOfQueue } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { TextKind } from "../core/tables/arena.js";
@@ -90,10 +91,11 @@ export function keyOfOtherQueue(r: EnqueueRequestReader, holder: string, queue: 
   return refuse("ALREADY_EXISTS", message, { field: "idempotency_key" });
 }
 
-/** Returns an error if the job's namespace has no memory for it. */
-export function jobMemoryRefusal(s: State, r: EnqueueRequestReader): Refusal | undefined {
+/** Returns an error if there is no memory for a client's job, or for the list of this size that it is part of. */
+export function jobMemoryRefusal(s: State, r: EnqueueRequestReader, listBytes = 0): Refusal | undefined {
   if (s.freeBytes === Infinity) return undefined;
-  return memoryRefusal(s, tenantOfQueue(s, r.buf, r.queueStart, r.queueEnd).namespace);
+  const { namespace } = tenantOfQueue(s, r.buf, r.queueStart, r.queueEnd);
+  return doorRefusal(s, namespace, findQueue(s, r.buf, r.queueStart, r.queueEnd), listBytes);
 }
 
 /** Adds a job in the namespace of its queue, unless the queue's name, a feature or the quota of queues forbids it. */

@@ -9,8 +9,9 @@ import type { Command } from "../core/command.js";
 import { changeDocument, edit, factsIn, type JobFacts, writeEdited } from "../core/document.js";
 import { always } from "../core/hooks.js";
 import { enter } from "../core/lists.js";
-import { countJobMemory, memoryRefusal } from "../core/memory.js";
+import { countJobMemory } from "../core/memory.js";
 import { attachRecords, recordsIn } from "../core/owned-records.js";
+import { doorRefusal } from "../core/reserve.js";
 import { findQueueByFullName, visibleRecord } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import type { ArchivePlace } from "../core/tables/archive.js";
@@ -168,10 +169,11 @@ export function isFinished(state: number): state is FinishedState {
 }
 
 /** Returns why the finished job of this command cannot run again. `action` is "retried" or "requeued". */
-export function revivalRefusal(s: State, action: string): Refusal | undefined {
+export function revivalRefusal(s: State, action: string, needsMemory = true): Refusal | undefined {
   const q = request.read(archivedJob.buf, archivedJob.requestStart, archivedJob.requestEnd);
   const queue = queueOfRecord(s);
-  return s.hooks.admitRetry.first(always, s, archivedJob, q, action, queue) ?? memoryRefusal(s, queue.namespace);
+  const refusal = s.hooks.admitRetry.first(always, s, archivedJob, q, action, queue);
+  return refusal ?? (needsMemory ? doorRefusal(s, queue.namespace, queue) : undefined);
 }
 
 /**

@@ -22,6 +22,7 @@ import type { State } from "../core/state.js";
 import type { ArchivePlace } from "../core/tables/archive.js";
 import { decode, encodeUtf8, noBytes, textOf } from "../core/tables/bytes.js";
 import { JobState } from "../core/tables/job-table.js";
+import { memoryNeedOf } from "../core/tables/memory-lines.js";
 import type { Queue } from "../core/tables/queues.js";
 import { chainNameFor, nameFor, serverTenant, type Tenant, writtenNameFor } from "../core/tenant.js";
 import { priorityOf } from "./enqueue.js";
@@ -191,7 +192,8 @@ export function liveRecord(s: State, tenant: Tenant, row: number): JobRecord {
   record.startedMs = jobs.startedMs(row);
   record.failedMs = jobs.failedMs(row);
   record.expireMs = Math.abs(jobs.expireMs(row));
-  record.waits = s.registry.parkingCounters.reduce((sum, counter) => sum + timesParked(s, row, counter), 0);
+  const parkings = s.registry.parkingCounters.reduce((sum, counter) => sum + timesParked(s, row, counter), 0);
+  record.waits = parkings - memoryNeedOf(s.jobs, row);
   if (state === JobState.active) {
     record.leaseExpiresMs = jobs.dueMs(row) + s.pausedMs;
     record.fence = jobs.fence(row);

@@ -11,6 +11,7 @@ import { checkInvariants, examine } from "../core/invariants.js";
 import { hasOthers, memoryRefusal } from "../core/memory.js";
 import type { ValueRange } from "../core/read-values.js";
 import type { SlotsOf } from "../core/reasons.js";
+import { largeQueueRefusal } from "../core/reserve.js";
 import {
   canAccess,
   findJob,
@@ -114,6 +115,13 @@ export class JobReads {
       namespace === undefined ? unknownNamespace : findNamespace(s, encodeUtf8(namespace)),
       freeBytes,
     );
+  }
+
+  /** Does the same for the producers of large queues, which are rejected earlier. */
+  largeQueueRefusal(namespace: string | undefined, freeBytes: number): Refusal | undefined {
+    const { state: s } = this;
+    if (namespace === undefined && hasOthers(s)) return undefined;
+    return largeQueueRefusal(s, findNamespace(s, encodeUtf8(namespace ?? "")), freeBytes);
   }
 
   /**
@@ -229,6 +237,16 @@ export class JobReads {
   /** The memory that the state uses, in bytes. */
   get stateBytes(): number {
     return this.state.stateBytes;
+  }
+
+  /** The part of `stateBytes` that is charged to namespaces. */
+  get namespaceBytes(): number {
+    return this.state.memory.total;
+  }
+
+  /** The part of `stateBytes` that only remembers recent requests and events. It has limits of its own. */
+  get historyBytes(): number {
+    return this.state.requestIds.chargedBytes + this.state.events.extrasBytes;
   }
 
   /** The room that the arena has left for new jobs, in bytes. No jobs may be added when it is 0 or less. */

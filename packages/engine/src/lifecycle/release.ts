@@ -13,6 +13,7 @@ import type { State } from "../core/state.js";
 import { cutText, encodeUtf8, noBytes, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState } from "../core/tables/job-table.js";
+import { memoryNeedOf } from "../core/tables/memory-lines.js";
 import type { Queue } from "../core/tables/queues.js";
 import { failAttempt } from "./fail.js";
 import { endJob, settledState } from "./finish.js";
@@ -65,6 +66,11 @@ function isStuckAtTimeLimit(s: State, row: number): boolean {
   return s.hooks.countSteps.first(flags, s, row) !== undefined && !s.hooks.excusesAttempt.first(flags, s, row, true);
 }
 
+/** Reports whether the server has told the worker to release the job. */
+function isAskedFor(s: State, row: number): boolean {
+  return memoryNeedOf(s.jobs, row) !== 0 || s.hooks.excusesAttempt.first(s.jobs.flags(row), s, row, true) === true;
+}
+
 /** Collects the new checkpoint, the reason for the release and the number of releases. */
 function changeOf(s: State, row: number, r: ReleaseRequestReader): DocumentEdit {
   const change = edit.clear(r.buf);
@@ -73,7 +79,7 @@ function changeOf(s: State, row: number, r: ReleaseRequestReader): DocumentEdit 
   if (r.cancel) change.report = r;
   const facts = (change.facts = readFacts(s, row));
   if (r.cancel) facts.cancelCause ||= CancelCause.HANDLER;
-  else if (!r.unstarted && !s.hooks.excusesAttempt.first(s.jobs.flags(row), s, row, true)) facts.releases++;
+  else if (!r.unstarted && !isAskedFor(s, row)) facts.releases++;
   facts.releaseReason = r.buf.slice(r.reasonStart, cutText(r.buf, r.reasonStart, r.reasonEnd, noteBytesMax));
   return change;
 }

@@ -62,7 +62,9 @@ export function writeStepsHandler(deps: RpcDeps): UnaryHandler {
         for (const id of new Set(parents)) await deps.replica.whenContinued(id);
       // An undo is a job too, so it needs the permission to enqueue. It counts against no rate limit, since few ever run.
       const addsJobs = checked.some((part) => !isRefusal(part) && part.addsJobs);
-      const noJobs = addsJobs ? (enqueueDenial(deps, call) ?? enqueueRefusal(deps, call, parents.length)) : undefined;
+      const noJobs = addsJobs
+        ? (enqueueDenial(deps, call) ?? enqueueRefusal(deps, call, parents.length, "runningJob"))
+        : undefined;
       const admit = (part: Part): Part => {
         if (isRefusal(part)) return part;
         if (!part.addsJobs) return diskRefusal(deps, call, part.body.length) ?? part;
@@ -91,7 +93,7 @@ function overtakingRefusal({ replica: { engine } }: RpcDeps, part: Part): Refusa
   if (!engine.hasCallsToContinue || !parentsOfChildren(part).some((id) => engine.awaitsContinuation(id)))
     return undefined;
   const message =
-    "The job's earlier children cannot continue yet, because memory is full or a record awaits its repair. Retry the request.";
+    "The job's earlier children cannot continue yet, because a record awaits its repair. Retry the request.";
   return refuse("UNAVAILABLE", message);
 }
 

@@ -3,7 +3,7 @@
 
 import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import * as pb from "@corvo/gen/corvo/v1/batch_pb.js";
-import { SearchJobsResponseSchema } from "@corvo/gen/corvo/v1/search_pb.js";
+import { CountJobsResponseSchema, SearchJobsResponseSchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import { limits, toMessage } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { within } from "../../features/search/queries.js";
@@ -63,10 +63,23 @@ async function getChildren(
       : undefined;
   if (list === undefined) setLogIndex(call, engine.appliedIndex);
   const found = list && fromBinary(SearchJobsResponseSchema, list);
+  const kept = readsOf(deps, call).children(jobId);
+  const isForgotten = kept === undefined && Boolean(found?.jobs.length) && filter.onlyQueues === undefined;
   return toMessage(pb.GetChildrenResponseSchema, {
-    ...(readsOf(deps, call).children(jobId) ?? noChildren),
+    ...(isForgotten ? await countChildren(deps, call, jobId, Number(minIndex)) : (kept ?? noChildren)),
     jobs: shownJobs(call, found?.jobs ?? []),
     cursor: found?.cursor ?? "",
     logIndex: found?.logIndex ?? engine.appliedIndex,
   });
+}
+
+/** Counts a job's children in the search index, because the engine forgets finished families when memory is short. */
+async function countChildren(deps: ServiceDeps, call: Call, parent: string, minIndex: number) {
+  const query = { filter: { parent }, by: [{ name: "state", prefix: "" }], limit: 100 };
+  const counted = await querySearchIndex(deps, call, minIndex, (view, timeMs, by) => view.count(query, timeMs, by));
+  const { total, counts } = fromBinary(CountJobsResponseSchema, counted);
+  const [succeeded, failed, cancelled] = ["completed", "dead", "cancelled"].map(
+    (state) => counts.find(({ value }) => value === state)?.count ?? 0n,
+  );
+  return { total, pending: total - succeeded - failed - cancelled, succeeded, failed, cancelled, deleted: 0n };
 }

@@ -148,9 +148,9 @@ export const namespaceRows: readonly JobsRow[] = [
     area: "namespace",
     needs: "cluster",
     find({ shard: { replica }, namespaces }) {
-      if (replica.rejectsNewWork()) return undefined;
+      if (replica.rejectsNewWork(undefined, "largeQueue")) return undefined;
       return namespaces.flatMap((subject) => {
-        const refusal = replica.rejectsNewWork(subject);
+        const refusal = replica.rejectsNewWork(subject, "largeQueue");
         return refusal ? { subject, message: `a namespace is full: ${refusal.message}` } : [];
       });
     },

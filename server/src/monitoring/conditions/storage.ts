@@ -66,11 +66,15 @@ export const storageRows: readonly ServerRow[] = [
     status: "read_only",
     find({ name, shards }) {
       const refusal = shards
-        .map(({ replica }) => replica.rejectsNewWork())
+        .map(({ replica }) => replica.rejectsNewWork(undefined, "largeQueue"))
         .find((one) => one?.reason === "MEMORY_FULL");
-      return refusal && { message: `memory full on node ${name}: ${refusal.message}` };
+      if (refusal === undefined) return undefined;
+      const waiting = shards.reduce((sum, { replica }) => sum + replica.engine.jobsWaitingForMemory, 0);
+      const workflows = waiting > 0 ? ` Workflows that wait for memory: ${waiting}.` : "";
+      return { message: `memory full on node ${name}: ${refusal.message}${workflows}` };
     },
-    remedy: "raise --max-memory; if unfinished jobs use the memory, you can also start more workers or delete jobs",
+    remedy:
+      "raise --max-memory, start more workers or delete jobs; if idempotency keys use the memory, corvo job forget-keys --older-than 1h releases the older ones, which then no longer prevent duplicates",
     runbook: "docs/operations/troubleshooting.md#jobs-are-rejected",
   },
   {

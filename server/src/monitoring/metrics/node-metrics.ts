@@ -137,7 +137,8 @@ export class NodeMetrics {
     this.gauge(
       "corvo_accepting_jobs",
       "0 while this node is the leader and rejects new jobs because its disk or its job memory is full, otherwise 1.",
-      () => Number(this.replicas.every((replica) => !replica.serving || replica.rejectsNewWork() === undefined)),
+      () =>
+        Number(this.replicas.every((replica) => !replica.serving || !replica.rejectsNewWork(undefined, "largeQueue"))),
     );
   }
 

@@ -234,6 +234,7 @@ class Restore {
       s.arena.restoreLive(TextKind.request, row, jobs.request(row));
       if (jobs.document(row) !== 0) s.arena.restoreLive(TextKind.document, row, jobs.document(row));
       countJobMemory(s, row, 1);
+      if (state === JobState.pending) s.memoryLines.add(s.queueOfJob(row), row);
       if (jobs.int(row, timerField) !== 0) {
         if (state === JobState.active) s.leases.addUnordered(row, jobs.dueMs(row), jobs.fence(row));
         else s.due.addUnordered(row, jobs.dueMs(row), seq);

@@ -97,6 +97,11 @@ export class Arena {
   /** Tests can lower `segmentsAllowed` to fill the arena quickly. */
   constructor(private readonly segmentsAllowed = segmentsMax) {}
 
+  /** The memory of the segments, except for the gaps in the one that is being filled and the one that is being emptied. */
+  get takenBytes(): number {
+    return Math.max(this.liveBytes, this.bytes - 2 * segmentBytes);
+  }
+
   /** The memory that is left for new jobs. No jobs may be added when it is 0 or less. */
   get freeBytes(): number {
     return (this.segmentsAllowed * fullShare - (this.segments.length - this.freeNumbers.length)) * segmentBytes;

@@ -125,7 +125,7 @@ export class Events {
   private readonly workers: (EventWorker | undefined)[];
   private readonly actors: string[];
   private readonly extras: (EventExtra | undefined)[];
-  private extrasBytes = 0;
+  extrasBytes = 0;
   /** The number of events of each type since this engine was created, for metrics. */
   readonly counts = new Float64Array(eventTypes.length);
 

@@ -32,8 +32,9 @@ export class Pages {
     private readonly linkField: number,
   ) {}
 
+  /** The memory of the rows in use. Pages are never released, so counting them would keep an emptied server full. */
   get bytes(): number {
-    return this.pages * this.strideBytes * pageRows;
+    return this.used * this.strideBytes;
   }
 
   get pages(): number {

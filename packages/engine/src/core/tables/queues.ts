@@ -182,6 +182,9 @@ export class Queue {
   /** The space in the archive that finished jobs and their values use. */
   finishedBytes = 0;
 
+  /** The memory that its unfinished jobs take, without their steps. It is counted again after a restore. */
+  memoryBytes = 0;
+
   // The following fields differ between nodes. They are neither in snapshots nor in the state hash.
 
   /** The positions in each list of pending jobs, created on first use. */
@@ -198,6 +201,8 @@ export class Queue {
   pauseSeq = 0;
   /** When a worker last fetched from the queue, in Unix milliseconds. It is 0 if none has since this node started. */
   askedMs = 0;
+  /** The size of the latest list of jobs that found no memory, or 0. Conditions ask whether it would fit now. */
+  refusedListBytes = 0;
   /** Whether the queue is in `State.ready`. */
   ready = false;
   /** False only if no job is pending. A `QueueSelection` resets it, and then skips the queue cheaply. */

@@ -79,6 +79,11 @@ export class RequestIdTable extends Pages {
     return super.bytes + this.index.bytes;
   }
 
+  /** The memory of the entries, with their texts. */
+  get chargedBytes(): number {
+    return this.textBytes + this.used * entryOverheadBytes;
+  }
+
   /** Returns the entry with this key, or -1. */
   find(key: Uint8Array, keyBytes: number): number {
     const hash = hashBytes(this.seed, key, 0, keyBytes);
@@ -184,8 +189,7 @@ export class RequestIdTable extends Pages {
 
   /** Evicts up to `max` entries early, until the table takes at most `bytesMax`. */
   shrinkTo(bytesMax: number, max: number): void {
-    for (let i = 0; i < max && this.textBytes + this.used * entryOverheadBytes > bytesMax; i++)
-      this.forgetEntry(this.largestShare().oldest);
+    for (let i = 0; i < max && this.chargedBytes > bytesMax; i++) this.forgetEntry(this.largestShare().oldest);
   }
 
   /** Removes the entries of the namespaces that `isKept` rejects. */

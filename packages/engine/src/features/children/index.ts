@@ -16,10 +16,11 @@ import {
   purgeRows,
   undoOutcome,
 } from "../batches/outcomes.js";
+import { forgetFinishedFamilies, forgettingTable } from "./forget.js";
 
 /**
  * The key is the `parent_id`. `firstSeq` is the sequence number of the first child that the row counts. Any older child
- * was counted in an earlier row, which retention has removed.
+ * was counted in an earlier row, which retention or a lack of memory has removed.
  */
 /** `lastEndedMs` is in serving time. */
 const families = defineTable({ kind: 19, owner: "namespace", numbers: [...outcomeColumns, "lastEndedMs", "firstSeq"] });
@@ -29,7 +30,7 @@ const request = new EnqueueRequestReader();
 export type FamilyRecord = OutcomeCounts;
 
 export const children = defineFeature({
-  tables: [families],
+  tables: [families, forgettingTable],
   jobOptions: [EnqueueRequestSchema.field.parentId],
   jobFlags: [hasParent],
   linksJobs: true,
@@ -66,6 +67,7 @@ export const children = defineFeature({
       if (family === undefined || job.seq < family.firstSeq) return;
       if (undoOutcome(family, job.state)) s.jobs.setFlag(row, hasParent);
     },
+    afterEntry: (s) => forgetFinishedFamilies(s, families),
     purged: (s, endedBeforeMs) =>
       purgeRows(s, families, (family) => family.pending === 0 && family.lastEndedMs < endedBeforeMs),
     check(s) {

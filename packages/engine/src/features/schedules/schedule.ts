@@ -15,6 +15,7 @@ import {
 import { EnqueueRequestReader, encodeEnqueueRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { durationMs, entityId, everyMs, isRefusal, type Refusal } from "@corvo/protocol";
 import { perEngine } from "../../core/feature.js";
+import { marks, roomBelow } from "../../core/reserve.js";
 import { findQueue, isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
@@ -61,6 +62,7 @@ export const awaitingJob = perEngine(() => new Map<number, number>());
 
 /** A slot that is later than this, beyond its jitter, counts as missed, and the catch-up policy applies. */
 const graceMs = 60_000;
+const memoryRetryMs = 1000;
 /** The most missed slots that the policy `all` runs, and the most that are counted. */
 const catchUpMax = 100;
 const missedCountedMax = 200;
@@ -129,8 +131,20 @@ export function slotJitterMs(serial: number, slotMs: number, maxMs: number): num
   return hashNumber(serial, slotMs) % (Math.floor(maxMs) + 1);
 }
 
+/** A schedule without memory leaves its slots alone, like a server that is down, so its catch-up policy makes up for them. */
+function lacksMemory(s: State, { namespace }: ScheduleRow, content: ScheduleContent): boolean {
+  if (s.level < 2 || s.freeBytes === Infinity) return false;
+  const { buf, queueStart, queueEnd } = request.read(content.job);
+  const queueBytes = findQueue(s, buf, queueStart, queueEnd, tenantOf(namespace))?.memoryBytes ?? 0;
+  return roomBelow(s, marks.scheduledRun, { namespace, queueBytes }) <= 0;
+}
+
 export function scheduleDue(s: State, schedule: ScheduleRow): void {
   const content = parseContent(schedule.bytes);
+  if (lacksMemory(s, schedule, content)) {
+    schedule.dueMs = s.logTimeMs + memoryRetryMs;
+    return;
+  }
   runBuffered(s, schedule, content);
   const slotMs = schedule.nextMs;
   const lateMs = slotMs === 0 ? -1 : s.logTimeMs - slotMs - jitterMs(schedule, content, slotMs);
@@ -259,7 +273,9 @@ export function runSlot(
   const stableKey = byHand ? undefined : keyOfCause("schedule", scheduleId(schedule), slotMs);
   encodeEnqueueRequest(w, { scheduleId: scheduleId(schedule), scheduleSlotMs: slotMs, stableKey });
   const job = new EnqueueRequestReader().read(w.view());
-  const inserted = jobMemoryRefusal(s, job) ?? insertUnattended(s, job);
+  // `scheduleDue` has found memory for a scheduled run. At level 1, such a run was skipped like a client's job.
+  const full = byHand || s.level < 2 ? jobMemoryRefusal(s, job) : undefined;
+  const inserted = full ?? insertUnattended(s, job);
   if (!isRefusal(inserted) && inserted.outcome === EnqueueOutcome.pending) {
     if (schedule.bufferedMs !== 0 && awaitingJob(s).delete(schedule.lastSeq))
       awaitingJob(s).set(inserted.seq, schedule.serial);

@@ -72,7 +72,7 @@ export function jobsRefusal(s: State, row: number, starts: Start[]): Refusal | u
   // Features count the jobs of one list per command, and the lists of earlier updates have been added or rejected by now.
   s.commandValues.length = 0;
   // A full queue accepts children, because their waiting parents may be what fills it.
-  const checked = checkJobs(s, list.read(w.view()), true);
+  const checked = checkJobs(s, list.read(w.view()), "step");
   if (!isRefusal(checked)) return undefined;
   const [, index, field] = /^jobs\[(\d+)\]\.(.*)/.exec(checked.field ?? "") ?? [];
   return index === undefined

@@ -206,7 +206,8 @@ function resumeOrReport(s: State, resumes: boolean): Report | Refusal | undefine
     return text === undefined ? staleLookup : { ...report, text };
   }
   if (!resumes) return report;
-  const refusal = revivalRefusal(s, "retried");
+  // The retry of the workflow was accepted, so its children are too. At level 1 they had to wait for memory.
+  const refusal = revivalRefusal(s, "retried", s.level < 2);
   if (refusal === staleLookup || refusal?.reason === "MEMORY_FULL") return refusal;
   if (refusal !== undefined) return { ...report, state: JobState.dead, text: encodeUtf8(refusal.message) };
   keepDelay(s, revive(s, s.command, EventType.retried));

@@ -15,6 +15,7 @@ import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { isVisible, tenantOfJob, tenantOfQueue, visibleJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { type FinishedState, JobState } from "../../core/tables/job-table.js";
+import { waitsForMemory } from "../../core/tables/memory-lines.js";
 import { stopCauseOf } from "../../lifecycle/stopping.js";
 import { parkedFlag } from "../../lifecycle/suspension.js";
 import { countReservation, uncountReservation } from "../budgets/reservations.js";
@@ -33,6 +34,7 @@ import { explainSteps } from "./explain.js";
 import { abandonFunctions, announceAttempt, interruptFunctions, runningFunctions } from "./functions.js";
 import { checkSteps } from "./invariants.js";
 import { forgetKeptChildren, keepForParent, keepNewRecord, keptChildTable, listKeptChildren } from "./kept-children.js";
+import { explainMemoryWait, jobsWaitingForMemory, passTable, wakeJobsWithRoom } from "./memory.js";
 import { previewLiveRetry, previewRetry, valuesOfNewJob } from "./new-job.js";
 import { finishStep, isSuspended, wake } from "./outcomes.js";
 import { parentSeqOf } from "./pins.js";
@@ -73,8 +75,10 @@ export const steps = defineFeature({
     stopTable,
     continuationTable,
     keptChildTable,
+    passTable,
   ],
   jobFlags: [usesSteps],
+  parkingCounters: [waitsForMemory],
   holds: [questionRules],
   commands: [
     rawCommand(Verb.WRITE_STEPS, writeSteps),
@@ -98,7 +102,7 @@ export const steps = defineFeature({
       return row !== -1 && s.jobs.hasFlag(row, usesSteps);
     },
   },
-  properties: { hasCallsToContinue: (s): boolean => continuationTable.count(s) > 0 },
+  properties: { hasCallsToContinue: (s): boolean => continuationTable.count(s) > 0, jobsWaitingForMemory },
   timers: [
     onTimer(stepTable, (s, step) => {
       const run = findRunBySeq(s, step.jobSeq);
@@ -179,7 +183,11 @@ export const steps = defineFeature({
     },
     listWaits: listChildren,
     listNeededRecords: listKeptChildren,
-    explainJob: explainSteps,
+    explainJob(subject, reasons) {
+      explainSteps(subject, reasons);
+      explainMemoryWait(subject, reasons);
+    },
+    afterEntry: wakeJobsWithRoom,
     restored: restoreWaitingSteps,
     check(s) {
       checkSteps(s);

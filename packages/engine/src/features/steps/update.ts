@@ -170,7 +170,8 @@ export function updateRefusal(
     if (start.child ?? start.undo) withJobs.push(start);
   }
   return (
-    (size.results + size.others > 0 ? dataRefusal(s, row, "steps") : undefined) ??
+    // From level 2, a job without memory is told to stop instead. See `memory.ts`.
+    (s.level < 2 && size.results + size.others > 0 ? dataRefusal(s, row, "steps") : undefined) ??
     budgetWorkRefusal(s, row, finishes, starts) ??
     jobsRefusal(s, row, withJobs) ??
     deadlockRefusal(s, row, [...added.values()])

@@ -19,6 +19,7 @@ import { findClaimedJob, notFound, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
+import { memoryNeedOf } from "../../core/tables/memory-lines.js";
 import { resumesAttempt } from "../../core/tables/queues.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { Inheritance } from "../../lifecycle/inheritance.js";
@@ -31,6 +32,7 @@ import { spendingLimits } from "../budgets/reservations.js";
 import { startChild } from "./children.js";
 import { deferEnd, parkWithError } from "./ending.js";
 import { abandonFunctions, finishFunction, runningFunctions, startFunction } from "./functions.js";
+import { awaitMemory, unmetNeed } from "./memory.js";
 import { noteOutcome, suspendRun } from "./outcomes.js";
 import { currentCursor, putChanges } from "./read.js";
 import { addStep, findStep, readStep } from "./records.js";
@@ -49,6 +51,8 @@ interface Update {
   /** How many outcomes to wait for, or 0 if the worker has not offered to suspend the job. */
   suspendFor: number;
   mistake: string;
+  /** What the job has no memory for, or 0. Its `starts` are left out then. */
+  unmetNeed: number;
 }
 
 /** What the worker has to do. */
@@ -91,21 +95,24 @@ function admitUpdate(s: State, buf: Uint8Array, start: number, end: number): Upd
     const r = updateReader.read(buf, start, end);
     const row = findLeasedJob(s, r);
     if (isRefusal(row)) return row;
-    if (row < 0) return { row, cursor: "", finishes: [], starts: [], suspendFor: 0, mistake: "" };
+    if (row < 0) return { row, cursor: "", finishes: [], starts: [], suspendFor: 0, mistake: "", unmetNeed: 0 };
     if (s.tenant.allNamespaces) s.tenant = tenantOfJob(s, row);
     const mistake = textOf(buf, r.parkStart, r.parkEnd);
     const mayStart = mistake === "" && !mustStop(s, row);
     const suspension = r.hasSuspend ? suspensionReader.read(buf, r.suspendStart, r.suspendEnd) : undefined;
+    const starts = mayStart ? readStarts(s, r) : [];
+    const need = unmetNeed(s, row, starts);
     const update = {
       row,
       cursor: textOf(buf, r.cursorStart, r.cursorEnd),
       finishes: readFinishes(r),
-      starts: mayStart ? readStarts(s, r) : [],
+      starts: need === 0 ? starts : [],
       suspendFor: suspension ? suspension.count || 1 : 0,
       mistake,
+      unmetNeed: need,
     };
     const refusal = updateRefusal(s, row, update.finishes, update.starts, r.furtherSteps);
-    return refusal ?? (suspension && mayStart ? applyReports(s, row, suspension) : undefined) ?? update;
+    return refusal ?? (suspension && mayStart && need === 0 ? applyReports(s, row, suspension) : undefined) ?? update;
   } catch (cause) {
     return badMessage(cause);
   }
@@ -137,6 +144,7 @@ function wasSuspendedByLease({ jobs }: State, row: number): boolean {
 /** Reports whether a job may start no more steps under its lease. */
 function mustStop(s: State, row: number): boolean {
   if (s.jobs.state(row) !== JobState.active || stopCauseOf(s, row) !== StopCause.UNSPECIFIED) return true;
+  if (memoryNeedOf(s.jobs, row) !== 0) return true;
   return s.jobs.hasFlag(row, cancellingFlag) || findJournal(s, row)?.wasToldToStop || isAboutToBeStopped(s, row);
 }
 
@@ -144,6 +152,9 @@ function applyUpdate(s: State, update: Update, forcesReplay: boolean): Reply {
   const { row, finishes, mistake } = update;
   if (row < 0) return { action: StepAction.STOP };
   if (mistake === "" && wasSuspendedByLease(s, row)) return { action: StepAction.SUSPENDED };
+  if (update.unmetNeed !== 0) awaitMemory(s, row, update.unmetNeed);
+  // A whole backlog can wait to start, so such a job gets no journal.
+  if (mistake === "" && memoryNeedOf(s.jobs, row) !== 0 && !findJournal(s, row)) return { action: StepAction.STOP };
   const isUpToDate = update.suspendFor > 0 && update.cursor === currentCursor(s, row);
   const run: Run = { ...findOrAddRun(s, row), isByWorker: true };
   const finished = applyFinishes(run, finishes);
