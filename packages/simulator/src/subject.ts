@@ -28,7 +28,14 @@ import type {
 } from "./model/command.js";
 import { chainIdOf, given, plainBulkTask, plainJob, plainQueue, plainWorkflow, type WorkflowRecord } from "./plain.js";
 import { encodeCommand, type WireCommand } from "./wire/commands.js";
-import { type ArchivedFact, encodeEntry, leaderCommand, withArchivedJob, withFacts } from "./wire/entry.js";
+import {
+  type ArchivedFact,
+  encodeEntry,
+  leaderCommand,
+  type MeasuredMemory,
+  withArchivedJob,
+  withFacts,
+} from "./wire/entry.js";
 import { decodePlain, encodePlain, toPlain } from "./wire/messages.js";
 import { decodeOutcome } from "./wire/outcomes.js";
 
@@ -47,6 +54,7 @@ export class Subject {
   readonly #log: { index: number; bytes: Uint8Array }[] = [];
   readonly #limits: Partial<EngineOptions>;
   #engine: Engine;
+  #memory: MeasuredMemory | undefined;
   /** The number of commands that needed a lookup in the archive. */
   archived = 0;
 
@@ -63,7 +71,7 @@ export class Subject {
   apply(entry: Entry): (Outcome | "again")[] {
     const commands = entry.commands.map((command) => this.#made(command));
     if (this.#log.length % stateHashEntries === stateHashEntries - 1) commands.push(this.stateHash());
-    return this.applyBytes(entry, encodeEntry(entry.clockMs, commands, entry.clockStepMs), 1);
+    return this.applyBytes(entry, encodeEntry(entry.clockMs, commands, entry.clockStepMs, this.#memory), 1);
   }
 
   /** Applies an entry without adding a command for the state hash. */
@@ -119,7 +127,7 @@ export class Subject {
 
   /** Executes a command that the model does not know, in its own entry. */
   own(index: number, clockMs: number, verb: Verb, body: Uint8Array): void {
-    const bytes = encodeEntry(clockMs, [leaderCommand(verb, body, commandFlags.allNamespaces)]);
+    const bytes = encodeEntry(clockMs, [leaderCommand(verb, body, commandFlags.allNamespaces)], 0, this.#memory);
     this.#log.push({ index, bytes });
     this.#engine.apply(bytes, index, 1, { respond: () => {}, reject: (_, refusal) => rejected(refusal.message) });
   }
@@ -343,6 +351,27 @@ export class Subject {
     return this.#engine.flowMetrics.rows;
   }
 
+  /** Measures the memory for the following entries, like a leader with this limit for its namespaces. */
+  measureMemory(limitBytes: number): void {
+    this.#memory = { freeMemoryBytes: limitBytes - this.memoryBytes, usedMemoryBytes: this.memoryBytes };
+  }
+
+  get memoryBytes(): number {
+    return this.#engine.namespaceBytes;
+  }
+
+  get jobsWaitingForMemory(): number {
+    return this.#engine.jobsWaitingForMemory;
+  }
+
+  get unfinishedJobs(): number {
+    return this.#engine.liveJobs;
+  }
+
+  get finishedJobs(): number {
+    return this.#engine.queues().reduce((sum, { completed, dead, cancelled }) => sum + completed + dead + cancelled, 0);
+  }
+
   fetchable(queues: readonly string[]): boolean {
     return this.#engine.fetchable(queues, this.#engine.logTimeMs) > 0;
   }
@@ -390,6 +419,7 @@ export class Subject {
       restore: async () => {
         const engine = await Engine.restore({ ...optionsFor(archive), ...this.#limits }, oneByOne(read()));
         const restored = new Subject(engine, archive, this.#limits);
+        restored.#memory = this.#memory;
         restored.#log.push(...this.#log.slice(0, entries));
         return restored;
       },

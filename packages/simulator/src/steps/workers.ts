@@ -29,7 +29,7 @@ export async function work(scene: Scene, workerId: string): Promise<void> {
 }
 
 /** One run of a handler under one lease. */
-class Execution {
+export class Execution {
   readonly #records = new Map<string, StepRecord>();
   /** The functions that are running, with the numbers of their runs. */
   readonly #running = new Map<string, number>();

@@ -7,8 +7,19 @@ import type { Entry } from "../model/command.js";
 import { decodeCommand, type WireCommand } from "./commands.js";
 import { decodePlain, encodePlain } from "./messages.js";
 
-export function encodeEntry(logTimeMs: number, commands: readonly WireCommand[], clockStepMs = 0): Uint8Array {
-  return encodePlain(LogEntrySchema, { version: 1, engineLevel, logTimeMs, clockStepMs, commands });
+/** What a leader writes into its entries while memory is low. */
+export interface MeasuredMemory {
+  freeMemoryBytes: number;
+  usedMemoryBytes: number;
+}
+
+export function encodeEntry(
+  logTimeMs: number,
+  commands: readonly WireCommand[],
+  clockStepMs = 0,
+  memory?: MeasuredMemory,
+): Uint8Array {
+  return encodePlain(LogEntrySchema, { version: 1, engineLevel, logTimeMs, clockStepMs, commands, ...memory });
 }
 
 /** Converts an entry of a real log for the model. It omits the commands that the model does not implement. */
