@@ -3365,8 +3365,9 @@ type Dependencies struct {
 // `Failed`, `Cancelled` and `Deleted`. The counts cover all queues, so they are 0 if your API key is limited to
 // certain queues.
 type Children struct {
-	// Total is the number of children, including deleted ones. All counts reset to 0 when the server's retention
-	// period has passed since the last child finished.
+	// Total is the number of children, including deleted ones. When the server's retention period has passed since
+	// the last child finished, all counts cover only the children that the search index still has. If memory is
+	// short, that can happen as soon as the job and its children have finished.
 	Total int64
 
 	// Pending is the number of children that have not finished.
@@ -5825,7 +5826,7 @@ const (
 	// The node that you asked is not the leader or is not ready, so it does not hand out jobs.
 	WaitCodeNoLeader WaitCode = "no_leader"
 
-	// The job is held back by the batch or schedule given in `name`.
+	// The job is held back by what is given in `name`. That is `memory` for a workflow that waits for memory.
 	WaitCodeHeldBack WaitCode = "held_back"
 
 	// All workers for the job's queue are running as many jobs as they can. `limit` is their total capacity,
@@ -5976,7 +5977,7 @@ const (
 	// New jobs are rejected, because the disk is full.
 	ConditionKindDiskFull ConditionKind = "disk_full"
 
-	// New jobs are rejected, because the memory limit is reached.
+	// New jobs are rejected, at least in the largest queue, because the memory is full.
 	ConditionKindMemoryFull ConditionKind = "memory_full"
 
 	// The node cannot read its data directory.

@@ -656,6 +656,109 @@ func (x *PurgeJobsResponse) GetCancelled() uint64 {
 	return 0
 }
 
+// The parameters of `ForgetKeys`.
+type ForgetKeysRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Releases the keys that were taken more than this long ago, for example `1h`. Choose an age beyond which your
+	// producers no longer repeat a request.
+	OlderThan string `protobuf:"bytes,1,opt,name=older_than,json=olderThan,proto3" json:"older_than,omitempty"`
+	// Checks the request without executing it. You get the error that the real request would return, or an empty response
+	// if it would succeed.
+	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetKeysRequest) Reset() {
+	*x = ForgetKeysRequest{}
+	mi := &file_corvo_v1_admin_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetKeysRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetKeysRequest) ProtoMessage() {}
+
+func (x *ForgetKeysRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_admin_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetKeysRequest.ProtoReflect.Descriptor instead.
+func (*ForgetKeysRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_admin_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *ForgetKeysRequest) GetOlderThan() string {
+	if x != nil {
+		return x.OlderThan
+	}
+	return ""
+}
+
+func (x *ForgetKeysRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+// The result of `ForgetKeys`.
+type ForgetKeysResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of keys that were released.
+	Keys          uint64 `protobuf:"varint,1,opt,name=keys,proto3" json:"keys,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetKeysResponse) Reset() {
+	*x = ForgetKeysResponse{}
+	mi := &file_corvo_v1_admin_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetKeysResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetKeysResponse) ProtoMessage() {}
+
+func (x *ForgetKeysResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_admin_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetKeysResponse.ProtoReflect.Descriptor instead.
+func (*ForgetKeysResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_admin_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ForgetKeysResponse) GetKeys() uint64 {
+	if x != nil {
+		return x.Keys
+	}
+	return 0
+}
+
 // The parameters of `CaptureProfile`.
 type CaptureProfileRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -671,7 +774,7 @@ type CaptureProfileRequest struct {
 
 func (x *CaptureProfileRequest) Reset() {
 	*x = CaptureProfileRequest{}
-	mi := &file_corvo_v1_admin_proto_msgTypes[10]
+	mi := &file_corvo_v1_admin_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -683,7 +786,7 @@ func (x *CaptureProfileRequest) String() string {
 func (*CaptureProfileRequest) ProtoMessage() {}
 
 func (x *CaptureProfileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_admin_proto_msgTypes[10]
+	mi := &file_corvo_v1_admin_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -696,7 +799,7 @@ func (x *CaptureProfileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaptureProfileRequest.ProtoReflect.Descriptor instead.
 func (*CaptureProfileRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_admin_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_admin_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CaptureProfileRequest) GetKind() string {
@@ -725,7 +828,7 @@ type CaptureProfileResponse struct {
 
 func (x *CaptureProfileResponse) Reset() {
 	*x = CaptureProfileResponse{}
-	mi := &file_corvo_v1_admin_proto_msgTypes[11]
+	mi := &file_corvo_v1_admin_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -737,7 +840,7 @@ func (x *CaptureProfileResponse) String() string {
 func (*CaptureProfileResponse) ProtoMessage() {}
 
 func (x *CaptureProfileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_admin_proto_msgTypes[11]
+	mi := &file_corvo_v1_admin_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -750,7 +853,7 @@ func (x *CaptureProfileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaptureProfileResponse.ProtoReflect.Descriptor instead.
 func (*CaptureProfileResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_admin_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_admin_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *CaptureProfileResponse) GetData() []byte {
@@ -805,12 +908,18 @@ const file_corvo_v1_admin_proto_rawDesc = "" +
 	"\x11PurgeJobsResponse\x12$\n" +
 	"\tcompleted\x18\x01 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\tcompleted\x12\x1a\n" +
 	"\x04dead\x18\x02 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\x04dead\x12$\n" +
-	"\tcancelled\x18\x03 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\tcancelled\"E\n" +
+	"\tcancelled\x18\x03 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\tcancelled\"e\n" +
+	"\x11ForgetKeysRequest\x12*\n" +
+	"\n" +
+	"older_than\x18\x01 \x01(\tB\v\x8a\xb5\x18\aX\x01`@\x98\x01\x01R\tolderThan\x12$\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"0\n" +
+	"\x12ForgetKeysResponse\x12\x1a\n" +
+	"\x04keys\x18\x01 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\x04keys\"E\n" +
 	"\x15CaptureProfileRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\aseconds\x18\x02 \x01(\rR\aseconds\",\n" +
 	"\x16CaptureProfileResponse\x12\x12\n" +
-	"\x04data\x18\x01 \x01(\fR\x04data2\x89\x05\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data2\xa3\x06\n" +
 	"\fAdminService\x12W\n" +
 	"\x06Backup\x12\x17.corvo.v1.BackupRequest\x1a\x18.corvo.v1.BackupResponse\"\x18\xa2\xb5\x18\x11\n" +
 	"\x05admin\x12\x04read\x18\a \x05\x90\x02\x010\x01\x12X\n" +
@@ -823,7 +932,10 @@ const file_corvo_v1_admin_proto_rawDesc = "" +
 	"ImportJobs\x12\x1b.corvo.v1.ImportJobsRequest\x1a\x1c.corvo.v1.ImportJobsResponse\"\x16\xa2\xb5\x18\x12\n" +
 	"\x05admin\x12\x05write\x18\x06 \x05\x12\x90\x01\n" +
 	"\tPurgeJobs\x12\x1a.corvo.v1.PurgeJobsRequest\x1a\x1b.corvo.v1.PurgeJobsResponse\"J\x92\xb5\x18\x122\x0eINTERNAL_ERROR@\x01\xa2\xb5\x18\x12\n" +
-	"\x05admin\x12\x05write\x18\a \x05\x82\xd3\xe4\x93\x02\x18:\x01*\"\x13/api/v1/admin/purge\x12m\n" +
+	"\x05admin\x12\x05write\x18\a \x05\x82\xd3\xe4\x93\x02\x18:\x01*\"\x13/api/v1/admin/purge\x12\x97\x01\n" +
+	"\n" +
+	"ForgetKeys\x12\x1b.corvo.v1.ForgetKeysRequest\x1a\x1c.corvo.v1.ForgetKeysResponse\"N\x92\xb5\x18\x102\x0eINTERNAL_ERROR\xa2\xb5\x18\x12\n" +
+	"\x05admin\x12\x05write\x18\a \x05\x82\xd3\xe4\x93\x02\x1e:\x01*\"\x19/api/v1/admin/forget-keys\x12m\n" +
 	"\x0eCaptureProfile\x12\x1f.corvo.v1.CaptureProfileRequest\x1a .corvo.v1.CaptureProfileResponse\"\x18\xa2\xb5\x18\x11\n" +
 	"\x05debug\x12\x04read\x18\a \x05\x90\x02\x01B)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
@@ -839,7 +951,7 @@ func file_corvo_v1_admin_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_admin_proto_rawDescData
 }
 
-var file_corvo_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_corvo_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_corvo_v1_admin_proto_goTypes = []any{
 	(*BackupRequest)(nil),          // 0: corvo.v1.BackupRequest
 	(*BackupResponse)(nil),         // 1: corvo.v1.BackupResponse
@@ -851,8 +963,10 @@ var file_corvo_v1_admin_proto_goTypes = []any{
 	(*ImportJobsResponse)(nil),     // 7: corvo.v1.ImportJobsResponse
 	(*PurgeJobsRequest)(nil),       // 8: corvo.v1.PurgeJobsRequest
 	(*PurgeJobsResponse)(nil),      // 9: corvo.v1.PurgeJobsResponse
-	(*CaptureProfileRequest)(nil),  // 10: corvo.v1.CaptureProfileRequest
-	(*CaptureProfileResponse)(nil), // 11: corvo.v1.CaptureProfileResponse
+	(*ForgetKeysRequest)(nil),      // 10: corvo.v1.ForgetKeysRequest
+	(*ForgetKeysResponse)(nil),     // 11: corvo.v1.ForgetKeysResponse
+	(*CaptureProfileRequest)(nil),  // 12: corvo.v1.CaptureProfileRequest
+	(*CaptureProfileResponse)(nil), // 13: corvo.v1.CaptureProfileResponse
 }
 var file_corvo_v1_admin_proto_depIdxs = []int32{
 	0,  // 0: corvo.v1.AdminService.Backup:input_type -> corvo.v1.BackupRequest
@@ -860,15 +974,17 @@ var file_corvo_v1_admin_proto_depIdxs = []int32{
 	4,  // 2: corvo.v1.AdminService.ExportJobs:input_type -> corvo.v1.ExportJobsRequest
 	6,  // 3: corvo.v1.AdminService.ImportJobs:input_type -> corvo.v1.ImportJobsRequest
 	8,  // 4: corvo.v1.AdminService.PurgeJobs:input_type -> corvo.v1.PurgeJobsRequest
-	10, // 5: corvo.v1.AdminService.CaptureProfile:input_type -> corvo.v1.CaptureProfileRequest
-	1,  // 6: corvo.v1.AdminService.Backup:output_type -> corvo.v1.BackupResponse
-	3,  // 7: corvo.v1.AdminService.Restore:output_type -> corvo.v1.RestoreResponse
-	5,  // 8: corvo.v1.AdminService.ExportJobs:output_type -> corvo.v1.ExportJobsResponse
-	7,  // 9: corvo.v1.AdminService.ImportJobs:output_type -> corvo.v1.ImportJobsResponse
-	9,  // 10: corvo.v1.AdminService.PurgeJobs:output_type -> corvo.v1.PurgeJobsResponse
-	11, // 11: corvo.v1.AdminService.CaptureProfile:output_type -> corvo.v1.CaptureProfileResponse
-	6,  // [6:12] is the sub-list for method output_type
-	0,  // [0:6] is the sub-list for method input_type
+	10, // 5: corvo.v1.AdminService.ForgetKeys:input_type -> corvo.v1.ForgetKeysRequest
+	12, // 6: corvo.v1.AdminService.CaptureProfile:input_type -> corvo.v1.CaptureProfileRequest
+	1,  // 7: corvo.v1.AdminService.Backup:output_type -> corvo.v1.BackupResponse
+	3,  // 8: corvo.v1.AdminService.Restore:output_type -> corvo.v1.RestoreResponse
+	5,  // 9: corvo.v1.AdminService.ExportJobs:output_type -> corvo.v1.ExportJobsResponse
+	7,  // 10: corvo.v1.AdminService.ImportJobs:output_type -> corvo.v1.ImportJobsResponse
+	9,  // 11: corvo.v1.AdminService.PurgeJobs:output_type -> corvo.v1.PurgeJobsResponse
+	11, // 12: corvo.v1.AdminService.ForgetKeys:output_type -> corvo.v1.ForgetKeysResponse
+	13, // 13: corvo.v1.AdminService.CaptureProfile:output_type -> corvo.v1.CaptureProfileResponse
+	7,  // [7:14] is the sub-list for method output_type
+	0,  // [0:7] is the sub-list for method input_type
 	0,  // [0:0] is the sub-list for extension type_name
 	0,  // [0:0] is the sub-list for extension extendee
 	0,  // [0:0] is the sub-list for field type_name
@@ -885,7 +1001,7 @@ func file_corvo_v1_admin_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_admin_proto_rawDesc), len(file_corvo_v1_admin_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

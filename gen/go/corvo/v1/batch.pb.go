@@ -1249,8 +1249,9 @@ func (x *GetChildrenRequest) GetMinIndex() uint64 {
 // `deleted`. The counts cover all queues, so they are 0 if your API key is limited to certain queues.
 type GetChildrenResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The number of children, including deleted ones. All counts reset to 0 when the server's retention period has passed
-	// since the last child finished.
+	// The number of children, including deleted ones. When the server's retention period has passed since the last child
+	// finished, all counts cover only the children that the search index still has. If memory is short, that can happen
+	// as soon as the job and its children have finished.
 	Total int64 `protobuf:"varint,1,opt,name=total,proto3" json:"total,omitempty"`
 	// The number of children that have not finished.
 	Pending int64 `protobuf:"varint,2,opt,name=pending,proto3" json:"pending,omitempty"`

@@ -121,7 +121,7 @@ const (
 	ConditionKind_CONDITION_KIND_WRONG_CLOCK ConditionKind = 15
 	// New jobs are rejected, because the disk is full.
 	ConditionKind_CONDITION_KIND_DISK_FULL ConditionKind = 16
-	// New jobs are rejected, because the memory limit is reached.
+	// New jobs are rejected, at least in the largest queue, because the memory is full.
 	ConditionKind_CONDITION_KIND_MEMORY_FULL ConditionKind = 17
 	// The node cannot read its data directory.
 	ConditionKind_CONDITION_KIND_DISK_FAILED ConditionKind = 18

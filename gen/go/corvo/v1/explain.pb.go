@@ -77,7 +77,7 @@ const (
 	ExplainReasonCode_EXPLAIN_REASON_CODE_EXPIRES ExplainReasonCode = 18
 	// The node that you asked is not the leader or is not ready, so it does not hand out jobs.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_NO_LEADER ExplainReasonCode = 19
-	// The job is held back by the batch or schedule given in `name`.
+	// The job is held back by what is given in `name`. That is `memory` for a workflow that waits for memory.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_HELD_BACK ExplainReasonCode = 20
 	// All workers for the job's queue are running as many jobs as they can. `limit` is their total capacity, `current` is
 	// how much of it is in use, and `workers` lists some of them. `ListQueues` omits these details.

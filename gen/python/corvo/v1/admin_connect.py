@@ -22,7 +22,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 from pyqwest import Client, SyncClient
 
-from .admin_pb2 import BackupRequest, BackupResponse, CaptureProfileRequest, CaptureProfileResponse, DESCRIPTOR, ExportJobsRequest, ExportJobsResponse, ImportJobsRequest, ImportJobsResponse, PurgeJobsRequest, PurgeJobsResponse, RestoreRequest, RestoreResponse
+from .admin_pb2 import BackupRequest, BackupResponse, CaptureProfileRequest, CaptureProfileResponse, DESCRIPTOR, ExportJobsRequest, ExportJobsResponse, ForgetKeysRequest, ForgetKeysResponse, ImportJobsRequest, ImportJobsResponse, PurgeJobsRequest, PurgeJobsResponse, RestoreRequest, RestoreResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
@@ -83,6 +83,14 @@ class AdminService(Protocol):
         Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is
         freed in the background. For files that also hold other jobs, this can take as long as the server's
         `--erase-within`. If you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def forget_keys(self, request: ForgetKeysRequest, ctx: RequestContext[ForgetKeysRequest, ForgetKeysResponse], /) -> ForgetKeysResponse:
+        """
+        Releases old idempotency keys in all namespaces, to free memory. A request that repeats such a key then creates a
+        second job. An unfinished job keeps its key until it has finished. If you select a namespace other than `default`,
+        the request fails with `INVALID_VALUE`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -184,6 +192,17 @@ class AdminServiceASGIApplication(ConnectASGIApplication[AdminService]):
                 ),
                 function=service.purge_jobs,
             ),
+            "/corvo.v1.AdminService/ForgetKeys": Endpoint.unary(
+                method=MethodInfo(
+                    name="ForgetKeys",
+                    service_name="corvo.v1.AdminService",
+                    input=ForgetKeysRequest,
+                    output=ForgetKeysResponse,
+                    idempotency_level=IdempotencyLevel.UNKNOWN,
+                    stream_type=StreamType.UNARY,
+                ),
+                function=service.forget_keys,
+            ),
             "/corvo.v1.AdminService/CaptureProfile": Endpoint.unary(
                 method=MethodInfo(
                     name="CaptureProfile",
@@ -273,6 +292,14 @@ class AdminServiceClient(ConnectClient, service=AdminService):
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),
+            "forget_keys": MethodInfo(
+                name="ForgetKeys",
+                service_name="corvo.v1.AdminService",
+                input=ForgetKeysRequest,
+                output=ForgetKeysResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
             "capture_profile": MethodInfo(
                 name="CaptureProfile",
                 service_name="corvo.v1.AdminService",
@@ -358,6 +385,20 @@ class AdminServiceClient(ConnectClient, service=AdminService):
             """
             ...
 
+        async def forget_keys(
+            self,
+            request: ForgetKeysRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> ForgetKeysResponse:
+            """
+            Releases old idempotency keys in all namespaces, to free memory. A request that repeats such a key then creates a
+            second job. An unfinished job keeps its key until it has finished. If you select a namespace other than `default`,
+            the request fails with `INVALID_VALUE`.
+            """
+            ...
+
         async def capture_profile(
             self,
             request: CaptureProfileRequest,
@@ -417,6 +458,14 @@ class AdminServiceSync(Protocol):
         Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is
         freed in the background. For files that also hold other jobs, this can take as long as the server's
         `--erase-within`. If you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def forget_keys(self, request: ForgetKeysRequest, ctx: RequestContext[ForgetKeysRequest, ForgetKeysResponse], /) -> ForgetKeysResponse:
+        """
+        Releases old idempotency keys in all namespaces, to free memory. A request that repeats such a key then creates a
+        second job. An unfinished job keeps its key until it has finished. If you select a namespace other than `default`,
+        the request fails with `INVALID_VALUE`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -512,6 +561,17 @@ class AdminServiceWSGIApplication(ConnectWSGIApplication[AdminServiceSync]):
                 ),
                 function=service.purge_jobs,
             ),
+            "/corvo.v1.AdminService/ForgetKeys": EndpointSync.unary(
+                method=MethodInfo(
+                    name="ForgetKeys",
+                    service_name="corvo.v1.AdminService",
+                    input=ForgetKeysRequest,
+                    output=ForgetKeysResponse,
+                    idempotency_level=IdempotencyLevel.UNKNOWN,
+                    stream_type=StreamType.UNARY,
+                ),
+                function=service.forget_keys,
+            ),
             "/corvo.v1.AdminService/CaptureProfile": EndpointSync.unary(
                 method=MethodInfo(
                     name="CaptureProfile",
@@ -601,6 +661,14 @@ class AdminServiceClientSync(ConnectClientSync, service=AdminServiceSync):
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),
+            "forget_keys": MethodInfo(
+                name="ForgetKeys",
+                service_name="corvo.v1.AdminService",
+                input=ForgetKeysRequest,
+                output=ForgetKeysResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
             "capture_profile": MethodInfo(
                 name="CaptureProfile",
                 service_name="corvo.v1.AdminService",
@@ -683,6 +751,20 @@ class AdminServiceClientSync(ConnectClientSync, service=AdminServiceSync):
             Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is
             freed in the background. For files that also hold other jobs, this can take as long as the server's
             `--erase-within`. If you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
+            """
+            ...
+
+        def forget_keys(
+            self,
+            request: ForgetKeysRequest,
+            *,
+            headers: Headers | Mapping[str, str] | None = None,
+            timeout_ms: int | None = None,
+        ) -> ForgetKeysResponse:
+            """
+            Releases old idempotency keys in all namespaces, to free memory. A request that repeats such a key then creates a
+            second job. An unfinished job keeps its key until it has finished. If you select a namespace other than `default`,
+            the request fails with `INVALID_VALUE`.
             """
             ...
 

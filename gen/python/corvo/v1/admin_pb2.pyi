@@ -104,6 +104,20 @@ class PurgeJobsResponse(_message.Message):
     cancelled: int
     def __init__(self, completed: _Optional[int] = ..., dead: _Optional[int] = ..., cancelled: _Optional[int] = ...) -> None: ...
 
+class ForgetKeysRequest(_message.Message):
+    __slots__ = ("older_than", "validate_only")
+    OLDER_THAN_FIELD_NUMBER: _ClassVar[int]
+    VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    older_than: str
+    validate_only: bool
+    def __init__(self, older_than: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+
+class ForgetKeysResponse(_message.Message):
+    __slots__ = ("keys",)
+    KEYS_FIELD_NUMBER: _ClassVar[int]
+    keys: int
+    def __init__(self, keys: _Optional[int] = ...) -> None: ...
+
 class CaptureProfileRequest(_message.Message):
     __slots__ = ("kind", "seconds")
     KIND_FIELD_NUMBER: _ClassVar[int]

@@ -61,6 +61,11 @@ class AdminServiceStub:
                 request_serializer=corvo_dot_v1_dot_admin__pb2.PurgeJobsRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_admin__pb2.PurgeJobsResponse.FromString,
                 _registered_method=True)
+        self.ForgetKeys = channel.unary_unary(
+                '/corvo.v1.AdminService/ForgetKeys',
+                request_serializer=corvo_dot_v1_dot_admin__pb2.ForgetKeysRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_admin__pb2.ForgetKeysResponse.FromString,
+                _registered_method=True)
         self.CaptureProfile = channel.unary_unary(
                 '/corvo.v1.AdminService/CaptureProfile',
                 request_serializer=corvo_dot_v1_dot_admin__pb2.CaptureProfileRequest.SerializeToString,
@@ -121,6 +126,15 @@ class AdminServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ForgetKeys(self, request, context):
+        """Releases old idempotency keys in all namespaces, to free memory. A request that repeats such a key then creates a
+        second job. An unfinished job keeps its key until it has finished. If you select a namespace other than `default`,
+        the request fails with `INVALID_VALUE`.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def CaptureProfile(self, request, context):
         """Records a CPU or memory profile of the node that you are connected to. If another profile is being recorded, the
         request fails with `PROFILE_RUNNING`. Over REST, use `GET /api/v1/debug/profile`.
@@ -156,6 +170,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.PurgeJobs,
                     request_deserializer=corvo_dot_v1_dot_admin__pb2.PurgeJobsRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_admin__pb2.PurgeJobsResponse.SerializeToString,
+            ),
+            'ForgetKeys': grpc.unary_unary_rpc_method_handler(
+                    servicer.ForgetKeys,
+                    request_deserializer=corvo_dot_v1_dot_admin__pb2.ForgetKeysRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_admin__pb2.ForgetKeysResponse.SerializeToString,
             ),
             'CaptureProfile': grpc.unary_unary_rpc_method_handler(
                     servicer.CaptureProfile,
@@ -300,6 +319,33 @@ class AdminService:
             '/corvo.v1.AdminService/PurgeJobs',
             corvo_dot_v1_dot_admin__pb2.PurgeJobsRequest.SerializeToString,
             corvo_dot_v1_dot_admin__pb2.PurgeJobsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ForgetKeys(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.AdminService/ForgetKeys',
+            corvo_dot_v1_dot_admin__pb2.ForgetKeysRequest.SerializeToString,
+            corvo_dot_v1_dot_admin__pb2.ForgetKeysResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -128,6 +128,7 @@ export enum Verb {
   ERASE_QUOTES = 118,
   CONTINUE_CALL = 119,
   DELETE_SIGNALS = 120,
+  FORGET_KEYS = 121,
 }
 
 /** The methods that have the `command` option. */

@@ -138,6 +138,10 @@ export const PurgeJobsRequestRules = /*@__PURE__*/ (() => ({
   olderThan: { ...noRules, maxLength: 64 },
 }))();
 
+export const ForgetKeysRequestRules = /*@__PURE__*/ (() => ({
+  olderThan: { ...noRules, required: true, maxLength: 64, format: 1 },
+}))();
+
 export const ReplayJobRequestRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
   from: { ...noRules, min: 1 },

@@ -31,6 +31,7 @@ export interface Responses {
   stopWorker: StopWorkerResponse;
   resumeWorker: ResumeWorkerResponse;
   purgeJobs: PurgeJobsResponse;
+  forgetKeys: ForgetKeysResponse;
   listIterations: ListIterationsResponse;
   replayJob: ReplayJobResponse;
   listApprovalPolicies: ApprovalPolicy[];
@@ -405,6 +406,10 @@ export interface PurgeJobsResponse {
   completed: number;
   dead: number;
   cancelled: number;
+}
+
+export interface ForgetKeysResponse {
+  keys: number;
 }
 
 export interface ListIterationsResponse {

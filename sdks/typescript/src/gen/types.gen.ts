@@ -1801,8 +1801,9 @@ export interface Dependencies {
  */
 export interface Children {
   /**
-   * The number of children, including deleted ones. All counts reset to 0 when the server's retention period has
-   * passed since the last child finished.
+   * The number of children, including deleted ones. When the server's retention period has passed since the last
+   * child finished, all counts cover only the children that the search index still has. If memory is short, that
+   * can happen as soon as the job and its children have finished.
    */
   total: number;
   /** The number of children that have not finished. */

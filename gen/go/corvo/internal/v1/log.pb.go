@@ -76,6 +76,8 @@ const (
 	InternalVerb_INTERNAL_VERB_ERASE_QUOTES InternalVerb = 118
 	// The body is a ContinueCallCommand.
 	InternalVerb_INTERNAL_VERB_CONTINUE_CALL InternalVerb = 119
+	// The body is a ForgetKeysCommand. It needs engine level 2.
+	InternalVerb_INTERNAL_VERB_FORGET_KEYS InternalVerb = 121
 )
 
 // Enum value maps for InternalVerb.
@@ -104,6 +106,7 @@ var (
 		98:  "INTERNAL_VERB_FAIL_DEPENDENTS",
 		118: "INTERNAL_VERB_ERASE_QUOTES",
 		119: "INTERNAL_VERB_CONTINUE_CALL",
+		121: "INTERNAL_VERB_FORGET_KEYS",
 	}
 	InternalVerb_value = map[string]int32{
 		"INTERNAL_VERB_UNSPECIFIED":       0,
@@ -129,6 +132,7 @@ var (
 		"INTERNAL_VERB_FAIL_DEPENDENTS":   98,
 		"INTERNAL_VERB_ERASE_QUOTES":      118,
 		"INTERNAL_VERB_CONTINUE_CALL":     119,
+		"INTERNAL_VERB_FORGET_KEYS":       121,
 	}
 )
 
@@ -177,6 +181,9 @@ type LogEntry struct {
 	// Memory for live jobs that was free on the leader, in bytes. Absent: more than half of it. Negative: live jobs grew
 	// beyond the limit. Namespaces that hold more than is free cannot add jobs.
 	FreeMemoryBytes *int64 `protobuf:"varint,6,opt,name=free_memory_bytes,json=freeMemoryBytes,proto3,oneof" json:"free_memory_bytes,omitempty"`
+	// From engine level 2: the memory that the namespaces used when the leader measured `free_memory_bytes`. The engine
+	// subtracts what has been added since then. Absent: what they use before this entry.
+	UsedMemoryBytes *uint64 `protobuf:"varint,7,opt,name=used_memory_bytes,json=usedMemoryBytes,proto3,oneof" json:"used_memory_bytes,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -249,6 +256,13 @@ func (x *LogEntry) GetClockStepMs() int64 {
 func (x *LogEntry) GetFreeMemoryBytes() int64 {
 	if x != nil && x.FreeMemoryBytes != nil {
 		return *x.FreeMemoryBytes
+	}
+	return 0
+}
+
+func (x *LogEntry) GetUsedMemoryBytes() uint64 {
+	if x != nil && x.UsedMemoryBytes != nil {
+		return *x.UsedMemoryBytes
 	}
 	return 0
 }
@@ -356,6 +370,107 @@ func (x *Command) GetQueueScope() string {
 	return ""
 }
 
+// Ends the first day of old idempotency keys early, in all namespaces of a shard.
+type ForgetKeysCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The keys that were taken before this serving time are affected, in milliseconds.
+	TakenBeforeMs uint64 `protobuf:"varint,1,opt,name=taken_before_ms,json=takenBeforeMs,proto3" json:"taken_before_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetKeysCommand) Reset() {
+	*x = ForgetKeysCommand{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetKeysCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetKeysCommand) ProtoMessage() {}
+
+func (x *ForgetKeysCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetKeysCommand.ProtoReflect.Descriptor instead.
+func (*ForgetKeysCommand) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ForgetKeysCommand) GetTakenBeforeMs() uint64 {
+	if x != nil {
+		return x.TakenBeforeMs
+	}
+	return 0
+}
+
+// The response to a ForgetKeysCommand.
+type ForgetKeysResult struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of keys that were released.
+	Keys uint32 `protobuf:"varint,1,opt,name=keys,proto3" json:"keys,omitempty"`
+	// The command has stopped early, and has to be repeated.
+	HasMore       bool `protobuf:"varint,2,opt,name=has_more,json=hasMore,proto3" json:"has_more,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetKeysResult) Reset() {
+	*x = ForgetKeysResult{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetKeysResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetKeysResult) ProtoMessage() {}
+
+func (x *ForgetKeysResult) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetKeysResult.ProtoReflect.Descriptor instead.
+func (*ForgetKeysResult) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *ForgetKeysResult) GetKeys() uint32 {
+	if x != nil {
+		return x.Keys
+	}
+	return 0
+}
+
+func (x *ForgetKeysResult) GetHasMore() bool {
+	if x != nil {
+		return x.HasMore
+	}
+	return false
+}
+
 // All server-wide webhooks and approval policies. Shard 0 has the originals, and this command replaces the copies in
 // another shard.
 type ServerSettingsCommand struct {
@@ -370,7 +485,7 @@ type ServerSettingsCommand struct {
 
 func (x *ServerSettingsCommand) Reset() {
 	*x = ServerSettingsCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -382,7 +497,7 @@ func (x *ServerSettingsCommand) String() string {
 func (*ServerSettingsCommand) ProtoMessage() {}
 
 func (x *ServerSettingsCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -395,7 +510,7 @@ func (x *ServerSettingsCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerSettingsCommand.ProtoReflect.Descriptor instead.
 func (*ServerSettingsCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{2}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ServerSettingsCommand) GetSettings() []*ServerSetting {
@@ -433,7 +548,7 @@ type ServerSetting struct {
 
 func (x *ServerSetting) Reset() {
 	*x = ServerSetting{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -445,7 +560,7 @@ func (x *ServerSetting) String() string {
 func (*ServerSetting) ProtoMessage() {}
 
 func (x *ServerSetting) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -458,7 +573,7 @@ func (x *ServerSetting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerSetting.ProtoReflect.Descriptor instead.
 func (*ServerSetting) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{3}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ServerSetting) GetKind() uint32 {
@@ -514,7 +629,7 @@ type LeadershipCommand struct {
 
 func (x *LeadershipCommand) Reset() {
 	*x = LeadershipCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -526,7 +641,7 @@ func (x *LeadershipCommand) String() string {
 func (*LeadershipCommand) ProtoMessage() {}
 
 func (x *LeadershipCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -539,7 +654,7 @@ func (x *LeadershipCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeadershipCommand.ProtoReflect.Descriptor instead.
 func (*LeadershipCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{4}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *LeadershipCommand) GetPauseMs() uint64 {
@@ -566,7 +681,7 @@ type ContinueCallCommand struct {
 
 func (x *ContinueCallCommand) Reset() {
 	*x = ContinueCallCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -578,7 +693,7 @@ func (x *ContinueCallCommand) String() string {
 func (*ContinueCallCommand) ProtoMessage() {}
 
 func (x *ContinueCallCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -591,7 +706,7 @@ func (x *ContinueCallCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContinueCallCommand.ProtoReflect.Descriptor instead.
 func (*ContinueCallCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{5}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ContinueCallCommand) GetJobId() string {
@@ -635,7 +750,7 @@ type ForgetWorkerCommand struct {
 
 func (x *ForgetWorkerCommand) Reset() {
 	*x = ForgetWorkerCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -647,7 +762,7 @@ func (x *ForgetWorkerCommand) String() string {
 func (*ForgetWorkerCommand) ProtoMessage() {}
 
 func (x *ForgetWorkerCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -660,7 +775,7 @@ func (x *ForgetWorkerCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetWorkerCommand.ProtoReflect.Descriptor instead.
 func (*ForgetWorkerCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{6}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ForgetWorkerCommand) GetWorkerId() string {
@@ -688,7 +803,7 @@ type FailDependentsCommand struct {
 
 func (x *FailDependentsCommand) Reset() {
 	*x = FailDependentsCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -700,7 +815,7 @@ func (x *FailDependentsCommand) String() string {
 func (*FailDependentsCommand) ProtoMessage() {}
 
 func (x *FailDependentsCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -713,7 +828,7 @@ func (x *FailDependentsCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailDependentsCommand.ProtoReflect.Descriptor instead.
 func (*FailDependentsCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{7}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *FailDependentsCommand) GetSerial() uint64 {
@@ -738,7 +853,7 @@ type StateHashCommand struct {
 
 func (x *StateHashCommand) Reset() {
 	*x = StateHashCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -750,7 +865,7 @@ func (x *StateHashCommand) String() string {
 func (*StateHashCommand) ProtoMessage() {}
 
 func (x *StateHashCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -763,7 +878,7 @@ func (x *StateHashCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashCommand.ProtoReflect.Descriptor instead.
 func (*StateHashCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{8}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *StateHashCommand) GetIndex() uint64 {
@@ -807,7 +922,7 @@ type PurgeCommand struct {
 
 func (x *PurgeCommand) Reset() {
 	*x = PurgeCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -819,7 +934,7 @@ func (x *PurgeCommand) String() string {
 func (*PurgeCommand) ProtoMessage() {}
 
 func (x *PurgeCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -832,7 +947,7 @@ func (x *PurgeCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeCommand.ProtoReflect.Descriptor instead.
 func (*PurgeCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{9}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *PurgeCommand) GetEndedBeforeMs() uint64 {
@@ -885,7 +1000,7 @@ type EraseQuotesCommand struct {
 
 func (x *EraseQuotesCommand) Reset() {
 	*x = EraseQuotesCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -897,7 +1012,7 @@ func (x *EraseQuotesCommand) String() string {
 func (*EraseQuotesCommand) ProtoMessage() {}
 
 func (x *EraseQuotesCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -910,7 +1025,7 @@ func (x *EraseQuotesCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseQuotesCommand.ProtoReflect.Descriptor instead.
 func (*EraseQuotesCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *EraseQuotesCommand) GetJobSeqs() []uint64 {
@@ -955,7 +1070,7 @@ type ServerRetention struct {
 
 func (x *ServerRetention) Reset() {
 	*x = ServerRetention{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -967,7 +1082,7 @@ func (x *ServerRetention) String() string {
 func (*ServerRetention) ProtoMessage() {}
 
 func (x *ServerRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -980,7 +1095,7 @@ func (x *ServerRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerRetention.ProtoReflect.Descriptor instead.
 func (*ServerRetention) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ServerRetention) GetCompletedMs() uint64 {
@@ -1040,7 +1155,7 @@ type PurgeResult struct {
 
 func (x *PurgeResult) Reset() {
 	*x = PurgeResult{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1052,7 +1167,7 @@ func (x *PurgeResult) String() string {
 func (*PurgeResult) ProtoMessage() {}
 
 func (x *PurgeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1065,7 +1180,7 @@ func (x *PurgeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeResult.ProtoReflect.Descriptor instead.
 func (*PurgeResult) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{12}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PurgeResult) GetCompleted() uint64 {
@@ -1100,7 +1215,7 @@ type ScheduleSlotsCommand struct {
 
 func (x *ScheduleSlotsCommand) Reset() {
 	*x = ScheduleSlotsCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1112,7 +1227,7 @@ func (x *ScheduleSlotsCommand) String() string {
 func (*ScheduleSlotsCommand) ProtoMessage() {}
 
 func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1125,7 +1240,7 @@ func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlotsCommand.ProtoReflect.Descriptor instead.
 func (*ScheduleSlotsCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{13}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ScheduleSlotsCommand) GetSlots() []*ScheduleSlots {
@@ -1146,7 +1261,7 @@ type ScheduleSlot struct {
 
 func (x *ScheduleSlot) Reset() {
 	*x = ScheduleSlot{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1158,7 +1273,7 @@ func (x *ScheduleSlot) String() string {
 func (*ScheduleSlot) ProtoMessage() {}
 
 func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1171,7 +1286,7 @@ func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlot.ProtoReflect.Descriptor instead.
 func (*ScheduleSlot) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{14}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ScheduleSlot) GetAtMs() uint64 {
@@ -1204,7 +1319,7 @@ type ScheduleSlots struct {
 
 func (x *ScheduleSlots) Reset() {
 	*x = ScheduleSlots{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1216,7 +1331,7 @@ func (x *ScheduleSlots) String() string {
 func (*ScheduleSlots) ProtoMessage() {}
 
 func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1229,7 +1344,7 @@ func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlots.ProtoReflect.Descriptor instead.
 func (*ScheduleSlots) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{15}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ScheduleSlots) GetSerial() uint64 {
@@ -1308,7 +1423,7 @@ type FinishedJobCommand struct {
 
 func (x *FinishedJobCommand) Reset() {
 	*x = FinishedJobCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1320,7 +1435,7 @@ func (x *FinishedJobCommand) String() string {
 func (*FinishedJobCommand) ProtoMessage() {}
 
 func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1333,7 +1448,7 @@ func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobCommand.ProtoReflect.Descriptor instead.
 func (*FinishedJobCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{16}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *FinishedJobCommand) GetRequest() []byte {
@@ -1405,7 +1520,7 @@ type AttachedValue struct {
 
 func (x *AttachedValue) Reset() {
 	*x = AttachedValue{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[17]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1417,7 +1532,7 @@ func (x *AttachedValue) String() string {
 func (*AttachedValue) ProtoMessage() {}
 
 func (x *AttachedValue) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[17]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1430,7 +1545,7 @@ func (x *AttachedValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedValue.ProtoReflect.Descriptor instead.
 func (*AttachedValue) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{17}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *AttachedValue) GetReference() []byte {
@@ -1468,7 +1583,7 @@ type FinishedJobFact struct {
 
 func (x *FinishedJobFact) Reset() {
 	*x = FinishedJobFact{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[18]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1480,7 +1595,7 @@ func (x *FinishedJobFact) String() string {
 func (*FinishedJobFact) ProtoMessage() {}
 
 func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[18]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1493,7 +1608,7 @@ func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobFact.ProtoReflect.Descriptor instead.
 func (*FinishedJobFact) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{18}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *FinishedJobFact) GetSeq() uint64 {
@@ -1542,15 +1657,17 @@ var File_corvo_internal_v1_log_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/log.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xa6\x02\n" +
+	"\x1bcorvo/internal/v1/log.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xed\x02\n" +
 	"\bLogEntry\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12!\n" +
 	"\fengine_level\x18\x02 \x01(\rR\vengineLevel\x12(\n" +
 	"\vlog_time_ms\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tlogTimeMs\x126\n" +
 	"\bcommands\x18\x04 \x03(\v2\x1a.corvo.internal.v1.CommandR\bcommands\x12,\n" +
 	"\rclock_step_ms\x18\x05 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vclockStepMs\x12/\n" +
-	"\x11free_memory_bytes\x18\x06 \x01(\x03H\x00R\x0ffreeMemoryBytes\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\x14\n" +
-	"\x12_free_memory_bytes\"\xcf\x01\n" +
+	"\x11free_memory_bytes\x18\x06 \x01(\x03H\x00R\x0ffreeMemoryBytes\x88\x01\x01\x12/\n" +
+	"\x11used_memory_bytes\x18\a \x01(\x04H\x01R\x0fusedMemoryBytes\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\x14\n" +
+	"\x12_free_memory_bytesB\x14\n" +
+	"\x12_used_memory_bytes\"\xcf\x01\n" +
 	"\aCommand\x12\x12\n" +
 	"\x04verb\x18\x01 \x01(\x05R\x04verb\x12\x14\n" +
 	"\x05flags\x18\x02 \x01(\rR\x05flags\x12\x1c\n" +
@@ -1559,7 +1676,12 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\frequest_hash\x18\x05 \x01(\fR\vrequestHash\x12\x12\n" +
 	"\x04body\x18\x06 \x01(\fR\x04body\x12\x1f\n" +
 	"\vqueue_scope\x18\a \x01(\tR\n" +
-	"queueScope:\x06\x9a\xb5\x18\x02\b\x01\"o\n" +
+	"queueScope:\x06\x9a\xb5\x18\x02\b\x01\";\n" +
+	"\x11ForgetKeysCommand\x12&\n" +
+	"\x0ftaken_before_ms\x18\x01 \x01(\x04R\rtakenBeforeMs\"A\n" +
+	"\x10ForgetKeysResult\x12\x12\n" +
+	"\x04keys\x18\x01 \x01(\rR\x04keys\x12\x19\n" +
+	"\bhas_more\x18\x02 \x01(\bR\ahasMore\"o\n" +
 	"\x15ServerSettingsCommand\x12<\n" +
 	"\bsettings\x18\x01 \x03(\v2 .corvo.internal.v1.ServerSettingR\bsettings\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\"\xa8\x01\n" +
@@ -1644,7 +1766,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"created_ms\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\x12\x14\n" +
 	"\x05queue\x18\x04 \x01(\fR\x05queue\x12\x18\n" +
 	"\asegment\x18\x05 \x01(\rR\asegment\x12\x16\n" +
-	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\xda\x05\n" +
+	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\xf9\x05\n" +
 	"\fInternalVerb\x12\x1d\n" +
 	"\x19INTERNAL_VERB_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18INTERNAL_VERB_BULK_START\x10*\x12\x1d\n" +
@@ -1668,7 +1790,8 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x1bINTERNAL_VERB_FORGET_WORKER\x10a\x12!\n" +
 	"\x1dINTERNAL_VERB_FAIL_DEPENDENTS\x10b\x12\x1e\n" +
 	"\x1aINTERNAL_VERB_ERASE_QUOTES\x10v\x12\x1f\n" +
-	"\x1bINTERNAL_VERB_CONTINUE_CALL\x10wB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x1bINTERNAL_VERB_CONTINUE_CALL\x10w\x12\x1d\n" +
+	"\x19INTERNAL_VERB_FORGET_KEYS\x10yB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_log_proto_rawDescOnce sync.Once
@@ -1683,37 +1806,39 @@ func file_corvo_internal_v1_log_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_internal_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_corvo_internal_v1_log_proto_goTypes = []any{
 	(InternalVerb)(0),             // 0: corvo.internal.v1.InternalVerb
 	(*LogEntry)(nil),              // 1: corvo.internal.v1.LogEntry
 	(*Command)(nil),               // 2: corvo.internal.v1.Command
-	(*ServerSettingsCommand)(nil), // 3: corvo.internal.v1.ServerSettingsCommand
-	(*ServerSetting)(nil),         // 4: corvo.internal.v1.ServerSetting
-	(*LeadershipCommand)(nil),     // 5: corvo.internal.v1.LeadershipCommand
-	(*ContinueCallCommand)(nil),   // 6: corvo.internal.v1.ContinueCallCommand
-	(*ForgetWorkerCommand)(nil),   // 7: corvo.internal.v1.ForgetWorkerCommand
-	(*FailDependentsCommand)(nil), // 8: corvo.internal.v1.FailDependentsCommand
-	(*StateHashCommand)(nil),      // 9: corvo.internal.v1.StateHashCommand
-	(*PurgeCommand)(nil),          // 10: corvo.internal.v1.PurgeCommand
-	(*EraseQuotesCommand)(nil),    // 11: corvo.internal.v1.EraseQuotesCommand
-	(*ServerRetention)(nil),       // 12: corvo.internal.v1.ServerRetention
-	(*PurgeResult)(nil),           // 13: corvo.internal.v1.PurgeResult
-	(*ScheduleSlotsCommand)(nil),  // 14: corvo.internal.v1.ScheduleSlotsCommand
-	(*ScheduleSlot)(nil),          // 15: corvo.internal.v1.ScheduleSlot
-	(*ScheduleSlots)(nil),         // 16: corvo.internal.v1.ScheduleSlots
-	(*FinishedJobCommand)(nil),    // 17: corvo.internal.v1.FinishedJobCommand
-	(*AttachedValue)(nil),         // 18: corvo.internal.v1.AttachedValue
-	(*FinishedJobFact)(nil),       // 19: corvo.internal.v1.FinishedJobFact
+	(*ForgetKeysCommand)(nil),     // 3: corvo.internal.v1.ForgetKeysCommand
+	(*ForgetKeysResult)(nil),      // 4: corvo.internal.v1.ForgetKeysResult
+	(*ServerSettingsCommand)(nil), // 5: corvo.internal.v1.ServerSettingsCommand
+	(*ServerSetting)(nil),         // 6: corvo.internal.v1.ServerSetting
+	(*LeadershipCommand)(nil),     // 7: corvo.internal.v1.LeadershipCommand
+	(*ContinueCallCommand)(nil),   // 8: corvo.internal.v1.ContinueCallCommand
+	(*ForgetWorkerCommand)(nil),   // 9: corvo.internal.v1.ForgetWorkerCommand
+	(*FailDependentsCommand)(nil), // 10: corvo.internal.v1.FailDependentsCommand
+	(*StateHashCommand)(nil),      // 11: corvo.internal.v1.StateHashCommand
+	(*PurgeCommand)(nil),          // 12: corvo.internal.v1.PurgeCommand
+	(*EraseQuotesCommand)(nil),    // 13: corvo.internal.v1.EraseQuotesCommand
+	(*ServerRetention)(nil),       // 14: corvo.internal.v1.ServerRetention
+	(*PurgeResult)(nil),           // 15: corvo.internal.v1.PurgeResult
+	(*ScheduleSlotsCommand)(nil),  // 16: corvo.internal.v1.ScheduleSlotsCommand
+	(*ScheduleSlot)(nil),          // 17: corvo.internal.v1.ScheduleSlot
+	(*ScheduleSlots)(nil),         // 18: corvo.internal.v1.ScheduleSlots
+	(*FinishedJobCommand)(nil),    // 19: corvo.internal.v1.FinishedJobCommand
+	(*AttachedValue)(nil),         // 20: corvo.internal.v1.AttachedValue
+	(*FinishedJobFact)(nil),       // 21: corvo.internal.v1.FinishedJobFact
 }
 var file_corvo_internal_v1_log_proto_depIdxs = []int32{
 	2,  // 0: corvo.internal.v1.LogEntry.commands:type_name -> corvo.internal.v1.Command
-	4,  // 1: corvo.internal.v1.ServerSettingsCommand.settings:type_name -> corvo.internal.v1.ServerSetting
-	12, // 2: corvo.internal.v1.PurgeCommand.retention:type_name -> corvo.internal.v1.ServerRetention
-	16, // 3: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
-	15, // 4: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
-	19, // 5: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
-	18, // 6: corvo.internal.v1.FinishedJobCommand.values:type_name -> corvo.internal.v1.AttachedValue
+	6,  // 1: corvo.internal.v1.ServerSettingsCommand.settings:type_name -> corvo.internal.v1.ServerSetting
+	14, // 2: corvo.internal.v1.PurgeCommand.retention:type_name -> corvo.internal.v1.ServerRetention
+	18, // 3: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
+	17, // 4: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
+	21, // 5: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
+	20, // 6: corvo.internal.v1.FinishedJobCommand.values:type_name -> corvo.internal.v1.AttachedValue
 	7,  // [7:7] is the sub-list for method output_type
 	7,  // [7:7] is the sub-list for method input_type
 	7,  // [7:7] is the sub-list for extension type_name
@@ -1727,14 +1852,14 @@ func file_corvo_internal_v1_log_proto_init() {
 		return
 	}
 	file_corvo_internal_v1_log_proto_msgTypes[0].OneofWrappers = []any{}
-	file_corvo_internal_v1_log_proto_msgTypes[9].OneofWrappers = []any{}
+	file_corvo_internal_v1_log_proto_msgTypes[11].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_log_proto_rawDesc), len(file_corvo_internal_v1_log_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   19,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

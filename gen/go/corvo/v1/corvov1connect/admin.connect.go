@@ -45,6 +45,8 @@ const (
 	AdminServiceImportJobsProcedure = "/corvo.v1.AdminService/ImportJobs"
 	// AdminServicePurgeJobsProcedure is the fully-qualified name of the AdminService's PurgeJobs RPC.
 	AdminServicePurgeJobsProcedure = "/corvo.v1.AdminService/PurgeJobs"
+	// AdminServiceForgetKeysProcedure is the fully-qualified name of the AdminService's ForgetKeys RPC.
+	AdminServiceForgetKeysProcedure = "/corvo.v1.AdminService/ForgetKeys"
 	// AdminServiceCaptureProfileProcedure is the fully-qualified name of the AdminService's
 	// CaptureProfile RPC.
 	AdminServiceCaptureProfileProcedure = "/corvo.v1.AdminService/CaptureProfile"
@@ -75,6 +77,10 @@ type AdminServiceClient interface {
 	// freed in the background. For files that also hold other jobs, this can take as long as the server's
 	// `--erase-within`. If you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
 	PurgeJobs(context.Context, *connect.Request[v1.PurgeJobsRequest]) (*connect.Response[v1.PurgeJobsResponse], error)
+	// Releases old idempotency keys in all namespaces, to free memory. A request that repeats such a key then creates a
+	// second job. An unfinished job keeps its key until it has finished. If you select a namespace other than `default`,
+	// the request fails with `INVALID_VALUE`.
+	ForgetKeys(context.Context, *connect.Request[v1.ForgetKeysRequest]) (*connect.Response[v1.ForgetKeysResponse], error)
 	// Records a CPU or memory profile of the node that you are connected to. If another profile is being recorded, the
 	// request fails with `PROFILE_RUNNING`. Over REST, use `GET /api/v1/debug/profile`.
 	CaptureProfile(context.Context, *connect.Request[v1.CaptureProfileRequest]) (*connect.Response[v1.CaptureProfileResponse], error)
@@ -123,6 +129,12 @@ func NewAdminServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 			connect.WithSchema(adminServiceMethods.ByName("PurgeJobs")),
 			connect.WithClientOptions(opts...),
 		),
+		forgetKeys: connect.NewClient[v1.ForgetKeysRequest, v1.ForgetKeysResponse](
+			httpClient,
+			baseURL+AdminServiceForgetKeysProcedure,
+			connect.WithSchema(adminServiceMethods.ByName("ForgetKeys")),
+			connect.WithClientOptions(opts...),
+		),
 		captureProfile: connect.NewClient[v1.CaptureProfileRequest, v1.CaptureProfileResponse](
 			httpClient,
 			baseURL+AdminServiceCaptureProfileProcedure,
@@ -140,6 +152,7 @@ type adminServiceClient struct {
 	exportJobs     *connect.Client[v1.ExportJobsRequest, v1.ExportJobsResponse]
 	importJobs     *connect.Client[v1.ImportJobsRequest, v1.ImportJobsResponse]
 	purgeJobs      *connect.Client[v1.PurgeJobsRequest, v1.PurgeJobsResponse]
+	forgetKeys     *connect.Client[v1.ForgetKeysRequest, v1.ForgetKeysResponse]
 	captureProfile *connect.Client[v1.CaptureProfileRequest, v1.CaptureProfileResponse]
 }
 
@@ -166,6 +179,11 @@ func (c *adminServiceClient) ImportJobs(ctx context.Context, req *connect.Reques
 // PurgeJobs calls corvo.v1.AdminService.PurgeJobs.
 func (c *adminServiceClient) PurgeJobs(ctx context.Context, req *connect.Request[v1.PurgeJobsRequest]) (*connect.Response[v1.PurgeJobsResponse], error) {
 	return c.purgeJobs.CallUnary(ctx, req)
+}
+
+// ForgetKeys calls corvo.v1.AdminService.ForgetKeys.
+func (c *adminServiceClient) ForgetKeys(ctx context.Context, req *connect.Request[v1.ForgetKeysRequest]) (*connect.Response[v1.ForgetKeysResponse], error) {
+	return c.forgetKeys.CallUnary(ctx, req)
 }
 
 // CaptureProfile calls corvo.v1.AdminService.CaptureProfile.
@@ -198,6 +216,10 @@ type AdminServiceHandler interface {
 	// freed in the background. For files that also hold other jobs, this can take as long as the server's
 	// `--erase-within`. If you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
 	PurgeJobs(context.Context, *connect.Request[v1.PurgeJobsRequest]) (*connect.Response[v1.PurgeJobsResponse], error)
+	// Releases old idempotency keys in all namespaces, to free memory. A request that repeats such a key then creates a
+	// second job. An unfinished job keeps its key until it has finished. If you select a namespace other than `default`,
+	// the request fails with `INVALID_VALUE`.
+	ForgetKeys(context.Context, *connect.Request[v1.ForgetKeysRequest]) (*connect.Response[v1.ForgetKeysResponse], error)
 	// Records a CPU or memory profile of the node that you are connected to. If another profile is being recorded, the
 	// request fails with `PROFILE_RUNNING`. Over REST, use `GET /api/v1/debug/profile`.
 	CaptureProfile(context.Context, *connect.Request[v1.CaptureProfileRequest]) (*connect.Response[v1.CaptureProfileResponse], error)
@@ -242,6 +264,12 @@ func NewAdminServiceHandler(svc AdminServiceHandler, opts ...connect.HandlerOpti
 		connect.WithSchema(adminServiceMethods.ByName("PurgeJobs")),
 		connect.WithHandlerOptions(opts...),
 	)
+	adminServiceForgetKeysHandler := connect.NewUnaryHandler(
+		AdminServiceForgetKeysProcedure,
+		svc.ForgetKeys,
+		connect.WithSchema(adminServiceMethods.ByName("ForgetKeys")),
+		connect.WithHandlerOptions(opts...),
+	)
 	adminServiceCaptureProfileHandler := connect.NewUnaryHandler(
 		AdminServiceCaptureProfileProcedure,
 		svc.CaptureProfile,
@@ -261,6 +289,8 @@ func NewAdminServiceHandler(svc AdminServiceHandler, opts ...connect.HandlerOpti
 			adminServiceImportJobsHandler.ServeHTTP(w, r)
 		case AdminServicePurgeJobsProcedure:
 			adminServicePurgeJobsHandler.ServeHTTP(w, r)
+		case AdminServiceForgetKeysProcedure:
+			adminServiceForgetKeysHandler.ServeHTTP(w, r)
 		case AdminServiceCaptureProfileProcedure:
 			adminServiceCaptureProfileHandler.ServeHTTP(w, r)
 		default:
@@ -290,6 +320,10 @@ func (UnimplementedAdminServiceHandler) ImportJobs(context.Context, *connect.Req
 
 func (UnimplementedAdminServiceHandler) PurgeJobs(context.Context, *connect.Request[v1.PurgeJobsRequest]) (*connect.Response[v1.PurgeJobsResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.AdminService.PurgeJobs is not implemented"))
+}
+
+func (UnimplementedAdminServiceHandler) ForgetKeys(context.Context, *connect.Request[v1.ForgetKeysRequest]) (*connect.Response[v1.ForgetKeysResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.AdminService.ForgetKeys is not implemented"))
 }
 
 func (UnimplementedAdminServiceHandler) CaptureProfile(context.Context, *connect.Request[v1.CaptureProfileRequest]) (*connect.Response[v1.CaptureProfileResponse], error) {

@@ -28,6 +28,7 @@ const (
 	AdminService_ExportJobs_FullMethodName     = "/corvo.v1.AdminService/ExportJobs"
 	AdminService_ImportJobs_FullMethodName     = "/corvo.v1.AdminService/ImportJobs"
 	AdminService_PurgeJobs_FullMethodName      = "/corvo.v1.AdminService/PurgeJobs"
+	AdminService_ForgetKeys_FullMethodName     = "/corvo.v1.AdminService/ForgetKeys"
 	AdminService_CaptureProfile_FullMethodName = "/corvo.v1.AdminService/CaptureProfile"
 )
 
@@ -61,6 +62,10 @@ type AdminServiceClient interface {
 	// freed in the background. For files that also hold other jobs, this can take as long as the server's
 	// `--erase-within`. If you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
 	PurgeJobs(ctx context.Context, in *PurgeJobsRequest, opts ...grpc.CallOption) (*PurgeJobsResponse, error)
+	// Releases old idempotency keys in all namespaces, to free memory. A request that repeats such a key then creates a
+	// second job. An unfinished job keeps its key until it has finished. If you select a namespace other than `default`,
+	// the request fails with `INVALID_VALUE`.
+	ForgetKeys(ctx context.Context, in *ForgetKeysRequest, opts ...grpc.CallOption) (*ForgetKeysResponse, error)
 	// Records a CPU or memory profile of the node that you are connected to. If another profile is being recorded, the
 	// request fails with `PROFILE_RUNNING`. Over REST, use `GET /api/v1/debug/profile`.
 	CaptureProfile(ctx context.Context, in *CaptureProfileRequest, opts ...grpc.CallOption) (*CaptureProfileResponse, error)
@@ -145,6 +150,16 @@ func (c *adminServiceClient) PurgeJobs(ctx context.Context, in *PurgeJobsRequest
 	return out, nil
 }
 
+func (c *adminServiceClient) ForgetKeys(ctx context.Context, in *ForgetKeysRequest, opts ...grpc.CallOption) (*ForgetKeysResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ForgetKeysResponse)
+	err := c.cc.Invoke(ctx, AdminService_ForgetKeys_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminServiceClient) CaptureProfile(ctx context.Context, in *CaptureProfileRequest, opts ...grpc.CallOption) (*CaptureProfileResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(CaptureProfileResponse)
@@ -185,6 +200,10 @@ type AdminServiceServer interface {
 	// freed in the background. For files that also hold other jobs, this can take as long as the server's
 	// `--erase-within`. If you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
 	PurgeJobs(context.Context, *PurgeJobsRequest) (*PurgeJobsResponse, error)
+	// Releases old idempotency keys in all namespaces, to free memory. A request that repeats such a key then creates a
+	// second job. An unfinished job keeps its key until it has finished. If you select a namespace other than `default`,
+	// the request fails with `INVALID_VALUE`.
+	ForgetKeys(context.Context, *ForgetKeysRequest) (*ForgetKeysResponse, error)
 	// Records a CPU or memory profile of the node that you are connected to. If another profile is being recorded, the
 	// request fails with `PROFILE_RUNNING`. Over REST, use `GET /api/v1/debug/profile`.
 	CaptureProfile(context.Context, *CaptureProfileRequest) (*CaptureProfileResponse, error)
@@ -212,6 +231,9 @@ func (UnimplementedAdminServiceServer) ImportJobs(context.Context, *ImportJobsRe
 }
 func (UnimplementedAdminServiceServer) PurgeJobs(context.Context, *PurgeJobsRequest) (*PurgeJobsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method PurgeJobs not implemented")
+}
+func (UnimplementedAdminServiceServer) ForgetKeys(context.Context, *ForgetKeysRequest) (*ForgetKeysResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ForgetKeys not implemented")
 }
 func (UnimplementedAdminServiceServer) CaptureProfile(context.Context, *CaptureProfileRequest) (*CaptureProfileResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CaptureProfile not implemented")
@@ -302,6 +324,24 @@ func _AdminService_PurgeJobs_Handler(srv interface{}, ctx context.Context, dec f
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AdminService_ForgetKeys_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ForgetKeysRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).ForgetKeys(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_ForgetKeys_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).ForgetKeys(ctx, req.(*ForgetKeysRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AdminService_CaptureProfile_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(CaptureProfileRequest)
 	if err := dec(in); err != nil {
@@ -334,6 +374,10 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "PurgeJobs",
 			Handler:    _AdminService_PurgeJobs_Handler,
+		},
+		{
+			MethodName: "ForgetKeys",
+			Handler:    _AdminService_ForgetKeys_Handler,
 		},
 		{
 			MethodName: "CaptureProfile",

@@ -33,6 +33,7 @@ class InternalVerb(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     INTERNAL_VERB_FAIL_DEPENDENTS: _ClassVar[InternalVerb]
     INTERNAL_VERB_ERASE_QUOTES: _ClassVar[InternalVerb]
     INTERNAL_VERB_CONTINUE_CALL: _ClassVar[InternalVerb]
+    INTERNAL_VERB_FORGET_KEYS: _ClassVar[InternalVerb]
 INTERNAL_VERB_UNSPECIFIED: InternalVerb
 INTERNAL_VERB_BULK_START: InternalVerb
 INTERNAL_VERB_SET_API_KEY: InternalVerb
@@ -56,22 +57,25 @@ INTERNAL_VERB_FORGET_WORKER: InternalVerb
 INTERNAL_VERB_FAIL_DEPENDENTS: InternalVerb
 INTERNAL_VERB_ERASE_QUOTES: InternalVerb
 INTERNAL_VERB_CONTINUE_CALL: InternalVerb
+INTERNAL_VERB_FORGET_KEYS: InternalVerb
 
 class LogEntry(_message.Message):
-    __slots__ = ("version", "engine_level", "log_time_ms", "commands", "clock_step_ms", "free_memory_bytes")
+    __slots__ = ("version", "engine_level", "log_time_ms", "commands", "clock_step_ms", "free_memory_bytes", "used_memory_bytes")
     VERSION_FIELD_NUMBER: _ClassVar[int]
     ENGINE_LEVEL_FIELD_NUMBER: _ClassVar[int]
     LOG_TIME_MS_FIELD_NUMBER: _ClassVar[int]
     COMMANDS_FIELD_NUMBER: _ClassVar[int]
     CLOCK_STEP_MS_FIELD_NUMBER: _ClassVar[int]
     FREE_MEMORY_BYTES_FIELD_NUMBER: _ClassVar[int]
+    USED_MEMORY_BYTES_FIELD_NUMBER: _ClassVar[int]
     version: int
     engine_level: int
     log_time_ms: int
     commands: _containers.RepeatedCompositeFieldContainer[Command]
     clock_step_ms: int
     free_memory_bytes: int
-    def __init__(self, version: _Optional[int] = ..., engine_level: _Optional[int] = ..., log_time_ms: _Optional[int] = ..., commands: _Optional[_Iterable[_Union[Command, _Mapping]]] = ..., clock_step_ms: _Optional[int] = ..., free_memory_bytes: _Optional[int] = ...) -> None: ...
+    used_memory_bytes: int
+    def __init__(self, version: _Optional[int] = ..., engine_level: _Optional[int] = ..., log_time_ms: _Optional[int] = ..., commands: _Optional[_Iterable[_Union[Command, _Mapping]]] = ..., clock_step_ms: _Optional[int] = ..., free_memory_bytes: _Optional[int] = ..., used_memory_bytes: _Optional[int] = ...) -> None: ...
 
 class Command(_message.Message):
     __slots__ = ("verb", "flags", "namespace", "principal", "request_hash", "body", "queue_scope")
@@ -90,6 +94,20 @@ class Command(_message.Message):
     body: bytes
     queue_scope: str
     def __init__(self, verb: _Optional[int] = ..., flags: _Optional[int] = ..., namespace: _Optional[str] = ..., principal: _Optional[str] = ..., request_hash: _Optional[bytes] = ..., body: _Optional[bytes] = ..., queue_scope: _Optional[str] = ...) -> None: ...
+
+class ForgetKeysCommand(_message.Message):
+    __slots__ = ("taken_before_ms",)
+    TAKEN_BEFORE_MS_FIELD_NUMBER: _ClassVar[int]
+    taken_before_ms: int
+    def __init__(self, taken_before_ms: _Optional[int] = ...) -> None: ...
+
+class ForgetKeysResult(_message.Message):
+    __slots__ = ("keys", "has_more")
+    KEYS_FIELD_NUMBER: _ClassVar[int]
+    HAS_MORE_FIELD_NUMBER: _ClassVar[int]
+    keys: int
+    has_more: bool
+    def __init__(self, keys: _Optional[int] = ..., has_more: _Optional[bool] = ...) -> None: ...
 
 class ServerSettingsCommand(_message.Message):
     __slots__ = ("settings", "version")

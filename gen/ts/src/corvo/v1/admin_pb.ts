@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/admin.proto.
  */
 export const file_corvo_v1_admin: GenFile = /*@__PURE__*/
-  fileDesc("ChRjb3J2by92MS9hZG1pbi5wcm90bxIIY29ydm8udjEiDwoNQmFja3VwUmVxdWVzdCIeCg5CYWNrdXBSZXNwb25zZRIMCgRkYXRhGAEgASgMIkoKDlJlc3RvcmVSZXF1ZXN0EgwKBGRhdGEYASABKAwSEgoKY2x1c3Rlcl9pZBgCIAEoCRIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCKcAQoPUmVzdG9yZVJlc3BvbnNlEhYKDmNvbnRlbnRfZGlnZXN0GAEgASgJEhEKCWxpdmVfam9icxgCIAEoBBIVCg1maW5pc2hlZF9qb2JzGAMgASgEEg4KBnF1ZXVlcxgEIAEoBBISCgpjbHVzdGVyX2lkGAUgASgJEhEKCWxvZ19pbmRleBgGIAEoBBIQCgh3YXJuaW5ncxgHIAMoCSImChFFeHBvcnRKb2JzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkiIgoSRXhwb3J0Sm9ic1Jlc3BvbnNlEgwKBGRhdGEYASABKAwicwoRSW1wb3J0Sm9ic1JlcXVlc3QSDAoEZGF0YRgBIAEoDBIRCgluYW1lc3BhY2UYAiABKAkSDQoFc3RhdGUYAyADKAkSFgoOc2tpcF93b3JrZmxvd3MYBCABKAgSFgoNdmFsaWRhdGVfb25seRi+ASABKAgihQEKEkltcG9ydEpvYnNSZXNwb25zZRIVCg1yZXN0b3JlZF9qb2JzGAEgASgEEhEKCW5hbWVzcGFjZRgCIAEoCRIUCgxza2lwcGVkX2pvYnMYAyABKAQSEAoId2FybmluZ3MYBCADKAkSHQoVc2tpcHBlZF93b3JrZmxvd19qb2JzGAUgASgEIkYKEFB1cmdlSm9ic1JlcXVlc3QSGgoKb2xkZXJfdGhhbhgBIAEoCUIGirUYAmBAEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIl8KEVB1cmdlSm9ic1Jlc3BvbnNlEhkKCWNvbXBsZXRlZBgBIAEoBEIGirUYAhgBEhQKBGRlYWQYAiABKARCBoq1GAIYARIZCgljYW5jZWxsZWQYAyABKARCBoq1GAIYASI2ChVDYXB0dXJlUHJvZmlsZVJlcXVlc3QSDAoEa2luZBgBIAEoCRIPCgdzZWNvbmRzGAIgASgNIiYKFkNhcHR1cmVQcm9maWxlUmVzcG9uc2USDAoEZGF0YRgBIAEoDDKJBQoMQWRtaW5TZXJ2aWNlElcKBkJhY2t1cBIXLmNvcnZvLnYxLkJhY2t1cFJlcXVlc3QaGC5jb3J2by52MS5CYWNrdXBSZXNwb25zZSIYkAIBorUYEQoFYWRtaW4SBHJlYWQYByAFMAESWAoHUmVzdG9yZRIYLmNvcnZvLnYxLlJlc3RvcmVSZXF1ZXN0GhkuY29ydm8udjEuUmVzdG9yZVJlc3BvbnNlIhaitRgSCgVhZG1pbhIFd3JpdGUYByAFKAESYwoKRXhwb3J0Sm9icxIbLmNvcnZvLnYxLkV4cG9ydEpvYnNSZXF1ZXN0GhwuY29ydm8udjEuRXhwb3J0Sm9ic1Jlc3BvbnNlIhiQAgGitRgRCgVhZG1pbhIEcmVhZBgDIAUwARJfCgpJbXBvcnRKb2JzEhsuY29ydm8udjEuSW1wb3J0Sm9ic1JlcXVlc3QaHC5jb3J2by52MS5JbXBvcnRKb2JzUmVzcG9uc2UiFqK1GBIKBWFkbWluEgV3cml0ZRgGIAUSkAEKCVB1cmdlSm9icxIaLmNvcnZvLnYxLlB1cmdlSm9ic1JlcXVlc3QaGy5jb3J2by52MS5QdXJnZUpvYnNSZXNwb25zZSJKkrUYEjIOSU5URVJOQUxfRVJST1JAAaK1GBIKBWFkbWluEgV3cml0ZRgHIAWC0+STAhg6ASoiEy9hcGkvdjEvYWRtaW4vcHVyZ2USbQoOQ2FwdHVyZVByb2ZpbGUSHy5jb3J2by52MS5DYXB0dXJlUHJvZmlsZVJlcXVlc3QaIC5jb3J2by52MS5DYXB0dXJlUHJvZmlsZVJlc3BvbnNlIhiQAgGitRgRCgVkZWJ1ZxIEcmVhZBgHIAVCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_google_api_annotations]);
+  fileDesc("ChRjb3J2by92MS9hZG1pbi5wcm90bxIIY29ydm8udjEiDwoNQmFja3VwUmVxdWVzdCIeCg5CYWNrdXBSZXNwb25zZRIMCgRkYXRhGAEgASgMIkoKDlJlc3RvcmVSZXF1ZXN0EgwKBGRhdGEYASABKAwSEgoKY2x1c3Rlcl9pZBgCIAEoCRIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCKcAQoPUmVzdG9yZVJlc3BvbnNlEhYKDmNvbnRlbnRfZGlnZXN0GAEgASgJEhEKCWxpdmVfam9icxgCIAEoBBIVCg1maW5pc2hlZF9qb2JzGAMgASgEEg4KBnF1ZXVlcxgEIAEoBBISCgpjbHVzdGVyX2lkGAUgASgJEhEKCWxvZ19pbmRleBgGIAEoBBIQCgh3YXJuaW5ncxgHIAMoCSImChFFeHBvcnRKb2JzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkiIgoSRXhwb3J0Sm9ic1Jlc3BvbnNlEgwKBGRhdGEYASABKAwicwoRSW1wb3J0Sm9ic1JlcXVlc3QSDAoEZGF0YRgBIAEoDBIRCgluYW1lc3BhY2UYAiABKAkSDQoFc3RhdGUYAyADKAkSFgoOc2tpcF93b3JrZmxvd3MYBCABKAgSFgoNdmFsaWRhdGVfb25seRi+ASABKAgihQEKEkltcG9ydEpvYnNSZXNwb25zZRIVCg1yZXN0b3JlZF9qb2JzGAEgASgEEhEKCW5hbWVzcGFjZRgCIAEoCRIUCgxza2lwcGVkX2pvYnMYAyABKAQSEAoId2FybmluZ3MYBCADKAkSHQoVc2tpcHBlZF93b3JrZmxvd19qb2JzGAUgASgEIkYKEFB1cmdlSm9ic1JlcXVlc3QSGgoKb2xkZXJfdGhhbhgBIAEoCUIGirUYAmBAEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIl8KEVB1cmdlSm9ic1Jlc3BvbnNlEhkKCWNvbXBsZXRlZBgBIAEoBEIGirUYAhgBEhQKBGRlYWQYAiABKARCBoq1GAIYARIZCgljYW5jZWxsZWQYAyABKARCBoq1GAIYASJMChFGb3JnZXRLZXlzUmVxdWVzdBIfCgpvbGRlcl90aGFuGAEgASgJQguKtRgHWAFgQJgBARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIqChJGb3JnZXRLZXlzUmVzcG9uc2USFAoEa2V5cxgBIAEoBEIGirUYAhgBIjYKFUNhcHR1cmVQcm9maWxlUmVxdWVzdBIMCgRraW5kGAEgASgJEg8KB3NlY29uZHMYAiABKA0iJgoWQ2FwdHVyZVByb2ZpbGVSZXNwb25zZRIMCgRkYXRhGAEgASgMMqMGCgxBZG1pblNlcnZpY2USVwoGQmFja3VwEhcuY29ydm8udjEuQmFja3VwUmVxdWVzdBoYLmNvcnZvLnYxLkJhY2t1cFJlc3BvbnNlIhiQAgGitRgRCgVhZG1pbhIEcmVhZBgHIAUwARJYCgdSZXN0b3JlEhguY29ydm8udjEuUmVzdG9yZVJlcXVlc3QaGS5jb3J2by52MS5SZXN0b3JlUmVzcG9uc2UiFqK1GBIKBWFkbWluEgV3cml0ZRgHIAUoARJjCgpFeHBvcnRKb2JzEhsuY29ydm8udjEuRXhwb3J0Sm9ic1JlcXVlc3QaHC5jb3J2by52MS5FeHBvcnRKb2JzUmVzcG9uc2UiGJACAaK1GBEKBWFkbWluEgRyZWFkGAMgBTABEl8KCkltcG9ydEpvYnMSGy5jb3J2by52MS5JbXBvcnRKb2JzUmVxdWVzdBocLmNvcnZvLnYxLkltcG9ydEpvYnNSZXNwb25zZSIWorUYEgoFYWRtaW4SBXdyaXRlGAYgBRKQAQoJUHVyZ2VKb2JzEhouY29ydm8udjEuUHVyZ2VKb2JzUmVxdWVzdBobLmNvcnZvLnYxLlB1cmdlSm9ic1Jlc3BvbnNlIkqStRgSMg5JTlRFUk5BTF9FUlJPUkABorUYEgoFYWRtaW4SBXdyaXRlGAcgBYLT5JMCGDoBKiITL2FwaS92MS9hZG1pbi9wdXJnZRKXAQoKRm9yZ2V0S2V5cxIbLmNvcnZvLnYxLkZvcmdldEtleXNSZXF1ZXN0GhwuY29ydm8udjEuRm9yZ2V0S2V5c1Jlc3BvbnNlIk6StRgQMg5JTlRFUk5BTF9FUlJPUqK1GBIKBWFkbWluEgV3cml0ZRgHIAWC0+STAh46ASoiGS9hcGkvdjEvYWRtaW4vZm9yZ2V0LWtleXMSbQoOQ2FwdHVyZVByb2ZpbGUSHy5jb3J2by52MS5DYXB0dXJlUHJvZmlsZVJlcXVlc3QaIC5jb3J2by52MS5DYXB0dXJlUHJvZmlsZVJlc3BvbnNlIhiQAgGitRgRCgVkZWJ1ZxIEcmVhZBgHIAVCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_google_api_annotations]);
 
 /**
  * The parameters of `Backup`.
@@ -363,6 +363,57 @@ export const PurgeJobsResponseSchema: GenMessage<PurgeJobsResponse> = /*@__PURE_
   messageDesc(file_corvo_v1_admin, 9);
 
 /**
+ * The parameters of `ForgetKeys`.
+ *
+ * @generated from message corvo.v1.ForgetKeysRequest
+ */
+export type ForgetKeysRequest = Message<"corvo.v1.ForgetKeysRequest"> & {
+  /**
+   * Releases the keys that were taken more than this long ago, for example `1h`. Choose an age beyond which your
+   * producers no longer repeat a request.
+   *
+   * @generated from field: string older_than = 1;
+   */
+  olderThan: string;
+
+  /**
+   * Checks the request without executing it. You get the error that the real request would return, or an empty response
+   * if it would succeed.
+   *
+   * @generated from field: bool validate_only = 190;
+   */
+  validateOnly: boolean;
+};
+
+/**
+ * Describes the message corvo.v1.ForgetKeysRequest.
+ * Use `create(ForgetKeysRequestSchema)` to create a new message.
+ */
+export const ForgetKeysRequestSchema: GenMessage<ForgetKeysRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_admin, 10);
+
+/**
+ * The result of `ForgetKeys`.
+ *
+ * @generated from message corvo.v1.ForgetKeysResponse
+ */
+export type ForgetKeysResponse = Message<"corvo.v1.ForgetKeysResponse"> & {
+  /**
+   * The number of keys that were released.
+   *
+   * @generated from field: uint64 keys = 1;
+   */
+  keys: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.ForgetKeysResponse.
+ * Use `create(ForgetKeysResponseSchema)` to create a new message.
+ */
+export const ForgetKeysResponseSchema: GenMessage<ForgetKeysResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_admin, 11);
+
+/**
  * The parameters of `CaptureProfile`.
  *
  * @generated from message corvo.v1.CaptureProfileRequest
@@ -390,7 +441,7 @@ export type CaptureProfileRequest = Message<"corvo.v1.CaptureProfileRequest"> & 
  * Use `create(CaptureProfileRequestSchema)` to create a new message.
  */
 export const CaptureProfileRequestSchema: GenMessage<CaptureProfileRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_admin, 10);
+  messageDesc(file_corvo_v1_admin, 12);
 
 /**
  * The result of `CaptureProfile`.
@@ -412,7 +463,7 @@ export type CaptureProfileResponse = Message<"corvo.v1.CaptureProfileResponse"> 
  * Use `create(CaptureProfileResponseSchema)` to create a new message.
  */
 export const CaptureProfileResponseSchema: GenMessage<CaptureProfileResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_admin, 11);
+  messageDesc(file_corvo_v1_admin, 13);
 
 /**
  * Backs up, restores, exports and purges a server's data, and profiles the server. The REST endpoints for backups,
@@ -483,6 +534,18 @@ export const AdminService: GenService<{
     methodKind: "unary";
     input: typeof PurgeJobsRequestSchema;
     output: typeof PurgeJobsResponseSchema;
+  },
+  /**
+   * Releases old idempotency keys in all namespaces, to free memory. A request that repeats such a key then creates a
+   * second job. An unfinished job keeps its key until it has finished. If you select a namespace other than `default`,
+   * the request fails with `INVALID_VALUE`.
+   *
+   * @generated from rpc corvo.v1.AdminService.ForgetKeys
+   */
+  forgetKeys: {
+    methodKind: "unary";
+    input: typeof ForgetKeysRequestSchema;
+    output: typeof ForgetKeysResponseSchema;
   },
   /**
    * Records a CPU or memory profile of the node that you are connected to. If another profile is being recorded, the

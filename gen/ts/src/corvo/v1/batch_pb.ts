@@ -734,8 +734,9 @@ export const GetChildrenRequestSchema: GenMessage<GetChildrenRequest> = /*@__PUR
  */
 export type GetChildrenResponse = Message<"corvo.v1.GetChildrenResponse"> & {
   /**
-   * The number of children, including deleted ones. All counts reset to 0 when the server's retention period has passed
-   * since the last child finished.
+   * The number of children, including deleted ones. When the server's retention period has passed since the last child
+   * finished, all counts cover only the children that the search index still has. If memory is short, that can happen
+   * as soon as the job and its children have finished.
    *
    * @generated from field: int64 total = 1;
    */

@@ -278,7 +278,7 @@ export enum ConditionKind {
   DISK_FULL = 16,
 
   /**
-   * New jobs are rejected, because the memory limit is reached.
+   * New jobs are rejected, at least in the largest queue, because the memory is full.
    *
    * @generated from enum value: CONDITION_KIND_MEMORY_FULL = 17;
    */

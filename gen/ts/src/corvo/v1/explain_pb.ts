@@ -503,7 +503,7 @@ export enum ExplainReasonCode {
   NO_LEADER = 19,
 
   /**
-   * The job is held back by the batch or schedule given in `name`.
+   * The job is held back by what is given in `name`. That is `memory` for a workflow that waits for memory.
    *
    * @generated from enum value: EXPLAIN_REASON_CODE_HELD_BACK = 20;
    */

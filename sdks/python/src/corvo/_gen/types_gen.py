@@ -2677,8 +2677,9 @@ class Children:
     queues.
 
     Attributes:
-        total: The number of children, including deleted ones. All counts reset to 0 when the server's
-            retention period has passed since the last child finished.
+        total: The number of children, including deleted ones. When the server's retention period has passed
+            since the last child finished, all counts cover only the children that the search index still has. If
+            memory is short, that can happen as soon as the job and its children have finished.
         pending: The number of children that have not finished.
         succeeded: The number of children that were completed.
         failed: The number of children in the `dead` state.

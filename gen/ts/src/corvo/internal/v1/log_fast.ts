@@ -26,6 +26,10 @@ export class LogEntryReader extends Reader {
   freeMemoryBytesLo = -0;
   freeMemoryBytesHi = -0;
   hasFreeMemoryBytes = false;
+  usedMemoryBytes = -0;
+  usedMemoryBytesLo = -0;
+  usedMemoryBytesHi = -0;
+  hasUsedMemoryBytes = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -45,6 +49,10 @@ export class LogEntryReader extends Reader {
     this.freeMemoryBytesLo = 0;
     this.freeMemoryBytesHi = 0;
     this.hasFreeMemoryBytes = false;
+    this.usedMemoryBytes = 0;
+    this.usedMemoryBytesLo = 0;
+    this.usedMemoryBytesHi = 0;
+    this.hasUsedMemoryBytes = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -171,6 +179,26 @@ export class LogEntryReader extends Reader {
           this.hasFreeMemoryBytes = true;
           break;
         }
+        case 7: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.usedMemoryBytes = this.usedMemoryBytesLo = short >> 2;
+            this.usedMemoryBytesHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.usedMemoryBytes = this.hi * 4294967296 + this.lo;
+            this.usedMemoryBytesLo = this.lo;
+            this.usedMemoryBytesHi = this.hi;
+            pos = this.pos;
+          }
+          this.hasUsedMemoryBytes = true;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -187,6 +215,7 @@ export const LogEntryTag = {
   commands: 34,
   clockStepMs: 40,
   freeMemoryBytes: 48,
+  usedMemoryBytes: 56,
 } as const;
 
 /** What `encodeLogEntry` writes. What is absent or zero is not written. */
@@ -197,6 +226,7 @@ export interface LogEntryInit {
   commands?: readonly CommandInit[];
   clockStepMs?: number | bigint;
   freeMemoryBytes?: number | bigint;
+  usedMemoryBytes?: number | bigint;
 }
 
 let commandsOfLogEntry = 0;
@@ -214,6 +244,7 @@ export function encodeLogEntry(w: Writer, init: LogEntryInit): void {
   }
   if (init.clockStepMs !== undefined && init.clockStepMs != 0) putInt64OrBigInt(w, 40, init.clockStepMs);
   if (init.freeMemoryBytes !== undefined) putInt64OrBigInt(w, 48, init.freeMemoryBytes);
+  if (init.usedMemoryBytes !== undefined) putInt64OrBigInt(w, 56, init.usedMemoryBytes);
 }
 
 /** Reads corvo.internal.v1.Command. */

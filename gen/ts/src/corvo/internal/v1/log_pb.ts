@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/log.proto.
  */
 export const file_corvo_internal_v1_log: GenFile = /*@__PURE__*/
-  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9sb2cucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIt0BCghMb2dFbnRyeRIPCgd2ZXJzaW9uGAEgASgNEhQKDGVuZ2luZV9sZXZlbBgCIAEoDRIdCgtsb2dfdGltZV9tcxgDIAEoBEIIirUYBDICbXMSLAoIY29tbWFuZHMYBCADKAsyGi5jb3J2by5pbnRlcm5hbC52MS5Db21tYW5kEh8KDWNsb2NrX3N0ZXBfbXMYBSABKANCCIq1GAQyAm1zEh4KEWZyZWVfbWVtb3J5X2J5dGVzGAYgASgDSACIAQE6Bpq1GAIIAUIUChJfZnJlZV9tZW1vcnlfYnl0ZXMijQEKB0NvbW1hbmQSDAoEdmVyYhgBIAEoBRINCgVmbGFncxgCIAEoDRIRCgluYW1lc3BhY2UYAyABKAkSEQoJcHJpbmNpcGFsGAQgASgJEhQKDHJlcXVlc3RfaGFzaBgFIAEoDBIMCgRib2R5GAYgASgMEhMKC3F1ZXVlX3Njb3BlGAcgASgJOgaatRgCCAEiXAoVU2VydmVyU2V0dGluZ3NDb21tYW5kEjIKCHNldHRpbmdzGAEgAygLMiAuY29ydm8uaW50ZXJuYWwudjEuU2VydmVyU2V0dGluZxIPCgd2ZXJzaW9uGAIgASgEInkKDVNlcnZlclNldHRpbmcSDAoEa2luZBgBIAEoDRIOCgZzZXJpYWwYAiABKAQSCgoCaWQYAyABKAkSDwoHY29udGVudBgEIAEoDBIPCgdlbmFibGVkGAUgASgIEhwKCmNyZWF0ZWRfbXMYBiABKARCCIq1GAQyAm1zIjcKEUxlYWRlcnNoaXBDb21tYW5kEhoKCHBhdXNlX21zGAEgASgEQgiKtRgEMgJtczoGmrUYAggBImIKE0NvbnRpbnVlQ2FsbENvbW1hbmQSDgoGam9iX2lkGAEgASgJEhEKCXBhcmVudF9pZBgCIAEoCRIMCgRzdGVwGAMgASgJEhIKCmFmdGVyX3N0ZXAYBCABKAk6Bpq1GAIIASI6ChNGb3JnZXRXb3JrZXJDb21tYW5kEhEKCXdvcmtlcl9pZBgBIAEoCRIQCghob3N0bmFtZRgCIAEoCSInChVGYWlsRGVwZW5kZW50c0NvbW1hbmQSDgoGc2VyaWFsGAEgASgEIk4KEFN0YXRlSGFzaENvbW1hbmQSDQoFaW5kZXgYASABKAQSEAoIaGFzaF9sb3cYAiABKA0SEQoJaGFzaF9oaWdoGAMgASgNOgaatRgCCAEi8QEKDFB1cmdlQ29tbWFuZBIhCg9lbmRlZF9iZWZvcmVfbXMYASABKARCCIq1GAQyAm1zEjUKCXJldGVudGlvbhgCIAEoCzIiLmNvcnZvLmludGVybmFsLnYxLlNlcnZlclJldGVudGlvbhImCg9mb3JnZXRfYWZ0ZXJfbXMYAyABKARCCIq1GAQyAm1zSACIAQESDQoFZXJhc2UYBCABKAgSHgoRY2hlY2tlZF9kZWxldGlvbnMYBSABKARIAYgBAToGmrUYAggBQhIKEF9mb3JnZXRfYWZ0ZXJfbXNCFAoSX2NoZWNrZWRfZGVsZXRpb25zIlYKEkVyYXNlUXVvdGVzQ29tbWFuZBIQCghqb2Jfc2VxcxgBIAMoBBIXCg9maXJzdF9ldmVudF9zZXEYAiABKAQSFQoNYXVkaXRfc2VyaWFscxgDIAMoBCK+AQoPU2VydmVyUmV0ZW50aW9uEh4KDGNvbXBsZXRlZF9tcxgBIAEoBEIIirUYBDICbXMSGQoHZGVhZF9tcxgCIAEoBEIIirUYBDICbXMSHgoMY2FuY2VsbGVkX21zGAMgASgEQgiKtRgEMgJtcxIRCgltYXhfYnl0ZXMYBCABKAQSFwoPc2hhcmRfbWF4X2J5dGVzGAUgASgEEhwKCmdlbmVyYWxfbXMYBiABKARCCIq1GAQyAm1zOgaatRgCCAEiQQoLUHVyZ2VSZXN1bHQSEQoJY29tcGxldGVkGAEgASgEEgwKBGRlYWQYAiABKAQSEQoJY2FuY2VsbGVkGAMgASgEIk8KFFNjaGVkdWxlU2xvdHNDb21tYW5kEi8KBXNsb3RzGAEgAygLMiAuY29ydm8uaW50ZXJuYWwudjEuU2NoZWR1bGVTbG90czoGmrUYAggBIicKDFNjaGVkdWxlU2xvdBIXCgVhdF9tcxgBIAEoBEIIirUYBDICbXMixwEKDVNjaGVkdWxlU2xvdHMSDgoGc2VyaWFsGAEgASgEEhAKCHJldmlzaW9uGAIgASgNEhoKCGFmdGVyX21zGAMgASgEQgiKtRgEMgJtcxItCgRwYXN0GAQgAygLMh8uY29ydm8uaW50ZXJuYWwudjEuU2NoZWR1bGVTbG90EhIKCnBhc3RfdG90YWwYBSABKA0SGgoIdW50aWxfbXMYBiABKARCCIq1GAQyAm1zEhkKB25leHRfbXMYByABKARCCIq1GAQyAm1zIukBChJGaW5pc2hlZEpvYkNvbW1hbmQSDwoHcmVxdWVzdBgBIAEoDBIUCgxhcmNoaXZlZF9qb2IYAiABKAwSDwoHc2VnbWVudBgDIAEoDRIOCgZvZmZzZXQYBCABKA0SMgoGb3RoZXJzGAUgAygLMiIuY29ydm8uaW50ZXJuYWwudjEuRmluaXNoZWRKb2JGYWN0EjAKBnZhbHVlcxgGIAMoCzIgLmNvcnZvLmludGVybmFsLnYxLkF0dGFjaGVkVmFsdWUSDwoHZGFtYWdlZBgHIAEoCBIMCgRsb3N0GAggASgIOgaatRgCCAEiOwoNQXR0YWNoZWRWYWx1ZRIRCglyZWZlcmVuY2UYASABKAwSDwoHY29udGVudBgCIAEoDDoGmrUYAggBIoMBCg9GaW5pc2hlZEpvYkZhY3QSCwoDc2VxGAEgASgEEg0KBXN0YXRlGAIgASgNEhwKCmNyZWF0ZWRfbXMYAyABKARCCIq1GAQyAm1zEg0KBXF1ZXVlGAQgASgMEg8KB3NlZ21lbnQYBSABKA0SDgoGb2Zmc2V0GAYgASgNOgaatRgCCAEq2gUKDEludGVybmFsVmVyYhIdChlJTlRFUk5BTF9WRVJCX1VOU1BFQ0lGSUVEEAASHAoYSU5URVJOQUxfVkVSQl9CVUxLX1NUQVJUECoSHQoZSU5URVJOQUxfVkVSQl9TRVRfQVBJX0tFWRAzEhYKEklOVEVSTkFMX1ZFUkJfVElDSxBAEhwKGElOVEVSTkFMX1ZFUkJfTEVBREVSU0hJUBBBEhwKGElOVEVSTkFMX1ZFUkJfU1RBVEVfSEFTSBBCEhcKE0lOVEVSTkFMX1ZFUkJfUFVSR0UQQxIgChxJTlRFUk5BTF9WRVJCX1NDSEVEVUxFX1NMT1RTEEQSHAoYSU5URVJOQUxfVkVSQl9CVUxLX0NIVU5LEEgSIwofSU5URVJOQUxfVkVSQl9XRUJIT09LX0RFTElWRVJFRBBMEhcKE0lOVEVSTkFMX1ZFUkJfQVVESVQQUBIbChdJTlRFUk5BTF9WRVJCX0tFWVNfVVNFRBBREh0KGUlOVEVSTkFMX1ZFUkJfQVVUSF9TRUNSRVQQUhIdChlJTlRFUk5BTF9WRVJCX0VORF9TRVNTSU9OEFMSHAoYSU5URVJOQUxfVkVSQl9TRVRfTUVNQkVSEFQSHwobSU5URVJOQUxfVkVSQl9SRU1PVkVfTUVNQkVSEFUSIQodSU5URVJOQUxfVkVSQl9QTEFDRV9OQU1FU1BBQ0UQVhIhCh1JTlRFUk5BTF9WRVJCX1NFUlZFUl9TRVRUSU5HUxBZEh4KGklOVEVSTkFMX1ZFUkJfUFVUX0RPQ1VNRU5UEFoSHwobSU5URVJOQUxfVkVSQl9GT1JHRVRfV09SS0VSEGESIQodSU5URVJOQUxfVkVSQl9GQUlMX0RFUEVOREVOVFMQYhIeChpJTlRFUk5BTF9WRVJCX0VSQVNFX1FVT1RFUxB2Eh8KG0lOVEVSTkFMX1ZFUkJfQ09OVElOVUVfQ0FMTBB3QjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
+  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9sb2cucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIpMCCghMb2dFbnRyeRIPCgd2ZXJzaW9uGAEgASgNEhQKDGVuZ2luZV9sZXZlbBgCIAEoDRIdCgtsb2dfdGltZV9tcxgDIAEoBEIIirUYBDICbXMSLAoIY29tbWFuZHMYBCADKAsyGi5jb3J2by5pbnRlcm5hbC52MS5Db21tYW5kEh8KDWNsb2NrX3N0ZXBfbXMYBSABKANCCIq1GAQyAm1zEh4KEWZyZWVfbWVtb3J5X2J5dGVzGAYgASgDSACIAQESHgoRdXNlZF9tZW1vcnlfYnl0ZXMYByABKARIAYgBAToGmrUYAggBQhQKEl9mcmVlX21lbW9yeV9ieXRlc0IUChJfdXNlZF9tZW1vcnlfYnl0ZXMijQEKB0NvbW1hbmQSDAoEdmVyYhgBIAEoBRINCgVmbGFncxgCIAEoDRIRCgluYW1lc3BhY2UYAyABKAkSEQoJcHJpbmNpcGFsGAQgASgJEhQKDHJlcXVlc3RfaGFzaBgFIAEoDBIMCgRib2R5GAYgASgMEhMKC3F1ZXVlX3Njb3BlGAcgASgJOgaatRgCCAEiLAoRRm9yZ2V0S2V5c0NvbW1hbmQSFwoPdGFrZW5fYmVmb3JlX21zGAEgASgEIjIKEEZvcmdldEtleXNSZXN1bHQSDAoEa2V5cxgBIAEoDRIQCghoYXNfbW9yZRgCIAEoCCJcChVTZXJ2ZXJTZXR0aW5nc0NvbW1hbmQSMgoIc2V0dGluZ3MYASADKAsyIC5jb3J2by5pbnRlcm5hbC52MS5TZXJ2ZXJTZXR0aW5nEg8KB3ZlcnNpb24YAiABKAQieQoNU2VydmVyU2V0dGluZxIMCgRraW5kGAEgASgNEg4KBnNlcmlhbBgCIAEoBBIKCgJpZBgDIAEoCRIPCgdjb250ZW50GAQgASgMEg8KB2VuYWJsZWQYBSABKAgSHAoKY3JlYXRlZF9tcxgGIAEoBEIIirUYBDICbXMiNwoRTGVhZGVyc2hpcENvbW1hbmQSGgoIcGF1c2VfbXMYASABKARCCIq1GAQyAm1zOgaatRgCCAEiYgoTQ29udGludWVDYWxsQ29tbWFuZBIOCgZqb2JfaWQYASABKAkSEQoJcGFyZW50X2lkGAIgASgJEgwKBHN0ZXAYAyABKAkSEgoKYWZ0ZXJfc3RlcBgEIAEoCToGmrUYAggBIjoKE0ZvcmdldFdvcmtlckNvbW1hbmQSEQoJd29ya2VyX2lkGAEgASgJEhAKCGhvc3RuYW1lGAIgASgJIicKFUZhaWxEZXBlbmRlbnRzQ29tbWFuZBIOCgZzZXJpYWwYASABKAQiTgoQU3RhdGVIYXNoQ29tbWFuZBINCgVpbmRleBgBIAEoBBIQCghoYXNoX2xvdxgCIAEoDRIRCgloYXNoX2hpZ2gYAyABKA06Bpq1GAIIASLxAQoMUHVyZ2VDb21tYW5kEiEKD2VuZGVkX2JlZm9yZV9tcxgBIAEoBEIIirUYBDICbXMSNQoJcmV0ZW50aW9uGAIgASgLMiIuY29ydm8uaW50ZXJuYWwudjEuU2VydmVyUmV0ZW50aW9uEiYKD2ZvcmdldF9hZnRlcl9tcxgDIAEoBEIIirUYBDICbXNIAIgBARINCgVlcmFzZRgEIAEoCBIeChFjaGVja2VkX2RlbGV0aW9ucxgFIAEoBEgBiAEBOgaatRgCCAFCEgoQX2ZvcmdldF9hZnRlcl9tc0IUChJfY2hlY2tlZF9kZWxldGlvbnMiVgoSRXJhc2VRdW90ZXNDb21tYW5kEhAKCGpvYl9zZXFzGAEgAygEEhcKD2ZpcnN0X2V2ZW50X3NlcRgCIAEoBBIVCg1hdWRpdF9zZXJpYWxzGAMgAygEIr4BCg9TZXJ2ZXJSZXRlbnRpb24SHgoMY29tcGxldGVkX21zGAEgASgEQgiKtRgEMgJtcxIZCgdkZWFkX21zGAIgASgEQgiKtRgEMgJtcxIeCgxjYW5jZWxsZWRfbXMYAyABKARCCIq1GAQyAm1zEhEKCW1heF9ieXRlcxgEIAEoBBIXCg9zaGFyZF9tYXhfYnl0ZXMYBSABKAQSHAoKZ2VuZXJhbF9tcxgGIAEoBEIIirUYBDICbXM6Bpq1GAIIASJBCgtQdXJnZVJlc3VsdBIRCgljb21wbGV0ZWQYASABKAQSDAoEZGVhZBgCIAEoBBIRCgljYW5jZWxsZWQYAyABKAQiTwoUU2NoZWR1bGVTbG90c0NvbW1hbmQSLwoFc2xvdHMYASADKAsyIC5jb3J2by5pbnRlcm5hbC52MS5TY2hlZHVsZVNsb3RzOgaatRgCCAEiJwoMU2NoZWR1bGVTbG90EhcKBWF0X21zGAEgASgEQgiKtRgEMgJtcyLHAQoNU2NoZWR1bGVTbG90cxIOCgZzZXJpYWwYASABKAQSEAoIcmV2aXNpb24YAiABKA0SGgoIYWZ0ZXJfbXMYAyABKARCCIq1GAQyAm1zEi0KBHBhc3QYBCADKAsyHy5jb3J2by5pbnRlcm5hbC52MS5TY2hlZHVsZVNsb3QSEgoKcGFzdF90b3RhbBgFIAEoDRIaCgh1bnRpbF9tcxgGIAEoBEIIirUYBDICbXMSGQoHbmV4dF9tcxgHIAEoBEIIirUYBDICbXMi6QEKEkZpbmlzaGVkSm9iQ29tbWFuZBIPCgdyZXF1ZXN0GAEgASgMEhQKDGFyY2hpdmVkX2pvYhgCIAEoDBIPCgdzZWdtZW50GAMgASgNEg4KBm9mZnNldBgEIAEoDRIyCgZvdGhlcnMYBSADKAsyIi5jb3J2by5pbnRlcm5hbC52MS5GaW5pc2hlZEpvYkZhY3QSMAoGdmFsdWVzGAYgAygLMiAuY29ydm8uaW50ZXJuYWwudjEuQXR0YWNoZWRWYWx1ZRIPCgdkYW1hZ2VkGAcgASgIEgwKBGxvc3QYCCABKAg6Bpq1GAIIASI7Cg1BdHRhY2hlZFZhbHVlEhEKCXJlZmVyZW5jZRgBIAEoDBIPCgdjb250ZW50GAIgASgMOgaatRgCCAEigwEKD0ZpbmlzaGVkSm9iRmFjdBILCgNzZXEYASABKAQSDQoFc3RhdGUYAiABKA0SHAoKY3JlYXRlZF9tcxgDIAEoBEIIirUYBDICbXMSDQoFcXVldWUYBCABKAwSDwoHc2VnbWVudBgFIAEoDRIOCgZvZmZzZXQYBiABKA06Bpq1GAIIASr5BQoMSW50ZXJuYWxWZXJiEh0KGUlOVEVSTkFMX1ZFUkJfVU5TUEVDSUZJRUQQABIcChhJTlRFUk5BTF9WRVJCX0JVTEtfU1RBUlQQKhIdChlJTlRFUk5BTF9WRVJCX1NFVF9BUElfS0VZEDMSFgoSSU5URVJOQUxfVkVSQl9USUNLEEASHAoYSU5URVJOQUxfVkVSQl9MRUFERVJTSElQEEESHAoYSU5URVJOQUxfVkVSQl9TVEFURV9IQVNIEEISFwoTSU5URVJOQUxfVkVSQl9QVVJHRRBDEiAKHElOVEVSTkFMX1ZFUkJfU0NIRURVTEVfU0xPVFMQRBIcChhJTlRFUk5BTF9WRVJCX0JVTEtfQ0hVTksQSBIjCh9JTlRFUk5BTF9WRVJCX1dFQkhPT0tfREVMSVZFUkVEEEwSFwoTSU5URVJOQUxfVkVSQl9BVURJVBBQEhsKF0lOVEVSTkFMX1ZFUkJfS0VZU19VU0VEEFESHQoZSU5URVJOQUxfVkVSQl9BVVRIX1NFQ1JFVBBSEh0KGUlOVEVSTkFMX1ZFUkJfRU5EX1NFU1NJT04QUxIcChhJTlRFUk5BTF9WRVJCX1NFVF9NRU1CRVIQVBIfChtJTlRFUk5BTF9WRVJCX1JFTU9WRV9NRU1CRVIQVRIhCh1JTlRFUk5BTF9WRVJCX1BMQUNFX05BTUVTUEFDRRBWEiEKHUlOVEVSTkFMX1ZFUkJfU0VSVkVSX1NFVFRJTkdTEFkSHgoaSU5URVJOQUxfVkVSQl9QVVRfRE9DVU1FTlQQWhIfChtJTlRFUk5BTF9WRVJCX0ZPUkdFVF9XT1JLRVIQYRIhCh1JTlRFUk5BTF9WRVJCX0ZBSUxfREVQRU5ERU5UUxBiEh4KGklOVEVSTkFMX1ZFUkJfRVJBU0VfUVVPVEVTEHYSHwobSU5URVJOQUxfVkVSQl9DT05USU5VRV9DQUxMEHcSHQoZSU5URVJOQUxfVkVSQl9GT1JHRVRfS0VZUxB5QjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
 
 /**
  * Payload of one Raft entry: all commands that the leader proposed in one turn of the event loop.
@@ -66,6 +66,14 @@ export type LogEntry = Message<"corvo.internal.v1.LogEntry"> & {
    * @generated from field: optional int64 free_memory_bytes = 6;
    */
   freeMemoryBytes?: bigint | undefined;
+
+  /**
+   * From engine level 2: the memory that the namespaces used when the leader measured `free_memory_bytes`. The engine
+   * subtracts what has been added since then. Absent: what they use before this entry.
+   *
+   * @generated from field: optional uint64 used_memory_bytes = 7;
+   */
+  usedMemoryBytes?: bigint | undefined;
 };
 
 /**
@@ -142,6 +150,55 @@ export const CommandSchema: GenMessage<Command> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_log, 1);
 
 /**
+ * Ends the first day of old idempotency keys early, in all namespaces of a shard.
+ *
+ * @generated from message corvo.internal.v1.ForgetKeysCommand
+ */
+export type ForgetKeysCommand = Message<"corvo.internal.v1.ForgetKeysCommand"> & {
+  /**
+   * The keys that were taken before this serving time are affected, in milliseconds.
+   *
+   * @generated from field: uint64 taken_before_ms = 1;
+   */
+  takenBeforeMs: bigint;
+};
+
+/**
+ * Describes the message corvo.internal.v1.ForgetKeysCommand.
+ * Use `create(ForgetKeysCommandSchema)` to create a new message.
+ */
+export const ForgetKeysCommandSchema: GenMessage<ForgetKeysCommand> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_log, 2);
+
+/**
+ * The response to a ForgetKeysCommand.
+ *
+ * @generated from message corvo.internal.v1.ForgetKeysResult
+ */
+export type ForgetKeysResult = Message<"corvo.internal.v1.ForgetKeysResult"> & {
+  /**
+   * The number of keys that were released.
+   *
+   * @generated from field: uint32 keys = 1;
+   */
+  keys: number;
+
+  /**
+   * The command has stopped early, and has to be repeated.
+   *
+   * @generated from field: bool has_more = 2;
+   */
+  hasMore: boolean;
+};
+
+/**
+ * Describes the message corvo.internal.v1.ForgetKeysResult.
+ * Use `create(ForgetKeysResultSchema)` to create a new message.
+ */
+export const ForgetKeysResultSchema: GenMessage<ForgetKeysResult> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_log, 3);
+
+/**
  * All server-wide webhooks and approval policies. Shard 0 has the originals, and this command replaces the copies in
  * another shard.
  *
@@ -168,7 +225,7 @@ export type ServerSettingsCommand = Message<"corvo.internal.v1.ServerSettingsCom
  * Use `create(ServerSettingsCommandSchema)` to create a new message.
  */
 export const ServerSettingsCommandSchema: GenMessage<ServerSettingsCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 2);
+  messageDesc(file_corvo_internal_v1_log, 4);
 
 /**
  * One server-wide webhook or approval policy.
@@ -224,7 +281,7 @@ export type ServerSetting = Message<"corvo.internal.v1.ServerSetting"> & {
  * Use `create(ServerSettingSchema)` to create a new message.
  */
 export const ServerSettingSchema: GenMessage<ServerSetting> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 3);
+  messageDesc(file_corvo_internal_v1_log, 5);
 
 /**
  * First command of a new leader, and of a leader that has stalled. It is always the first command of its entry.
@@ -245,7 +302,7 @@ export type LeadershipCommand = Message<"corvo.internal.v1.LeadershipCommand"> &
  * Use `create(LeadershipCommandSchema)` to create a new message.
  */
 export const LeadershipCommandSchema: GenMessage<LeadershipCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 4);
+  messageDesc(file_corvo_internal_v1_log, 6);
 
 /**
  * Continues a call whose parent was retried after the child had finished. The leader attaches the child's record.
@@ -287,7 +344,7 @@ export type ContinueCallCommand = Message<"corvo.internal.v1.ContinueCallCommand
  * Use `create(ContinueCallCommandSchema)` to create a new message.
  */
 export const ContinueCallCommandSchema: GenMessage<ContinueCallCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 5);
+  messageDesc(file_corvo_internal_v1_log, 7);
 
 /**
  * Removes a worker that has reported that it is exiting, unless it still holds a job.
@@ -315,7 +372,7 @@ export type ForgetWorkerCommand = Message<"corvo.internal.v1.ForgetWorkerCommand
  * Use `create(ForgetWorkerCommandSchema)` to create a new message.
  */
 export const ForgetWorkerCommandSchema: GenMessage<ForgetWorkerCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 6);
+  messageDesc(file_corvo_internal_v1_log, 8);
 
 /**
  * Fails the jobs that wait for a dependency that the leader has found neither in memory nor in the archive.
@@ -336,7 +393,7 @@ export type FailDependentsCommand = Message<"corvo.internal.v1.FailDependentsCom
  * Use `create(FailDependentsCommandSchema)` to create a new message.
  */
 export const FailDependentsCommandSchema: GenMessage<FailDependentsCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 7);
+  messageDesc(file_corvo_internal_v1_log, 9);
 
 /**
  * State hash of the leader. A replica with another hash stops.
@@ -371,7 +428,7 @@ export type StateHashCommand = Message<"corvo.internal.v1.StateHashCommand"> & {
  * Use `create(StateHashCommandSchema)` to create a new message.
  */
 export const StateHashCommandSchema: GenMessage<StateHashCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 8);
+  messageDesc(file_corvo_internal_v1_log, 10);
 
 /**
  * Deletes finished jobs. It deletes whole cohorts, so a job stays until the newest job of its cohort is old enough.
@@ -421,7 +478,7 @@ export type PurgeCommand = Message<"corvo.internal.v1.PurgeCommand"> & {
  * Use `create(PurgeCommandSchema)` to create a new message.
  */
 export const PurgeCommandSchema: GenMessage<PurgeCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 9);
+  messageDesc(file_corvo_internal_v1_log, 11);
 
 /**
  * Removes the texts that events, webhook deliveries and audit records quote from jobs that no longer exist.
@@ -456,7 +513,7 @@ export type EraseQuotesCommand = Message<"corvo.internal.v1.EraseQuotesCommand">
  * Use `create(EraseQuotesCommandSchema)` to create a new message.
  */
 export const EraseQuotesCommandSchema: GenMessage<EraseQuotesCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 10);
+  messageDesc(file_corvo_internal_v1_log, 12);
 
 /**
  * The leader's retention flags.
@@ -512,7 +569,7 @@ export type ServerRetention = Message<"corvo.internal.v1.ServerRetention"> & {
  * Use `create(ServerRetentionSchema)` to create a new message.
  */
 export const ServerRetentionSchema: GenMessage<ServerRetention> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 11);
+  messageDesc(file_corvo_internal_v1_log, 13);
 
 /**
  * The finished jobs that a PurgeCommand has deleted.
@@ -547,7 +604,7 @@ export type PurgeResult = Message<"corvo.internal.v1.PurgeResult"> & {
  * Use `create(PurgeResultSchema)` to create a new message.
  */
 export const PurgeResultSchema: GenMessage<PurgeResult> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 12);
+  messageDesc(file_corvo_internal_v1_log, 14);
 
 /**
  * Slots of schedules, computed with the leader's time zone data.
@@ -568,7 +625,7 @@ export type ScheduleSlotsCommand = Message<"corvo.internal.v1.ScheduleSlotsComma
  * Use `create(ScheduleSlotsCommandSchema)` to create a new message.
  */
 export const ScheduleSlotsCommandSchema: GenMessage<ScheduleSlotsCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 13);
+  messageDesc(file_corvo_internal_v1_log, 15);
 
 /**
  * One slot.
@@ -589,7 +646,7 @@ export type ScheduleSlot = Message<"corvo.internal.v1.ScheduleSlot"> & {
  * Use `create(ScheduleSlotSchema)` to create a new message.
  */
 export const ScheduleSlotSchema: GenMessage<ScheduleSlot> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 14);
+  messageDesc(file_corvo_internal_v1_log, 16);
 
 /**
  * Slots of one schedule. Ignored if the schedule was deleted or changed in the meantime, or has these slots already.
@@ -652,7 +709,7 @@ export type ScheduleSlots = Message<"corvo.internal.v1.ScheduleSlots"> & {
  * Use `create(ScheduleSlotsSchema)` to create a new message.
  */
 export const ScheduleSlotsSchema: GenMessage<ScheduleSlots> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 15);
+  messageDesc(file_corvo_internal_v1_log, 17);
 
 /**
  * A public request on a finished job, or on jobs that depend on finished jobs. The leader adds what it found in the
@@ -724,7 +781,7 @@ export type FinishedJobCommand = Message<"corvo.internal.v1.FinishedJobCommand">
  * Use `create(FinishedJobCommandSchema)` to create a new message.
  */
 export const FinishedJobCommandSchema: GenMessage<FinishedJobCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 16);
+  messageDesc(file_corvo_internal_v1_log, 18);
 
 /**
  * A large payload or checkpoint that the leader has read from the archive.
@@ -752,7 +809,7 @@ export type AttachedValue = Message<"corvo.internal.v1.AttachedValue"> & {
  * Use `create(AttachedValueSchema)` to create a new message.
  */
 export const AttachedValueSchema: GenMessage<AttachedValue> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 17);
+  messageDesc(file_corvo_internal_v1_log, 19);
 
 /**
  * What the archive contains about a job.
@@ -808,7 +865,7 @@ export type FinishedJobFact = Message<"corvo.internal.v1.FinishedJobFact"> & {
  * Use `create(FinishedJobFactSchema)` to create a new message.
  */
 export const FinishedJobFactSchema: GenMessage<FinishedJobFact> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 18);
+  messageDesc(file_corvo_internal_v1_log, 20);
 
 /**
  * The commands that the server creates itself. All other commands are public requests, and their verbs are declared by
@@ -977,6 +1034,13 @@ export enum InternalVerb {
    * @generated from enum value: INTERNAL_VERB_CONTINUE_CALL = 119;
    */
   CONTINUE_CALL = 119,
+
+  /**
+   * The body is a ForgetKeysCommand. It needs engine level 2.
+   *
+   * @generated from enum value: INTERNAL_VERB_FORGET_KEYS = 121;
+   */
+  FORGET_KEYS = 121,
 }
 
 /**
