@@ -446,7 +446,7 @@ type StepRecord struct {
 	// The `fingerprint` with which the step was started.
 	Fingerprint string `protobuf:"bytes,28,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
 	// The `fingerprint_fields` with which the step was started.
-	FingerprintFields string `protobuf:"bytes,225,opt,name=fingerprint_fields,json=fingerprintFields,proto3" json:"fingerprint_fields,omitempty"`
+	FingerprintFields string `protobuf:"bytes,50,opt,name=fingerprint_fields,json=fingerprintFields,proto3" json:"fingerprint_fields,omitempty"`
 	// How many attempts of the function have failed since the step started, or since a retry opened it again.
 	Failures uint32 `protobuf:"varint,29,opt,name=failures,proto3" json:"failures,omitempty"`
 	// The maximum number of attempts of the function, or 0 if the job's maximum applies.
@@ -2300,7 +2300,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x05state\x18\x03 \x01(\x0e2\x13.corvo.v1.UndoStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x15\n" +
 	"\x06job_id\x18\x04 \x01(\tR\x05jobId\x12\x1c\n" +
 	"\tundecided\x18\x05 \x01(\bR\tundecided\x12\x12\n" +
-	"\x04kept\x18\x06 \x01(\bR\x04kept\"\xd7\n" +
+	"\x04kept\x18\x06 \x01(\bR\x04kept\"\xd6\n" +
 	"\n" +
 	"\n" +
 	"StepRecord\x12\x1a\n" +
@@ -2335,8 +2335,8 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\freserved_usd\x18\x19 \x01(\x01R\vreservedUsd\x12%\n" +
 	"\x0ecost_estimated\x18\x1a \x01(\bR\rcostEstimated\x12\x1f\n" +
 	"\ahold_id\x18\x1b \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x06holdId\x12 \n" +
-	"\vfingerprint\x18\x1c \x01(\tR\vfingerprint\x12.\n" +
-	"\x12fingerprint_fields\x18\xe1\x01 \x01(\tR\x11fingerprintFields\x12\x1a\n" +
+	"\vfingerprint\x18\x1c \x01(\tR\vfingerprint\x12-\n" +
+	"\x12fingerprint_fields\x182 \x01(\tR\x11fingerprintFields\x12\x1a\n" +
 	"\bfailures\x18\x1d \x01(\rR\bfailures\x12!\n" +
 	"\fmax_attempts\x18\x1e \x01(\rR\vmaxAttempts\x12\x12\n" +
 	"\x04runs\x18\x1f \x01(\rR\x04runs\x12 \n" +

@@ -1021,7 +1021,7 @@ export class StepRecordReader extends Reader {
           this.skipReasonEnd = pos += n;
           break;
         }
-        case 225: {
+        case 50: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
@@ -1077,7 +1077,7 @@ export const StepRecordTag = {
   costEstimated: 208,
   holdId: 218,
   fingerprint: 226,
-  fingerprintFields: 1802,
+  fingerprintFields: 402,
   failures: 232,
   maxAttempts: 240,
   runs: 248,
@@ -1201,7 +1201,7 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
   if (init.keepSteps !== undefined) for (const one of init.keepSteps) putStringOrBytes(w, 338, one);
   if (init.skippable !== undefined && init.skippable) putBool(w, 344, init.skippable);
   if (init.skipReason !== undefined && init.skipReason.length > 0) putStringOrBytes(w, 354, init.skipReason);
-  if (init.fingerprintFields !== undefined && init.fingerprintFields.length > 0) putStringOrBytes(w, 1802, init.fingerprintFields);
+  if (init.fingerprintFields !== undefined && init.fingerprintFields.length > 0) putStringOrBytes(w, 402, init.fingerprintFields);
 }
 
 /** Reads corvo.v1.StepStart. */
