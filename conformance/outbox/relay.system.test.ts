@@ -152,6 +152,15 @@ describe.each(["postgres", "sqlite"] as const)("with %s", (kind) => {
     expect(jobs[0].payloadJson).toBe(payload);
   });
 
+  test("rows of 3 MB arrive, although together they do not fit into one request", async () => {
+    const db = await open();
+    const queue = `${kind}.megabytes`;
+    await db.insert(...numbers(6).map((n) => ({ queue, payload: [n, "x".repeat(3_000_000)] })));
+    expect((await relayOnce(db, server)).code).toBe(0);
+    const arrived = (await payloads(queue)) as [number, string][];
+    expect(arrived.map(([n, text]) => [n, text.length])).toEqual(numbers(6).map((n) => [n, 3_000_000]));
+  });
+
   test("a request has at most 4 MiB, and becomes smaller for a proxy with a lower limit", async () => {
     const db = await open();
     const queue = `${kind}.large`;
