@@ -22,7 +22,7 @@ function runningJob() {
 
 test("large unread signals leave room for steps and for other names, and deleting them frees their room", () => {
   const { flood, run } = runningJob();
-  const large = JSON.stringify("x".repeat(250_000));
+  const large = JSON.stringify("x".repeat(2_000_000));
   expect(["a", "b", "c", "d", "e"].map((name) => flood(name, large))).toEqual([17, 8, 4, 2, 1]);
   expect(run("signal A name=paid")).toBe("job_id=A");
   const steps = ["x", "y", "z"].map((name) => `run:${name}:${large}`);
