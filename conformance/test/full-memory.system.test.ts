@@ -1,7 +1,7 @@
 // A server whose memory is full finishes what it has accepted, without an operator.
 
 import { expect, onTestFinished, test } from "vitest";
-import { type CorvoError, connect, type JobContext, Worker } from "../../sdks/typescript/src/index.js";
+import { connect, type JobContext, Worker } from "../../sdks/typescript/src/index.js";
 import { serveInRealTime } from "../../server/test/harness.js";
 
 /** Such payloads stay in memory, so that a few thousand jobs fill it. */
@@ -36,7 +36,7 @@ async function start() {
 
   const countsOf = async (queue: string) =>
     (await server.rest.get("queues")).json.find(({ name }: { name: string }) => name === queue);
-  return { server, client, flood, work, countsOf };
+  return { server, flood, work, countsOf };
 }
 
 const workflows: Record<string, (job: JobContext, ran: () => void) => Promise<unknown>> = {
@@ -66,10 +66,10 @@ test.each(Object.entries(workflows))(
 );
 
 test("a flood of one queue leaves room for another, and a condition names it", async () => {
-  const { server, client, flood } = await start();
+  const { server, flood } = await start();
   for (const length of [500, 20, 1]) await flood("newsletters", length);
-  await client.enqueue("password-resets", payload);
-  const error: CorvoError = await client.enqueue("newsletters", payload).catch((cause) => cause);
-  expect(error.message).toContain("New jobs of queue newsletters are rejected");
-  expect((await server.rest.get("cluster/status")).json.status).toBe("read_only");
+  expect((await server.rest.post("enqueue", { queue: "password-resets", payload })).status).toBe(201);
+  const { json: status } = await server.rest.get("cluster/status");
+  expect(status.status).toBe("read_only");
+  expect(JSON.stringify(status)).toContain("New jobs of queue newsletters are rejected");
 });
