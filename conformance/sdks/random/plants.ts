@@ -50,7 +50,11 @@ export const stepPlants: Readonly<Record<string, Bug>> = {
   "patched-is-always-true": sdk("steps/step-calls.ts", "|| execution.hasReachedAll", "|| true"),
 
   // Only a decision starts a rollback.
-  "outage-rolls-back": server("ending.ts", "reason === FailureReason.EXHAUSTED && hasUndos(run)", "false"),
+  "outage-rolls-back": server(
+    "ending.ts",
+    "reason === FailureReason.EXHAUSTED && isWorthParking(run, failedSteps)",
+    "false",
+  ),
   "bug-rolls-back": server("ending.ts", "reason === 0 ||", ""),
   "starts-after-a-cancellation": server("write.ts", "return s.jobs.hasFlag(row, cancellingFlag) || ", "return "),
   "reports-outage-as-discard": sdk("worker/attempt.ts", "reason: meaning.reason", 'reason: "discarded"'),

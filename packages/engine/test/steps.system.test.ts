@@ -135,12 +135,12 @@ test("a job with the most children wakes when the last one finishes, and its ste
   );
 });
 
-test("the children of a finished parent are cancelled in portions", () => {
+test("the attached children of a finished parent are cancelled in portions", () => {
   const bench = new StepBench();
   const [job] = bench.start();
   bench.write(
     job,
-    times(2500, (i) => `call:c${i}:child`),
+    times(2500, (i) => `attach:c${i}:child`),
   );
   bench.ack([job]);
   for (const left of [1500, 500, 0]) {
@@ -148,6 +148,20 @@ test("the children of a finished parent are cancelled in portions", () => {
     bench.apply({ verb: Verb.TICK });
   }
   expect(bench.engine.nextTimerMs()).toBe(Infinity);
+});
+
+test("a job with the most children completes at once, and all of them run on", () => {
+  const bench = new StepBench();
+  const [job] = bench.start();
+  bench.write(
+    job,
+    times(limits.stepsMax, (i) => `start:c${i}:child`),
+  );
+  bench.ack([job]);
+  expect(bench.job(job.jobId)?.state).toBe(JobState.completed);
+  expect(bench.engine.queues().find(({ name }) => name === "child")?.pending).toBe(limits.stepsMax);
+  expect(bench.engine.nextTimerMs()).toBe(Infinity);
+  bench.engine.checkInvariants();
 });
 
 test("a retry continues the children in order, and at level 1 only once memory has room", () => {
@@ -396,6 +410,11 @@ function randomUpdate(bench: StepBench, dice: Dice, lease: Lease): StepUpdateIni
       ]),
     ]),
   );
+  if (dice.chance(15)) {
+    bench.apply(writeCommand([bench.prepare(lease, [`discard:${undone}`])]));
+    const decision = bench.prepare(lease, [`${dice.one(["void", "void", "keep"])}:d${name()}:${undone}`]);
+    return dice.chance(50) ? { ...decision, ...bench.suspension(lease, 1) } : decision;
+  }
   const words = times(dice.below(4), () =>
     dice.one([
       `run:${undone}:${json(dice.one([1, 2000]))}`,
@@ -405,7 +424,7 @@ function randomUpdate(bench: StepBench, dice: Dice, lease: Lease): StepUpdateIni
       `wait:w${name()}:${name()},${name()}:${dice.below(9000)}`,
       `ask:q${name()}:${name()}:${dice.below(9000)}`,
       `first:f${name()}:start${name()}:${name()}`,
-      ...["call", "call", "start", "detach"].map((kind) => `${kind}:${kind}${name()}:${queue()}`),
+      ...["call", "call", "start", "attach", "detach"].map((kind) => `${kind}:${kind}${name()}:${queue()}`),
     ]),
   );
   if (dice.chance(70)) words.push(`run:${undone}:1`);

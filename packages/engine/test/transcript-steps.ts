@@ -7,6 +7,7 @@
 //   begin:NAME:ATTEMPTS   undo:NAME:QUEUE   pin:NAME   reserve:NAME:USD   group:NAME   patch:NAME
 //   sleep:NAME:MS   wait:NAME:SIGNALS:MS   first:NAME:CHILDREN:SIGNALS   ask:NAME:QUESTION:MS
 //   call:NAME:QUEUE:SEQUENCE   start:NAME:QUEUE:SEQUENCE   detach:NAME:QUEUE:SEQUENCE   later:NAME:QUEUE:MS
+//   attach:NAME:QUEUE   void:NAME:STEPS (undoes them)   keep:NAME:STEPS   skip:NAME:WAIT (continues that wait)
 // These end the latest run of a function. If it has no record yet, an earlier update starts it:
 //   run:NAME:RESULT:USD   throw:NAME:MS:USD   discard:NAME   snooze:NAME:MS   failed:NAME (its only attempt)
 //   tokens:NAME:COUNT (which are free)   unpriced:NAME:COUNT:USD (the known part of its cost)
@@ -29,6 +30,7 @@ import {
   StepKind,
   type StepRecord,
   StepState,
+  type StepUndo,
   UndoState,
   WriteStepsResponseSchema,
 } from "@corvo/gen/corvo/v1/step_pb.js";
@@ -55,7 +57,9 @@ export function stepLine(tools: Tools, verb: string, words: string[], args: Map<
   const page = listSteps(bench, jobId);
   if (page === undefined) return "not found";
   const steps = page.steps.toSorted((a, b) => a.createdVersion - b.createdVersion);
-  const unread = page.unreadSignals.map(({ name, valueJson }) => `unread ${name} ${valueJson}`);
+  const unread = page.unreadSignals.map(
+    ({ name, valueJson, late }) => `${late ? "late" : "unread"} ${name} ${valueJson}`,
+  );
   const show = (step: StepRecord): string => (args.has("keys") ? `${step.name} ${step.key}`.trim() : showStep(step));
   return names.text([...steps.map(show), ...unread].join(" | ") || "none");
 }
@@ -88,18 +92,24 @@ function write({ bench, given, told }: Tools, jobId: string, words: string[], ar
 }
 
 /** Returns the parts of an update, and the functions that have to be started `before` it. */
-export function parseUpdate(words: string[], records: Pick<StepRecord, "name" | "runs">[]) {
+export function parseUpdate(words: string[], records: (Pick<StepRecord, "name" | "runs"> & Partial<StepRecord>)[]) {
   const update = { before: [] as StepStartInit[], start: [] as StepStartInit[], finish: [] as StepFinishInit[] };
   for (const word of words) {
     const [kind, name, first, second] = word.split(/(?<!:):(?!:)/);
     const named = { name, branch: name.slice(0, name.lastIndexOf("/") + 1) };
     const finish = parseFinish(kind, first, second);
     const known = records.find((record) => record.name === name);
-    if (finish === undefined) update.start.push({ ...named, ...parseStart(kind, first, second) });
+    if (kind === "skip") update.start.push({ ...named, ...skipOf(records.find((record) => record.name === first)!) });
+    else if (finish === undefined) update.start.push({ ...named, ...parseStart(kind, first, second) });
     else update.finish.push({ name, run: known?.runs ?? 1, ...finish });
     if (finish && !known) update.before.push({ ...named, kind: StepKind.RUN, maxAttempts: Number(kind === "failed") });
   }
   return update;
+}
+
+function skipOf({ name, signals, deadline }: Partial<StepRecord>): StepStartInit {
+  const until = { seconds: Number(deadline?.seconds), nanos: deadline?.nanos };
+  return { kind: StepKind.WAIT, wait: { signals, deadline: until, skippedStep: name, skipReason: "no number" } };
 }
 
 function parseFinish(kind: string, first: string, second: string): StepFinishInit | undefined {
@@ -134,6 +144,9 @@ function parseStart(kind: string, first: string, second: string): StepStartInit 
     later: { kind: StepKind.CALL, child: { queue: first, delayMs: timeoutMs } },
     start: { kind: StepKind.START, child: job },
     detach: { kind: StepKind.START, child: job, detached: true },
+    attach: { kind: StepKind.START, child: job, attached: true },
+    void: { kind: StepKind.WAIT, wait: { undoSteps: list(first) } },
+    keep: { kind: StepKind.WAIT, wait: { keepSteps: list(first) } },
   };
   if (!(kind in starts)) throw new Error(`no such word: ${kind}`);
   return starts[kind];
@@ -171,9 +184,14 @@ export function listSteps(bench: Bench, jobId: string, cursor = "") {
   );
 }
 
+function showUndoState({ state, undecided, kept }: StepUndo): string {
+  if (undecided) return "undecided";
+  return kept && state === UndoState.RECORDED ? "kept" : UndoState[state].toLowerCase();
+}
+
 function showStep(step: StepRecord): string {
   const { state, reason, usage } = step;
-  const undos = step.undos.map((undo) => `${undo.step} ${UndoState[undo.state].toLowerCase()} ${undo.jobId}`.trim());
+  const undos = step.undos.map((undo) => `${undo.step} ${showUndoState(undo)} ${undo.jobId}`.trim());
   const parts = [
     step.name,
     reason ? FailureReason[reason].toLowerCase() : StepState[state].toLowerCase(),
@@ -181,6 +199,7 @@ function showStep(step: StepRecord): string {
     step.childJobId,
     (step.signal || step.child) && `by ${step.signal || step.child}`,
     step.resultJson,
+    step.skipReason && "skipped",
     step.error ? JSON.stringify(step.error).replaceAll('\\"', "'") : step.note,
     step.runs > 1 && `runs=${step.runs}`,
     state === StepState.OPEN && step.failures > 0 && `failures=${step.failures}`,

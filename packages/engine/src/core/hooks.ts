@@ -175,8 +175,13 @@ export interface JobHooks {
   describeRenewal(s: State, row: number, out: Writer): void;
   /** Returns how many steps a job has recorded. `job` is the row of an unfinished job, or the record of a finished one. */
   countSteps(s: State, job: number | ArchivedJobReader): number | undefined;
-  /** Returns why the ack is rejected. All three ack hooks run for any job if the ack has usage or an agent status. */
+  /** Returns why the ack is rejected. All ack hooks run for any job if the ack has usage or an agent status. */
   admitAck(s: State, row: number, ack: Acknowledgement): Refusal | undefined;
+  /**
+   * If an accepted ack may not end the job or its iteration yet, returns what happens to the job instead. Only the ack's usage
+   * then counts. The hook itself changes nothing.
+   */
+  postponeAck(s: State, row: number, ack: Acknowledgement): (() => void) | undefined;
   /** Records what an accepted ack reports. Changes of the job's document go into `change`. */
   recordAck(s: State, row: number, ack: Acknowledgement, change: DocumentEdit): void;
   /** Takes over an accepted ack, which otherwise completes the job. */
@@ -367,6 +372,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   countSteps: "job",
   admitAck: "job",
   recordAck: "job",
+  postponeAck: "job",
   handleAck: "job",
   excusesAttempt: "job",
   handingBack: "job",

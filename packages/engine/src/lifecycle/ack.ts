@@ -10,7 +10,7 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, isRefusal, limits, type Refusal, refuse, rejectAsInvalid } from "@corvo/protocol";
 import { type Command, isWorkSpent, listTooLong } from "../core/command.js";
-import { type DocumentEdit, edit, type FinalReport, updateFacts } from "../core/document.js";
+import { changeDocument, type DocumentEdit, edit, type FinalReport, updateFacts } from "../core/document.js";
 import { type Acknowledged, type Acknowledgement, always } from "../core/hooks.js";
 import { noteBytesMax } from "../core/limits.js";
 import { findClaimedJob, notFound } from "../core/resolve.js";
@@ -127,12 +127,24 @@ export function ackItem(
 
 const completed: Acknowledged = { outcome: AckOutcome.acked, holdReason: noBytes, iteration: 0 };
 
+const postponed: Acknowledged = { outcome: AckOutcome.held, holdReason: noBytes, iteration: 0 };
+
 /** Applies the ack of an active job whose lease was checked. A rejected ack changes nothing. */
 export function acknowledge(s: State, row: number, r: Acknowledgement, flags: number): Acknowledged | Refusal {
   const { hooks } = s;
   const mask = r.hasUsage || r.agentStatusEnd > r.agentStatusStart ? always : s.jobs.flags(row);
   const refusal = (mask === 0 ? undefined : hooks.admitAck.first(mask, s, row, r)) ?? applyReports(s, row, r);
   if (refusal !== undefined) return refusal;
+  const postpone = mask === 0 ? undefined : hooks.postponeAck.first(mask, s, row, r);
+  if (postpone !== undefined) {
+    // The handler will end again, so only what it has spent counts.
+    const spent = edit.clear(noBytes);
+    hooks.recordAck.each(mask, s, row, r, spent);
+    s.jobs.touch(row);
+    changeDocument(s, row, spent);
+    postpone();
+    return postponed;
+  }
   if (r.resultErrorEnd > r.resultErrorStart && !s.jobs.hasFlag(row, cancellingFlag)) {
     const end = cutText(r.buf, r.resultErrorStart, r.resultErrorEnd, noteBytesMax);
     updateFacts(s, row, { resultError: r.buf.slice(r.resultErrorStart, end) });

@@ -70,9 +70,10 @@ export function commit(s: State, c: Command): Refusal | undefined {
       },
     );
   }
-  // A workflow that was cancelled is not going to complete, so nothing may follow it.
+  // A workflow that was cancelled or cannot end yet does not complete now, so nothing may follow it.
   const isCancelled = !r.keep && s.jobs.hasFlag(row, cancellingFlag);
-  const inheritance = r.jobsCount === 0 || isCancelled ? undefined : new Inheritance(s, row);
+  const isPostponed = !r.keep && s.hooks.postponeAck.first(s.jobs.flags(row), s, row, r) !== undefined;
+  const inheritance = r.jobsCount === 0 || isCancelled || isPostponed ? undefined : new Inheritance(s, row);
   const jobs = inheritance && (writeChildren(r, inheritance) ?? checkJobs(s, children.read(w.view()), "commit"));
   if (jobs !== undefined && isRefusal(jobs)) return jobs;
   const refusal = r.keep

@@ -4,7 +4,7 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ArchivedJobReader, ArchivedJobTag, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { limits, type Refusal } from "@corvo/protocol";
+import { limits, type Refusal, Verb } from "@corvo/protocol";
 import type { Command } from "../core/command.js";
 import { changeDocument, edit, factsIn, type JobFacts, writeEdited } from "../core/document.js";
 import { always } from "../core/hooks.js";
@@ -94,7 +94,8 @@ export function revive(s: State, c: Command, event: number): number {
   s.hooks.revived.each(always, s, row, q, r, queue);
   s.tenant = tenant;
   enter(s, row, queue, JobState.pending);
-  if (r.state === JobState.completed)
+  // A child that runs again for its parent only repeats its end, so it stays in its last iteration.
+  if (r.state === JobState.completed && c.verb !== Verb.CONTINUE_CALL)
     changeDocument(s, row, Object.assign(edit.clear(noBytes), { dropsCheckpoint: true }));
   s.emitJobEvent(event, row);
   restoreHolds(s, row, holds);

@@ -90,11 +90,11 @@ function finishViolation(r: readers.StepFinishReader): Violation | undefined {
 /** The optional fields of `StepStart` that each kind of step can have. */
 const fieldsOfKind: Record<number, string[] | undefined> = {
   [StepKind.RUN]: ["max_attempts", "reserve_usd", "undo", "irreversible"],
-  [StepKind.WAIT]: ["wait", "wait.signals", "wait.children"],
+  [StepKind.WAIT]: ["wait", "wait.signals", "wait.children", "wait.undo_steps", "wait.keep_steps", "wait.skipped_step"],
   [StepKind.QUESTION]: ["wait", "wait.question"],
   [StepKind.SLEEP]: ["wait"],
-  [StepKind.CALL]: ["child", "detached"],
-  [StepKind.START]: ["child", "detached"],
+  [StepKind.CALL]: ["child", "detached", "attached"],
+  [StepKind.START]: ["child", "detached", "attached"],
   [StepKind.GROUP]: ["concurrency"],
   [StepKind.PATCH]: [],
 };
@@ -116,8 +116,12 @@ function startViolation(r: readers.StepStartReader, options: ValidationOptions):
     "wait.signals": wait.signalsCount > 0,
     "wait.children": wait.childrenCount > 0,
     "wait.question": hasQuestion,
+    "wait.undo_steps": wait.undoStepsCount > 0,
+    "wait.keep_steps": wait.keepStepsCount > 0,
+    "wait.skipped_step": wait.skippedStepEnd > wait.skippedStepStart,
     child: r.hasChild,
     detached: r.detached,
+    attached: r.attached,
     concurrency: r.concurrency > 0,
   };
   const surplus = Object.entries(given).find(([field, isGiven]) => isGiven && !allowed.includes(field));
@@ -125,6 +129,12 @@ function startViolation(r: readers.StepStartReader, options: ValidationOptions):
     return aboutField("INVALID_VALUE", surplus[0], "does not apply to this kind of step. Remove it.");
   if (kind === StepKind.QUESTION && !hasQuestion) return missing("wait.question");
   if (wait.hasDeadline && wait.hasTimeoutMs) return conflict("wait.deadline", "timeout_ms");
+  if (r.attached && r.detached) return conflict("attached", "detached");
+  const decision = (["undo_steps", "keep_steps"] as const).find((field) => given[`wait.${field}`]);
+  const other = (["signals", "children", "keep_steps", "skipped_step"] as const).find(
+    (field) => field !== decision && given[`wait.${field}`],
+  );
+  if (decision && other) return conflict(`wait.${decision}`, other);
   if (r.hasUndo) return jobViolation("undo", job.read(buf, r.undoStart, r.undoEnd), options);
   if (r.hasChild) return jobViolation("child", job.read(buf, r.childStart, r.childEnd), options);
   return allowed.includes("child") ? missing("child") : undefined;

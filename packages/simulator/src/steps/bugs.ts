@@ -63,6 +63,12 @@ export const stepBugs: Record<string, StepBug> = {
     finding: /^(order|rollback): /,
     distort: changing("retry", ({ asNew }) => ({ skipUndo: !asNew })),
   },
+  "a failed step that is kept although its handler has undone it": {
+    finding: /^endings: .* neither undone nor kept/,
+    distort: inUpdates(({ start }) => ({
+      start: start?.map((one) => (one.wait?.undoSteps ? { ...one, wait: { keepSteps: one.wait.undoSteps } } : one)),
+    })),
+  },
   "a signal that is lost": { finding: /^stuck: /, distort: ignoring("signal") },
   "a resent start that makes a new step": {
     finding: /^resends: /,

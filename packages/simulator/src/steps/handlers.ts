@@ -20,6 +20,10 @@ interface Call {
   isCaught?: boolean;
   /** A call that the handler makes after this one has failed, and before it throws that failure. */
   cleanUp?: Call;
+  /** What the handler says about the failed steps that it has caught. */
+  decision?: "undoSteps" | "keepSteps";
+  /** Whether a wait skips all signals except odd numbers. */
+  isPicky?: boolean;
 }
 
 export interface Handler {
@@ -66,7 +70,9 @@ function randomBranch(rng: Rng, depth: number, branch: string, callsMax: number)
     calls.push({
       start,
       branches: keys?.map((_, key) => randomBranch(rng, depth, `${name}/${key}/`, 2)),
-      isCaught: rng.oneIn(6),
+      isCaught: rng.oneIn(start.maxAttempts === 1 ? 2 : 5),
+      decision: rng.pick([undefined, undefined, "undoSteps", "undoSteps", "keepSteps"] as const),
+      isPicky: rng.oneIn(2),
       cleanUp: rng.oneIn(10) ? { start: { name: `${name}-clean`, branch, kind: "run" } } : undefined,
     });
   }
@@ -78,7 +84,7 @@ function randomStart(rng: Rng, depth: number, branch: string, started: string[])
   const children = depth + 1 < handlerQueues.length ? 3 - depth : 0;
   const group = branch.split("/").length < 5 - 2 * depth ? 2 : 0;
   const result = 8 * started.length;
-  const kind = rng.weighted({ run: 10, sleep: 1, wait: 1, question: 1, patch: 1, group, children, result });
+  const kind = rng.weighted({ run: 10, sleep: 1, wait: 2, question: 1, patch: 1, group, children, result });
   const timeoutMs = rng.pick([0, 300, undefined, undefined]);
   switch (kind) {
     case "run":
@@ -92,14 +98,15 @@ function randomStart(rng: Rng, depth: number, branch: string, started: string[])
     case "sleep":
       return { kind, wait: { timeoutMs: timeoutMs ?? 50 } };
     case "wait":
-      return { kind, wait: { signals: signalNames.slice(rng.below(2)), timeoutMs } };
+      return { kind, wait: { signals: signalNames.slice(rng.below(2)), timeoutMs: rng.oneIn(3) ? 800 : timeoutMs } };
     case "result":
       return { kind: "wait", wait: { children: started, signals: rng.oneIn(4) ? signalNames : [], timeoutMs } };
     case "question":
       return { kind, wait: { question: "Go on?", timeoutMs } };
     case "children": {
       const child = randomWorkflow(rng, depth + 1);
-      return rng.oneIn(3) ? { kind: "start", child, detached: rng.oneIn(4) } : { kind: "call", child };
+      const bond = rng.pick([{}, {}, { attached: true }, { detached: true }]);
+      return rng.oneIn(3) ? { kind: "start", child, ...bond } : { kind: "call", child };
     }
     default:
       return { kind };
@@ -117,8 +124,9 @@ export interface Position {
 
 /** Runs a branch as far as the records allow, and adds each call that it makes to `reached`. */
 export function replay(calls: Call[], records: ReadonlyMap<string, StepRecord>, reached: Call["start"][]): Position {
-  for (const { start, branches = [], isCaught, cleanUp } of calls) {
-    reached.push(start);
+  for (const { start: first, branches = [], isCaught, cleanUp, decision, isPicky } of calls) {
+    reached.push(first);
+    const start = isPicky ? afterSkippedSignals(first, records, reached) : first;
     const record = records.get(start.name);
     const isOver = record?.state === "completed" || record?.state === "failed";
     if (!isOver && start.kind !== "group" && start.kind !== "patch") return { blocked: [start], failures: [] };
@@ -126,8 +134,27 @@ export function replay(calls: Call[], records: ReadonlyMap<string, StepRecord>, 
     const blocked = positions.flatMap((position) => position.blocked);
     if (blocked.length > 0) return { blocked, failures: [] };
     const failures = record?.state === "failed" ? [record] : positions.flatMap((position) => position.failures);
+    if (failures.length > 0 && isCaught && decision) {
+      const wait = { [decision]: failures.map(({ name }) => name) };
+      const decide = { name: `${first.name}-decide`, branch: first.branch, kind: "wait", wait };
+      const position = replay([{ start: decide }], records, reached);
+      if (position.blocked.length + position.failures.length > 0) return position;
+    }
     if (failures.length === 0 || isCaught) continue;
     return { blocked: cleanUp ? replay([cleanUp], records, reached).blocked : [], failures };
   }
   return { blocked: [], failures: [] };
+}
+
+/** Returns the wait that follows those whose signals the handler cannot read. */
+function afterSkippedSignals(first: Call["start"], records: ReadonlyMap<string, StepRecord>, reached: Call["start"][]) {
+  let start = first;
+  for (let round = 2; ; round++) {
+    const record = records.get(start.name);
+    if (!record?.signal || /[13579]$/.test(record.result)) return start;
+    const { signals, children, deadlineMs, name: skippedStep } = record;
+    const wait = { signals, children, deadlineMs, skippedStep, skipReason: "It is not odd." };
+    start = { ...first, name: `${first.name}#${round}`, wait };
+    reached.push(start);
+  }
 }

@@ -9,6 +9,7 @@ import type { Subject } from "../subject.js";
 /** A job as it was after the latest entry in which it existed. */
 export interface SeenJob extends WorkflowRecord {
   steps: Map<string, StepRecord>;
+  unreadSignals: readonly { name: string; late: boolean }[];
   cursor: string;
   /** The job whose step has started this one, unless it is detached. */
   parent?: SeenJob;
@@ -20,6 +21,7 @@ export interface SeenJob extends WorkflowRecord {
 export interface Change {
   job: SeenJob;
   before?: SeenJob;
+  hasContinued?: boolean;
 }
 
 export function isFinished({ state, isGone }: SeenJob): boolean {
@@ -60,11 +62,19 @@ export class History {
     const ids = new Set([...known.map(({ id }) => id), ...events.flatMap(({ jobId }) => jobId || [])]);
     const continued = events.filter(({ type }) => type === "continued").map(({ jobId }) => jobId);
     const changes = [...ids].flatMap((id) => this.#read(subject, id, isThorough) ?? []);
-    for (const { job, before } of changes)
-      if (before && before.steps !== job.steps && !continued.includes(job.id))
+    for (const change of changes) change.hasContinued = continued.includes(change.job.id);
+    for (const { job, before, hasContinued } of changes)
+      if (before && before.steps !== job.steps && !hasContinued)
         for (const step of before.steps.values()) checkRecord(job.id, step, job.steps.get(step.name));
     for (const { job } of changes) for (const child of this.childrenOf(job)) child.parent ??= job;
+    for (const { job, before } of changes) if (before && before.steps !== job.steps) this.#letGo(job, before);
     return changes;
+  }
+
+  /** Forgets the parent of the children that a job has detached when it completed or continued. */
+  #letGo(job: SeenJob, before: SeenJob): void {
+    const own = new Set(this.childrenOf(job));
+    for (const child of this.childrenOf(before)) if (!own.has(child) && !child.cancelCause) child.parent = undefined;
   }
 
   #read(subject: Subject, id: string, isThorough: boolean): Change | undefined {
@@ -75,9 +85,10 @@ export class History {
     const job = Object.assign(known ?? { steps: new Map(), cursor: "" }, record, { isGone: !record }) as SeenJob;
     this.jobs.set(id, job);
     if (job.isGone) return { job, before };
-    const { steps, cursor, restarted } = subject.steps(id, job.cursor);
+    const { steps, cursor, restarted, unreadSignals } = subject.steps(id, job.cursor);
     if (restarted || steps.length > 0) job.steps = new Map(restarted ? [] : job.steps);
     job.cursor = cursor;
+    job.unreadSignals = unreadSignals;
     for (const step of steps) job.steps.set(step.name, step);
     if (!isThorough) return { job, before };
     const byName = (list: Iterable<StepRecord>) => [...list].sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -13,7 +13,7 @@ const backlogMax = 12;
 
 const weights = {
   enqueue: 10,
-  signal: 4,
+  signal: 8,
   decide: 8,
   cancel: 5,
   retry: 8,
@@ -59,8 +59,11 @@ function randomCommand({ world: { rng } }: Scene, history: History, kind: keyof 
   switch (kind) {
     case "enqueue":
       return history.unfinished().length < backlogMax ? { verb: "enqueue", job: randomWorkflow(rng) } : undefined;
-    case "signal":
-      return on(isLive, { verb: "signal", name: rng.pick(signalNames), value: randomValue(rng) });
+    case "signal": {
+      // Most signals go to jobs that are waiting for one, or have given up waiting.
+      const fits = rng.oneIn(3) ? isLive : (job: SeenJob) => isLive(job) && hasWaited(job);
+      return on(fits, { verb: "signal", name: rng.pick(signalNames), value: randomValue(rng) });
+    }
     case "decide": {
       const job = pick((one) => isLive(one) && holdIdsOf(one).length > 0);
       const verb = rng.pick(["approve", "approve", "approve", "reject", "revise"] as const);
@@ -78,7 +81,7 @@ function randomCommand({ world: { rng } }: Scene, history: History, kind: keyof 
     case "interrupt":
       return on(({ ending }) => ending !== 0, rng.pick([{ verb: "cancel", force: true }, { verb: "hold" }]));
     case "skipUndo":
-      return on(({ state, ending }) => state === "parked" && ending !== 0, { verb: "retry", skipUndo: true });
+      return on(({ state }) => state === "parked", { verb: "retry", skipUndo: true });
     case "asNew":
       return on(isFinished, {
         verb: "retry",
@@ -114,6 +117,10 @@ function randomCommand({ world: { rng } }: Scene, history: History, kind: keyof 
       return rng.oneIn(3) ? { verb: "deleteBudget", ...budget } : { verb: "setBudget", ...budget, ...limit, onExceed };
     }
   }
+}
+
+function hasWaited({ steps }: SeenJob): boolean {
+  return [...steps.values()].some(({ signals }) => signals.length > 0);
 }
 
 function holdIdsOf({ holdIds, steps }: SeenJob): string[] {

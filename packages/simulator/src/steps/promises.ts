@@ -3,8 +3,9 @@
 // implementation of the engine.
 
 import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
-import type { Command, Entry, Outcome, StepUpdate, StepUpdateResult } from "../model/command.js";
+import type { Command, Entry, Outcome, StepRecord, StepUpdate, StepUpdateResult } from "../model/command.js";
 import type { Subject } from "../subject.js";
+import { EndPromises } from "./end-promises.js";
 import { replaceableTags } from "./handlers.js";
 import { assert, type Change, History, isFinished, type SeenJob } from "./history.js";
 
@@ -17,7 +18,12 @@ interface Work {
   result?: string;
   undoJob?: SeenJob;
   isUndoSkipped?: boolean;
+  /** Whether its handler or a person has allowed its undo to run outside of a rollback, or has kept it. */
+  mayBeUndone?: boolean;
+  isKept?: boolean;
 }
+
+const isLeft = ({ undoJob, isUndoSkipped }: Work): boolean => undoJob?.state !== "completed" && !isUndoSkipped;
 
 /**
  * What the server has accepted for a job since its last retry. A job is `decided` if it may roll back, `forced` if its
@@ -36,6 +42,9 @@ export class Promises {
   /** The leases of jobs that were cancelled by force. What their functions return is not recorded. */
   readonly #voidFences = new Set<number | undefined>();
   readonly #retriedAsNew = new Set<string>();
+  /** The jobs whose handlers have returned a result that could not be stored. */
+  readonly #lackedResult = new Set<string>();
+  readonly #ends = new EndPromises(this.coverage);
   #hadRejectingBudget = false;
   #nowMs = 0;
   #previous = { entry: "", run: "" };
@@ -51,6 +60,7 @@ export class Promises {
       if (before && isFinished(before) && !isFinished(job)) this.#facts.delete(job.id);
     for (const [i, outcome] of outcomes.entries()) if (outcome !== "again") this.#observe(entry.commands[i], outcome);
     for (const change of changes) this.#checkChange(change);
+    for (const change of changes) this.#ends.check(change, changes);
     for (const change of changes) this.#checkParking(change, entry);
     this.#checkResend(entry, outcomes[0], changes);
     if (isThorough) subject.checkInvariants();
@@ -70,6 +80,7 @@ export class Promises {
     const job = "jobId" in command ? this.history.jobs.get(command.jobId) : undefined;
     if (!job || outcome.kind === "refused") return;
     if (command.verb === "ack") this.#note(job, "letGo");
+    if (command.verb === "ack" && command.resultError) this.#lackedResult.add(job.id);
     if (command.verb === "fail" && command.reason)
       this.#note(job, command.reason === "exhausted" ? "exhausted" : "decided");
     if (command.verb === "release" && command.cancel) this.#note(job, "decided");
@@ -86,6 +97,11 @@ export class Promises {
     this.coverage.add(`action ${action}`);
     if (action === "suspended" && this.#leases.get(job.id)?.fence === update.fence) {
       const own = [...(update.finish ?? []), ...(update.start ?? [])].map(({ name }) => name);
+      // An update also changes the steps that it undoes, keeps or skips.
+      for (const { wait: { undoSteps = [], keepSteps = [], skippedStep } = {} } of update.start ?? []) {
+        const failed = [...undoSteps, ...keepSteps].map((name) => job.steps.get(name)?.child || name);
+        own.push(skippedStep, ...failed);
+      }
       const missed = steps.find(({ name }) => !own.includes(name));
       assert(!missed, `wake-ups: ${job.id} was suspended before its worker had seen the change of ${missed?.name}`);
     }
@@ -97,6 +113,10 @@ export class Promises {
       const step = stepOf(name!);
       assert(step.state === "completed" && step.result === result, `results: ${name} of ${job.id} is ${step.state}`);
       this.#work.get(step.key)!.result = result;
+    }
+    for (const { wait } of update.start ?? []) {
+      for (const work of this.#workOfFailures(job, wait?.undoSteps?.map(stepOf))) work.mayBeUndone = true;
+      for (const work of this.#workOfFailures(job, wait?.keepSteps?.map(stepOf))) work.isKept = true;
     }
     for (const name of run) {
       const { key } = stepOf(name);
@@ -124,17 +144,19 @@ export class Promises {
   #observeRetry(job: SeenJob, { asNew, skipUndo }: { asNew?: boolean; skipUndo?: boolean }): void {
     assert(!this.#retriedAsNew.has(job.id), `retries: ${job.id} was retried after a new job had replaced it`);
     if (asNew) return void this.#retriedAsNew.add(job.id);
-    const skipped = skipUndo ? this.#undosLeft(job).at(-1) : undefined;
-    if (skipped?.undoJob) skipped.isUndoSkipped = true;
-    else if (!job.ending && !isFinished(job)) this.#facts.delete(job.id);
+    const skipped = skipUndo ? this.#undosLeft(job).find(({ undoJob }) => undoJob && isFinished(undoJob)) : undefined;
+    if (skipped) skipped.isUndoSkipped = true;
+    else for (const work of this.#exhaustedWork(job)) work[skipUndo ? "isKept" : "mayBeUndone"] = true;
+    if (!skipped && !job.ending && !isFinished(job)) this.#facts.delete(job.id);
   }
 
-  #checkChange({ job, before }: Change): void {
+  #checkChange({ job, before, hasContinued }: Change): void {
+    if (hasContinued && before) this.#checkDecided(before);
     if (job.undoing && !before) this.#checkUndo(job, job.undoing);
     if (job.steps !== before?.steps)
       for (const { kind, state, reason, undos } of job.steps.values()) {
         this.coverage.add(`${kind} ${reason || state}`);
-        for (const undo of undos) this.coverage.add(`undo ${undo.state}`);
+        for (const undo of undos) this.coverage.add(`undo ${undo.undecided ? "undecided" : undo.state}`);
       }
     if (job.isGone && !before!.isGone && !isFinished(before!)) {
       this.#note(job, "letGo");
@@ -143,8 +165,9 @@ export class Promises {
     }
     if (job.state === before?.state) return;
     this.coverage.add(`${before?.state} to ${job.state}`);
-    const isPartOfWorkflow = job.steps.size > 0 || job.parent || job.undoing;
-    assert(before?.state !== "completed" || !isPartOfWorkflow, `repetition: ${job.id} was completed, and runs again`);
+    const isFinal = (job.steps.size > 0 || job.parent || job.undoing) && !this.#lackedResult.has(job.id);
+    assert(before?.state !== "completed" || !isFinal, `repetition: ${job.id} was completed, and runs again`);
+    if (job.state === "completed") this.#checkDecided(job);
     if (!isFinished(job) || this.#has(job, "forced")) return;
     const child = this.history.childrenOf(job).find((one) => !isFinished(one));
     assert(!child, `children: ${job.id} is ${job.state}, and its child ${child?.id} is ${child?.state}`);
@@ -152,6 +175,12 @@ export class Promises {
       return assert(!this.#has(job, "cancelled"), `cancellation: ${job.id} has completed after it was cancelled`);
     const [left] = this.#undosLeft(job);
     assert(!left, `rollback: ${job.id} is ${job.state}, and ${left?.key} is not undone`);
+  }
+
+  /** Checks that a job which has ended well has left no exhausted step in place that nobody has kept. */
+  #checkDecided(job: SeenJob): void {
+    const left = this.#exhaustedWork(job).find((work) => !work.isKept && isLeft(work));
+    assert(!left, `endings: ${job.id} has ended well, and ${left?.key} is neither undone nor kept`);
   }
 
   /** Checks that a bug parks a workflow, and that time alone takes nothing from a parked one. */
@@ -167,11 +196,17 @@ export class Promises {
   #checkUndo(undoJob: SeenJob, { jobId, key, completed }: NonNullable<SeenJob["undoing"]>): void {
     const job = this.history.jobs.get(jobId)!;
     const undo = `${jobId} undoes ${key}`;
-    const next = this.#undosLeft(job).at(-1);
+    const requested = this.#undosLeft(job).find((work) => work.key === key && work.mayBeUndone);
+    const next = requested ?? this.#undosLeft(job).at(-1);
     assert(next && next.key === key, `order: ${undo}, but the next undo is that of ${next?.key}`);
     assert(!next.undoJob || next.undoJob.isGone, `repetition: ${undo} in a second job`);
     assert(completed === (next.result !== undefined), `results: ${undo}, and is wrong about its completion`);
-    const hasBegun = this.#undosOf(job).some((work) => work.undoJob);
+    if (requested) {
+      requested.undoJob = undoJob;
+      this.coverage.add("undo of a failed step");
+      return;
+    }
+    const hasBegun = this.#undosOf(job).some((work) => work.undoJob && (!work.mayBeUndone || job.ending));
     assert(hasBegun || this.#mayRollBack(job), `decisions: ${undo} although nobody has decided that`);
     assert(!this.#pinOf(job), `pins: ${undo} after ${this.#pinOf(job)?.key}`);
     // Nobody is left to wait for the workers that still have the children of a deleted child.
@@ -200,14 +235,27 @@ export class Promises {
   /** Returns the work that a rollback of this job reverses, in the order of the steps. */
   #undosOf(job: SeenJob): Work[] {
     const steps = [...job.steps.values()].sort((a, b) => a.createdVersion - b.createdVersion);
-    return steps.flatMap((step) => {
-      const [child, work] = [this.history.childOf(step), this.#work.get(step.key)];
-      return child?.state === "completed" ? this.#undosOf(child) : work?.hasUndo ? [work] : [];
-    });
+    return steps.flatMap((step) => this.#undosOfStep(step));
+  }
+
+  #undosOfStep(step: StepRecord): Work[] {
+    const [child, work] = [this.history.childOf(step), this.#work.get(step.key)];
+    return child?.state === "completed" ? this.#undosOf(child) : work?.hasUndo ? [work] : [];
+  }
+
+  /** The work of a wait is that of the child which has ended it. */
+  #workOfFailures(job: SeenJob, failures: (StepRecord | undefined)[] = []): Work[] {
+    const holders = failures.flatMap((step) => (step?.child ? job.steps.get(step.child) : step) ?? []);
+    return holders.flatMap((step) => this.#undosOfStep(step));
+  }
+
+  #exhaustedWork(job: SeenJob): Work[] {
+    const exhausted = [...job.steps.values()].filter(({ reason }) => reason === "exhausted");
+    return this.#workOfFailures(job, exhausted);
   }
 
   #undosLeft(job: SeenJob): Work[] {
-    return this.#undosOf(job).filter(({ undoJob, isUndoSkipped }) => undoJob?.state !== "completed" && !isUndoSkipped);
+    return this.#undosOf(job).filter(isLeft);
   }
 
   #pinOf(job: SeenJob): Work | undefined {

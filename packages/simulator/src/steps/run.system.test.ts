@@ -16,6 +16,7 @@ const situations = [
   ...["own undo", "undo from another job", "undo failed", "undo skipped", "action stop", "action park", "resend"],
   ...["parked to pending", "parked to rolling_back", "rolling_back to parked", "held to rolling_back"],
   ...["rolling_back to dead", "rolling_back to cancelled", "dead to pending", "cancelled to pending"],
+  ...["child runs on", "undo undecided", "undo of a failed step", "skipped signal", "completed to pending"],
 ];
 
 test("steps keep their promises", async () => {

@@ -26,6 +26,7 @@ import { keyOfCause } from "../../lifecycle/stable-keys.js";
 import { markStartedWorkflow, partOfUndo } from "../../lifecycle/workflow-jobs.js";
 import { endDormancy, makeDormant } from "./continuation.js";
 import { advanceSoon, undoJobEnded } from "./ending.js";
+import { wakeToEnd } from "./loose-ends.js";
 import { failed, finishStep, noteOutcome } from "./outcomes.js";
 import { findOrigin, findParent, noteChild, pinForAncestors, reportToAncestors } from "./pins.js";
 import { addStep, changeStep, readStep, type StepFields, stepKey } from "./records.js";
@@ -106,12 +107,15 @@ export function enqueueFor(
 }
 
 /** Records a new `call` or `start` step, and enqueues its child. */
-export function startChild(run: Run, { name, common, child, detached }: Start, inheritance: Inheritance): Step {
+export function startChild(run: Run, start: Start, inheritance: Inheritance): Step {
   const { s } = run;
+  const { name, common, child, detached, attached } = start;
   const key = keyOfCause("child", stepKey(run, name));
   const row = enqueueFor(run, inheritance, child!, key, { parentStep: encodeUtf8(name), detached: Number(detached) });
   const state = common.kind === StepKind.START ? StepState.COMPLETED : StepState.OPEN;
-  const step = addStep(run, name, { ...common, state, detached, childJobId: row === -1 ? "" : s.jobId(row) });
+  const childRunsOn = s.level >= 2 && !attached && !detached;
+  const childJobId = row === -1 ? "" : s.jobId(row);
+  const step = addStep(run, name, { ...common, state, detached, attached, childRunsOn, childJobId });
   if (state === StepState.COMPLETED) noteOutcome(run);
   expectChild(run, step);
   if (row === -1) takeOutcome(run, step, { state: JobState.dead, text: encodeUtf8("The child job was not enqueued.") });
@@ -201,15 +205,17 @@ export function takeOutcome(run: Run, step: Step, report: Report): void {
   }
   if (!wasStopped) storeOutcome(run, step, report);
   if (isEnding) advanceSoon(run);
+  else wakeToEnd(run);
 }
 
 function storeOutcome(run: Run, step: Step, report: Report): void {
-  const { outcome, obstacle = report.obstacle } = outcomeOf(run, report);
+  const { outcome, obstacle = report.obstacle, lacksResult } = outcomeOf(run, report);
   const facts: StepFields = {
     childEndedMs: run.s.logTimeMs,
     childEndedVersion: run.journal.version + 1,
     childReason: outcome.reason,
     childObstacle: obstacle,
+    childLacksResult: lacksResult,
   };
   if (step.isOpen) return finishStep(run, step, { ...facts, ...outcome });
   changeStep(run, step, { ...facts, childError: outcome.error, childResultJson: outcome.resultJson });
@@ -219,7 +225,13 @@ function storeOutcome(run: Run, step: Step, report: Report): void {
 /** The child keeps its whole error, and the step gets this much of it. */
 const errorBytesMax = 1024;
 
-function outcomeOf(run: Run, { state, text, reason, resultError }: Report): { outcome: StepFields; obstacle?: string } {
+interface ChildOutcome {
+  outcome: StepFields;
+  obstacle?: string;
+  lacksResult?: boolean;
+}
+
+function outcomeOf(run: Run, { state, text, reason, resultError }: Report): ChildOutcome {
   if (state === 0) return { outcome: failed(FailureReason.CANCELLED, "The child job was deleted.") };
   if (state === JobState.cancelled) return { outcome: failed(FailureReason.CANCELLED, "The child job was cancelled.") };
   if (state === JobState.dead) {
@@ -233,5 +245,6 @@ function outcomeOf(run: Run, { state, text, reason, resultError }: Report): { ou
     return { outcome: { state: StepState.COMPLETED, resultJson: storeResult(run, text) } };
   const problem = resultError || `With it, the job's steps would ${excess}.`;
   const error = `The child job has completed, but its result could not be stored. ${problem}`;
-  return { outcome: failed(FailureReason.EXHAUSTED, error), obstacle: "has completed without a result" };
+  const outcome = failed(FailureReason.EXHAUSTED, error);
+  return run.s.level >= 2 ? { outcome, lacksResult: true } : { outcome, obstacle: "has completed without a result" };
 }

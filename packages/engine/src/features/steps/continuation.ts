@@ -1,6 +1,6 @@
 // A step has one child for life, and an undo has one job. When a retried workflow needs such a job again, it may be in the
 // archive, which the engine cannot read. The step is then "dormant", and the leader logs a `ContinueCallCommand` with the
-// job's record. That command takes the result of a job that has completed, and lets any other job run again.
+// job's record. That command takes the result of a job that has one, and lets any other job run again.
 
 import { ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { StoredUndoSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
@@ -27,11 +27,12 @@ import { isHeldForReview } from "../../lifecycle/holds.js";
 import { findTargetJob } from "../../lifecycle/job-commands.js";
 import { expectChild, type Report, takeOutcome } from "./children.js";
 import { advanceSoon, undoJobEnded } from "./ending.js";
+import { wakeToEnd } from "./loose-ends.js";
 import { reportToAncestors } from "./pins.js";
-import { childIdOf, findStep, nameOf, readStep, readStepFacts } from "./records.js";
+import { changeStep, childIdOf, findStep, nameOf, readStep, readStepFacts } from "./records.js";
 import { archivedWorkflow } from "./restore.js";
 import { endingOf, findRun, findRunBySeq, type Run, type Step, stepsOf, stepTable, undoTable } from "./tables.js";
-import { currentUndo, setUndoState } from "./undos.js";
+import { currentUndo, returnUndos, setUndoState } from "./undos.js";
 
 /** The work for the leader, in order. The key is the workflow's `seq`. `step` is a step's serial, or 0 for the undo job. */
 export const continuationTable = defineTable({ kind: 56, owner: "namespace", numbers: ["seq", "step"] });
@@ -59,6 +60,11 @@ export function attachChild(run: Run, step: Step, child: number): void {
   endDormancy(run, step);
   step.childSeq = s.jobs.seq(child);
   step.hasStoppedChild = s.jobs.hasFlag(child, cancellingFlag);
+  if (readStepFacts(step).childLacksResult) {
+    changeStep(run, step, { childLacksResult: false });
+    returnUndos(run, step);
+  }
+  wakeToEnd(run);
   const own = findRun(s, child);
   if (own !== undefined) reportToAncestors(own);
 }
@@ -166,7 +172,8 @@ export function continueCall(s: State, { jobId, parentId, step, afterStep }: Con
   if (findStep(run, afterStep)?.isDormant) return refuse("WRONG_STATE", "An earlier child has to continue first.");
   const child = findChild(run, jobId);
   if (child >= 0) return void attachChild(run, dormant, child);
-  const report = resumeOrReport(s, dormant.resumesChild && endingOf(run) === 0);
+  const resumes = dormant.resumesChild && endingOf(run) === 0;
+  const report = resumeOrReport(s, resumes, resumes && Boolean(readStepFacts(dormant).childLacksResult));
   if (report === undefined || isRefusal(report)) return report;
   // Losing the record of a child is nobody's decision, so it must not turn an outage into a rollback.
   if (report.state === 0) Object.assign(report, lostJob("The child job no longer exists."));
@@ -195,13 +202,13 @@ function lostJob(error: string): Report {
 }
 
 /** Lets the job of the current command run again and returns undefined, or returns how that job has ended for good. */
-function resumeOrReport(s: State, resumes: boolean): Report | Refusal | undefined {
+function resumeOrReport(s: State, resumes: boolean, repeatsCompleted = false): Report | Refusal | undefined {
   const job = findTargetJob(s, s.command);
   if (isRefusal(job)) return job.reason === "DATA_LOST" ? lostJob("The job's record is damaged on disk.") : job;
   if (job.row >= 0) return undefined; // An undo job has been undeleted.
   if (job.state === 0) return { state: 0, text: noBytes };
   const report = archivedReport(archivedJob);
-  if (job.state === JobState.completed) {
+  if (job.state === JobState.completed && !repeatsCompleted) {
     const text = s.command.resolve(resultOf(archivedJob));
     return text === undefined ? staleLookup : { ...report, text };
   }

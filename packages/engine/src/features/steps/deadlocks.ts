@@ -19,7 +19,7 @@ import { isSuspended } from "./outcomes.js";
 import { findOrigin, findParent } from "./pins.js";
 import { childIdOf, findStep, nameOf, readStep } from "./records.js";
 import { endingOf, findRun, type Run, type Step, stepsOf } from "./tables.js";
-import { currentUndo } from "./undos.js";
+import { activeUndo, currentUndo, requestedUndo } from "./undos.js";
 import type { Start } from "./update.js";
 
 const request = new EnqueueRequestReader();
@@ -45,7 +45,8 @@ export function listChildren(s: State, row: number, links: WaitLink[]): void {
   const run = findRun(s, row);
   if (run === undefined) return;
   for (const step of stepsOf(run)) if (needsChild(run, step)) links.push(linkTo(run, step));
-  const id = s.jobs.state(row) === JobState.rollingBack ? currentUndo(run)?.load().jobId : undefined;
+  const undo = s.jobs.state(row) === JobState.rollingBack ? currentUndo(run) : requestedUndo(run);
+  const id = undo?.load().jobId;
   if (id) links.push({ kind: "call", id, row: Math.max(-1, findChild(run, id)), isBlocking: true });
 }
 
@@ -57,7 +58,7 @@ export function isNeededByParent(s: State, row: number): boolean {
 }
 
 function awaitsUndoJob(run: Run | undefined, jobId: string): boolean {
-  return run !== undefined && endingOf(run) !== 0 && currentUndo(run)?.load().jobId === jobId;
+  return run !== undefined && activeUndo(run)?.load().jobId === jobId;
 }
 
 /** Returns the row of the job that is asking for a finished child or undo job, or -1. */

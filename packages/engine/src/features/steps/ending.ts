@@ -1,7 +1,8 @@
 // How a workflow ends. Only a decision starts a rollback, and whatever else keeps a job from going on parks it.
 //
 // Once a job has begun to end, it starts no more steps and needs no worker. `advance` waits until its lease has ended, then
-// until its children have, then runs its undos one at a time, and finishes the job.
+// until its children have, then runs its undos one at a time, and finishes the job. A job that its handler completes has
+// passed the check in `loose-ends.ts` before.
 
 import { putRange, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { HoldListSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
@@ -9,7 +10,7 @@ import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { AckRequestReader, AckRequestTag, encodeUndoing } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { FailureReason, UndoingSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { FailureReason, StopCause, UndoingSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandFlags, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { changeDocument, DocumentEdit, readFacts, shortenFailure, updateFacts } from "../../core/document.js";
@@ -29,14 +30,17 @@ import { holdJob, holdsOf, removeHold } from "../../lifecycle/holds.js";
 import { Inheritance } from "../../lifecycle/inheritance.js";
 import { keyOfCause } from "../../lifecycle/stable-keys.js";
 import { countRun } from "../../lifecycle/statistics.js";
-import { hasLease } from "../../lifecycle/stopping.js";
+import { hasLease, revokeLease } from "../../lifecycle/stopping.js";
 import { endSuspension, isWorkflow, parkedFlag } from "../../lifecycle/suspension.js";
 import { enqueueFor, type Report } from "./children.js";
-import { requestContinuations, undoContinuationOf } from "./continuation.js";
+import { addContinuation, requestContinuations, undoContinuationOf } from "./continuation.js";
 import { undoDeadlock } from "./deadlocks.js";
+import { advanceEarlyUndos } from "./early-undos.js";
+import { detachChildren } from "./leftover-children.js";
 import { cancelStep, isSuspended } from "./outcomes.js";
 import { hasUndos, pinOf, reportToAncestors } from "./pins.js";
 import { findStep, moveCursor, readStep } from "./records.js";
+import { isWorthParking } from "./retry.js";
 import { mayEndNow, stopChildren } from "./stopping.js";
 import {
   endingOf,
@@ -57,7 +61,10 @@ export function deferEnd(s: State, row: number, { state, change, failedSteps = [
   if (run === undefined || !isWorkflow(s, row)) return undefined;
   const { reason } = change;
   const isEnding = endingOf(run) !== 0;
-  if (state === JobState.completed && !isEnding && run.journal.children === 0) return undefined;
+  if (state === JobState.completed && !isEnding) {
+    detachChildren(run);
+    if (run.journal.children === 0) return undefined;
+  }
   if (state === JobState.completed) keepAck(run, change, isEnding);
   change.report = undefined;
   if (change.failure) shortenFailure(s, row, change);
@@ -65,7 +72,7 @@ export function deferEnd(s: State, row: number, { state, change, failedSteps = [
   changeDocument(s, row, change);
   if (s.jobs.state(row) === JobState.active) moveTo(run, JobState.waiting);
   if (!isEnding) updateWorkflow(run, { reason, failedSteps: [...failedSteps] });
-  const isUndecided = reason === 0 || (reason === FailureReason.EXHAUSTED && hasUndos(run));
+  const isUndecided = reason === 0 || (reason === FailureReason.EXHAUSTED && isWorthParking(run, failedSteps));
   if (isEnding) advance(run);
   else if (state === JobState.dead && isUndecided) park(run);
   else if (state !== JobState.completed && hasUndos(run) && pinOf(run) !== "") parkForPin(run);
@@ -159,7 +166,8 @@ export function advanceSoon({ s, journal: { namespace, seq } }: Run): void {
 function advance(run: Run): void {
   const { s, row, journal } = run;
   const ending = endingOf(run) as FinishedState | 0;
-  if (ending === 0 || s.jobs.state(row) === JobState.active) return;
+  if (ending === 0) return advanceEarlyUndos(run);
+  if (s.jobs.state(row) === JobState.active) return;
   const isAlone = journal.children === 0 && !awaitsLease(run);
   const undo = isAlone && ending !== JobState.completed ? currentUndo(run) : undefined;
   if (isAlone && undo === undefined) return conclude(run, ending);
@@ -168,7 +176,7 @@ function advance(run: Run): void {
     stopEnding(run);
     return parkForPin(run);
   }
-  if (rest(run) === JobState.rollingBack && undo !== undefined) startUndo(run, undo);
+  if (rest(run) === JobState.rollingBack && undo !== undefined) runUndo(run, undo);
 }
 
 /** Reports whether a worker may still be running a job, or one of its children or undo jobs that has finished. */
@@ -217,9 +225,17 @@ function moveTo({ s, row }: Run, state: number): void {
   enter(s, row, queue, state);
 }
 
+/** Starts the job of an undo, or lets the one that has failed run again. */
+export function runUndo(run: Run, undo: Undo): void {
+  if (undo.load().jobId === "") return startUndo(run, undo);
+  setUndoState(run, undo, UndoState.STARTED);
+  run.journal.children++;
+  addContinuation(run, 0);
+}
+
 function startUndo(run: Run, undo: Undo): void {
   const { s, row, journal } = run;
-  const { holder, request, undoing } = undo.load();
+  const { holder, request, undoing, requested } = undo.load();
   const w = new Writer(64);
   encodeUndoing(w, { jobId: s.jobId(row) });
   const facts = { parentStep: encodeUtf8(holder), undoing: Buffer.concat([w.view(), undoing]) };
@@ -229,7 +245,8 @@ function startUndo(run: Run, undo: Undo): void {
   if (job === -1) return failUndo(run, undo, `could not be enqueued. ${deadlock ?? "Its tags may be too large."}`);
   journal.children++;
   findStep(run, holder)!.childSeq = s.jobs.seq(job);
-  updateWorkflow(run, { hasUndone: true });
+  // A job can go on after an undo that it has asked for.
+  if (!requested) updateWorkflow(run, { hasUndone: true });
   setUndoState(run, undo, UndoState.STARTED, s.jobId(job));
 }
 
@@ -249,8 +266,9 @@ export function undoJobEnded(run: Run, jobId: string, { state, text }: Report): 
 
 function failUndo(run: Run, undo: Undo, how: string): void {
   setUndoState(run, undo, UndoState.FAILED);
-  const error = `The rollback has stopped, because the undo job of step ${quoted(describeUndo(undo.load()).step)} ${how}`;
-  parkWithError(run, error, FailureKind.ROLLBACK_BLOCKED);
+  const what = endingOf(run) === 0 ? "job" : "rollback";
+  const error = `The ${what} has stopped, because the undo job of step ${quoted(describeUndo(undo.load()).step)} ${how}`;
+  interruptAndPark(run, error, FailureKind.ROLLBACK_BLOCKED);
 }
 
 function conclude(run: Run, state: FinishedState): void {
@@ -316,6 +334,12 @@ export function parkWithError(run: Run, error: string, kind: FailureKind): void 
   changeDocument(s, row, change);
   recordFailure(s, row, change);
   park(run);
+}
+
+/** Parks a job that a worker may be running, for a cause that the worker does not know. */
+export function interruptAndPark(run: Run, error: string, kind: FailureKind): void {
+  revokeLease(run.s, run.row, StopCause.HELD);
+  parkWithError(run, error, kind);
 }
 
 function parkForPin(run: Run): void {

@@ -8,13 +8,16 @@ import { textOf } from "../../core/tables/bytes.js";
 import { JobState, jobStateNames } from "../../core/tables/job-table.js";
 import { lastError } from "../../lifecycle/explain.js";
 import { parkedFlag } from "../../lifecycle/suspension.js";
+import { undosThatPark } from "./early-undos.js";
 import { runningFunctions } from "./functions.js";
+import { waitsToEnd } from "./loose-ends.js";
 import { isSuspended } from "./outcomes.js";
 import { pinOf } from "./pins.js";
 import { childIdOf, findStep, nameOf, readStep, timestampMs } from "./records.js";
 import { unfinishedRefusal } from "./retry.js";
-import { endingOf, findRun, openStepsOf, type Run, type Step, stepsOf } from "./tables.js";
-import { currentUndo, describeUndo } from "./undos.js";
+import { skippedBefore } from "./skipped-signals.js";
+import { endingOf, findRun, openStepsOf, type Run, type Step, signalsOf, stepsOf, type Undo } from "./tables.js";
+import { currentUndo, describeUndo, requestedUndo } from "./undos.js";
 
 const code = ReasonCode.waitsForStep;
 
@@ -26,21 +29,34 @@ export function explainSteps({ s, row }: ExplainSubject, reasons: Reason[]): voi
   if (running && step) running.message += ` It is in step ${quoted(nameOf(step))}.`;
   if (s.jobs.hasFlag(row, parkedFlag)) reasons.push(explainParked(run));
   else if (endingOf(run) !== 0) reasons.unshift(explainEnding(run));
+  else if (waitsToEnd(run)) reasons.push(explainWaitToEnd(run));
   else if (isSuspended(run)) reasons.push(...explainOpenSteps(run));
+  reasons.push(...explainSkippedSignals(run));
 }
 
 function explainParked(run: Run): Reason {
   const id = run.s.jobId(run.row);
   const detail = lastError(run.s, run.row);
   const parked = { code: ReasonCode.parked, detail, remedy: { action: RemedyAction.RETRY, jobId: id } };
-  if (endingOf(run) !== 0) {
-    const { step: name, jobId } = describeUndo(currentUndo(run)!.load());
+  const [undo] = endingOf(run) === 0 ? undosThatPark(run) : [currentUndo(run)];
+  if (undo !== undefined) {
+    const { step: name, jobId, undecided } = describeUndo(undo.load());
+    if (undecided) {
+      const message = `The job is parked, because step ${quoted(name)} ran out of attempts and may have acted. A retry runs its undo, and a retry with --skip-undo keeps the step.`;
+      return { ...parked, message };
+    }
     const message = `The job is parked, because the undo of step ${quoted(name)} has failed. A retry runs that undo again, and a retry with --skip-undo gives it up.`;
     return { ...parked, message, name, jobIds: jobId ? [jobId] : [] };
   }
   const refusal = unfinishedRefusal(run);
   const cancel = { action: pinOf(run) ? RemedyAction.CANCEL_AND_UNDO : RemedyAction.CANCEL, jobId: id };
   if (refusal !== undefined) return { ...parked, message: `The job is parked. ${refusal.message}`, remedy: cancel };
+  const late = signalsOf(run).find((signal) => signal.load().late);
+  if (late !== undefined) {
+    const { name } = late.load();
+    const message = `The job is parked, and has not read the signal ${quoted(name)}, which came after its wait had timed out. Run \`corvo job steps ${id}\` to see the signal. A retry lets the job complete without it.`;
+    return { ...parked, message, key: name };
+  }
   const message = `The job is parked, and nothing has been undone. When you have fixed the cause of its error, a retry continues it. To continue all parked jobs after a deploy, run \`corvo bulk retry --state parked\`.`;
   return { ...parked, message };
 }
@@ -62,6 +78,36 @@ function explainEnding(run: Run): Reason {
         message: `The job has begun to end, and its hold keeps it from becoming ${jobStateNames[endingOf(run)]}.`,
       }
     : reason;
+}
+
+function explainWaitToEnd(run: Run): Reason {
+  const undo = requestedUndo(run);
+  if (undo !== undefined) return explainEarlyUndo(undo);
+  const jobIds = childIds(stepsOf(run).filter((step) => step.isDormant || step.hasStoppedChild));
+  const message = "The job goes on when the children that were cancelled with it have resumed.";
+  return { code, message, detail: "its children to resume", jobIds };
+}
+
+function explainEarlyUndo(undo: Undo): Reason {
+  const { step: name, jobId } = describeUndo(undo.load());
+  const detail = `the undo of step ${quoted(name)}`;
+  const reason = { code, message: `The job is waiting for ${detail}.`, name, detail };
+  return jobId === "" ? reason : { ...reason, jobIds: [jobId], remedy: { action: RemedyAction.EXPLAIN, jobId } };
+}
+
+/** Gives the latest signal that each open wait has skipped. */
+function explainSkippedSignals(run: Run): Reason[] {
+  const skipped = openStepsOf(run).flatMap((wait) => skippedBefore(run, wait).slice(-1));
+  return skipped.slice(0, listedMax).map((step) => {
+    const { name, signal, skipReason } = step.load();
+    const message = `Step ${quoted(name)} has skipped a signal ${quoted(signal)} that the handler could not read: ${skipReason}`;
+    return { code: ReasonCode.signalTaken, message, name, key: signal, detail: skipReason, atMs: finishedMs(step) };
+  });
+}
+
+function finishedMs(step: Step): number {
+  const { buf, finishedAtStart, finishedAtEnd } = readStep(step);
+  return timestampMs(buf, finishedAtStart, finishedAtEnd);
 }
 
 /** Gives one reason for each wait, starting with the questions, and one reason for all calls. */
@@ -93,10 +139,9 @@ function explainTakenSignal(run: Run, wait: Step): Reason[] {
   const { signals } = wait.load();
   const taker =
     signals.length === 0 ? undefined : stepsOf(run).findLast((step) => signals.includes(signalTakenBy(step)));
-  if (taker === undefined) return [];
+  if (taker === undefined || readStep(taker).skipReasonEnd > 0) return [];
   const [name, key] = [nameOf(taker), signalTakenBy(taker)];
-  const { buf, finishedAtStart, finishedAtEnd } = readStep(taker);
-  const atMs = timestampMs(buf, finishedAtStart, finishedAtEnd);
+  const atMs = finishedMs(taker);
   const message = `Step ${quoted(name)} took the last signal ${quoted(key)} at ${formatTime(atMs)}. A signal completes only one wait, so the job needs another.`;
   return [{ code: ReasonCode.signalTaken, message, name, key, atMs }];
 }
@@ -107,7 +152,9 @@ function signalTakenBy(step: Step): string {
 }
 
 function explainWait(run: Run, wait: Step): Reason {
-  const { name, question, holdId, signals, children } = wait.load();
+  const { name, question, holdId, signals, children, undoSteps } = wait.load();
+  const undo = undoSteps.length > 0 ? requestedUndo(run) : undefined;
+  if (undo !== undefined) return explainEarlyUndo(undo);
   const id = run.s.jobId(run.row);
   const untilMs = wait.dueMs;
   const options = [

@@ -34,9 +34,10 @@ import { explainSteps } from "./explain.js";
 import { abandonFunctions, announceAttempt, interruptFunctions, runningFunctions } from "./functions.js";
 import { checkSteps } from "./invariants.js";
 import { forgetKeptChildren, keepForParent, keepNewRecord, keptChildTable, listKeptChildren } from "./kept-children.js";
+import { postponeAck } from "./loose-ends.js";
 import { explainMemoryWait, jobsWaitingForMemory, passTable, wakeJobsWithRoom } from "./memory.js";
 import { previewLiveRetry, previewRetry, valuesOfNewJob } from "./new-job.js";
-import { finishStep, isSuspended, wake } from "./outcomes.js";
+import { isSuspended, wake } from "./outcomes.js";
 import { parentSeqOf } from "./pins.js";
 import { questionRules } from "./questions.js";
 import { archivedSteps, currentCursor, liveSteps } from "./read.js";
@@ -60,7 +61,7 @@ import {
   usesSteps,
 } from "./tables.js";
 import { checkWaitingSteps, listWaitingSteps, restoreWaitingSteps } from "./waiting.js";
-import { atDeadline } from "./waits.js";
+import { reachDeadline } from "./waits.js";
 import { writeSteps } from "./write.js";
 
 export const steps = defineFeature({
@@ -108,7 +109,7 @@ export const steps = defineFeature({
       const run = findRunBySeq(s, step.jobSeq);
       if (run === undefined) return;
       if (step.kind === StepKind.RUN) announceAttempt(run, step);
-      else finishStep(run, step, atDeadline(step));
+      else reachDeadline(run, step);
     }),
     onTimer(journalTable, (s, { seq }) => {
       const run = findRunBySeq(s, seq);
@@ -150,6 +151,7 @@ export const steps = defineFeature({
     },
     leaseEnded,
     extendFinalError: warnOfFinalFailure,
+    postponeAck,
     deferEnd,
     deferCancellation,
     holdsEnded,

@@ -12,6 +12,7 @@ import { hasLease } from "../../lifecycle/stopping.js";
 import { parkedFlag, suspendedFlag } from "../../lifecycle/suspension.js";
 import { continuationsOf, continuationTable } from "./continuation.js";
 import { awaitsLease } from "./ending.js";
+import { mustWaitToEnd, waitsToEnd } from "./loose-ends.js";
 import { findCountdown, oldestQuestion } from "./outcomes.js";
 import { findStep, nameOf, readStep } from "./records.js";
 import { knowsArchivedSize } from "./room.js";
@@ -88,7 +89,9 @@ function checkStep(run: Run, step: Step): number {
   ensure(listeners === expected, `step ${serial} has ${listeners} listeners, not ${expected}`);
   if (!isVisible(s, row)) return listeners;
   const needsTimer = isOpen && kind !== StepKind.CALL;
-  ensure((step.dueMs !== 0) === needsTimer || (isOpen && kind === StepKind.RUN), `step ${serial} has the wrong timer`);
+  // A wait that has skipped a signal stays open beyond its deadline while the job is parked.
+  const mayLackTimer = isOpen && (kind === StepKind.RUN || (kind === StepKind.WAIT && s.jobs.hasFlag(row, parkedFlag)));
+  ensure((step.dueMs !== 0) === needsTimer || mayLackTimer, `step ${serial} has the wrong timer`);
   ensure(!step.isRunning || (isOpen && hasLease(s, journal.seq)), `step ${serial} is running without a lease`);
   ensure(step.hasChild || !(step.isDormant || (isOpen && kind === StepKind.CALL)), `step ${serial} expects no child`);
   if (step.isDormant)
@@ -109,8 +112,11 @@ function checkState(run: Run): void {
   ensure(ending === 0 || open.every(({ isRunning }) => isRunning), `row ${row} is ending with open steps`);
   const question = isSuspended ? oldestQuestion(run) : undefined;
   ensure(holdsOf(s, row).find(isQuestion)?.id === question?.id, `the wrong question holds row ${row}`);
-  if (isSuspended)
-    ensure((findCountdown(run)?.count ?? 1) <= open.length, `the suspended row ${row} would not wake up`);
+  if (isSuspended) {
+    const hasEnoughOpen = (findCountdown(run)?.count ?? 1) <= open.length;
+    const wakesToEnd = waitsToEnd(run) && (mustWaitToEnd(run) || journal.dueMs !== 0);
+    ensure(hasEnoughOpen || wakesToEnd, `the suspended row ${row} would not wake up`);
+  }
   const state = jobs.state(row);
   if (state === JobState.held || state === JobState.active) return;
   const waits = isSuspended || ending === JobState.completed;

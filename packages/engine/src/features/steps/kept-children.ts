@@ -1,4 +1,5 @@
-// Keeps retention from deleting the dead and cancelled descendants of an unfinished job, because a retry may resume them.
+// Keeps retention from deleting the descendants of an unfinished job that a retry may resume: those that are dead or
+// cancelled, and those that have completed without their result.
 
 import { type ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { readDocument } from "../../core/document.js";
@@ -11,6 +12,7 @@ import { numericKey } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { lineageIn } from "../../lifecycle/ancestors.js";
+import { resultErrorOf } from "../../lifecycle/finish.js";
 import { findOrigin, findParent } from "./pins.js";
 import { countAsListed, type Run } from "./tables.js";
 
@@ -36,7 +38,8 @@ function keptBy(s: State, row: number) {
 
 /** Hands a job that has just been archived to its parent, together with its own kept descendants. */
 export function keepForParent(s: State, row: number, state: number, place: ArchivePlace): void {
-  if (state === JobState.completed || readDocument(s, row).detached) return;
+  const mayResume = state !== JobState.completed || (s.level >= 2 && resultErrorOf(s, row) !== "");
+  if (!mayResume || readDocument(s, row).detached) return;
   const parent = readDocument(s, row).undoingEnd > 0 ? findParent(s, row) : findOrigin(s, row)?.run;
   if (parent === undefined) return;
   keep(parent, { ...place, seq: s.jobs.seq(row), queueSerial: s.queueOfJob(row).serial, state });
@@ -46,7 +49,7 @@ export function keepForParent(s: State, row: number, state: number, place: Archi
 /** Goes on keeping a job whose record has been written again in another place. */
 export function keepNewRecord(s: State, job: ArchivedJobReader, queue: Queue, place: ArchivePlace): void {
   const { seq, state } = job;
-  if (state === JobState.completed) return;
+  if (state === JobState.completed && s.level < 2) return;
   for (const ancestor of lineageIn(document.read(job.buf, job.documentStart, job.documentEnd)).ancestors)
     for (const kept of countAsListed(s, keptChildTable.findAll(s, queue.namespace, numericKey(ancestor))))
       if (kept.seq === seq) Object.assign(kept, place, { queueSerial: queue.serial, state });

@@ -22,7 +22,7 @@ export function failed(reason: FailureReason, error: string | Uint8Array): StepF
 export function finishStep(run: Run, step: Step, outcome: StepFields): void {
   const { s, row } = run;
   stopListening(run, step);
-  changeStep(run, step, outcome);
+  changeStep(run, step, outcome.signal !== undefined && s.level >= 2 ? { ...outcome, skippable: true } : outcome);
   noteOutcome(run);
   if (!isSuspended(run)) return;
   const countdown = findCountdown(run);

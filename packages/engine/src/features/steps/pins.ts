@@ -74,7 +74,7 @@ function findPinAgain(run: Run): void {
 }
 
 /** A function that discards says that nothing has happened. */
-function pinOfStep(step: Step): string {
+export function pinOfStep(step: Step): string {
   const { irreversible, reason } = readStep(step);
   if (irreversible) return reason === FailureReason.DISCARDED ? "" : nameOf(step);
   const { buf, childPinStart, childPinEnd } = readStepFacts(step);

@@ -12,6 +12,8 @@ import { decode, noBytes, textOf } from "../../core/tables/bytes.js";
 import { keyOfValue } from "../../core/tables/value-reference.js";
 import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
 import { continuationsOf, findChild } from "./continuation.js";
+import { timedOutNamesToRemember } from "./late-signals.js";
+import { detachChildren } from "./leftover-children.js";
 import { cancelStep, forgetCountdown } from "./outcomes.js";
 import { pinForAncestors, reportToAncestors } from "./pins.js";
 import { changeStep, deadlineOf, decodeStep, insertStep, readStep, type StoredStep } from "./records.js";
@@ -19,7 +21,6 @@ import { forgetArchivedSize } from "./room.js";
 import { addSignal } from "./signals.js";
 import { stopChildren, stopSoon } from "./stopping.js";
 import {
-  endingOf,
   findOrAddRun,
   journalTable,
   openStepsOf,
@@ -32,7 +33,7 @@ import {
   undoTable,
   workOfRow,
 } from "./tables.js";
-import { currentUndo, insertUndo } from "./undos.js";
+import { activeUndo, insertUndo } from "./undos.js";
 import { listenForOutcome } from "./waits.js";
 
 const record = new StepRecordReader();
@@ -92,7 +93,7 @@ export function closeJournal(run: Run): void {
   s.work.archivedBytes += journal.steps * workOfRow;
   for (const step of openStepsOf(run)) cancelStep(run, step);
   stopChildren(run, manner);
-  const undo = journal.children > 0 && endingOf(run) !== 0 ? currentUndo(run) : undefined;
+  const undo = journal.children > 0 ? activeUndo(run) : undefined;
   const undoJob = undo === undefined ? -1 : findChild(run, undo.load().jobId);
   if (undoJob >= 0) stopSoon(run, s.jobs.seq(undoJob), manner);
   for (const continuation of continuationsOf(run)) continuation.remove();
@@ -103,13 +104,15 @@ export function closeJournal(run: Run): void {
 /** Makes an iteration final by removing its steps, undos and pins. The job keeps its unread signals. */
 export function clearJournal(run: Run): void {
   const { s, row, journal } = run;
+  const timedOutSignals = timedOutNamesToRemember(run);
+  detachChildren(run);
   closeJournal(run);
   const steps = stepsOf(run);
   // A wait shares the result of its child with the step that has started the child.
   const values = steps.flatMap((step) => referencesOfOwnedRecord(stepTable, step));
   releaseValues(s, row, [...new Map(values.map((value) => [keyOfValue(value), value])).values()]);
   for (const one of [...steps, ...undosOf(run)]) one.remove();
-  journal.save({ earlierPin: pinForAncestors(run) });
+  journal.save({ earlierPin: pinForAncestors(run), timedOutSignals });
   Object.assign(journal, {
     lastStep: 0,
     lastUndo: 0,
@@ -119,7 +122,7 @@ export function clearJournal(run: Run): void {
     children: 0,
     childrenWithUndos: 0,
   });
-  updateFacts(s, row, { undoCount: 0, pointOfNoReturn: noBytes });
+  updateFacts(s, row, { undoCount: 0, undoneCount: 0, pointOfNoReturn: noBytes });
   startEpoch(s, journal);
   reportToAncestors(run);
 }

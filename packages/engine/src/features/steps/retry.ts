@@ -17,6 +17,7 @@ import { isFinished } from "../../lifecycle/finished-jobs.js";
 import { restoreHolds } from "../../lifecycle/holds.js";
 import { markStartedWorkflow, partOfUndo } from "../../lifecycle/workflow-jobs.js";
 import { addContinuation, attachChild, awaitChild } from "./continuation.js";
+import { awaitEarlyUndo, holderOf, reopenEarlyUndos, retryEarlyUndos, undosThatPark } from "./early-undos.js";
 import { advanceSoon, endParking, rest, stopEnding } from "./ending.js";
 import { forgetKeptChildren } from "./kept-children.js";
 import { retryAsNew } from "./new-job.js";
@@ -34,7 +35,7 @@ import {
 import { archivedWorkflow, type History, liveWorkflow, restoreJournal } from "./restore.js";
 import { endingOf, findRun, type Run, type Step, stepsOf, updateWorkflow, usesSteps } from "./tables.js";
 import { currentUndo, setUndoState } from "./undos.js";
-import { outcomeOfChild, restartWait } from "./waits.js";
+import { outcomeOfChild, restartWait, resumeOverdueWaits } from "./waits.js";
 
 const document = new JobDocumentReader();
 const request = new EnqueueRequestReader();
@@ -57,7 +58,8 @@ function obstacleOfFailures(history: History): string | undefined {
   }
   const byName = new Map(history.steps.map((step) => [step.name, step]));
   for (const step of reopenedSteps(history).filter(({ state }) => state === StepState.FAILED)) {
-    const { childObstacle } = byName.get(step.child) ?? step;
+    const { childObstacle, isUndone } = byName.get(step.child) ?? step;
+    if (isUndone) return `step ${quoted(step.name)} has been undone`;
     if (childObstacle !== "") return `the child job of step ${quoted(step.name)} ${childObstacle}`;
     const branches = ["", ...Array.from(step.branch.matchAll(/\//g), ({ index }) => step.branch.slice(0, index + 1))];
     const later = branches
@@ -77,10 +79,20 @@ export function obstacleOfChild(run: Run): string | undefined {
   return obstacle && "has a failure that a retry cannot open again";
 }
 
+/** Reports whether a job that these exhausted steps have ended is parked, instead of being dead. */
+export function isWorthParking(run: Run, failedSteps: readonly string[]): boolean {
+  const lacksResult = (name: string): boolean => {
+    const step = findStep(run, name);
+    return step !== undefined && Boolean(readStepFacts(holderOf(run, step)).childLacksResult);
+  };
+  return hasUndos(run) || failedSteps.some(lacksResult);
+}
+
 /** Tells the reader of an error that is about to park a job if a retry cannot help. */
 export function warnOfFinalFailure(s: State, row: number, error: Uint8Array, end: End): Uint8Array | undefined {
   const run = findRun(s, row);
-  if (!run || end.change.reason !== FailureReason.EXHAUSTED || !hasUndos(run) || endingOf(run) !== 0) return undefined;
+  if (!run || end.change.reason !== FailureReason.EXHAUSTED || endingOf(run) !== 0) return undefined;
+  if (!isWorthParking(run, end.failedSteps ?? [])) return undefined;
   const { facts, steps } = liveWorkflow(run);
   const obstacle = obstacleOfFailures({ facts: { ...facts, failedSteps: [...(end.failedSteps ?? [])] }, steps });
   return obstacle === undefined
@@ -120,11 +132,14 @@ export function finishedRefusal(job: ArchivedJobReader, isForParent: boolean): R
   if (parentStepEnd > 0 && !detached && !isForParent) {
     const { parentIdStart, parentIdEnd } = request.read(buf, job.requestStart, job.requestEnd);
     const owner = `step ${quoted(textOf(buf, parentStepStart, parentStepEnd))} of job "${textOf(buf, parentIdStart, parentIdEnd)}"`;
-    return refuse("WRONG_STATE", `Job "${id}" belongs to ${owner}. Retry that job instead.`, { field: "job_id" });
+    const message = `Job "${id}" belongs to ${owner}. Retry that job instead, or if it has completed, retry this one with "as_new" (--as-new).`;
+    return refuse("WRONG_STATE", message, { field: "job_id" });
   }
   const history = archivedWorkflow(job);
   if (history.steps.length === 0) return undefined;
-  if (job.state === JobState.completed) return cannotContinue(id, "it has completed", startAgain);
+  // A parent asks for a completed child only if it lacks the result, which a replay then gives again.
+  if (job.state === JobState.completed)
+    return isForParent ? undefined : cannotContinue(id, "it has completed", startAgain);
   const obstacle = history.facts.hasUndone ? "it or one of its children has run an undo" : obstacleOfFailures(history);
   return obstacle === undefined ? undefined : cannotContinue(id, obstacle, startAgain);
 }
@@ -141,9 +156,10 @@ export function liveRetryRefusal(s: State, row: number, { asNew, skipUndo }: Ret
     return refuse("WRONG_STATE", message, { field: "as_new" });
   }
   const isEnding = readDocument(s, row).ending !== 0;
-  if (s.jobs.state(row) === JobState.parked && isEnding) return undefined;
-  if (skipUndo) return noFailedUndo(id);
-  if (s.jobs.state(row) === JobState.parked) return unfinishedRefusal(findRun(s, row)!);
+  const parked = s.jobs.state(row) === JobState.parked ? findRun(s, row) : undefined;
+  if (parked && isEnding) return undefined;
+  if (skipUndo && !(parked && undosThatPark(parked).length > 0)) return noFailedUndo(id);
+  if (parked) return unfinishedRefusal(parked);
   if (!isEnding || s.jobs.state(row) === JobState.held) return undefined;
   return refuse("WRONG_STATE", `Job "${id}" has begun to end. Retry it when it has finished or is parked.`);
 }
@@ -169,6 +185,7 @@ export function handleRetry(s: State, row: number, options: RetryOptions): Refus
     s.jobs.setFailedMs(row, 0);
     s.jobs.setSuspicion(row, Suspicion.none);
     updateFacts(s, row, { attemptsBefore: 0 });
+    retryEarlyUndos(run, Boolean(options.skipUndo));
     reopen(run);
   }
   return { seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) };
@@ -197,7 +214,9 @@ export function reviveWorkflow(s: State, row: number, job: ArchivedJobReader): v
   if (!isFinished(job.state)) return; // See `undelete/workflows.ts`.
   const origin = findOrigin(s, row);
   if (origin?.step.isDormant) attachChild(origin.run, origin.step, row);
-  if (run !== undefined) reopen(run);
+  if (run === undefined) return;
+  awaitEarlyUndo(run);
+  reopen(run, job.state === JobState.completed);
 }
 
 const withoutOutcome: StepFields = {
@@ -211,19 +230,25 @@ const withoutOutcome: StepFields = {
   note: "",
 };
 
-/** Opens the steps that a retry continues, and resumes their children and those that the job's end has cancelled. */
-export function reopen(run: Run): void {
+/**
+ * Opens the steps that a retry continues, and resumes their children and those that the job's end has cancelled. A job that
+ * `hasCompleted` only repeats its end, so the children that it has cancelled stay so.
+ */
+export function reopen(run: Run, hasCompleted = false): void {
   const { s, row } = run;
   const history = liveWorkflow(run);
   const steps = reopenedSteps(history).sort((a, b) => a.createdVersion - b.createdVersion);
   stopEnding(run);
   forgetKeptChildren(s, row, "outdated");
-  updateWorkflow(run, { reason: 0, failedSteps: [], holds: [], ack: noBytes, ignoresPins: false });
+  updateWorkflow(run, { reason: 0, failedSteps: [], holds: [], ack: noBytes, ignoresPins: false, waitsToEnd: false });
   const failures = steps.filter(({ state }) => state === StepState.FAILED);
   const failedChildren = failures.map(({ name, child }) => findStep(run, child || name)!).filter(enqueuesChild);
   for (const step of failedChildren) forgetChildOutcome(run, step);
-  awaitChildren(run, new Set(failedChildren.map(({ serial }) => serial)));
+  const resumed = new Set(failedChildren.map(({ serial }) => serial));
+  awaitChildren(run, (step) => !hasCompleted && (resumed.has(step.serial) || isOwnChild(step)));
+  resumeOverdueWaits(run);
   for (const { name, state } of steps) reopenStep(run, findStep(run, name)!, state === StepState.FAILED);
+  reopenEarlyUndos(run);
   reviewPins(run);
   restoreHolds(s, row, history.facts.holds);
 }
@@ -232,13 +257,17 @@ function forgetChildOutcome(run: Run, step: Step): void {
   changeStep(run, step, { childEndedVersion: 0, childEndedMs: 0, childError: "" });
 }
 
-/** Makes a job wait for each child whose outcome it lacks. A detached one runs again only if it is in `resumed`. */
-export function awaitChildren(run: Run, resumed: ReadonlySet<number> = new Set()): void {
+function isOwnChild(step: Step): boolean {
+  return !readStep(step).detached;
+}
+
+/** Makes a job wait for each child whose outcome it lacks. `resumes` says which of the finished ones run again. */
+export function awaitChildren(run: Run, resumes = isOwnChild): void {
   const steps = stepsOf(run).filter(
     (step) => enqueuesChild(step) && !step.hasChild && !readStepFacts(step).childEndedVersion,
   );
   for (const step of steps.sort((a, b) => readStep(a).createdVersion - readStep(b).createdVersion))
-    awaitChild(run, step, resumed.has(step.serial) || !readStep(step).detached);
+    awaitChild(run, step, resumes(step));
 }
 
 function reopenStep(run: Run, step: Step, hasFailed: boolean): void {

@@ -1,5 +1,5 @@
 // The undos of a workflow, and their jobs. An undo is stored when its function is first told to run. A child that completes
-// hands its undos to the step that enqueued it. `ending.ts` decides when they run.
+// hands its undos to the step that enqueued it. `ending.ts` and `early-undos.ts` decide when they run.
 
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeStoredUndo, type StoredUndoInit, StoredUndoReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
@@ -9,7 +9,7 @@ import { EnqueueRequestReader, encodeUndoing, UndoingReader } from "@corvo/gen/c
 import { readDocument, updateFacts } from "../../core/document.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { changeStep, findStep, nameOf, readStep } from "./records.js";
-import { keyOf, type Run, type Step, type Undo, undosOf, undoTable, workOfRow } from "./tables.js";
+import { endingOf, keyOf, type Run, type Step, type Undo, undosOf, undoTable, workOfRow } from "./tables.js";
 
 const w = new Writer(4096);
 const stored = new StoredUndoReader();
@@ -24,8 +24,30 @@ export function addOwnUndo(run: Run, step: Step, job: Uint8Array): void {
 }
 
 /** Takes over the undos of a child that has completed, which are in the order of their steps. */
-export function adoptUndos(run: Run, step: Step, undos: Pick<StoredUndo, "request" | "undoing">[]): void {
-  if (undos.length > 0) addUndos(run, step, undos);
+export function adoptUndos(run: Run, step: Step, undos: StoredUndo[]): void {
+  const left = undos.filter(({ state }) => !isSettled(state));
+  // A child that lacked its result reports again if a retry could not run it.
+  if (left.length > 0 && undosHeldBy(run, nameOf(step)).length === 0) addUndos(run, step, left);
+}
+
+export function undosHeldBy(run: Run, holder: string): Undo[] {
+  return undoTable.findAll(run.s, run.journal.namespace, keyOf(run, holder));
+}
+
+/** Forgets the undos that a child has handed over, because it runs again and still has them itself. */
+export function returnUndos(run: Run, step: Step): void {
+  const { s, row, journal } = run;
+  const returned = new Set(undosHeldBy(run, nameOf(step)).map(({ serial }) => serial));
+  if (returned.size === 0) return;
+  const all = undosOf(run);
+  journal.lastUndo = 0;
+  for (const undo of all) {
+    if (returned.has(undo.serial)) {
+      journal.size -= undo.byteLength;
+      undo.remove();
+    } else [undo.prev, journal.lastUndo] = [journal.lastUndo, undo.serial];
+  }
+  updateFacts(s, row, { undoCount: all.length - returned.size });
 }
 
 function addUndos(run: Run, step: Step, undos: StoredUndoInit[]): void {
@@ -71,19 +93,40 @@ function saveUndo({ journal }: Run, undo: Undo, value: StoredUndo): void {
   journal.size += undo.byteLength;
 }
 
-/** Records how far an undo has come. Readers see that as a change of its step. */
-export function setUndoState(run: Run, undo: Undo, state: UndoState, jobId?: string): void {
+/** Readers see this as a change of the undo's step. */
+export function changeUndo(run: Run, undo: Undo, change: Partial<Omit<StoredUndo, "$typeName">>): void {
   const before = undo.load();
-  saveUndo(run, undo, { ...before, state, jobId: jobId ?? before.jobId });
+  saveUndo(run, undo, { ...before, ...change });
   changeStep(run, findStep(run, before.holder)!, {});
+}
+
+/** Records how far an undo has come. */
+export function setUndoState(run: Run, undo: Undo, state: UndoState, jobId?: string): void {
+  changeUndo(run, undo, { state, ...(jobId !== undefined && { jobId }) });
   undo.isSettled = isSettled(state);
   if (undo.isSettled) updateFacts(run.s, run.row, { undoneCount: readDocument(run.s, run.row).undoneCount + 1 });
 }
 
-/** Returns the undo that a rollback is at: that of the latest step, among those that are neither completed nor skipped. */
+/** Returns the undo that a rollback is at. Those that were requested before it began come first. */
 export function currentUndo(run: Run): Undo | undefined {
+  return requestedUndo(run) ?? latestOf(undosOf(run).filter(({ isSettled }) => !isSettled));
+}
+
+/** Returns the undo that is running or is next, among those that do not wait for a rollback. */
+export function requestedUndo(run: Run): Undo | undefined {
+  if (run.journal.lastUndo === 0 || run.s.level < 2) return undefined;
+  const requested = undosOf(run).filter((undo) => !undo.isSettled && undo.read(stored).requested);
+  return requested.find((undo) => undo.read(stored).state !== UndoState.RECORDED) ?? latestOf(requested);
+}
+
+/** Returns the undo that a job is at, whether or not it is rolling back. */
+export function activeUndo(run: Run): Undo | undefined {
+  return endingOf(run) === 0 ? requestedUndo(run) : currentUndo(run);
+}
+
+function latestOf(undos: Undo[]): Undo | undefined {
   let latest: Undo | undefined;
-  for (const undo of undosOf(run)) if (!undo.isSettled && undo.order >= (latest?.order ?? 0)) latest = undo;
+  for (const undo of undos) if (undo.order >= (latest?.order ?? 0)) latest = undo;
   return latest;
 }
 
@@ -95,8 +138,9 @@ export function undosInOrder(run: Run): StoredUndo[] {
 }
 
 /** Returns the fields of a `StepUndo`. */
-export function describeUndo({ request: job, undoing: step, state, jobId }: StoredUndo) {
+export function describeUndo({ request: job, undoing: step, state, jobId, undecided, kept }: StoredUndo) {
   const { queueStart, queueEnd } = request.read(job);
   const { nameStart, nameEnd } = undoing.read(step);
-  return { step: textOf(step, nameStart, nameEnd), queue: textOf(job, queueStart, queueEnd), state, jobId };
+  const names = { step: textOf(step, nameStart, nameEnd), queue: textOf(job, queueStart, queueEnd) };
+  return { ...names, state, jobId, undecided: undecided && state === UndoState.RECORDED, kept };
 }

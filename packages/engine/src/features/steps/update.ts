@@ -6,7 +6,7 @@ import {
   type StepUpdateReader,
   StepWaitReader,
 } from "@corvo/gen/corvo/v1/step_fast.js";
-import { StepKind } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { limits, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { newValueRefusal, readDocument } from "../../core/document.js";
 import { dataRefusal } from "../../core/memory.js";
@@ -48,10 +48,23 @@ export interface Start {
   reserveNanos: number;
   irreversible: boolean;
   detached: boolean;
+  attached: boolean;
   /** This and `child` are encoded `EnqueueRequest` messages. */
   undo?: Uint8Array;
   child?: Uint8Array;
-  wait?: { signals: string[]; children: string[]; question: string; deadlineMs: number };
+  wait?: Wait;
+}
+
+/** A `StepWait`. */
+interface Wait {
+  signals: string[];
+  children: string[];
+  question: string;
+  deadlineMs: number;
+  undoSteps: string[];
+  keepSteps: string[];
+  skippedStep: string;
+  skipReason: string;
 }
 
 const finishReader = new StepFinishReader();
@@ -99,6 +112,7 @@ export function readStarts(s: State, { buf, startCount, startStart, startEnd }: 
       reserveNanos: r.reserveUsd > 0 ? Math.max(1, nanosOf(r.reserveUsd)) : 0,
       irreversible: Boolean(r.irreversible),
       detached: Boolean(r.detached),
+      attached: Boolean(r.attached) && s.level >= 2,
       undo: r.hasUndo && kind === StepKind.RUN ? buf.subarray(r.undoStart, r.undoEnd) : undefined,
       child: kind === StepKind.CALL || kind === StepKind.START ? buf.subarray(r.childStart, r.childEnd) : undefined,
       wait,
@@ -107,7 +121,7 @@ export function readStarts(s: State, { buf, startCount, startStart, startEnd }: 
   return starts;
 }
 
-function readWait(s: State, r: StepWaitReader): Start["wait"] {
+function readWait(s: State, r: StepWaitReader): Wait {
   const { buf } = r;
   const deadlineMs = r.hasDeadline
     ? timestampMs(buf, r.deadlineStart, r.deadlineEnd)
@@ -117,6 +131,10 @@ function readWait(s: State, r: StepWaitReader): Start["wait"] {
     children: textsOf(buf, r.childrenCount, r.childrenStart, r.childrenEnd),
     question: textOf(buf, r.questionStart, r.questionEnd),
     deadlineMs: Math.max(0, deadlineMs),
+    undoSteps: textsOf(buf, r.undoStepsCount, r.undoStepsStart, r.undoStepsEnd),
+    keepSteps: textsOf(buf, r.keepStepsCount, r.keepStepsStart, r.keepStepsEnd),
+    skippedStep: textOf(buf, r.skippedStepStart, r.skippedStepEnd),
+    skipReason: textOf(buf, r.skipReasonStart, r.skipReasonEnd),
   };
 }
 
@@ -197,6 +215,12 @@ function waitRefusal(s: State, run: Run | undefined, { wait }: Start, added: Map
   if (wait === undefined) return undefined;
   if (wait.deadlineMs > s.logTimeMs + limits.stepWaitMsMax)
     return refuse("TOO_LARGE", "its deadline is more than 366 days away. Use an earlier deadline.");
+  const recordOf = (name: string) => findStep(run, name)?.load();
+  const notFailed = [...wait.undoSteps, ...wait.keepSteps].find((name) => recordOf(name)?.state !== StepState.FAILED);
+  if (notFailed !== undefined)
+    return refuse("INVALID_VALUE", `only a failed step can be undone or kept, and ${quoted(notFailed)} is not one.`);
+  if (wait.skippedStep !== "" && !recordOf(wait.skippedStep)?.skippable)
+    return refuse("INVALID_VALUE", `it skips ${quoted(wait.skippedStep)}, which is not a "skippable" wait.`);
   const unknown = wait.children.find(
     (name) => (added.get(name)?.common ?? findStep(run, name))?.kind !== StepKind.START,
   );

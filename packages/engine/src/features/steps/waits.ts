@@ -1,12 +1,13 @@
-// Steps that the server ends: sleeps, questions, and waits for the first of some signals and children. At its deadline a
-// sleep completes, and the others fail.
+// Steps that the server ends: sleeps, questions, and waits for undos or for the first of some signals and children. At its
+// deadline a sleep completes, and the others fail.
 
 import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { textsOf } from "../../core/tables/bytes.js";
 import { newHoldId } from "../../lifecycle/holds.js";
 import { appendQuestion } from "../output/entries.js";
-import { isInTime, listen, listening } from "./listeners.js";
+import { decideSteps, outcomeOfDecision } from "./early-undos.js";
+import { isInTime, listen, listening, stopListening } from "./listeners.js";
 import { failed, finishStep } from "./outcomes.js";
 import {
   addStep,
@@ -21,16 +22,21 @@ import {
   toTimestamp,
 } from "./records.js";
 import { takeSignal } from "./signals.js";
-import type { Run, Step } from "./tables.js";
+import { noteSkip, offerAgain, parkForSkippedSignals, parksAtDeadline } from "./skipped-signals.js";
+import { openStepsOf, type Run, type Step } from "./tables.js";
 import type { Start } from "./update.js";
 
 /** Records a new wait, which ends at once if what it waits for has already happened. */
 export function startWait(run: Run, { name, common, wait }: Start): Step {
-  const { signals, children, question, deadlineMs } = wait!;
+  const { deadlineMs, skipReason, ...awaited } = wait!;
+  const { question, undoSteps, keepSteps, skippedStep } = awaited;
   const timeoutMs = Math.max(0, deadlineMs - run.s.logTimeMs);
   const holdId = question && newHoldId(run.s, run.row);
   const deadline = toTimestamp(deadlineMs);
-  const step = addStep(run, name, { ...common, signals, children, question, holdId, deadline, timeoutMs });
+  if (skippedStep !== "") noteSkip(run, skippedStep, skipReason);
+  const step = addStep(run, name, { ...common, ...awaited, holdId, deadline, timeoutMs });
+  decideSteps(run, undoSteps, "undo");
+  decideSteps(run, keepSteps, "keep");
   awaitOutcome(run, step);
   return step;
 }
@@ -43,9 +49,22 @@ export function restartWait(run: Run, wait: Step, hasFailed: boolean): void {
   awaitOutcome(run, wait);
 }
 
+/** Lets the waits go on that have parked a job at their deadlines, and so have no timer. */
+export function resumeOverdueWaits(run: Run): void {
+  if (run.s.level < 2) return;
+  for (const wait of openStepsOf(run).filter(({ kind, dueMs }) => kind === StepKind.WAIT && dueMs === 0)) {
+    stopListening(run, wait);
+    awaitOutcome(run, wait);
+  }
+}
+
 function awaitOutcome(run: Run, wait: Step): void {
-  const outcome = takeEarliest(run, wait) ?? (deadlineOf(wait) <= run.s.logTimeMs ? atDeadline(wait) : undefined);
+  const isOverdue = deadlineOf(wait) <= run.s.logTimeMs;
+  const outcome =
+    outcomeOfDecision(run, wait) ?? (isOverdue ? offerAgain(run, wait) : undefined) ?? takeEarliest(run, wait);
   if (outcome !== undefined) return finishStep(run, wait, outcome);
+  // The timer does the parking, so that no job is parked in the middle of its worker's update.
+  if (isOverdue && !parksAtDeadline(run, wait)) return finishStep(run, wait, atDeadline(wait));
   listenForOutcome(run, wait);
   if (wait.kind !== StepKind.QUESTION) return;
   const { name, question, holdId } = wait.load();
@@ -54,7 +73,7 @@ function awaitOutcome(run: Run, wait: Step): void {
 
 export function listenForOutcome(run: Run, wait: Step): void {
   const { signals, children } = awaitedNames(wait);
-  wait.dueMs = deadlineOf(wait);
+  wait.dueMs = Math.max(1, deadlineOf(wait));
   for (const signal of signals) listen(run, wait, `signal:${signal}`);
   for (const child of children) listen(run, wait, `child:${child}`);
   if (wait.kind === StepKind.QUESTION) listen(run, wait, "answer");
@@ -68,7 +87,12 @@ function awaitedNames(wait: Step): { signals: string[]; children: string[] } {
   };
 }
 
-export function atDeadline({ kind }: Step): StepFields {
+export function reachDeadline(run: Run, wait: Step): void {
+  if (parksAtDeadline(run, wait)) parkForSkippedSignals(run, wait);
+  else finishStep(run, wait, offerAgain(run, wait) ?? atDeadline(wait));
+}
+
+function atDeadline({ kind }: Step): StepFields {
   if (kind === StepKind.SLEEP) return { state: StepState.COMPLETED };
   const error = kind === StepKind.QUESTION ? "Nobody has answered in time." : "The wait has timed out.";
   return failed(FailureReason.TIMED_OUT, error);

@@ -5,13 +5,14 @@ import { UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { addContinuation, findChild } from "../steps/continuation.js";
+import { awaitEarlyUndo } from "../steps/early-undos.js";
 import { advanceSoon } from "../steps/ending.js";
 import { cancelStep, isSuspended } from "../steps/outcomes.js";
 import { findParent } from "../steps/pins.js";
 import { awaitChildren } from "../steps/retry.js";
 import { stopChildren } from "../steps/stopping.js";
 import { endingOf, findRun, openStepsOf, type Run, stepsOf } from "../steps/tables.js";
-import { currentUndo } from "../steps/undos.js";
+import { currentUndo, requestedUndo } from "../steps/undos.js";
 import { indexAwaitedSteps } from "../steps/waiting.js";
 
 /** Returns the rows of all unfinished jobs in a job's workflow, each after its parent. */
@@ -41,7 +42,11 @@ export function rejoinWorkflow(s: State, row: number): void {
   if (run === undefined) return;
   awaitChildren(run);
   if (isSuspended(run)) indexAwaitedSteps(run, openStepsOf(run));
-  if (endingOf(run) === 0) return;
+  if (endingOf(run) === 0) {
+    awaitEarlyUndo(run);
+    if (requestedUndo(run) !== undefined) advanceSoon(run);
+    return;
+  }
   for (const step of openStepsOf(run)) cancelStep(run, step);
   stopChildren(run, { undoAnyway: run.journal.load().ignoresPins });
   if (currentUndo(run)?.load().state === UndoState.STARTED) {
