@@ -52,9 +52,11 @@ type StepInfo struct {
 	Deadline          time.Time
 	// Signal or Child names what has ended a wait.
 	Signal, Child string
+	// SkipReason says why the handler has skipped the signal that this wait received.
+	SkipReason string
 	// HoldID identifies the question. Pass it to [WithHoldID] to answer. Actor and Note come from the answer.
 	HoldID, Actor, Note string
-	// ChildJobID is the ID of the job that the step enqueued. Detached is true if it came from [StartDetached].
+	// ChildJobID is the ID of the job that the step enqueued. Detached is true if it no longer depends on its parent.
 	ChildJobID string
 	Detached   bool
 	// Usage is what has been charged for the step, and ReservedUSD is what is still reserved for it.
@@ -78,6 +80,9 @@ type StepUndo struct {
 	State string
 	// JobID is set once the undo job has been enqueued.
 	JobID string
+	// Undecided is true if the job is parked because its handler has neither undone nor kept the failed step. Kept is true if
+	// the handler or a person has kept it.
+	Undecided, Kept bool
 }
 
 // UnreadSignal is a signal that no step has received yet.
@@ -114,14 +119,15 @@ func stepInfoOf(r *corvov1.StepRecord) StepInfo {
 		Name: r.Name, Branch: r.Branch, Result: convert.RawJSON(r.ResultJson), Error: r.Error, Key: r.Key,
 		Kind: StepKind(convert.EnumWord("STEP_KIND_", r.Kind)), State: StepState(convert.EnumWord("STEP_STATE_", r.State)),
 		StartedAt: convert.TimeOf(r.StartedAt), FinishedAt: convert.TimeOf(r.FinishedAt), Deadline: convert.TimeOf(r.Deadline),
-		Signals: r.Signals, Children: r.Children, Question: r.Question, Signal: r.Signal, Child: r.Child,
+		Signals: r.Signals, Children: r.Children, Question: r.Question, Signal: r.Signal, Child: r.Child, SkipReason: r.SkipReason,
 		HoldID: r.HoldId, Actor: r.Actor, Note: r.Note, ChildJobID: r.ChildJobId, Detached: r.Detached,
 		ReservedUSD: r.ReservedUsd, CostEstimated: r.CostEstimated,
 		Failures: int(r.Failures), MaxAttempts: int(r.MaxAttempts), Irreversible: r.Irreversible,
 		Reason: FailureReason(convert.EnumWord("FAILURE_REASON_", r.Reason)),
 	}
 	for _, undo := range r.Undos {
-		info.Undos = append(info.Undos, StepUndo{undo.Step, undo.Queue, convert.EnumWord("UNDO_STATE_", undo.State), undo.JobId})
+		state := convert.EnumWord("UNDO_STATE_", undo.State)
+		info.Undos = append(info.Undos, StepUndo{undo.Step, undo.Queue, state, undo.JobId, undo.Undecided, undo.Kept})
 	}
 	if u := r.Usage; u != nil {
 		info.Usage = Usage{u.InputTokens, u.OutputTokens, u.CacheCreationTokens, u.CacheReadTokens, u.Model, u.Provider, u.CostUsd, false}

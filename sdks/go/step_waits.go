@@ -48,7 +48,7 @@ type Signal string
 // A signal that was sent earlier counts too, and each is received once. A timeout of 0 only takes a signal that has arrived.
 //
 // The signal has the step's name unless you list others, as you must in a loop. A signal whose value does not fit T
-// is skipped with a warning in the job's output, and the wait goes on.
+// is skipped, and the wait goes on. If no other signal fits before the timeout, the job is parked.
 func WaitFor[T any](ctx context.Context, name string, timeout time.Duration, signals ...Signal) (T, error) {
 	return waitFor[T](ctx, name, timeout, nil, signals)
 }
@@ -78,13 +78,21 @@ func waitFor[T any](ctx context.Context, name string, timeout time.Duration, def
 		if err != nil {
 			return none, err
 		}
-		value, misfit := decodeAs[T](record.ResultJson)
-		if misfit == nil {
-			return value, nil
+		// A signal that was skipped stays so, even if T has changed since.
+		skipReason := record.SkipReason
+		if skipReason == "" {
+			value, misfit := decodeAs[T](record.ResultJson)
+			if misfit == nil {
+				return value, nil
+			}
+			skipReason = fit(misfit.Error())
+			warning := fmt.Sprintf("step %q has skipped the signal %q, because %v", record.Name, record.Signal, misfit)
+			scope{job: c.job}.write(&corvov1.OutputEntry{Kind: corvov1.OutputKind_OUTPUT_KIND_LOG, Level: "warn", Text: fit(warning)})
 		}
-		warning := fmt.Sprintf("step %q has skipped the signal %q, because %v", record.Name, record.Signal, misfit)
-		scope{job: c.job}.write(&corvov1.OutputEntry{Kind: corvov1.OutputKind_OUTPUT_KIND_LOG, Level: "warn", Text: fit(warning)})
 		wait, stepName = &corvov1.StepWait{Deadline: record.Deadline}, fmt.Sprintf("%s#%d", name, round+1)
+		if record.Skippable {
+			wait.SkippedStep, wait.SkipReason = record.Name, skipReason
+		}
 	}
 }
 
@@ -150,8 +158,8 @@ type Winner struct {
 }
 
 // First waits until a child finishes, a signal arrives or the timeout passes. The server records the winner, so it is the same
-// in every replay. The other children keep running. If the winner is a child that did not complete, First returns it together
-// with a [*StepFailed].
+// in every replay. The other children keep running until this job ends. If the winner is a child that did not complete, First
+// returns it together with a [*StepFailed].
 //
 //	winner, err := corvo.First(ctx, "race", time.Hour, child, corvo.Signal("stop"))
 func First(ctx context.Context, name string, timeout time.Duration, contenders ...Contender) (Winner, error) {
@@ -242,23 +250,39 @@ func Call[R any](ctx context.Context, name string, payload Payload, options ...E
 	return resultOf[R](c, record)
 }
 
-// Start is like [Call], but returns without waiting for the child. The child is cancelled if its parent finishes first.
+// Start is like [Call], but returns without waiting for the child. The child runs on if this job completes or continues,
+// unless it has lost in [First]. It is cancelled if this job rolls back.
 func Start[R any](ctx context.Context, name string, payload Payload, options ...EnqueueOption) (*Child[R], error) {
-	return startChild[R](ctx, name, Add(payload, options...), false)
+	return startChild[R](ctx, name, Add(payload, options...), childRunsOn)
 }
 
-// StartDetached is like [Start], but the child keeps running when its parent finishes, and shares no undos with it.
-func StartDetached[R any](ctx context.Context, name string, payload Payload, options ...EnqueueOption) (*Child[R], error) {
-	return startChild[R](ctx, name, Add(payload, options...), true)
+// StartAttached is like [Start], but the child is also cancelled when this job completes or continues. Use it for a reminder
+// or a watchdog.
+func StartAttached[R any](ctx context.Context, name string, payload Payload, options ...EnqueueOption) (*Child[R], error) {
+	return startChild[R](ctx, name, Add(payload, options...), childAttached)
 }
+
+// StartDetached is like [Start], but the child keeps running even if this job rolls back, and shares no undos with it.
+func StartDetached[R any](ctx context.Context, name string, payload Payload, options ...EnqueueOption) (*Child[R], error) {
+	return startChild[R](ctx, name, Add(payload, options...), childDetached)
+}
+
+// childBond says what the end of its parent means for a child.
+type childBond int
+
+const (
+	childRunsOn childBond = iota
+	childAttached
+	childDetached
+)
 
 // startChild returns a handle even after an error, so that a handler that ignores the error does not panic.
-func startChild[R any](ctx context.Context, name string, job NewJob, isDetached bool) (*Child[R], error) {
+func startChild[R any](ctx context.Context, name string, job NewJob, bond childBond) (*Child[R], error) {
 	c, err := newCall(ctx, corvov1.StepKind_STEP_KIND_START, name)
 	if err != nil {
 		return &Child[R]{name: name}, err
 	}
-	c.start.Detached = isDetached
+	c.start.Attached, c.start.Detached = bond == childAttached, bond == childDetached
 	record, err := c.enqueue(job)
 	if err == nil {
 		err = failureOf(record)

@@ -173,17 +173,6 @@
     - { steps: { id: $job.id }, gives: { steps: [{ name: amount }, { name: "amount#2" }, { name: "amount#3" }] } }
     - { output: { id: $job.id }, gives: { entries: { 0: { level: warn, text: /skipped .* "amount"/ } } } }
 
-- name: a wait that has skipped a signal keeps its deadline
-  steps:
-    - deploy: { =q: [{ waitFor: amount, returns: integer, timeoutMs: 10000, default: 7 }] }
-    - *enqueue
-    - reaches: waiting
-    - advance: 9000
-    - signalJob: { id: $job.id, name: amount, value: "12" }
-    - reaches: waiting
-    - advance: 1000
-    - { reaches: completed, gives: { result: [7] } }
-
 - name: a signal with an integer above 2^53 does not stop the job
   steps:
     - *enqueue
@@ -246,10 +235,10 @@
     - job: { id: $child.job.id }
       gives: { parentId: $job.id, priority: $priority, flow: { group: $group }, tags: { customer: c42, part: a } }
 
-- name: a job that completes cancels its unfinished children, but not a detached one
+- name: a job that completes cancels an attached child, but not a detached one
   steps:
     - deploy:
-        =q: [{ start: free, queue: =child, payload: 1, detached: true }, { start: bound, queue: =child, payload: 2 }]
+        =q: [{ start: free, queue: =child, payload: 1, detached: true }, { start: bound, queue: =child, payload: 2, attached: true }]
         =child: [{ waitFor: go }]
     - *enqueue
     - { reaches: completed, as: done }

@@ -1,6 +1,6 @@
 // Writes a scenario's program in the instructions of DRIVER.md, as it is before or after a deploy. Every function waits for
 // the trial, which decides when and how it ends.
-import { type Change, crashesMax, type Node, rootId, type Step } from "./scenario.js";
+import { type Change, crashesMax, type Node, rootId, type Step, type Try } from "./scenario.js";
 
 type Instruction = Record<string, unknown>;
 
@@ -25,6 +25,12 @@ export const jobOptions = { maxAttempts: crashesMax + killsMax + 2, backoff: "fi
 /** The label of a function that follows a mistake, and so must never run. */
 export const forbidden = "the step after a mistake";
 export const discard = { discard: { cause: "The program gives up." } };
+
+/** A handler that goes on after an outage must say what becomes of the steps that may have acted. */
+function afterCatch({ id, afterwards, catchesOutages }: Try): Instruction[] {
+  if (afterwards === "discards") return [discard];
+  return afterwards === "goes on" && catchesOutages ? [{ keepCaught: `${id}-keep` }] : [];
+}
 
 export class Code {
   constructor(
@@ -82,7 +88,7 @@ export class Code {
         return [
           {
             try: this.block(node.body),
-            catch: [this.step(node.handler), ...(node.afterwards === "discards" ? [discard] : [])],
+            catch: [this.step(node.handler), ...afterCatch(node)],
             except: node.catchesOutages ? undefined : "exhausted",
             rethrow: node.afterwards === "rethrows",
           },
@@ -95,7 +101,7 @@ export class Code {
       }
       case "start": {
         const end = { result: [{ result: id }], first: [{ first: `${id}-first`, children: [id] }], nothing: [] };
-        const start = { start: id, payload: this.payload({ job: node.child.id }), ...child };
+        const start = { start: id, payload: this.payload({ job: node.child.id }), attached: true, ...child };
         return [start, ...this.block(node.meanwhile), ...end[node.awaits]];
       }
     }

@@ -24,7 +24,7 @@ import (
 type instruction struct {
 	Step, Sleep, WaitFor, Approval, Start, Call, CallAll, First, Patched, All, Map, Wait, Write, Log string
 
-	SleepUntilStored, Edge, Returns, Result, Label, Suffix, Except string
+	SleepUntilStored, Edge, Returns, Result, Label, Suffix, Except, UndoCaught, KeepCaught string
 
 	Program, Else, Outer, Background, Try, Catch, CatchAll, Finally []instruction
 
@@ -36,7 +36,8 @@ type instruction struct {
 	Concurrency                  int
 	Rethrow                      any
 	Item, Details, Stubborn      bool
-	Detached, Irreversible       bool
+	Attached, Detached           bool
+	Irreversible                 bool
 	Data, Payload, Default, Push json.RawMessage
 	Payloads, Items              []json.RawMessage
 	Usage                        *stepUsage
@@ -190,6 +191,10 @@ func (p interpreter) execute(ctx context.Context, i instruction) (any, error) {
 		return corvo.CallAll[any](ctx, i.CallAll, payloads, i.Options.list()...)
 	case i.First != "":
 		return p.first(ctx, i)
+	case i.UndoCaught != "":
+		return nil, corvo.Undo(ctx, i.UndoCaught, caughtIn(ctx))
+	case i.KeepCaught != "":
+		return nil, corvo.Keep(ctx, i.KeepCaught, caughtIn(ctx))
 	case i.Patched != "":
 		return p.patched(ctx, i)
 	case i.All != "":
@@ -325,6 +330,9 @@ func (p interpreter) all(ctx context.Context, i instruction) (any, error) {
 
 func (p interpreter) start(ctx context.Context, i instruction) (any, error) {
 	start := corvo.Start[any]
+	if i.Attached {
+		start = corvo.StartAttached[any]
+	}
 	if i.Detached {
 		start = corvo.StartDetached[any]
 	}
@@ -382,6 +390,14 @@ func (p interpreter) parallel(ctx context.Context, programs [][]instruction) (an
 	return values, errors.Join(errs...)
 }
 
+// caughtKey is the key of the enclosing catch's error in a context.
+type caughtKey struct{}
+
+func caughtIn(ctx context.Context) error {
+	caught, _ := ctx.Value(caughtKey{}).(error)
+	return caught
+}
+
 func (p interpreter) try(ctx context.Context, i instruction) (result any, err error) {
 	defer func() {
 		_, finallyErr := p.run(ctx, i.Finally)
@@ -392,7 +408,7 @@ func (p interpreter) try(ctx context.Context, i instruction) (result any, err er
 	if !errors.As(caught, &failed) || string(failed.Reason) == i.Except {
 		return result, caught
 	}
-	switch result, err = p.run(ctx, i.Catch); {
+	switch result, err = p.run(context.WithValue(ctx, caughtKey{}, caught), i.Catch); {
 	case err != nil:
 		return nil, err
 	case i.Rethrow == true:

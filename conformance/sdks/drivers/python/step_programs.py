@@ -22,7 +22,7 @@ _background: set[asyncio.Task[Any]] = set()
 logger = logging.getLogger("program")
 logger.addHandler(corvo.LogHandler())
 _LEAVES = object()
-_OPTIONS = ("timeoutMs", "signal", "signals", "detached", "default", "irreversible", "reserveUsd", "concurrency")
+_OPTIONS = ("timeoutMs", "signal", "signals", "attached", "detached", "default", "irreversible", "reserveUsd", "concurrency")
 _planned_failures: Counter[str] = Counter()
 
 
@@ -39,6 +39,7 @@ class Interpreter:
     wait: Callable[[str], Awaitable[Any]]
     step: corvo.StepRun | None = None
     item: Any = None
+    caught: Any = None
     children: dict[str, corvo.Child[Any]] = field(default_factory=dict)
     counter: Iterator[int] = field(default_factory=count)
     shared: list[Any] = field(default_factory=list)
@@ -93,6 +94,10 @@ class Interpreter:
             case {"first": name}:
                 children = [self.children[one] for one in instruction.get("children", [])]
                 return view(await job.first(name, children=children, **given))
+            case {"undoCaught": name}:
+                return await job.undo(name, self.caught)
+            case {"keepCaught": name}:
+                return await job.keep(name, self.caught)
             case {"patched": name}:
                 if await job.patched(name):
                     return await self.run(program)
@@ -158,7 +163,7 @@ class Interpreter:
         except corvo.StepFailed as failure:
             if failure.reason == instruction.get("except"):
                 raise
-            value = await self.run(instruction.get("catch", []))
+            value = await replace(self, caught=failure).run(instruction.get("catch", []))
             if instruction.get("rethrow") == "wrapped":
                 raise RuntimeError(f"wrapped: {failure}") from failure
             if instruction.get("rethrow") == "retry":

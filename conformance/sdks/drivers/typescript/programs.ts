@@ -11,6 +11,8 @@ interface Environment {
   step?: StepRun;
   /** The item of the enclosing `map`. */
   item?: unknown;
+  /** The error of the enclosing `catch`. */
+  caught?: StepFailed;
   /** The list that `push` appends to. */
   list: unknown[];
   children: Map<string, Child>;
@@ -69,7 +71,7 @@ const instructions: Record<string, (args: Args, env: Environment) => unknown> = 
   edge: ({ edge }) => edgeValues[edge],
   approval: ({ approval, question, ...options }, { job }) => job.approval(approval, question, options),
   async start({ start, queue, payload, ...args }, env) {
-    const child = await env.job.start(start, queue, payload, childOptions(args));
+    const child = await env.job.start(start, queue, payload, { ...childOptions(args), attached: args.attached });
     env.children.set(start, child);
     return child.id;
   },
@@ -79,6 +81,8 @@ const instructions: Record<string, (args: Args, env: Environment) => unknown> = 
     job.callAll(callAll, queue, payloads, childOptions(args)),
   first: ({ first, children, ...options }, env) =>
     env.job.first(first, { ...options, children: children?.map((name: string) => env.children.get(name)) }),
+  undoCaught: ({ undoCaught }, { job, caught }) => job.undo(undoCaught, caught),
+  keepCaught: ({ keepCaught }, { job, caught }) => job.keep(keepCaught, caught),
   async patched(args, env) {
     if (await env.job.patched(args.patched)) return execute(args.program, env);
     return args.else ? execute(args.else, env) : false;
@@ -104,7 +108,7 @@ const instructions: Record<string, (args: Args, env: Environment) => unknown> = 
       return await execute(args.try, env);
     } catch (thrown) {
       if (!(thrown instanceof StepFailed) || thrown.reason === args.except) throw thrown;
-      const value = await execute(args.catch, env);
+      const value = await execute(args.catch, { ...env, caught: thrown });
       if (args.rethrow === "wrapped") throw new Error(`wrapped: ${thrown.message}`, { cause: thrown });
       if (args.rethrow === "retry") outcome.retry({ afterMs: 0, cause: thrown });
       if (args.rethrow) throw thrown;

@@ -28,6 +28,10 @@ export interface UndoInfo {
   state: "recorded" | "started" | "completed" | "failed" | "skipped";
   /** The ID of the undo job, or an empty string until it has been enqueued. */
   jobId: string;
+  /** True if the job is parked because its handler has neither undone nor kept the failed step. */
+  undecided: boolean;
+  /** True if the handler or a person has kept the failed step. */
+  kept: boolean;
 }
 
 /** The fields of a step that need no conversion. */
@@ -105,11 +109,9 @@ function decodeStep({ $typeName, $unknown, resultJson, ...record }: StepRecord):
     state: enumWord(StepStateSchema, record.state) as StepInfo["state"],
     result: parseJson(resultJson),
     reason: record.reason ? (enumWord(FailureReasonSchema, record.reason) as FailureReason) : undefined,
-    undos: record.undos.map(({ step, queue, state, jobId }) => ({
-      step,
-      queue,
-      state: enumWord(UndoStateSchema, state) as UndoInfo["state"],
-      jobId,
+    undos: record.undos.map(({ $typeName, $unknown, ...undo }) => ({
+      ...undo,
+      state: enumWord(UndoStateSchema, undo.state) as UndoInfo["state"],
     })),
     startedAt: dateOf(record.startedAt),
     finishedAt: dateOf(record.finishedAt),

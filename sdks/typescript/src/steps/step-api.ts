@@ -59,12 +59,15 @@ export interface StepCalls<Job> {
    * reason is `rejected` or `timed_out`.
    */
   approval(name: string, question: string, options?: WaitOptions): Promise<Approval>;
-  /** Enqueues a child job without waiting for it to finish. */
+  /**
+   * Enqueues a child job without waiting for it to finish. The child runs on if this job completes or continues, unless
+   * it is `attached` or has lost in `first`. It is cancelled if this job rolls back.
+   */
   start<Payload, Result = unknown>(
     name: string,
     job: JobDefinition<Payload, Result, unknown> | string,
     payload: NoInfer<Payload>,
-    options?: ChildOptions,
+    options?: StartOptions,
   ): Promise<Child<Result>>;
   /** Enqueues a child job and returns its result. Rejects with `StepFailed` if the child is dead, cancelled or deleted. */
   call<Payload, Result = unknown>(
@@ -108,6 +111,14 @@ export interface StepCalls<Job> {
     branch: (item: Item, job: Job) => Result,
     options?: MapOptions,
   ): Promise<Awaited<Result>[]>;
+  /**
+   * Runs the undos of the failed steps that a caught `StepFailed` stands for, and waits until they have completed. A step
+   * that has run out of attempts may have acted, so if it has an undo, the job is parked at its end unless the handler
+   * has called `undo` or `keep`.
+   */
+  undo(name: string, error: unknown): Promise<void>;
+  /** Like `undo`, but leaves whatever the failed steps have done in place. A later rollback still undoes them. */
+  keep(name: string, error: unknown): Promise<void>;
   /** Guards new code. It returns false for jobs that had passed this point before you added the call, and true otherwise. */
   patched(name: string): Promise<boolean>;
 }
@@ -180,7 +191,7 @@ export interface WaitOptions {
 
 /** The options of `job.waitFor`. */
 export interface WaitForOptions<T = unknown> extends WaitOptions {
-  /** Parses the signal's value. A signal that does not match is skipped with a line in the job's log. */
+  /** Parses the signal's value. One that does not match is skipped, and parks the job if none matches before the timeout. */
   schema?: StandardSchema<unknown, T>;
   /** The name of the signal. Default: the name of the call, without its groups. */
   signal?: string;
@@ -210,8 +221,14 @@ export interface Approval {
 /** The options of a child job. A child is always a new job, so it cannot be deduplicated or join a batch. */
 export interface ChildOptions
   extends Omit<EnqueueOptions, "uniqueKey" | "idempotencyKey" | "dependsOn" | "batchId" | "parentId"> {
-  /** Lets the child keep running when this job finishes, and keeps its undos apart. By default, it is then cancelled. */
+  /** Lets the child keep running even if this job rolls back, and keeps its undos apart. Default: false. */
   detached?: boolean;
+}
+
+/** The options of `job.start`. */
+export interface StartOptions extends ChildOptions {
+  /** Cancels the child when this job completes or continues, as a reminder or a watchdog needs. Default: false. */
+  attached?: boolean;
 }
 
 /** A child job that `job.start` has enqueued. */

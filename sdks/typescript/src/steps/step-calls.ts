@@ -132,14 +132,18 @@ export async function wait(
   let record = await call.finished(startOf(call.name, { timeoutMs: timeoutOf(options) }));
   const { deadline } = record;
   for (let count = 2; record.signal !== ""; count++) {
+    // A signal that was skipped stays so, even if the schema has changed since.
+    let { skipReason } = record;
     try {
-      return { record, value: await signalValue(record, options.schema) };
+      if (skipReason === "") return { record, value: await signalValue(record, options.schema) };
     } catch (thrown) {
       if (thrown instanceof Mistake) throw thrown;
-      const warning = `The step "${call.name}" skipped a signal "${record.signal}": ${describe(thrown).error}`;
+      skipReason = describe(thrown).error;
+      const warning = `The step "${call.name}" skipped a signal "${record.signal}": ${skipReason}`;
       call.execution.host.openOutput().log("", "warn", warning);
     }
-    record = await call.finished(startOf(`${call.name}#${count}`, { deadline }));
+    const skip = record.skippable && { skippedStep: record.name, skipReason };
+    record = await call.finished(startOf(`${call.name}#${count}`, { deadline, ...skip }));
   }
   return { record };
 }

@@ -6,15 +6,16 @@ import type { AnyJob } from "../jobs/job.js";
 import { enqueueOptionNames } from "../jobs/job-options.js";
 import { checked, enqueueRequest, payloadText } from "../jobs/requests.js";
 import { traced } from "../jobs/trace.js";
-import type { Child, ChildOptions } from "./step-api.js";
+import type { Child, ChildOptions, StartOptions } from "./step-api.js";
 import { Call, fingerprintOf, makeCall, resultOf } from "./step-call.js";
 import { wait } from "./step-calls.js";
 import { errorOfGroup, StepFailed } from "./step-errors.js";
 import type { Start } from "./step-journal.js";
 
 const childOptionNames = { ...enqueueOptionNames, detached: true } as const;
+const startOptionNames = { ...childOptionNames, attached: true } as const;
 
-export async function start(call: Call, job: AnyJob, payload: unknown, options?: ChildOptions): Promise<Child> {
+export async function start(call: Call, job: AnyJob, payload: unknown, options?: StartOptions): Promise<Child> {
   const { execution, branch, name, shortName } = call;
   const record = await call.finished(await startOf(call, StepKind.START, name, job, payload, options));
   resultOf(record);
@@ -49,11 +50,12 @@ async function startOf(
   name: string,
   job: AnyJob,
   payload: unknown,
-  given: ChildOptions = {},
+  given: StartOptions = {},
 ): Promise<Start> {
-  checkOptions("a child job", given, childOptionNames);
-  const { detached = false, ...options } = given;
+  checkOptions("a child job", given, kind === StepKind.START ? startOptionNames : childOptionNames);
+  const { detached = false, attached = false, ...options } = given;
   checkedType("detached", detached, "boolean");
+  checkedType("attached", attached, "boolean");
   const [child] = traced([enqueueRequest(job, payload, options)]);
   // A child that exists must not be rejected by a schema that has changed since.
   if (!call.execution.journal.records.byName.has(name)) await checked(job, child);
@@ -61,6 +63,7 @@ async function startOf(
     name,
     child,
     detached,
+    attached,
     fingerprint: fingerprintOf([child.queue, inputOf(job, payload)]),
   });
 }

@@ -6,6 +6,7 @@ import { type OutputCalls, OutputWriter } from "../jobs/output-calls.js";
 import type { Call } from "../steps/step-call.js";
 import * as calls from "../steps/step-calls.js";
 import * as children from "../steps/step-children.js";
+import * as decisions from "../steps/step-decisions.js";
 import * as groups from "../steps/step-groups.js";
 import type { Branch } from "../steps/step-turns.js";
 import type { JobContext } from "./job-context.js";
@@ -81,6 +82,12 @@ export class RunningJob extends FetchedJob implements JobContext {
   }
   get patched(): JobContext["patched"] {
     return this.#bound(calls.patched);
+  }
+  get undo(): JobContext["undo"] {
+    return this.#bound(decisions.undo);
+  }
+  get keep(): JobContext["keep"] {
+    return this.#bound(decisions.keep);
   }
   get start(): JobContext["start"] {
     return this.#bound(children.start);

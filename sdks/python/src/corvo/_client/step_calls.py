@@ -35,12 +35,16 @@ class StepUndo:
         queue: The undo job's queue.
         state: How far the undo has come. It is `recorded` until its job is enqueued.
         job_id: The undo job's ID, or None if it has not been enqueued.
+        undecided: True if the job is parked because its handler has neither undone nor kept the failed step.
+        kept: True if the handler or a person has kept the failed step.
     """
 
     step: str
     queue: str
     state: Literal["recorded", "started", "completed", "failed", "skipped"]
     job_id: str | None
+    undecided: bool
+    kept: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +62,8 @@ class StepInfo:
         signal, child: The name of the signal or of the `start` step that ended a wait.
         hold_id: The ID that you pass to `approve` or `reject` to answer the question.
         actor, note: Who answered the question, and their note.
-        child_job_id, detached: The child job, and whether it keeps running when its parent finishes.
+        child_job_id, detached: The child job, and whether it no longer depends on its parent.
+        skip_reason: Why the handler has skipped the signal that this wait received.
         usage, reserved_usd: What has been charged for the step, and what is currently reserved for it.
         cost_estimated: True if a whole reservation was charged, because a worker did not report the real cost.
         failures, max_attempts: How many attempts of the function have failed, and its own limit if it has one.
@@ -87,6 +92,7 @@ class StepInfo:
     note: str | None
     child_job_id: str | None
     detached: bool
+    skip_reason: str | None
     usage: Usage | None
     reserved_usd: float
     cost_estimated: bool
@@ -222,17 +228,20 @@ def decode_step(record: step_pb2.StepRecord) -> StepInfo:
         note=record.note or None,
         child_job_id=record.child_job_id or None,
         detached=record.detached,
+        skip_reason=record.skip_reason or None,
         usage=decode_usage(record.usage) if record.HasField("usage") else None,
         reserved_usd=record.reserved_usd,
         cost_estimated=record.cost_estimated,
         failures=record.failures,
         max_attempts=record.max_attempts or None,
         irreversible=record.irreversible,
-        undos=[
-            StepUndo(one.step, one.queue, enum_word(step_pb2.UndoState, "UNDO_STATE_", one.state), one.job_id or None)
-            for one in record.undos
-        ],
+        undos=[_decode_undo(one) for one in record.undos],
     )
+
+
+def _decode_undo(undo: step_pb2.StepUndo) -> StepUndo:
+    state = enum_word(step_pb2.UndoState, "UNDO_STATE_", undo.state)
+    return StepUndo(undo.step, undo.queue, state, undo.job_id or None, undo.undecided, undo.kept)
 
 
 def decode_entry(entry: output_pb2.OutputEntry) -> OutputEntry:

@@ -56,7 +56,7 @@ def outcome_in(error: BaseException) -> Outcome | None:
         why, outcome = outcome.reason, Discard()
         outcome._why, outcome.__cause__ = why, error
     if outcome:
-        outcome._failed_steps = _failed_steps([error])
+        outcome._failed_steps = failed_steps_of([error])
     return outcome
 
 
@@ -69,11 +69,12 @@ def error_of_group(errors: Sequence[BaseException]) -> BaseException:
     """Chooses what a group raises, which then stands for the failed steps of all its branches."""
     chosen = min(errors, key=lambda error: _rank(meaning_of(error)))
     if meaning := meaning_of(chosen):
-        meaning._failed_steps = _failed_steps(errors)
+        meaning._failed_steps = failed_steps_of(errors)
     return chosen
 
 
-def _failed_steps(errors: Sequence[BaseException]) -> list[str]:
+def failed_steps_of(errors: Sequence[BaseException]) -> list[str]:
+    """Returns the names of the failed steps that some errors stand for."""
     return list(dict.fromkeys(name for error in errors for one in _signals(error) for name in one._failed_steps))
 
 

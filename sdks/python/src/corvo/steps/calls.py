@@ -8,7 +8,7 @@ from copy import copy
 from datetime import datetime, timedelta
 from functools import partial, wraps
 from itertools import count
-from typing import Any, NoReturn, Self, Unpack, cast, overload
+from typing import Any, Literal, NoReturn, Self, Unpack, cast, overload
 
 from corvo.v1 import step_pb2 as pb, worker_pb2
 
@@ -17,7 +17,7 @@ from .._core.conversions import Duration, enum_word, items, millis, seconds, sho
 from .._core.errors import Interrupted, StepFailed
 from .._core.payload import MISSING, Codec, parsed, reject_sets
 from .._core.threads import is_collected
-from .._jobs.failures import error_of_group
+from .._jobs.failures import error_of_group, failed_steps_of
 from .._jobs.job import JobDefinition, enqueue_request
 from .._jobs.job_options import JobOptions
 from .._jobs.outcome import Outcome
@@ -260,7 +260,8 @@ class Steps:
         """Returns the value of the next signal, even if it was sent before this call.
 
         Args:
-            returns: The value's type. A signal of another type is skipped with a warning. Default: any value.
+            returns: The value's type. A signal of another type is skipped, and parks the job if none fits before the
+                timeout. Default: any value.
             signal: The signal's name. Default: the call's name.
             timeout: How long to wait. With 0, the call only takes a signal that has already arrived. Default: 366 days.
             default: What to return after the timeout, instead of raising.
@@ -274,12 +275,16 @@ class Steps:
         numbers = count(2)
         while default is MISSING or not _has_timed_out(record):
             text = _completed(record).result_json or "null"
-            try:
-                return codec.decode(text)
-            except Exception as error:  # noqa: BLE001 - a validator can raise anything
-                warning = f'The step "{record.name}" skipped a signal "{record.signal}": {error}'
-                self._context.emit([log_entry(warning, "warn", {})])
-            record = await self._wait(f"{name}#{next(numbers)}", None, signals=signals, deadline=first.deadline)
+            # A signal that was skipped stays so, even if the type has changed since.
+            if not (skip_reason := record.skip_reason):
+                try:
+                    return codec.decode(text)
+                except Exception as error:  # noqa: BLE001 - a validator can raise anything
+                    skip_reason = str(error).encode("utf-8", "replace").decode()
+                    warning = f'The step "{record.name}" skipped a signal "{record.signal}": {error}'
+                    self._context.emit([log_entry(warning, "warn", {})])
+            skip: dict[str, Any] = {"skipped_step": record.name, "skip_reason": skip_reason} if record.skippable else {}
+            record = await self._wait(f"{name}#{next(numbers)}", None, signals=signals, deadline=first.deadline, **skip)
         return default
 
     @_must_be_awaited
@@ -307,21 +312,25 @@ class Steps:
         job: JobDefinition[In, T] | str,
         payload: In,
         *,
+        attached: bool = False,
         detached: bool = False,
         **options: Unpack[JobOptions],
     ) -> Child[T]:
         """Enqueues a child job exactly once, and returns without waiting for it.
 
+        The child runs on if this job completes or continues, unless it has lost in `first`. If this job rolls back, the
+        child is cancelled, or undone if it has completed.
+
         Args:
             job: A job definition, or the name of a queue.
             payload: If a replay passes another payload or queue, the attempt fails with `STEP_CHANGED`. It cannot
                 contain a set, whose order varies.
-            detached: True lets the child keep running when this job finishes. By default, it is then cancelled, and
-                the undos of a completed child run if this job rolls back.
+            attached: True cancels the child when this job completes or continues, as a reminder or a watchdog needs.
+            detached: True lets the child keep running even if this job rolls back, and keeps its undos apart.
             **options: See `JobOptions`. A child cannot have `unique_key`, `depends_on` or `batch_id`.
         """
         async with self._checking(name):
-            start = self._start(name, pb.STEP_KIND_START, **_child(job, payload, detached, options))
+            start = self._start(name, pb.STEP_KIND_START, attached=attached, **_child(job, payload, detached, options))
         return Child(self, name, _completed(await self._record(start)), _result_codec(job))
 
     @_must_be_awaited
@@ -402,6 +411,20 @@ class Steps:
         return Winner("signal", record.signal, parsed(_completed(record).result_json))
 
     @_must_be_awaited
+    async def undo(self, name: str, error: BaseException) -> None:
+        """Runs the undos of the failed steps that a caught `StepFailed` stands for, and waits until they have completed.
+
+        A step that has run out of attempts may have acted, so if it has an undo, the job is parked at its end unless
+        the handler has called `undo` or `keep`.
+        """
+        await self._decide(name, "undo", error)
+
+    @_must_be_awaited
+    async def keep(self, name: str, error: BaseException) -> None:
+        """Like `undo`, but leaves whatever the failed steps have done in place. A later rollback still undoes them."""
+        await self._decide(name, "keep", error)
+
+    @_must_be_awaited
     async def patched(self, name: str) -> bool:
         """Returns False if the job had passed this point before you added the call, so that it can skip new code."""
         async with self._checking(name):
@@ -475,6 +498,14 @@ class Steps:
             hashed = fingerprint([sorted(signals), sorted(children)])
             start = self._start(name, pb.STEP_KIND_WAIT, wait=wait, fingerprint=hashed)
         return await self._record(start)
+
+    async def _decide(self, name: str, choice: Literal["undo", "keep"], error: BaseException) -> None:
+        async with self._checking(name):
+            if not (isinstance(error, BaseException) and (steps := sorted(failed_steps_of([error])))):
+                raise TypeError("pass the StepFailed that you have caught, and raise other errors again")
+            wait = pb.StepWait(undo_steps=steps) if choice == "undo" else pb.StepWait(keep_steps=steps)
+            start = self._start(name, pb.STEP_KIND_WAIT, wait=wait, fingerprint=fingerprint([choice, steps]))
+        _completed(await self._record(start))
 
     async def _group(self, start: pb.StepStart, codes: Mapping[str, Callable[[Any], Any]]) -> list[Any]:
         execution, functions = self._context.steps(), list(codes.values())

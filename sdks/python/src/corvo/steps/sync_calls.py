@@ -148,11 +148,12 @@ class SyncSteps:
         job: JobDefinition[In, T] | str,
         payload: In,
         *,
+        attached: bool = False,
         detached: bool = False,
         **options: Unpack[JobOptions],
     ) -> SyncChild[T]:
         """Enqueues a child job exactly once, and returns without waiting for it. See `Job.start`."""
-        return SyncChild(run(self._steps.start(name, job, payload, detached=detached, **options)))
+        return SyncChild(run(self._steps.start(name, job, payload, attached=attached, detached=detached, **options)))
 
     def call[In, T = Any](
         self,
@@ -188,6 +189,14 @@ class SyncSteps:
     ) -> Winner:
         """Waits for whichever happens first: a child finishes, a signal arrives or the time is up. See `Job.first`."""
         return run(self._steps.first(name, children=[one._child for one in children], signals=signals, timeout=timeout))
+
+    def undo(self, name: str, error: BaseException) -> None:
+        """Runs the undos of the failed steps that an error stands for, and waits for them. See `Job.undo`."""
+        return run(self._steps.undo(name, error))
+
+    def keep(self, name: str, error: BaseException) -> None:
+        """Leaves whatever the failed steps have done in place. See `Job.keep`."""
+        return run(self._steps.keep(name, error))
 
     def patched(self, name: str) -> bool:
         """Returns False if the job had passed this point before you added the call, so that it can skip new code."""
