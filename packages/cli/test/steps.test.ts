@@ -85,6 +85,28 @@ test("an operator follows a rollback, and gives up the undo that has parked it",
   expect((await corvo(`job steps ${id}`)).out).toMatch(/reserve +completed +skipped/);
 });
 
+test("an operator sees why a job that would complete is parked, and keeps its failed step", async () => {
+  const lease = await startJob(server.rest, "late");
+  const id = lease.job_id;
+  const charge = { name: "charge", kind: "run", max_attempts: 1, undo: { queue: "late.refund" } };
+  await writeSteps(server.rest, lease, { start: [charge] });
+  await writeSteps(server.rest, lease, { finish: [{ name: "charge", run: 1, error: "timeout" }] });
+  await writeSteps(server.rest, lease, {
+    start: [{ name: "paid", kind: "wait", wait: { signals: ["paid"], timeout_ms: 0 } }],
+  });
+  await corvo(`job signal ${id} paid 1200`);
+  await corvo(`job ack ${id}`);
+  expect((await corvo(`explain ${id}`)).out).toMatch(/"charge" ran out of attempts/);
+  const { out, err } = await corvo(`job steps ${id}`);
+  expect(out).toMatch(/charge +failed +undecided/);
+  expect(err).toContain("Signal paid came after its wait had timed out: 1200");
+
+  await corvo(`retry ${id} --skip-undo`);
+  await corvo(`job ack ${(await server.rest.take("late")).job_id}`);
+  expect((await corvo("list --queue late")).out).toMatch(/completed/);
+  expect((await corvo(`job steps ${id}`)).out).toMatch(/charge +failed +kept/);
+});
+
 test("an order that has shipped is rolled back or deleted only on request", async () => {
   const lease = await preparedOrder("shipped");
   const id = lease.job_id;

@@ -246,3 +246,22 @@ it("deletes the unread signals of one name", async () => {
   await page.getByText("1 unread signal: payed").waitFor();
   expect(faults).toEqual([]);
 });
+
+it("shows the failed step and the late signal that keep a job from completing, and lets the user keep the step", async () => {
+  const job = await start("checkout");
+  await job.update({ start: [{ name: "charge", kind: "run", max_attempts: 1, undo: { queue: "voids" } }] });
+  await job.update({ finish: [{ name: "charge", run: 1, error: "timeout" }] });
+  await job.update({ start: [{ name: "paid", kind: "wait", wait: { signals: ["paid"], timeout_ms: 0 } }] });
+  await server.rest.post("signals", { job_id: job.id, name: "paid", value: 1200 });
+  await job.ack();
+
+  const { page, faults } = await open(`${server.url}/ui/jobs/${job.id}`);
+  await page.getByText("after its wait had timed out: 1200").waitFor();
+  await page.getByRole("button", { name: "Undo failed step" }).waitFor();
+  await page.getByRole("button", { name: "Keep failed step" }).click();
+  await confirm(page);
+  await (await work("checkout")).ack();
+  await page.getByRole("heading", { name: /This job completed/ }).waitFor();
+  expect((await stepsOf(job.id)).flatMap(({ undos = [] }) => undos)).toMatchObject([{ state: "recorded", kept: true }]);
+  expect(faults).toEqual([]);
+});

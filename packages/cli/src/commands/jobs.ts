@@ -23,7 +23,7 @@ export const retry = rpcCommand("retryJob", {
   examples: [`corvo retry ${exampleId}`, `corvo retry ${exampleId} --as-new --dry-run`, "corvo retry - < ids.txt"],
   notes: [
     "A finished job becomes pending again with a full set of attempts. It keeps its result and errors, and its checkpoint unless it was completed. A scheduled or retrying job becomes pending immediately. A running job is asked to stop, and then starts again. In scripts, use --if-state to retry only jobs in the states that you expect.",
-    "A parked, dead or cancelled workflow continues where it stopped, together with its child jobs. If an undo has parked it, that undo runs again, unless you give it up with --skip-undo.",
+    "A parked, dead or cancelled workflow continues where it stopped, together with its child jobs. If an undo has failed or is undecided, that undo runs first, unless you give it up with --skip-undo.",
     "A workflow that has completed or rolled back can only run again as a new job, with --as-new. Its steps then repeat their side effects, so the command lists them first, and asks for confirmation on a terminal. Add --from-step to keep the results of the earlier steps.",
     "If you retry a rejected job, it is held again until someone approves it. The same applies to a job that finished while it was waiting for a decision, for example because it was cancelled.",
   ],

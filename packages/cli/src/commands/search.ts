@@ -112,7 +112,8 @@ function detailsOf({
 }: JobSummary): string {
   if (state === "waiting" && awaited) return `for ${awaited.waiting_for} ${awaited.name}`;
   if (state === "rolling_back") return `${undone} of ${undos} undone`;
-  const rollback = undone === undos && state !== "parked" ? "rolled back" : `${undone} of ${undos} undone`;
+  const hasRolledBack = undone === undos && (state === "dead" || state === "cancelled");
+  const rollback = hasRolledBack ? "rolled back" : `${undone} of ${undos} undone`;
   const hasError = state === "parked" || state === "dead";
   return [undone > 0 && rollback, hasError && last_error].filter(Boolean).join(": ");
 }

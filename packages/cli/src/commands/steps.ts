@@ -13,6 +13,7 @@ import { oneLine } from "../output/table.js";
 import { shortDuration } from "../text/format.js";
 
 const exampleId = "job_18a3f7c2e41b9a000000000c41";
+const lateValueCharsMax = 500;
 
 export const steps: CommandSpec = {
   name: "steps",
@@ -50,8 +51,12 @@ export const steps: CommandSpec = {
     });
     for (const { state, hold_id: id, question: reason } of response.body.steps)
       if (state === "open" && id) session.note(describeHold(jobId, { id, kind: "question", reason }));
-    const unread = response.body.unread_signals.map(({ name }) => name);
-    if (unread.length > 0) session.note(oneLine(`Unread signals: ${unread.join(", ")}`));
+    const unread = response.body.unread_signals;
+    if (unread.length > 0) session.note(oneLine(`Unread signals: ${unread.map(({ name }) => name).join(", ")}`));
+    for (const { name, value } of unread.filter(({ late }) => late)) {
+      const shown = (JSON.stringify(value) ?? "").slice(0, lateValueCharsMax);
+      session.note(oneLine(`Signal ${name} came after its wait had timed out: ${shown}`));
+    }
   },
 };
 
@@ -68,6 +73,8 @@ async function undoDescriber(session: Session, steps: readonly StepRecord[]): Pr
     if (undo.state === "completed") return `undone by ${undo.job_id}`;
     if (undo.state === "skipped") return "skipped";
     if (undo.state !== "recorded") return currentText ?? undo.state;
+    if (undo.undecided) return "undecided";
+    if (undo.kept && current === undefined) return "kept";
     if (current === undefined) return undo.queue;
     return step.name === next?.name ? "queued next" : "queued";
   }
@@ -106,6 +113,7 @@ function describeWait(step: StepRecord): string | undefined {
   if (step.kind === "run") return step.error && `attempt ${step.failures} failed: ${step.error}`;
   if (step.kind === "call") return `waiting for ${step.child_job_id}`;
   if (step.question) return `asking "${step.question}" until ${step.deadline}`;
+  if (step.undo_steps) return `undoing ${step.undo_steps.join(", ")}`;
   const awaited = [
     ...(step.signals ?? []).map((name) => `signal ${name}`),
     ...(step.children ?? []).map((name) => `step ${name}`),
@@ -120,6 +128,9 @@ function describeOutcome(step: StepRecord): string | undefined {
     return `${answer}${step.actor ? ` by ${step.actor}` : ""}${step.note ? `: ${step.note}` : ""}`;
   }
   if (step.reason === "timed_out") return "";
+  if (step.undo_steps && step.state === "completed") return `undid ${step.undo_steps.join(", ")}`;
+  if (step.keep_steps) return `kept ${step.keep_steps.join(", ")}`;
+  if (step.skip_reason) return `skipped signal ${step.signal}: ${step.skip_reason}`;
   if (step.signal) return `received signal ${step.signal}: ${result}`;
   return step.error ?? result ?? "";
 }

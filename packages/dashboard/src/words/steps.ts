@@ -66,12 +66,16 @@ export function waitText(step: StepRecord, nowMs: number): string {
   if (kind === "child job") return "waiting for a child job";
   if (kind === "question") return "waiting for an answer";
   if (kind === "sleep") return `sleeping until ${clock(deadlineOf(step) ?? nowMs, nowMs)}`;
+  if (step.undoSteps.length > 0) return `undoing ${namesText(step.undoSteps)}`;
   const causes = [
     ...step.signals.map((name) => `the signal “${name}”`),
     ...step.children.map((name) => `the step “${name}”`),
   ];
   return `waiting for ${causes.slice(0, 3).join(" or ")}${causes.length > 3 ? ` or ${causes.length - 3} more` : ""}`;
 }
+
+const namesText = ([first, ...others]: readonly string[]): string =>
+  `“${first}”${others.length > 0 ? ` and ${exact(others.length)} more` : ""}`;
 
 /** Says in one line what a step is waiting for, or how it finished. */
 export function outcomeText(step: StepRecord, nowMs: number): string {
@@ -84,8 +88,11 @@ export function outcomeText(step: StepRecord, nowMs: number): string {
   if (step.actor || step.note) return `${word}${step.actor && ` by ${step.actor}`}${step.note && `: ${step.note}`}`;
   if (word === "failed") return firstLine(step.error);
   if (step.child) return `“${step.child}” finished first`;
+  if (step.skipReason) return `skipped “${step.signal}”: ${firstLine(step.skipReason)}`;
   if (step.signal) return `received “${step.signal}”: ${payloadText(step.resultJson)}`;
   if (word !== "completed") return word;
+  if (step.undoSteps.length > 0) return `undid ${namesText(step.undoSteps)}`;
+  if (step.keepSteps.length > 0) return `kept ${namesText(step.keepSteps)}`;
   return isSleep ? "slept" : payloadText(step.resultJson);
 }
 

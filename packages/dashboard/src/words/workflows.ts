@@ -12,7 +12,7 @@ interface Undos {
 /** Says how far a rollback has come, like `1 of 2 undone` or `rolled back`. It is empty if there has been none. */
 export function rollbackText({ state, undoCount, undoneCount }: Undos): string {
   if (undoCount === 0 || (undoneCount === 0 && state !== JobState.ROLLING_BACK)) return "";
-  if (undoneCount === undoCount && isFinished(state)) return "rolled back";
+  if (undoneCount === undoCount && isFinished(state) && state !== JobState.COMPLETED) return "rolled back";
   return `${exact(undoneCount)} of ${exact(undoCount)} undone`;
 }
 
@@ -24,7 +24,7 @@ export const failureWords: Partial<Record<FailureKind, string>> = {
   [FailureKind.DAMAGED]: "Damaged on disk",
   [FailureKind.DEPENDENCY_MISSING]: "Dependency missing",
   [FailureKind.REJECTED]: "Rejected by a reviewer",
-  [FailureKind.STEP_MISTAKE]: "Mistake in the use of steps",
+  [FailureKind.STEP_MISTAKE]: "Parked by a rule of steps",
   [FailureKind.ROLLBACK_BLOCKED]: "Rollback blocked",
 };
 

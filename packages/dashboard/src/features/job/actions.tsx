@@ -2,7 +2,7 @@
 
 import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { type Job, JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
-import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
+import { type StepRecord, StepService, UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type ReactNode, useState } from "react";
 import type { Call } from "../../api/call.js";
@@ -30,7 +30,16 @@ const allowCancel = [
 const allowAnotherHold = [...allowCancel, HoldKind.UNKNOWN_LIMIT];
 const mayStop = (holds: readonly Hold[]): boolean => holds.every(({ kind }) => allowCancel.includes(kind));
 const cancelledText = (stepCount: number): string => (stepCount > 0 ? "Job asked to cancel" : "Job cancelled");
-const hasFailedUndo = ({ state, ending }: Job): boolean => state === JobState.PARKED && ending > 0;
+
+/** Returns what is the matter with the undo that has parked a job, if one has. */
+function undoProblemOf({ state, ending }: Job, steps: readonly StepRecord[]): "failed" | "undecided" | undefined {
+  if (state !== JobState.PARKED) return undefined;
+  const undos = steps.flatMap((step) => step.undos);
+  if (ending > 0 || undos.some((undo) => undo.state === UndoState.FAILED)) return "failed";
+  return undos.some(({ undecided }) => undecided) ? "undecided" : undefined;
+}
+
+const retryWords = { failed: "Retry undo", undecided: "Undo failed step" };
 
 /** A finished job cannot continue once it was undone or replaced, and an undo job continues only through its workflow. */
 function canContinue({ state, undoneCount, retriedAs, undoing }: Job): boolean {
@@ -65,7 +74,9 @@ export function useJobActions(onDeleted: () => void) {
   const force = (id: string) => confirm(calls.forceCancel(id), confirmations.stop);
   const hold = (id: string) => (): void => void act(calls.hold(id), { done: "Job held" });
 
-  const buttons = (job: Job): ReactNode => {
+  const buttons = (job: Job, steps: readonly StepRecord[]): ReactNode => {
+    const undoProblem = undoProblemOf(job, steps);
+    const skipWords = undoProblem === "undecided" ? confirmations.keepStep : confirmations.skipUndo;
     const { id, state, holds, stepCount, ending, pointOfNoReturn } = job;
     const skipUndo = calls.retry(id, state, { skipUndo: true });
     const isOpen = !isFinished(state) && !ending;
@@ -83,9 +94,9 @@ export function useJobActions(onDeleted: () => void) {
             kind="main"
             icon="retrying"
             data-key="r"
-            onClick={stepCount > 0 && !hasFailedUndo(job) ? preview(job) : retry(id, state)}
+            onClick={stepCount > 0 && !undoProblem ? preview(job) : retry(id, state)}
           >
-            {hasFailedUndo(job) ? "Retry undo" : "Retry"}
+            {undoProblem ? retryWords[undoProblem] : "Retry"}
           </ActionButton>
         ) : (
           canRetryAsNew(job) &&
@@ -100,14 +111,14 @@ export function useJobActions(onDeleted: () => void) {
             </ActionButton>
           )
         )}
-        {hasFailedUndo(job) && (
+        {undoProblem && (
           <ActionButton
             call={skipUndo}
             icon="move"
             blocked={missingPermission(overrideNeeds)}
-            onClick={confirm(skipUndo, confirmations.skipUndo)}
+            onClick={confirm(skipUndo, skipWords)}
           >
-            Skip undo
+            {skipWords.action}
           </ActionButton>
         )}
         {canWait.has(state) && state !== JobState.PENDING && (
@@ -293,8 +304,14 @@ const confirmations = {
   skipUndo: {
     title: "Skip the failed undo",
     action: "Skip undo",
-    text: "That undo never runs again, so its step's work stays in place. The rollback continues with the earlier steps.",
+    text: "That undo never runs again, so its step's work stays in place. The job then goes on, or continues its rollback with the earlier steps.",
     done: "Undo skipped",
+  },
+  keepStep: {
+    title: "Keep the failed step",
+    action: "Keep failed step",
+    text: "Its undo does not run, so whatever the step has done stays in place. The job then goes on.",
+    done: "Step kept",
   },
   remove: {
     title: "Delete this job",

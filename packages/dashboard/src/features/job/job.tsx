@@ -43,7 +43,7 @@ export default function JobPage({ params: { id } }: PageProps) {
         call={call(JobService.method.getJob, { jobId: id }, corvo("inspect", id))}
         menu={job && menu(job)}
       >
-        {job && buttons(job)}
+        {job && buttons(job, steps)}
       </PageHead>
       {job ? (
         <>

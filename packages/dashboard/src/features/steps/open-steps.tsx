@@ -59,15 +59,16 @@ export function UnreadSignals({ job, signals }: { job: Job; signals: readonly Un
   return (
     <li className="open-step">
       <Icon name="signal" className="muted" />
-      <details>
+      <details open={signals.some(({ late }) => late)}>
         <summary>
           {count(signals.length, "unread signal")}:{" "}
           {[...new Set(signals.map(({ name }) => name))].slice(0, rowsMax).join(", ")}
         </summary>
-        {signals.map(({ name, valueJson, sentAt }, i) => (
+        {signals.map(({ name, valueJson, sentAt, late }, i) => (
           // biome-ignore lint/suspicious/noArrayIndexKey: signals have no ID, and these lines have no state
           <p key={i} className="muted">
-            <b>{name}</b>, sent <Ago since={msOf(sentAt)} />: <code>{payloadText(valueJson)}</code>
+            <b>{name}</b>, sent <Ago since={msOf(sentAt)} />
+            {late && ", after its wait had timed out"}: <code>{payloadText(valueJson)}</code>
           </p>
         ))}
       </details>

@@ -92,8 +92,9 @@ export function StepDetails({ job, row, onClose }: StepDetailsProps) {
 
 function stepFacts(step: StepRecord, nowMs: number): Fact[] {
   const deadlineMs = deadlineOf(step);
+  const bond = step.detached ? ", detached" : step.attached ? ", attached" : "";
   return [
-    ["Kind", `${kindOf(step)}${step.detached ? ", detached" : ""}${step.irreversible ? ", point of no return" : ""}`],
+    ["Kind", `${kindOf(step)}${bond}${step.irreversible ? ", point of no return" : ""}`],
     ["Key", step.key && <span className="mono">{step.key}</span>],
     ...step.undos.map(
       (undo, i): Fact => [
@@ -109,6 +110,9 @@ function stepFacts(step: StepRecord, nowMs: number): Fact[] {
     ["Waits for", [...step.signals, ...step.children].join(", ")],
     [kindOf(step) === "function" ? "Next attempt" : "Deadline", deadlineMs && clock(deadlineMs, nowMs)],
     ["Completed by", step.signal || step.child],
+    ["Skipped because", step.skipReason],
+    ["Undoes", step.undoSteps.join(", ")],
+    ["Keeps", step.keepSteps.join(", ")],
     ["Answered by", step.actor],
     ["Note", step.note],
     ["Reserved", step.reservedUsd > 0 && money(step.reservedUsd)],

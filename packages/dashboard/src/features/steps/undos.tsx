@@ -12,7 +12,9 @@ const words: Partial<Record<UndoState, string>> = {
 
 const isSettled = ({ state }: StepUndo): boolean => state === UndoState.COMPLETED || state === UndoState.SKIPPED;
 
-export function UndoText({ undo: { state, jobId, queue } }: { undo: StepUndo }) {
+export function UndoText({ undo: { state, jobId, queue, undecided, kept } }: { undo: StepUndo }) {
+  if (undecided) return <>may have acted, and is neither undone nor kept</>;
+  if (state === UndoState.RECORDED && kept) return <>kept, but a rollback would undo it in {queue}</>;
   if (state === UndoState.RECORDED) return <>can be undone in {queue}</>;
   if (jobId === "") return state === UndoState.FAILED ? "undo failed" : words[state];
   return (
@@ -22,9 +24,9 @@ export function UndoText({ undo: { state, jobId, queue } }: { undo: StepUndo }) 
   );
 }
 
-/** Sums up a step's undos once a rollback has reached them. A child job can hand over several, and the last runs first. */
+/** Sums up a step's undos once one has begun or needs a decision. A child job can hand over several, and the last runs first. */
 export function UndoSummary({ undos }: { undos: readonly StepUndo[] }) {
-  const current = undos.find(({ state }) => state !== UndoState.RECORDED);
+  const current = undos.find(({ state, undecided }) => state !== UndoState.RECORDED || undecided);
   if (current === undefined) return null;
   return (
     <span className={`step-mark ${current.state === UndoState.FAILED ? "s-dead" : "s-rolling_back"}`}>
