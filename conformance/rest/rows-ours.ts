@@ -28,6 +28,11 @@ export const oursRows: readonly Row[] = [
   { method: "GET", path: "//readyz", cases: [{ what: "ready", status: 200, answers: { status: "ok" } }] },
   {
     method: "POST",
+    path: "/admin/forget-keys",
+    cases: [{ what: "no key is that old", body: { older_than: "48h" }, status: 200, answers: { keys: 0 } }],
+  },
+  {
+    method: "POST",
     path: "/admin/purge",
     cases: [
       { what: "nothing has expired", status: 200, answers: { completed: 0, dead: 0, cancelled: 0 } },
