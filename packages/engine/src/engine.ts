@@ -112,6 +112,7 @@ export class Engine extends Reads {
     } catch (cause) {
       throw new InvariantBroken(`entry ${index}: ${(cause as Error).message}`);
     }
+    const levelBefore = s.level;
     if (reader.level > s.level) reachLevel(s, reader.level);
     s.servingBeforeMs = s.servingMs;
     s.appliedIndex = index;
@@ -124,6 +125,7 @@ export class Engine extends Reads {
     if (reader.clockStepMs !== 0) stepClock(s, reader.clockStepMs);
     if (reader.logTimeMs > s.logTimeMs) s.logTimeMs = reader.logTimeMs;
     s.counters.advance(s.logTimeMs, s.queueBySerial);
+    if (s.level > levelBefore) s.hooks.levelReached.each(always, s, levelBefore);
     // Serving time is too high until a pause has been applied, which is always the first command of its entry.
     if (reader.count === 0 || reader.command(0).verb !== Verb.LEADERSHIP) {
       s.requestIds.forget(s.servingMs, forgetMax);

@@ -75,6 +75,8 @@ class Flow extends Bench {
 const inGroup = (group: string): Job => ({ queue: "q", flow: { group } });
 const withKey = (key: string, queue = "q"): Job => ({ queue, flow: { group: key, limits: [{ name: "tenant", key }] } });
 const noRows = { keys: 0, groups: 0, nodes: 0, jobs: 0, uses: 0 };
+/** A limit always keeps its empty key. */
+const rowsOfLimit = { ...noRows, keys: 1 };
 
 test("a group's single job overtakes a flood, and must start at once", () => {
   const flow = new Flow();
@@ -147,10 +149,10 @@ test("keys, groups and cleared jobs leave no memory behind", async () => {
   expect(jobs).toMatchObject([{ jobId: id }]);
   flow.ack(jobs);
   flow.settle();
-  expect(flow.engine.flowMetrics.rows).toEqual({ ...noRows, keys: 1101 });
+  expect(flow.engine.flowMetrics.rows).toEqual({ ...noRows, keys: 1102 });
   flow.nowMs += 1000;
   expect(flow.settle()).toBe(2);
-  expect(flow.engine.flowMetrics.rows).toEqual(noRows);
+  expect(flow.engine.flowMetrics.rows).toEqual(rowsOfLimit);
   expect(flow.engine.memoryOf("")).toBe(before);
   expect(await flow.differsAfterRestart()).toBeUndefined();
 });
@@ -171,7 +173,7 @@ test("the settings of a deleted limit or queue are removed in steps, and do not 
   expect(flow.read(limits.listLimitKeys, { name: "tenant", key: "k1499" }).keys[0].state).toBe(LimitKeyState.OPEN);
   expect(flow.read(scheduling.listGroups, { name: "q" }).groups).toEqual([]);
   flow.settle();
-  expect(flow.engine.flowMetrics.rows).toEqual(noRows);
+  expect(flow.engine.flowMetrics.rows).toEqual(rowsOfLimit);
   expect([...flow.engine.limitMetrics()]).toMatchObject([{ name: "tenant" }]);
 });
 
@@ -222,7 +224,7 @@ test("the queues of a request for demand share its work, and blocked queues do n
   // The key is still open, so each of these jobs has to be looked at, but none of them fits.
   for (const queue of blocked)
     flow.add(1000, (i) => ({ queue, flow: { group: `g${i}`, limits: [{ name: "tenant", cost: 2 }] } }));
-  flow.add(5, (i) => inGroup(`g${i}`));
+  flow.add(5, (i) => withKey(`k${i}`));
   const start = vi.spyOn(DryRun.prototype, "start");
   onTestFinished(() => start.mockRestore());
   expect(flow.read(scheduling.getDemand, { queues: [...blocked, "q"], max: 100 }).runnable).toBe(5n);
@@ -271,7 +273,7 @@ test("a split leaves each shard the limits, keys and groups of its own namespace
     part.engine = await part.restored();
     part.engine.keepOwnPart(plan);
     part.engine.checkInvariants();
-    expect(part.engine.flowMetrics.rows).toMatchObject({ keys: 2, groups: 3, jobs: 3 });
+    expect(part.engine.flowMetrics.rows).toMatchObject({ keys: 3, groups: 3, jobs: 3 });
     expect(part.engine.nextTimerMs()).toBe(whole.nowMs + 10 * (shard + 1));
     part.engine = await part.restored();
     part.nowMs += 20;

@@ -25,7 +25,7 @@ export function* flowFacts(subject: Subject, state: State): Generator<[string, u
     const expected = keysInUse(state, limit).map((key) => keyRecord(state, key));
     yield [`keys of limit ${name} of ${namespace}`, sorted(keys.map(keyRecordOf), "key"), sorted(expected, "key")];
     yield [`limit ${name} of ${namespace}`, shown.limit, limitRecord(state, limit)];
-    rows.keys += expected.length;
+    rows.keys += new Set(["", ...expected.map(({ key }) => key)]).size;
   }
   for (const queue of state.queues.values()) {
     const [namespace, name] = [namespaceOf(queue.name), ownNameOf(queue.name)];

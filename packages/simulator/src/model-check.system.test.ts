@@ -93,7 +93,7 @@ test("engine and model agree", async () => {
 });
 
 /** A small set of programs with flow control that together have all the outcomes below. */
-const flowSeeds = [1, 3, 5, 1019];
+const flowSeeds = [1, 3, 5, 6, 18, 1019];
 const flowOutcomes = [
   "key full",
   "key saving room",
@@ -112,7 +112,14 @@ test("engine and model agree on limits, groups and sequences", async () => {
   await forEachSeed([...flowSeeds, 281_303], 0.4, (seed) => checkSeed(seed, steps, coverage, randomFlowProgram));
   if (requestedSeed !== undefined) return;
   if (proving) console.log(`Engine and model agreed on ${coverage.programs} programs with flow control.`);
-  expect(flowOutcomes.filter((kind) => !coverage.outcomes.has(kind))).toEqual([]);
+  const lacking = () => flowOutcomes.filter((kind) => !coverage.outcomes.has(kind));
+  // A change of the engine gives a seed another program, so further seeds make up for what the fixed ones have lost.
+  for (let seed = 19; seed <= 60 && lacking().length > 0; seed++) {
+    const before = lacking().length;
+    await withSeed(seed, () => checkSeed(seed, steps, coverage, randomFlowProgram));
+    if (lacking().length < before) console.log(`Add ${seed} to the fixed seeds of flow control to save time.`);
+  }
+  expect(lacking()).toEqual([]);
 });
 
 test("engine and model agree on children, decisions and output", async () => {

@@ -113,7 +113,7 @@ const set: CommandSpec = {
     requestIdFlag,
   ],
   notes: [
-    "A limit applies separately to each key, such as a customer's ID. With --concurrency 5, every customer can therefore use 5 units at once. A job names its limit and key with corvo enqueue --use tenant:acme, and uses one unit unless it sets a cost. In queues that match --pattern, jobs that do not name the limit use it too. They all share the empty key, so they are counted together.",
+    "A limit applies separately to each key, such as a customer's ID. With --concurrency 5, every customer can therefore use 5 units at once. A job names its limit and key with corvo enqueue --use tenant:acme, and uses one unit unless it sets a cost. A job in --queues that names none of its queue's limits uses it too, and so does every job in a queue that matches --pattern. Those that do not name the limit share the empty key, so they are counted together.",
     "When you change a limit, the settings that you omit stay as they are. Lowering a limit affects only jobs that start afterwards, and does not stop running jobs.",
   ],
   async run(session, [name], flags) {

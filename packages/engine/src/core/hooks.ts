@@ -293,6 +293,8 @@ export interface EngineHooks {
   afterEntry(s: State): void;
   /** The system clock was set by `ms`, and log time has already been changed with it. */
   clockStepped(s: State, ms: number): void;
+  /** The engine level has risen from `before` to `s.level`. It runs before the commands of the entry that raises it. */
+  levelReached(s: State, before: number): void;
   /** Recreates a gate of this kind from what its `save` returned. */
   restoreGate(kind: number, saved: readonly number[], s: State, queue: Queue): QueueGate | undefined;
   /** The tables were replaced by a snapshot, or split. Rebuild what is derived from them. */
@@ -420,6 +422,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   afterCommand: "engine",
   afterEntry: "engine",
   clockStepped: "engine",
+  levelReached: "engine",
   restoreGate: "engine",
   restored: "engine",
   restoredFromBackup: "engine",

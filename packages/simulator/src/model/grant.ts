@@ -6,7 +6,7 @@ import type { FetchFrom, Grant, Outcome } from "./command.js";
 import { durationMs } from "./duration.js";
 import { groupOf, nextJob, takeTurn } from "./groups.js";
 import { leaseMsDefault } from "./lease.js";
-import { chargeStart, patternLimits, saveRoom, stopSaving } from "./limits.js";
+import { chargeStart, limitsOfQueue, saveRoom, stopSaving } from "./limits.js";
 import type { Job, State } from "./state.js";
 import { requestStop } from "./stopping.js";
 
@@ -118,7 +118,7 @@ export function timeoutOf({ agent, timeLimitMs = Infinity }: Job): { ms: number;
 }
 
 function mustStartNow(state: State, job: Job): boolean {
-  if (patternLimits(state, job.queue).length > 0) return true;
+  if (limitsOfQueue(state, job.queue).length > 0) return true;
   return state.queue(job.queue).rateLimit > 0 || groupOf(job) !== undefined || job.timeLimitMs !== undefined;
 }
 

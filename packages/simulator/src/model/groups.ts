@@ -74,9 +74,10 @@ function firstOfLine(state: State, queue: Queue, line: readonly Job[]): Job | un
     Math.floor(active.filter((group) => group === groupOf(job)).length / weightOf(queue, groupOf(job)));
   const turn = (job: Job): number => queue.turns.get(groupOf(job))!;
   const fairly = (a: Job, b: Job): number => share(a) - share(b) || turn(a) - turn(b);
-  const [first] = open.filter((job) => groupOf(job) !== undefined).sort(fairly);
-  // A job that waits for a shared key holds back those behind it.
-  const grouped = first && passes(first) ? first : undefined;
+  const grouped = open
+    .filter((job) => groupOf(job) !== undefined && passes(job))
+    .sort(fairly)
+    .at(0);
   if (!plain || !grouped) return plain ?? grouped;
   const order = fairly(plain, grouped) || plain.pendingSinceMs - grouped.pendingSinceMs || plain.seq - grouped.seq;
   return order < 0 ? plain : grouped;

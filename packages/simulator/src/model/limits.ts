@@ -74,27 +74,35 @@ export function joinLimits(state: State, job: Job): void {
   });
 }
 
-/** Returns the limits that apply to all jobs of a queue, because one of their patterns matches it. */
-export function patternLimits(state: State, queue: string): Limit[] {
-  return state.limits.filter(({ namespace, settings }) =>
-    settings.patterns.some((pattern) => matches({ pattern, namespace }, queue)),
-  );
+const hasPatternFor = ({ namespace, settings }: Limit, queue: string): boolean =>
+  settings.patterns.some((pattern) => matches({ pattern, namespace }, queue));
+const lists = ({ namespace, settings }: Limit, queue: string): boolean =>
+  namespace === namespaceOf(queue) && settings.queues.includes(queue);
+
+/** Returns the limits that list a queue, or have a pattern that matches it. */
+export function limitsOfQueue(state: State, queue: string): Limit[] {
+  return state.limits.filter((limit) => lists(limit, queue) || hasPatternFor(limit, queue));
 }
 
 const names = (job: Job, limit: Limit): boolean => job.uses.some(({ key }) => key.limit === limit);
-const isShared = ({ name, limit }: Key): boolean => name === "" && limit.settings.patterns.length > 0;
+const isShared = ({ name }: Key): boolean => name === "";
+
+/** Reports whether a job has named what keeps it out of the empty key of one of its queue's limits. */
+function isExempt(job: Job, limit: Limit): boolean {
+  return hasPatternFor(limit, job.queue) ? names(job, limit) : job.uses.some(({ key }) => lists(key.limit, job.queue));
+}
 
 /** Returns the keys of which a job takes one unit without naming them. */
 export function sharedKeys(state: State, job: Job): Key[] {
-  return patternLimits(state, job.queue).flatMap((limit) => (names(job, limit) ? [] : keyNamed(limit, "")));
+  return limitsOfQueue(state, job.queue).flatMap((limit) => (isExempt(job, limit) ? [] : keyNamed(limit, "")));
 }
 
 const shares = (state: State, job: Job, key: Key): boolean =>
   isShared(key) && !state.swept.includes(job) && sharedKeys(state, job).includes(key);
 
-/** In a queue where some jobs name the limit, the server counts only the waiting jobs without limits or a group. */
+/** In a queue where some jobs are exempt, the server counts only the waiting jobs without limits or a group. */
 function sharedPending(state: State, key: Key): number {
-  const isMixed = (queue: string) => state.unfinished().some((job) => job.queue === queue && names(job, key.limit));
+  const isMixed = (queue: string) => state.unfinished().some((job) => job.queue === queue && isExempt(job, key.limit));
   return [...state.queues.values()]
     .flatMap(({ arrivals }) => arrivals)
     .filter((job) => shares(state, job, key) && !((job.flow?.group || job.flow?.limits.length) && isMixed(job.queue)))
@@ -225,7 +233,7 @@ function putLimit(state: State, settings: CommandOf<"putLimit">): Outcome {
   if (!state.limits.includes(limit)) state.limits.push(limit);
   edit(state, limit, () => {
     limit.settings = settings;
-    if (settings.patterns.length > 0) keyNamed(limit, "");
+    keyNamed(limit, "");
   });
   return { kind: "limit", limit: limitRecord(state, limit) };
 }
@@ -269,15 +277,15 @@ export function opensMs(state: State, key: Key): number {
   return atMs > state.nowMs && !isFull(state, key) ? atMs : Infinity;
 }
 
-/** Returns the keys that the server must remember. All other keys must use no memory. */
+/** Returns the keys that the server shows. Apart from the empty key of each limit, all other keys must use no memory. */
 export function keysInUse(state: State, limit: Limit): Key[] {
   return [...limit.keys.values()].filter(
     (key) =>
-      isShared(key) ||
+      (isShared(key) && limit.settings.patterns.length + sharedPending(state, key) > 0) ||
       key.own ||
       key.spent > 0 ||
       key.pausedUntilMs > state.nowMs ||
-      jobsOf(state, key).length + revokedUnits(state, key) > 0,
+      jobsOf(state, key).length + unitsUsed(state, key) > 0,
   );
 }
 

@@ -111,9 +111,9 @@ export function LimitDialog({ edited, onClose }: { edited?: Limit; onClose(): vo
       />
       {fields}
       <p className="t-12 muted">
-        The limit applies to every job in queues that match a pattern, and otherwise only to jobs that name it. Each
-        key, such as a customer, gets this whole capacity. A job counts as one unit unless it sets a cost. The burst is
-        how many units an idle key can save up.
+        The limit applies to every job in queues that match a pattern. In a listed queue, it applies to the jobs that
+        name it, and to those that name none of the queue's limits. Each key, such as a customer, gets this whole
+        capacity. A job counts as one unit unless it sets a cost. The burst is how many units an idle key can save up.
       </p>
     </Dialog>
   );

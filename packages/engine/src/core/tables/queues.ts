@@ -44,8 +44,8 @@ export interface QueueGate {
 export interface QueueScheduler extends QueueGate {
   /** Whether jobs may start in another order than that of the priority lists. */
   readonly reorders: boolean;
-  /** Whether a limit applies to the whole queue, so that the job at the front can hold back those behind it. */
-  readonly hasPatternLimits: boolean;
+  /** Whether jobs wait for a limit that they do not name, so that the job at the front may be unable to start. */
+  readonly hasClosedSharedKey: boolean;
   /** The fencing token of the queue's latest lease. Queues that compete for a limit are woken in this order. */
   readonly lastFence: number;
   /** The number of jobs in `schedulerList` for each priority. */

@@ -22,7 +22,8 @@ const queuesMax = 100;
 /** What a dry run needs from a queue's scheduler. */
 interface Scheduled {
   readonly roots: Int32Array;
-  readonly patternLimits: readonly Limit[];
+  readonly boundLimits: readonly Limit[];
+  sharedLimitsOf(row: number): readonly Limit[];
 }
 
 /**
@@ -38,7 +39,6 @@ export class DryRun {
   private isResumed = false;
   /** The keys of the nodes that are being visited. */
   private readonly path: number[] = [];
-  private patternLimits: readonly Limit[] = [];
   private jobsLeft = 0;
   private visitsLeft = 0;
   /** The number of nodes that all calls of `start` have visited. */
@@ -52,27 +52,26 @@ export class DryRun {
   ) {}
 
   /** Counts up to `max` jobs below these roots. The units that they take are also missing in later calls. */
-  start({ roots, patternLimits }: Scheduled, max: number): number {
-    this.patternLimits = patternLimits;
+  start(scheduled: Scheduled, max: number): number {
     this.jobsLeft = max;
     this.visitsLeft = Math.max(visitsPerJob * this.jobsMax - this.visits, visitsPerQueueMin);
-    for (const [at, root] of roots.entries()) {
+    for (const [at, root] of scheduled.roots.entries()) {
       this.isResumed = at >= priorities;
-      if (root !== none) this.visit(root);
+      if (root !== none) this.visit(scheduled, root);
     }
     return max - this.jobsLeft;
   }
 
   /** Counts up to `max` of a queue's plain jobs, which need only the shared keys. */
-  startPlain(queue: Queue, { patternLimits }: Scheduled, max: number): number {
+  startPlain(queue: Queue, { boundLimits }: Scheduled, max: number): number {
     const resumed = queue.resumed?.total ?? 0;
     let total = 0;
     for (const isResumed of [true, false]) {
       this.isResumed = isResumed;
       let jobs = Math.min(max - total, isResumed ? resumed : queue.plainPending - resumed);
       if (jobs === 0) continue;
-      for (const { sharedKey } of patternLimits) jobs = Math.min(jobs, this.freeUnits(sharedKey));
-      for (const { sharedKey } of patternLimits) this.take(sharedKey, jobs);
+      for (const { sharedKey } of boundLimits) jobs = Math.min(jobs, this.freeUnits(sharedKey));
+      for (const { sharedKey } of boundLimits) this.take(sharedKey, jobs);
       total += jobs;
     }
     return total;
@@ -92,12 +91,12 @@ export class DryRun {
     return Math.max(0, free);
   }
 
-  private visit(node: number): void {
+  private visit(scheduled: Scheduled, node: number): void {
     const { nodes, tickets, uses } = this.flow;
     for (let ticket = nodes.firstTicket.get(node); ticket !== none; ticket = tickets.next.get(ticket)) {
       const all = this.flow.usesOf(ticket);
       if (this.jobsLeft === 0 || !all.every((use) => this.fits(uses.key.get(use), uses.cost.get(use)))) break;
-      const shared = this.patternLimits.filter((limit) => !this.flow.namesLimit(tickets.job.get(ticket), limit));
+      const shared = scheduled.sharedLimitsOf(tickets.job.get(ticket));
       if (shared.some(({ sharedKey }) => this.freeUnits(sharedKey) === 0)) break;
       for (const { sharedKey } of shared) this.take(sharedKey, 1);
       for (const use of all) this.take(uses.key.get(use), uses.cost.get(use));
@@ -112,7 +111,7 @@ export class DryRun {
       heap.push(nodes.left.get(child), nodes.right.get(child));
       const isKey = isKeyNode(nodes.kind.get(child));
       if (isKey) this.path.push(nodes.subject.get(child));
-      this.visit(child);
+      this.visit(scheduled, child);
       if (isKey) this.path.pop();
     }
   }

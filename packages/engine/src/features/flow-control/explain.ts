@@ -26,19 +26,30 @@ export function explainQueue(subject: ExplainSubject, reasons: Reason[]): void {
   reasons.push(...closedKeys(subject, first));
 }
 
+const unnamed = " Jobs that name none of their queue's limits are counted together.";
+
 function closedKeys(subject: ExplainSubject, row: number): Reason[] {
   const { s, queue } = subject;
   const flow = flowOf(s);
   const { keys, uses } = flow;
   const isResumed = s.jobs.hasFlag(row, resumesAttempt);
   const named = s.jobs.hasFlag(row, schedulerFlag) ? flow.usesOf(flow.ticketOf(row)) : [];
-  const shared = schedulerOf(queue)?.patternLimits.filter((limit) => !flow.namesLimit(row, limit)) ?? [];
-  return [
-    ...named.map((use) => ({ key: uses.key.get(use), cost: uses.cost.get(use), hasRoom: fits(flow, use) })),
-    ...shared.map(({ sharedKey }) => ({ key: sharedKey, cost: 1, hasRoom: true })),
-  ]
+  const shared = schedulerOf(queue)?.sharedLimitsOf(row) ?? [];
+  const needs = [
+    ...named.map((use) => ({ key: uses.key.get(use), cost: uses.cost.get(use), hasRoom: fits(flow, use), why: "" })),
+    ...shared.map((limit) => ({
+      key: limit.sharedKey,
+      cost: 1,
+      hasRoom: true,
+      why: limit.matches(queue) ? "" : unnamed,
+    })),
+  ];
+  return needs
     .filter(({ key, hasRoom }) => !isOpenFor(keys.state.get(key), isResumed) || !hasRoom)
-    .map((need) => describeClosedKey(subject, need, isResumed));
+    .map((need) => {
+      const reason = describeClosedKey(subject, need, isResumed);
+      return { ...reason, message: reason.message + need.why };
+    });
 }
 
 function describeClosedKey(

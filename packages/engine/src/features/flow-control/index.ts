@@ -32,10 +32,10 @@ import {
 } from "./jobs.js";
 import { applyChanges, fireKeyTimers, shiftKeyTimes } from "./keys.js";
 import { limitCommands, limitMetrics, limitQueries } from "./limits.js";
-import { bindNewQueue, unbindDeletedQueue } from "./patterns.js";
 import { dropOtherShards, rebuild } from "./restore.js";
 import { keepUnits, returnUnits } from "./revoked-leases.js";
 import { Scheduler, schedulerOf } from "./scheduler.js";
+import { bindListedQueues, bindNewQueue, unbindDeletedQueue } from "./shared-keys.js";
 import { flowOf } from "./state.js";
 import { deletedQueueTable, keyTimerTable, limitTable, pagedTables } from "./tables.js";
 
@@ -83,6 +83,9 @@ export const flowControl = defineFeature({
     admitReports,
     recordReports,
     queueCreated: bindNewQueue,
+    levelReached(s, before) {
+      if (before < 2) bindListedQueues(s);
+    },
     queueDestroyed(s, queue) {
       unbindDeletedQueue(s, queue);
       forgetGroupsOf(s, queue);

@@ -10,9 +10,9 @@ import { schedulerFlag, schedulerList } from "../../core/tables/queues.js";
 import { revokedLeases } from "../../lifecycle/stopping.js";
 import { type Columns, type LinkedLists, none } from "./columns.js";
 import { capacityOf, debtOf, hasOwnCapacity, hasRoom, msUntilUnit, settingsOfKey } from "./keys.js";
-import { checkPatterns } from "./patterns.js";
 import { keyOfUnits } from "./revoked-leases.js";
 import { schedulerOf } from "./scheduler.js";
+import { checkSharedKey } from "./shared-keys.js";
 import { type FlowState, flowOf } from "./state.js";
 import { deletedQueueTable, isKeyNode, type NamedTable, NodeKind } from "./tables.js";
 
@@ -108,7 +108,7 @@ function checkKeys(flow: FlowState, totals: Map<number, Totals>): void {
   let checked = 0;
   for (const limit of flow.limits.values()) {
     const sums = new Totals();
-    totalsOf(totals, limit.sharedKey).unitsUsed += checkPatterns(flow, limit);
+    totalsOf(totals, limit.sharedKey).unitsUsed += checkSharedKey(flow, limit);
     const keysByState = new Int32Array(limit.keysByState.length);
     for (const key of keys.byOwner.items(limit.serial, keys.rows.used)) {
       const what = `key ${keys.name(key)} of limit ${limit.name}`;

@@ -89,7 +89,7 @@ export function chargeUse(flow: FlowState, use: number, cost: number): void {
   refreshKey(flow, key, units);
 }
 
-/** Counts running jobs of a matching queue that do not name the limit. `starts` is how many of them pay the rate. */
+/** Counts running jobs of a bound queue that do not name the limit. `starts` is how many of them pay the rate. */
 export function addSharedUnits(flow: FlowState, limit: Limit, queue: Queue, units: number, starts = 0): void {
   const { s, keys } = flow;
   const key = limit.sharedKey;

@@ -33,8 +33,8 @@ import {
   resumeKey,
   settingsOfKey,
 } from "./keys.js";
-import { applyPatterns, sharedHolders } from "./patterns.js";
 import { quotasOfOthers, rankByPending, settingsRefusal } from "./settings.js";
+import { bindLimit, hidesSharedKey, sharedHolders, sharedPending } from "./shared-keys.js";
 import { type Capacity, type FlowState, flowOf, type Limit, unitsMax } from "./state.js";
 import { keyTimerTable, limitTable } from "./tables.js";
 
@@ -58,7 +58,7 @@ export const limitCommands = [
       );
     limit.row.isDeleted = true;
     flow.limitsByName.get(limit.namespace)!.delete(name);
-    applyPatterns(flow, limit);
+    bindLimit(flow, limit);
     applyChanges(flow, limit);
     return {};
   }),
@@ -93,12 +93,12 @@ export const limitCommands = [
 export const limitQueries = [
   query(method.getLimit, (s, tenant, { name }) => {
     const limit = findLimit(s, tenant, name);
-    return isRefusal(limit) ? limit : { limit: describeLimit(limit), logIndex: BigInt(s.appliedIndex) };
+    return isRefusal(limit) ? limit : { limit: describeLimit(flowOf(s), limit), logIndex: BigInt(s.appliedIndex) };
   }),
   query(method.listLimits, (s, tenant) => {
     const all = [...(flowOf(s).limitsByName.get(tenant.namespace)?.values() ?? [])];
     const visible = all.filter((limit) => isInScope(tenant, limit)).sort((a, b) => (a.name < b.name ? -1 : 1));
-    return { limits: visible.map(describeLimit), logIndex: BigInt(s.appliedIndex) };
+    return { limits: visible.map((limit) => describeLimit(flowOf(s), limit)), logIndex: BigInt(s.appliedIndex) };
   }),
   query(method.listLimitKeys, (s, tenant, request, nowMs) => {
     const flow = flowOf(s);
@@ -107,7 +107,8 @@ export const limitQueries = [
     const logIndex = BigInt(s.appliedIndex);
     if (request.key !== undefined)
       return { keys: [describeKeyNamed(flow, tenant, limit, request.key, nowMs)], logIndex };
-    const { rows, sampled } = rankByPending(flow.keys, limit.serial, request.limit);
+    const hidden = hidesSharedKey(flow, limit, nowMs) ? limit.sharedKey : none;
+    const { rows, sampled } = rankByPending(flow.keys, limit.serial, request.limit, hidden);
     return { keys: rows.map((key) => describeKey(flow, tenant, key, nowMs)), sampled, logIndex };
   }),
 ];
@@ -169,18 +170,18 @@ function putLimit(s: State, request: PutLimitRequest) {
   if (known === undefined) {
     flow.timerRow ??= keyTimerTable.add(s, noNamespace, "");
     const limit = flow.indexLimit(limitTable.add(s, namespace, name, value));
-    applyPatterns(flow, limit);
-    return { limit: describeLimit(limit) };
+    bindLimit(flow, limit);
+    return { limit: describeLimit(flow, limit) };
   }
   const stored = known.row.bytes;
   if (!sameBytes(stored, 0, stored.length, value, 0, value.length)) {
     known.row.bytes = value;
     known.row.version++;
     known.reload();
-    applyPatterns(flow, known);
+    bindLimit(flow, known);
     applyChanges(flow, known);
   }
-  return { limit: describeLimit(known) };
+  return { limit: describeLimit(flow, known) };
 }
 
 /** Rejects a limit that no job could use, or that reaches beyond the key's scope. */
@@ -263,8 +264,15 @@ function describeCapacity({ concurrency, rate, periodMs, burst }: Capacity) {
   return { concurrency, rate, periodMs: BigInt(periodMs), burst };
 }
 
-function describeLimit(limit: Limit) {
-  const { keysByState } = limit;
+/** Returns the number of a limit's keys in each `LimitKeyState`, as far as the API shows them. */
+function shownKeysByState(flow: FlowState, limit: Limit): Int32Array {
+  const counts = limit.keysByState.slice();
+  if (hidesSharedKey(flow, limit, flow.s.logTimeMs)) counts[flow.keys.state.get(limit.sharedKey)]--;
+  return counts;
+}
+
+function describeLimit(flow: FlowState, limit: Limit) {
+  const keysByState = shownKeysByState(flow, limit);
   return {
     name: limit.name,
     queues: limit.settings.queues,
@@ -272,7 +280,7 @@ function describeLimit(limit: Limit) {
     ...describeCapacity(limit.capacity),
     burstIsSet: limit.settings.burst > 0,
     unitsUsed: BigInt(limit.unitsUsed),
-    pending: BigInt(limit.pending + limit.sharedPending),
+    pending: BigInt(limit.pending + sharedPending(limit)),
     openKeys: BigInt(keysByState[LimitKeyState.OPEN]),
     fullKeys: BigInt(keysByState[LimitKeyState.FULL] + keysByState[LimitKeyState.RATE_LIMITED]),
     pausedKeys: BigInt(keysByState[LimitKeyState.PAUSED]),
@@ -305,7 +313,7 @@ function describeKey(flow: FlowState, tenant: Tenant, key: number, nowMs: number
     overridden,
     own: overridden ? own : undefined,
     unitsUsed: BigInt(keys.unitsUsed.get(key)),
-    pending: BigInt(keys.pending.get(key) + (key === limit.sharedKey ? limit.sharedPending : 0)),
+    pending: BigInt(keys.pending.get(key) + (key === limit.sharedKey ? sharedPending(limit) : 0)),
     opensAt: opensMs === undefined ? undefined : timestampFromMs(opensMs),
     holders: holdersOf(flow, tenant, key),
   };
@@ -372,10 +380,10 @@ export interface LimitMetrics {
 /** Yields the limits of all namespaces, oldest first. */
 export function* limitMetrics(s: State): Generator<LimitMetrics> {
   for (const limit of flowOf(s).limits.values()) {
-    const { row, namespace, name, unitsUsed, keysByState } = limit;
-    const pending = limit.pending + limit.sharedPending;
+    const { row, namespace, name, unitsUsed } = limit;
+    const pending = limit.pending + sharedPending(limit);
     if (row.isDeleted) continue;
-    const [, open, full, rate_limited, paused] = keysByState;
+    const [, open, full, rate_limited, paused] = shownKeysByState(flowOf(s), limit);
     const keys = { open, full, rate_limited, paused };
     yield { namespace: s.namespaceNames[namespace], name, unitsUsed, pending, keys, starts: row.starts };
   }

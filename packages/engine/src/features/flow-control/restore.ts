@@ -8,8 +8,8 @@ import { schedulerFlag } from "../../core/tables/queues.js";
 import { TimerHeap } from "../../core/tables/timer-heap.js";
 import { type Columns, type IntegerColumn, none } from "./columns.js";
 import { scheduleKeyTimers, settingsOfKey } from "./keys.js";
-import { rebuildPatterns } from "./patterns.js";
 import { schedulerOf } from "./scheduler.js";
+import { rebuildSharedKeys } from "./shared-keys.js";
 import { type FlowState, flowOf } from "./state.js";
 import { keyTimerTable, limitTable } from "./tables.js";
 import { usesMax } from "./tree.js";
@@ -44,7 +44,7 @@ export function rebuild(s: State): void {
   for (const group of groups.rows.all())
     if (groups.weight.get(group) !== 1) flow.countSettings(groups.rows.namespace(group), 1);
   rebuildSchedulers(flow);
-  rebuildPatterns(flow);
+  rebuildSharedKeys(flow);
 }
 
 function rebuildSchedulers(flow: FlowState): void {

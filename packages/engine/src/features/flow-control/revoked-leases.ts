@@ -22,7 +22,7 @@ export function keepUnits(s: State, row: number, lease: RevokedLease): void {
   };
   if (s.jobs.hasFlag(row, schedulerFlag))
     for (const use of flow.usesOf(flow.ticketOf(row))) keep(uses.key.get(use), uses.cost.get(use));
-  for (const limit of scheduler.patternLimits) if (!flow.namesLimit(row, limit)) keep(limit.sharedKey, 1);
+  for (const limit of scheduler.sharedLimitsOf(row)) keep(limit.sharedKey, 1);
 }
 
 export function returnUnits(s: State, _seq: number, lease: RevokedLease): void {

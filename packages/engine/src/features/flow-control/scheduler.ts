@@ -24,6 +24,7 @@ import { Hashed } from "../../core/tables/rolling-hash.js";
 import { none } from "./columns.js";
 import { DryRun } from "./demand.js";
 import { addSharedUnits, capacityOf, chargeUse, hasRoom, refreshKey } from "./keys.js";
+import { bestPassingTicket, shareOf, startsBefore } from "./passing.js";
 import { type FlowState, flowOf, type Limit } from "./state.js";
 import { isOpenFor } from "./tables.js";
 import { arrivalOfWoken } from "./woken-order.js";
@@ -57,7 +58,9 @@ export class Scheduler implements QueueScheduler {
   private resumedJobs = 0;
   /** The number of jobs with a ticket in each `JobState`, without the jobs that were cleared. */
   readonly ticketsByState = new Int32Array(jobStateNames.length);
-  /** The limits with a pattern that matches the queue, oldest first. See `patterns.ts`. */
+  /** The limits that bind the queue, oldest first. See `shared-keys.ts`. */
+  boundLimits: readonly Limit[] = [];
+  /** Those of them that have a pattern that matches the queue. */
   patternLimits: readonly Limit[] = [];
 
   constructor(
@@ -76,12 +79,26 @@ export class Scheduler implements QueueScheduler {
     return Object.assign(scheduler, { ageingMs, groupDepthMax, turn, plainTurn, arrivals, lastFence });
   }
 
-  get hasPatternLimits(): boolean {
-    return this.patternLimits.length > 0;
+  private get isBound(): boolean {
+    return this.boundLimits.length > 0;
+  }
+
+  get hasClosedSharedKey(): boolean {
+    for (const { sharedKey } of this.boundLimits)
+      if (!isOpenFor(this.flow.keys.state.get(sharedKey), false)) return true;
+    return false;
+  }
+
+  /** Returns the limits of whose shared key a job takes a unit without naming it. */
+  sharedLimitsOf(row: number): readonly Limit[] {
+    const { flow } = this;
+    if (!flow.s.jobs.hasFlag(row, schedulerFlag)) return this.boundLimits;
+    const limits = flow.namesListingLimit(row, this.queue) ? this.patternLimits : this.boundLimits;
+    return limits.length === 0 ? limits : limits.filter((limit) => !flow.namesLimit(row, limit));
   }
 
   get forbidsPrefetch(): boolean {
-    return this.hasPatternLimits;
+    return this.isBound;
   }
 
   get limitsDepth(): boolean {
@@ -133,7 +150,7 @@ export class Scheduler implements QueueScheduler {
   }
 
   room(queue: Queue, nowMs: number): number {
-    if (!this.hasPatternLimits) return this.hasOpenJob ? Infinity : queue.plainPending;
+    if (!this.isBound) return this.hasOpenJob ? Infinity : queue.plainPending;
     if (queue.pending === 0 || this.next(queue.blocksNewAttempts(nowMs)) === none) return 0;
     return this.hasOpenJob ? Infinity : Math.max(1, new DryRun(this.flow, nowMs, 0).startPlain(queue, this, Infinity));
   }
@@ -142,24 +159,27 @@ export class Scheduler implements QueueScheduler {
   private waitsForSharedKey(row: number): boolean {
     const { flow } = this;
     const isResumed = flow.s.jobs.hasFlag(row, resumesAttempt);
-    return this.patternLimits.some(
-      (limit) => !isOpenFor(flow.keys.state.get(limit.sharedKey), isResumed) && !flow.namesLimit(row, limit),
-    );
+    return this.sharedLimitsOf(row).some(({ sharedKey }) => !isOpenFor(flow.keys.state.get(sharedKey), isResumed));
   }
 
   /** Returns the first plain job of a priority that can start. A woken job can pass those that wait for a rate. */
   private firstPlain(priority: number, onlyResumed: boolean): number {
     const row = this.queue.firstOf(priority, onlyResumed);
-    if (row === none || !this.hasPatternLimits || !this.waitsForSharedKey(row)) return row;
+    if (row === none || !this.hasClosedSharedKey || !this.waitsForSharedKey(row)) return row;
     return onlyResumed ? none : this.firstPlain(priority, true);
   }
 
-  /** Like `bestBelow`, but the result is also `none` while the best job waits for a shared key. */
+  /** Returns the ticket of the best job that can start below the root at this position, or `none`. */
   private startableBelow(at: number): number {
-    const best = this.bestBelow(at);
-    if (best === none || !this.hasPatternLimits) return best;
-    const { tree, tickets } = this.flow;
-    return this.waitsForSharedKey(tickets.job.get(tree.bestTicket(this.roots[at]))) ? none : best;
+    if (this.roots[at] === none) return none;
+    const { flow, queue } = this;
+    const best = flow.tree.bestTicket(this.roots[at]);
+    if (best === none || !this.hasClosedSharedKey || !this.waitsForSharedKey(flow.tickets.job.get(best))) return best;
+    // Only a job that names a limit can pass it. At engine level 1, it held those back too.
+    if (flow.s.level < 2 || !this.boundLimits.some((limit) => limit.jobsByQueue.has(queue.ownName))) return none;
+    const namesNothing = (ticket: number): boolean => flow.tickets.firstUse.get(ticket) === none;
+    const mustWait = (ticket: number) => namesNothing(ticket) || this.waitsForSharedKey(flow.tickets.job.get(ticket));
+    return bestPassingTicket(flow, this.roots[at], mustWait);
   }
 
   /** Takes or returns a running job's unit of each shared key. A job that was woken or moved does not pay the rate. */
@@ -167,8 +187,7 @@ export class Scheduler implements QueueScheduler {
     const { flow } = this;
     const { jobs } = flow.s;
     const isStart = jobs.state(row) === JobState.pending && !jobs.hasFlag(row, resumesAttempt);
-    for (const limit of this.patternLimits)
-      if (!flow.namesLimit(row, limit)) addSharedUnits(flow, limit, this.queue, units, Number(isStart));
+    for (const limit of this.sharedLimitsOf(row)) addSharedUnits(flow, limit, this.queue, units, Number(isStart));
   }
 
   /** Keys are opened by ticks, which wake the queue, so waiting fetches need no timer. */
@@ -180,7 +199,7 @@ export class Scheduler implements QueueScheduler {
   recordLease(): void {
     const { s } = this.flow;
     this.lastFence = s.lastFence;
-    if (this.hasOpenJob || (this.hasPatternLimits && this.next() !== none)) s.wake(this.queue);
+    if (this.hasOpenJob || (this.isBound && this.next() !== none)) s.wake(this.queue);
   }
 
   /** The scheduler stores no times. Those of the keys are shifted in the hook `clockStepped`. */
@@ -209,29 +228,31 @@ export class Scheduler implements QueueScheduler {
 
   /** A woken job counts as old as the jobs that it has passed, because it would otherwise keep them from ageing. */
   private waitingSinceMs(row: number, priority: number, onlyResumed: boolean): number {
-    const { s, tree, tickets } = this.flow;
+    const { s, tickets } = this.flow;
     // The due time of a pending job is when it became pending.
     let sinceMs = s.jobs.dueMs(row);
     if (s.level < 2 || onlyResumed || !s.jobs.hasFlag(row, resumesAttempt)) return sinceMs;
     const plain = this.queue.head[priority];
     if (plain !== none) sinceMs = Math.min(sinceMs, s.jobs.dueMs(plain));
-    if (this.startableBelow(priority) === none) return sinceMs;
-    return Math.min(sinceMs, s.jobs.dueMs(tickets.job.get(tree.bestTicket(this.roots[priority]))));
+    const passed = this.startableBelow(priority);
+    return passed === none ? sinceMs : Math.min(sinceMs, s.jobs.dueMs(tickets.job.get(passed)));
   }
 
   private nextOfPriority(priority: number, onlyResumed: boolean): number {
-    const { s, tree, nodes, tickets } = this.flow;
+    const { flow } = this;
+    const { s, groups, tickets } = flow;
     const plain = this.firstPlain(priority, onlyResumed);
     let best = onlyResumed ? none : this.startableBelow(priority);
     const resumed = this.startableBelow(priority + priorities);
-    if (resumed !== none && (best === none || tree.heaps.ranksBefore(resumed, best))) best = resumed;
+    if (resumed !== none && (best === none || startsBefore(flow, resumed, best))) best = resumed;
     if (best === none) return plain;
-    const row = tickets.job.get(tree.bestTicket(nodes.parent.get(best)));
+    const row = tickets.job.get(best);
     if (plain === none) return row;
+    const group = tickets.group.get(best);
     // Plain jobs have no arrival number, so the time at which the two jobs became pending decides a tie.
     const order =
-      nodes.share.get(best) - this.plainActive ||
-      nodes.turn.get(best) - this.plainTurn ||
+      shareOf(flow, group) - this.plainActive ||
+      groups.turn.get(group) - this.plainTurn ||
       s.jobs.dueMs(row) - s.jobs.dueMs(plain) ||
       s.jobs.seq(row) - s.jobs.seq(plain);
     return order < 0 ? row : plain;
@@ -273,7 +294,7 @@ export class Scheduler implements QueueScheduler {
   entering(row: number, state: number, atFront: boolean): void {
     const { flow } = this;
     const { s, tickets } = flow;
-    if (state === JobState.active && this.hasPatternLimits) this.countShared(row, 1);
+    if (state === JobState.active && this.isBound) this.countShared(row, 1);
     if (!s.jobs.hasFlag(row, schedulerFlag)) return this.plainJobEntering(row, state);
     const ticket = flow.ticketOf(row);
     tickets.state.set(ticket, state);
@@ -328,7 +349,7 @@ export class Scheduler implements QueueScheduler {
   left(row: number): void {
     const { flow } = this;
     const { jobs } = flow.s;
-    if (this.hasPatternLimits && jobs.state(row) === JobState.active) this.countShared(row, -1);
+    if (this.isBound && jobs.state(row) === JobState.active) this.countShared(row, -1);
     if (!jobs.hasFlag(row, schedulerFlag)) return;
     const ticket = flow.ticketOf(row);
     this.ticketsByState[flow.tickets.state.get(ticket)]--;

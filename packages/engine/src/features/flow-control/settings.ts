@@ -3,6 +3,7 @@
 import type { Refusal } from "@corvo/protocol";
 import { memoryRefusal } from "../../core/memory.js";
 import { quotaExceeded } from "../../core/quotas.js";
+import { none } from "./columns.js";
 import type { FlowState } from "./state.js";
 import type { NamedTable } from "./tables.js";
 
@@ -41,8 +42,13 @@ declare module "../../core/state.js" {
 const rankedRowsMax = 10_000;
 
 /** Returns up to `max` of an owner's rows, those with the most pending jobs first. A `max` of 0 means 100. */
-export function rankByPending(table: NamedTable, owner: number, max: number): { rows: number[]; sampled: boolean } {
-  const rows = [...table.byOwner.items(owner, rankedRowsMax + 1)];
+export function rankByPending(
+  table: NamedTable,
+  owner: number,
+  max: number,
+  without = none,
+): { rows: number[]; sampled: boolean } {
+  const rows = [...table.byOwner.items(owner, rankedRowsMax + 2)].filter((row) => row !== without);
   const sampled = rows.splice(rankedRowsMax).length > 0;
   rows.sort((a, b) => table.pending.get(b) - table.pending.get(a) || table.jobs.get(b) - table.jobs.get(a));
   return { rows: rows.slice(0, max || 100), sampled };

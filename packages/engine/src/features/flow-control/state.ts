@@ -60,12 +60,15 @@ export class Limit {
   readonly jobsByQueue = new Map<string, number>();
   /** The number of keys in each `LimitKeyState`. */
   readonly keysByState = new Int32Array(5);
-  /** The row of the empty key while the limit has patterns, and otherwise `none`. See `patterns.ts`. */
+  /** The row of the empty key while the limit `hasSharedKey`, and otherwise `none`. See `shared-keys.ts`. */
   sharedKey = none;
-  /** The queues that match the patterns, each with the number of its running jobs that do not name the limit. */
+  /** The queues that the limit binds, each with the number of its running jobs that use the shared key without naming it. */
   readonly boundQueues = new Map<Queue, number>();
 
-  constructor(readonly row: RowIn<typeof limitTable>) {
+  constructor(
+    private readonly s: State,
+    readonly row: RowIn<typeof limitTable>,
+  ) {
     this.serial = row.serial;
     this.namespace = row.namespace;
     this.name = row.key;
@@ -81,17 +84,26 @@ export class Limit {
     return this.patterns.length > 0 && !this.row.isDeleted;
   }
 
-  /** Reports whether the limit applies to all jobs of a queue, even if they do not name it. */
-  binds({ namespace, ownName }: Queue): boolean {
+  /** At engine level 1, a limit's list of queues only allowed their jobs to name it. */
+  private get hasBindingList(): boolean {
+    return this.queues.size > 0 && !this.row.isDeleted && this.s.level >= 2;
+  }
+
+  get hasSharedKey(): boolean {
+    return this.hasPatterns || this.hasBindingList;
+  }
+
+  matches({ namespace, ownName }: Queue): boolean {
     return namespace === this.namespace && this.hasPatterns && this.patterns.some((matches) => matches(ownName));
   }
 
-  /** Counts the pending jobs that need the shared key. In a queue where some jobs name the limit, only plain jobs count. */
-  get sharedPending(): number {
-    let jobs = 0;
-    for (const queue of this.boundQueues.keys())
-      jobs += this.jobsByQueue.has(queue.ownName) ? queue.plainPending : queue.pending;
-    return jobs;
+  lists({ namespace, ownName }: Queue): boolean {
+    return namespace === this.namespace && this.hasBindingList && this.queues.has(ownName);
+  }
+
+  /** Reports whether the limit applies to jobs of a queue that do not name it. */
+  binds(queue: Queue): boolean {
+    return this.lists(queue) || this.matches(queue);
   }
 
   countJob({ ownName }: Queue, added: 1 | -1): void {
@@ -180,6 +192,15 @@ export class FlowState {
     return false;
   }
 
+  /** Reports whether a job names one of the limits that list its queue. */
+  namesListingLimit(job: number, queue: Queue): boolean {
+    const { s, tickets, uses } = this;
+    if (!s.jobs.hasFlag(job, schedulerFlag)) return false;
+    for (let use = tickets.firstUse.get(this.ticketOf(job)); use !== none; use = uses.next.get(use))
+      if (this.limitOf(uses.key.get(use)).lists(queue)) return true;
+    return false;
+  }
+
   findLimit(namespace: number, name: string): Limit | undefined {
     return this.limitsByName.get(namespace)?.get(name);
   }
@@ -191,7 +212,7 @@ export class FlowState {
   }
 
   indexLimit(row: RowIn<typeof limitTable>): Limit {
-    const limit = new Limit(row);
+    const limit = new Limit(this.s, row);
     this.limits.set(limit.serial, limit);
     if (row.isDeleted) return limit;
     const byName = this.limitsByName.get(limit.namespace) ?? new Map<string, Limit>();

@@ -134,8 +134,16 @@ export class Tree {
 
   /** Call this after a key has opened or closed. */
   keyChanged(key: number): void {
-    for (let node = this.tables.keys.firstNode.get(key); node !== none; node = this.nodes.next.get(node))
+    const { nodes, s } = this;
+    for (let node = this.tables.keys.firstNode.get(key); node !== none; node = nodes.next.get(node)) {
       this.update(node);
+      if (nodes.spine.get(node) === 0) continue;
+      // The key's jobs need not be the best of their queue to start, because those may wait for a shared key.
+      let root = node;
+      while (nodes.parent.get(root) !== none) root = nodes.parent.get(root);
+      const queue = s.queues.of(nodes.subject.get(root));
+      if (queue.scheduler?.hasClosedSharedKey) s.wake(queue);
+    }
   }
 
   /** Call this after a group's share or turn has changed. */
@@ -256,7 +264,7 @@ export class Tree {
       parent = nodes.parent.get(node);
       if (parent !== none) continue;
       const queue = s.queues.of(nodes.subject.get(node));
-      if (bestBefore === none || queue.scheduler?.hasPatternLimits) s.wake(queue);
+      if (bestBefore === none || (best !== none && queue.scheduler?.hasClosedSharedKey)) s.wake(queue);
     }
   }
 }
