@@ -1,6 +1,7 @@
 // Deleting a namespace ends its access and its activity. It keeps its keys and data, so its name must not go to another tenant.
+import { buildLevels } from "@corvo/replica";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import type { TestServer } from "./harness.js";
+import { serve, type TestServer } from "./harness.js";
 import { Receiver } from "./receiver.js";
 import type { Rest } from "./rest.js";
 import { allLayouts } from "./tenant-layouts.js";
@@ -64,6 +65,23 @@ describe.each(allLayouts)("$name", (layout) => {
     expect(await statuses()).toEqual([200, 200, 200, 200]);
   });
 
+  it.each(["@every 1m", "* * * * *"])("its schedule %s adds no jobs until it is restored", async (cron) => {
+    const name = cron.startsWith("@") ? "umbrella" : "beta";
+    const tenant = inside(name);
+    await create(name);
+    const schedule = { cron, job: { queue: "ticks" }, overlap: "allow", catch_up: "all" };
+    expect((await tenant.call("PUT", "schedules/tick", schedule)).status).toBe(201);
+    const runsAfter = async (minutes: number) => {
+      for (let i = 0; i < minutes; i++) await server.advance(60_000);
+      return (await tenant.get("queues")).json[0].pending;
+    };
+    expect(await runsAfter(1)).toBe(1);
+    await root.delete(`namespaces/${name}`);
+    expect(await runsAfter(3)).toBe(1);
+    await create(name, { restore: true });
+    expect(await runsAfter(1)).toBe(2);
+  });
+
   it("its webhooks and callbacks are not called until it is restored", async () => {
     const receiver = await new Receiver().start();
     onTestFinished(() => receiver.stop());
@@ -99,4 +117,22 @@ describe.each(allLayouts)("$name", (layout) => {
     expect((await root.post("auth/keys", { name: "old", key, namespace: "gone", enabled: false })).status).toBe(200);
     expect((await root.get("namespaces")).text).not.toContain("gone");
   });
+});
+
+it("a namespace that was deleted at engine level 1 stops when the level rises, also in another shard", async () => {
+  const flags = { "raft-shards": "2" };
+  const pendingAfterMinute = async (server: TestServer) => {
+    await server.advance(60_000);
+    return (await server.rest.with({ "x-corvo-namespace": "acme" }).get("queues")).json[0].pending;
+  };
+  const before = await serve(flags, undefined, { levels: { ...buildLevels, max: 1 } });
+  await before.rest.post("namespaces", { name: "acme", shard: 1 });
+  const schedule = { cron: "@every 1m", job: { queue: "ticks" }, overlap: "allow" };
+  await before.rest.with({ "x-corvo-namespace": "acme" }).call("PUT", "schedules/tick", schedule);
+  await before.rest.delete("namespaces/acme");
+  expect(await pendingAfterMinute(before)).toBe(1);
+  await before.stop();
+
+  const after = await serve(flags, before.dir, { clock: before.clock });
+  expect([await pendingAfterMinute(after), await pendingAfterMinute(after)]).toEqual([1, 1]);
 });

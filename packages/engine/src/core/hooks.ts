@@ -295,6 +295,8 @@ export interface EngineHooks {
   clockStepped(s: State, ms: number): void;
   /** The engine level has risen from `before` to `s.level`. It runs before the commands of the entry that raises it. */
   levelReached(s: State, before: number): void;
+  /** The namespace with this name was deleted or restored. `isNamespaceStopped` says which. */
+  namespaceMarkChanged(s: State, name: string): void;
   /** Recreates a gate of this kind from what its `save` returned. */
   restoreGate(kind: number, saved: readonly number[], s: State, queue: Queue): QueueGate | undefined;
   /** The tables were replaced by a snapshot, or split. Rebuild what is derived from them. */
@@ -423,6 +425,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   afterEntry: "engine",
   clockStepped: "engine",
   levelReached: "engine",
+  namespaceMarkChanged: "engine",
   restoreGate: "engine",
   restored: "engine",
   restoredFromBackup: "engine",

@@ -101,12 +101,12 @@ export default function NamespacesPage() {
           onAct={() => act(remove(toDelete), { done: `Deleted ${toDelete}` })}
         >
           <p>
-            The namespace’s API keys, sessions and tokens stop working, and its rate limits are deleted.{" "}
-            <b>Its queues and jobs are kept, and its schedules and webhooks keep running.</b>
+            The namespace’s API keys, sessions, tokens, schedules and webhooks stop working, and its rate limits are
+            deleted. <b>Its queues, jobs and all other data are kept.</b>
           </p>
           <p>
-            To remove them too, first choose “Switch to namespace”, and delete its schedules, webhooks and queues there.
-            You cannot give this name to another tenant afterwards.
+            To remove the data too, first choose “Switch to namespace”, and delete its schedules, webhooks and queues
+            there. You cannot give this name to another tenant afterwards.
           </p>
         </DestroyDialog>
       )}

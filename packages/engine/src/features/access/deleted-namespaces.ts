@@ -3,7 +3,7 @@
 // get copies of them as shared settings.
 
 import type { ServerSetting } from "@corvo/gen/corvo/internal/v1/log_pb.js";
-import type { SharedSetting } from "../../core/hooks.js";
+import { always, type SharedSetting } from "../../core/hooks.js";
 import type { State } from "../../core/state.js";
 import { noNamespace, wholeServer } from "../../core/tables/entities.js";
 import { isOther } from "../../core/tenant.js";
@@ -30,19 +30,25 @@ export function isNamespaceStopped(s: State, name: string): boolean {
 
 export function markDeleted(s: State, name: string): void {
   settings.add(s, noNamespace, markPrefix + name);
-  shareMarks(s);
+  announce(s, name);
 }
 
 export function unmarkDeleted(s: State, name: string): void {
   const mark = settings.find(s, noNamespace, markPrefix + name);
   if (mark === undefined) return;
   mark.remove();
-  shareMarks(s);
+  announce(s, name);
 }
 
-/** Has the marks copied to the other shards again. */
+function announce(s: State, name: string): void {
+  if (!marksStop(s)) return;
+  sharedSettingChanged(s, wholeServer);
+  s.hooks.namespaceMarkChanged.each(always, s, name);
+}
+
+/** Has the marks copied to the other shards, which lack them after a split or a rise of the engine level. */
 export function shareMarks(s: State): void {
-  if (marksStop(s)) sharedSettingChanged(s, wholeServer);
+  if (marksStop(s) && marks(s).length > 0) sharedSettingChanged(s, wholeServer);
 }
 
 export function listSharedMarks(s: State, shared: SharedSetting[]): void {

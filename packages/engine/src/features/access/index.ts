@@ -202,9 +202,8 @@ export const access = defineFeature({
     hasNamespaces: (s) => namespaces.count(s) > 0 || undefined,
     listSharedSettings: listSharedMarks,
     addSharedSetting: addSharedMark,
-    afterSplit(s) {
-      if (deletedNamespaces(s).length > 0) shareMarks(s);
-    },
+    afterSplit: shareMarks,
+    levelReached: shareMarks,
   },
 });
 

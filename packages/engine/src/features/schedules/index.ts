@@ -15,6 +15,7 @@ import { ensure } from "../../core/tables/invariant.js";
 import { jobStateNames } from "../../core/tables/job-table.js";
 import { type Tenant, writtenNameFor } from "../../core/tenant.js";
 import { EnqueueOutcome } from "../../lifecycle/enqueue.js";
+import { isNamespaceStopped } from "../access/deleted-namespaces.js";
 import { declaredRefusal, putSchedule, removeSchedule } from "./put.js";
 import {
   applySlots,
@@ -114,10 +115,17 @@ export const schedules = defineFeature({
       };
     }),
     internalCommand(Verb.SCHEDULE_SLOTS, ScheduleSlotsCommandSchema, (s, { slots }) => {
-      for (const one of slots) applySlots(s, one);
+      for (const one of slots) {
+        const schedule = scheduleTable.bySerial(s, Number(one.serial));
+        if (schedule !== undefined && !stopIfDeleted(s, schedule)) applySlots(s, one);
+      }
     }),
   ],
-  timers: [onTimer(scheduleTable, scheduleDue)],
+  timers: [
+    onTimer(scheduleTable, (s, schedule) => {
+      if (!stopIfDeleted(s, schedule)) scheduleDue(s, schedule);
+    }),
+  ],
   queries: {
     schedule(s, tenant, name: string): ScheduleRecord | undefined {
       const schedule = findVisible(s, scheduleTable, name, tenant);
@@ -146,6 +154,13 @@ export const schedules = defineFeature({
     jobRemoved: wakeBufferedSlot,
     moved(s, row, from) {
       if (from !== s.queueOfJob(row)) wakeBufferedSlot(s, row);
+    },
+    namespaceMarkChanged(s, name) {
+      for (const schedule of scheduleTable.rows(s)) {
+        if (s.namespaceNames[schedule.namespace] !== name || schedule.paused || stopIfDeleted(s, schedule)) continue;
+        stopTiming(s, schedule);
+        startTiming(s, schedule, parseContent(schedule.bytes));
+      }
     },
     clockStepped(s, ms) {
       if (ms < 0) for (const schedule of scheduleTable.rows(s)) clockSetBack(s, schedule);
@@ -196,11 +211,24 @@ function setPaused(s: State, name: string, paused: boolean) {
   if (isRefusal(schedule)) return schedule;
   if (schedule.paused === paused) return {};
   schedule.paused = paused;
-  if (paused) {
-    dropSlots(s, schedule);
-    schedule.dueMs = 0;
-  } else startTiming(s, schedule, parseContent(schedule.bytes));
+  if (paused) stopTiming(s, schedule);
+  else startTiming(s, schedule, parseContent(schedule.bytes));
   return {};
+}
+
+function stopTiming(s: State, schedule: ScheduleRow): void {
+  dropSlots(s, schedule);
+  schedule.dueMs = 0;
+}
+
+/**
+ * Lets the schedule of a deleted namespace rest as if it were paused, and reports whether it is one. Every run asks,
+ * because an admin can still change such a schedule, and the deletion may be older than this rule.
+ */
+function stopIfDeleted(s: State, schedule: ScheduleRow): boolean {
+  const isStopped = isNamespaceStopped(s, s.namespaceNames[schedule.namespace]);
+  if (isStopped) stopTiming(s, schedule);
+  return isStopped;
 }
 
 /** Returns up to `max` schedules that were created after the one with this serial, oldest first, and fewer large ones. */
