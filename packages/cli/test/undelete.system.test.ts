@@ -228,7 +228,7 @@ async function chargedOrder() {
   });
   worker.handle(charge, async (_, job) => {
     await job.step("charge", record("charge"), { undo: { job: undo, payload: "refund" } });
-    if (!effects.includes("refund")) await job.sleep("settle", dayMs);
+    await job.sleep("settle", dayMs);
   });
   worker.handle(undo, (effect) => record(effect)());
   const running = worker.run();
@@ -249,15 +249,14 @@ async function chargedOrder() {
   };
 }
 
-test("a deleted order whose child has rolled back is skipped, even if that child is deleted too", async () => {
+test("a deleted order comes back with its child, which has not rolled back", async () => {
   const { parent, child, effects, rest, undeleteAll, corvo, until } = await chargedOrder();
   await corvo(`job delete ${parent} --force`);
-  await until(child, "cancelled");
+  expect((await rest.get(`jobs/${child}`)).status).toBe(404);
 
-  expect(await undeleteAll()).toMatchObject({ code: 7, err: expect.stringContaining(`job ${child} still exists`) });
-  await corvo(`job delete ${child} --force`);
-  expect(await undeleteAll()).toMatchObject({ code: 7, err: expect.stringContaining(`job ${child} has run`) });
-  expect([(await rest.get(`jobs/${parent}`)).status, effects]).toEqual([404, ["reserve", "charge", "refund"]]);
+  await approveAsPrinted(await undeleteAll());
+  for (const id of [parent, child]) await until(id, "waiting");
+  expect(effects).toEqual(["reserve", "charge"]);
 });
 
 test.each([false, true])(
@@ -278,7 +277,7 @@ test.each([false, true])(
   },
 );
 
-test("a parent comes back with the child that its deletion has cancelled, once that child is deleted too", async () => {
+test("a parent comes back with the child that was deleted with it, and gets its result", async () => {
   const { url, live } = await serveWithBackup();
   const { rest } = live;
   const parent = await rest.add("orders");
@@ -288,8 +287,7 @@ test("a parent comes back with the child that its deletion has cancelled, once t
   const child = (await rest.get(`jobs/${parent}/steps`)).json.steps[0].child_job_id;
   const { stable_key } = await rest.job(child);
   await rest.delete(`jobs/${parent}?force=true`);
-  expect((await rest.job(child)).state).toBe("cancelled");
-  await rest.delete(`jobs/${child}`);
+  expect((await rest.get(`jobs/${child}`)).status).toBe(404);
 
   await approveAsPrinted(await undelete(live, `${url} --since 1h --yes`));
   expect([(await rest.job(child)).stable_key, stable_key === child]).toEqual([stable_key, false]);

@@ -95,7 +95,7 @@ function describeUnfinished(s: State, row: number) {
   return { seq, createdMs, state, endedMs: 0, ...circumstances(s, s.queueOfJob(row)), progress };
 }
 
-/** A cancellation does not count as progress, because deleting a parent cancels its children. */
+/** A cancellation does not count as progress, because deleting a parent cancelled its children at engine level 1. */
 function progressOf(job: ArchivedJobReader): string {
   const hasOutcome = job.state === JobState.completed || job.state === JobState.dead;
   return [job.fence, hasOutcome, archivedWorkflow(job).facts.hasUndone].join();
