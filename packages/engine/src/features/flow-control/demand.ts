@@ -5,12 +5,12 @@ import { quoted, type Refusal, refuse } from "@corvo/protocol";
 import { listTooLong } from "../../core/command.js";
 import { findQueueNamed } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { priorities, type Queue } from "../../core/tables/queues.js";
+import type { Queue } from "../../core/tables/queues.js";
 import { ownNameFor, type Tenant } from "../../core/tenant.js";
 import { none } from "./columns.js";
 import { capacityOf, debtOf, hasRoom, msUntilUnit } from "./keys.js";
 import type { FlowState, Limit } from "./state.js";
-import { isKeyNode, isOpenFor } from "./tables.js";
+import { isKeyNode, isOpenFor, isRootOfWoken } from "./tables.js";
 
 /** A dry run gives up after visiting this many nodes for each job that it may count. */
 const visitsPerJob = 10;
@@ -56,7 +56,7 @@ export class DryRun {
     this.jobsLeft = max;
     this.visitsLeft = Math.max(visitsPerJob * this.jobsMax - this.visits, visitsPerQueueMin);
     for (const [at, root] of scheduled.roots.entries()) {
-      this.isResumed = at >= priorities;
+      this.isResumed = isRootOfWoken(at);
       if (root !== none) this.visit(scheduled, root);
     }
     return max - this.jobsLeft;

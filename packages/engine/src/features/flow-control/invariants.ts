@@ -185,7 +185,10 @@ function checkTree(flow: FlowState): void {
   for (const node of nodes.rows.all()) {
     const parent = nodes.parent.get(node);
     const kind = nodes.kind.get(node);
-    ensure((parent === none) === (kind === NodeKind.root), `node ${node} has the wrong parent`);
+    ensure(
+      (parent === none) === (kind === NodeKind.root || kind === NodeKind.keylessRoot),
+      `node ${node} has the wrong parent`,
+    );
     if (parent === none) {
       roots++;
       continue;

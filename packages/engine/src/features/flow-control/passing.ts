@@ -1,6 +1,6 @@
 // Finds the job that starts next while the best job of a tree waits for a shared key. The tree does not know of shared
 // keys, so this searches it. Jobs with the same path wait for the same keys, so it looks at only one of them, and its cost
-// follows the number of groups that have waiting jobs.
+// follows the number of paths that wait. That is rare, because the jobs that name no limit have roots of their own.
 
 import { none } from "./columns.js";
 import type { FlowState } from "./state.js";
@@ -19,10 +19,12 @@ function beats(flow: FlowState, share: number, turn: number, arrival: number, ti
   return order < 0;
 }
 
-/** Reports whether the job of one ticket in the tree starts before that of another. */
-export function startsBefore(flow: FlowState, ticket: number, other: number): boolean {
-  const group = flow.tickets.group.get(ticket);
-  return beats(flow, shareOf(flow, group), flow.groups.turn.get(group), flow.tickets.arrival.get(ticket), other);
+/** Returns which of two tickets in a queue's trees starts first. Either of them can be `none`. */
+export function firstOfTwo(flow: FlowState, ticket: number, other: number): number {
+  if (ticket === none || other === none) return ticket === none ? other : ticket;
+  const { groups, tickets } = flow;
+  const group = tickets.group.get(ticket);
+  return beats(flow, shareOf(flow, group), groups.turn.get(group), tickets.arrival.get(ticket), other) ? ticket : other;
 }
 
 /** Returns the best ticket below a root whose keys are open and that need not wait otherwise, or `none`. */
@@ -40,7 +42,7 @@ export function bestPassingTicket(flow: FlowState, root: number, mustWait: (tick
     if (found !== none && !beats(flow, nodes.share.get(ranked), nodes.turn.get(ranked), nodes.arrival.get(node), found))
       continue;
     const ticket = nodes.firstTicket.get(node);
-    if (ticket !== none && !mustWait(ticket) && (found === none || startsBefore(flow, ticket, found))) found = ticket;
+    if (ticket !== none && !mustWait(ticket)) found = firstOfTwo(flow, ticket, found);
     stack.push(nodes.right.get(node), groupAbove, nodes.left.get(node), groupAbove);
     stack.push(nodes.best.get(node), nodes.kind.get(node) === NodeKind.group ? node : groupAbove);
   }

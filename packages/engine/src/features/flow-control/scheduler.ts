@@ -24,9 +24,9 @@ import { Hashed } from "../../core/tables/rolling-hash.js";
 import { none } from "./columns.js";
 import { DryRun } from "./demand.js";
 import { addSharedUnits, capacityOf, chargeUse, hasRoom, refreshKey } from "./keys.js";
-import { bestPassingTicket, shareOf, startsBefore } from "./passing.js";
+import { bestPassingTicket, firstOfTwo, shareOf } from "./passing.js";
 import { type FlowState, flowOf, type Limit } from "./state.js";
-import { isOpenFor } from "./tables.js";
+import { isOpenFor, isRootOfWoken, keylessOffset, NodeKind } from "./tables.js";
 import { arrivalOfWoken } from "./woken-order.js";
 
 const gateKind = 2;
@@ -52,8 +52,8 @@ export class Scheduler implements QueueScheduler {
   // The following fields are not in snapshots. `restore.ts` rebuilds them.
 
   /** The roots of the tree and their numbers of jobs, in the order of `rootOf`. */
-  readonly roots = new Int32Array(2 * priorities).fill(none);
-  readonly pendingByRoot = new Int32Array(2 * priorities);
+  readonly roots = new Int32Array(2 * keylessOffset).fill(none);
+  readonly pendingByRoot = new Int32Array(2 * keylessOffset);
   /** The number of jobs below the roots of woken jobs. */
   private resumedJobs = 0;
   /** The number of jobs with a ticket in each `JobState`, without the jobs that were cleared. */
@@ -112,37 +112,45 @@ export class Scheduler implements QueueScheduler {
   /** Whether a job in the tree has only open keys. */
   private get hasOpenJob(): boolean {
     if (this.queue.count[schedulerList] === 0) return false;
-    const { roots, flow } = this;
-    for (let priority = 0; priority < priorities; priority++)
-      if (roots[priority] !== none && flow.nodes.best.get(roots[priority]) !== none) return true;
+    for (let priority = 0; priority < priorities; priority++) if (this.hasOpenJobAt(priority)) return true;
     return this.resumable > 0;
   }
 
   get resumable(): number {
     for (let at = priorities; this.resumedJobs > 0 && at < 2 * priorities; at++)
-      if (this.bestBelow(at) !== none) return this.resumedJobs;
+      if (this.hasOpenJobAt(at)) return this.resumedJobs;
     return 0;
   }
 
   get pendingByPriority(): Int32Array {
-    return this.pendingByRoot.slice(0, priorities).map((count, at) => count + this.pendingByRoot[at + priorities]);
+    const counts = new Int32Array(priorities);
+    for (const [at, count] of this.pendingByRoot.entries()) counts[at % priorities] += count;
+    return counts;
   }
 
-  /** Returns the position of a job's root. The roots of woken jobs follow those of all other jobs. */
+  /** Returns the position of the root that a job is below, or is about to be added to. See `keylessOffset`. */
   rootOf(row: number): number {
-    const { jobs } = this.flow.s;
-    return jobs.priority(row) + (jobs.hasFlag(row, resumesAttempt) ? priorities : 0);
+    const { flow } = this;
+    const { s, nodes, tickets } = flow;
+    const at = s.jobs.priority(row) + (s.jobs.hasFlag(row, resumesAttempt) ? priorities : 0);
+    const ticket = flow.ticketOf(row);
+    if (tickets.firstUse.get(ticket) !== none) return at;
+    // Engine level 1 had no keyless roots, and its jobs stay where they are.
+    const node = tickets.node.get(ticket);
+    const isApart = node === none ? s.level >= 2 : nodes.kind.get(nodes.parent.get(node)) === NodeKind.keylessRoot;
+    return isApart ? at + keylessOffset : at;
   }
 
   /** Counts a job that enters or leaves the root at this position, and returns the root's new number of jobs. */
   countBelow(at: number, by: 1 | -1): number {
-    if (at >= priorities) this.resumedJobs += by;
+    if (isRootOfWoken(at)) this.resumedJobs += by;
     return (this.pendingByRoot[at] += by);
   }
 
-  /** Returns the best child of the root at this position, or `none` if no job below it can start. */
-  private bestBelow(at: number): number {
-    return this.roots[at] === none ? none : this.flow.nodes.best.get(this.roots[at]);
+  /** Reports whether a job below the root at this position, or below its keyless twin, has only open keys. */
+  private hasOpenJobAt(at: number): boolean {
+    const { roots } = this;
+    return roots[at + keylessOffset] !== none || (roots[at] !== none && this.flow.nodes.best.get(roots[at]) !== none);
   }
 
   blocksNewAttempts(): boolean {
@@ -169,17 +177,35 @@ export class Scheduler implements QueueScheduler {
     return onlyResumed ? none : this.firstPlain(priority, true);
   }
 
-  /** Returns the ticket of the best job that can start below the root at this position, or `none`. */
+  /** Returns the ticket of the best job that can start below the root at this position and its keyless twin, or `none`. */
+  private startableAt(at: number): number {
+    return firstOfTwo(this.flow, this.startableBelow(at), this.startableBelow(at + keylessOffset));
+  }
+
   private startableBelow(at: number): number {
     if (this.roots[at] === none) return none;
-    const { flow, queue } = this;
+    const { flow } = this;
     const best = flow.tree.bestTicket(this.roots[at]);
-    if (best === none || !this.hasClosedSharedKey || !this.waitsForSharedKey(flow.tickets.job.get(best))) return best;
-    // Only a job that names a limit can pass it. At engine level 1, it held those back too.
-    if (flow.s.level < 2 || !this.boundLimits.some((limit) => limit.jobsByQueue.has(queue.ownName))) return none;
-    const namesNothing = (ticket: number): boolean => flow.tickets.firstUse.get(ticket) === none;
-    const mustWait = (ticket: number) => namesNothing(ticket) || this.waitsForSharedKey(flow.tickets.job.get(ticket));
-    return bestPassingTicket(flow, this.roots[at], mustWait);
+    if (best === none || !this.hasClosedSharedKey) return best;
+    const mustWait = (ticket: number): boolean => this.waitsForSharedKey(flow.tickets.job.get(ticket));
+    if (!mustWait(best)) return best;
+    // At engine level 1, such a job held back all that were behind it.
+    const mayPass = flow.s.level >= 2 && at < keylessOffset && this.mayHaveExemptJob(isRootOfWoken(at));
+    return mayPass ? bestPassingTicket(flow, this.roots[at], mustWait) : none;
+  }
+
+  /** Reports whether each shared key that is closed has a job in the queue that does not need it. */
+  private mayHaveExemptJob(isResumed: boolean): boolean {
+    const isOpen = ({ sharedKey }: Limit): boolean => isOpenFor(this.flow.keys.state.get(sharedKey), isResumed);
+    return this.boundLimits.every((limit) => isOpen(limit) || this.hasJobExemptFrom(limit));
+  }
+
+  /** Reports whether an unfinished job of the queue names what keeps it out of a bound limit's shared key. */
+  hasJobExemptFrom(limit: Limit): boolean {
+    const { queue } = this;
+    const isNamed = (one: Limit): boolean => one.jobsByQueue.has(queue.ownName);
+    if (this.patternLimits.includes(limit)) return isNamed(limit);
+    return this.boundLimits.some((one) => one.lists(queue) && isNamed(one));
   }
 
   /** Takes or returns a running job's unit of each shared key. A job that was woken or moved does not pay the rate. */
@@ -234,7 +260,7 @@ export class Scheduler implements QueueScheduler {
     if (s.level < 2 || onlyResumed || !s.jobs.hasFlag(row, resumesAttempt)) return sinceMs;
     const plain = this.queue.head[priority];
     if (plain !== none) sinceMs = Math.min(sinceMs, s.jobs.dueMs(plain));
-    const passed = this.startableBelow(priority);
+    const passed = this.startableAt(priority);
     return passed === none ? sinceMs : Math.min(sinceMs, s.jobs.dueMs(tickets.job.get(passed)));
   }
 
@@ -242,9 +268,8 @@ export class Scheduler implements QueueScheduler {
     const { flow } = this;
     const { s, groups, tickets } = flow;
     const plain = this.firstPlain(priority, onlyResumed);
-    let best = onlyResumed ? none : this.startableBelow(priority);
-    const resumed = this.startableBelow(priority + priorities);
-    if (resumed !== none && (best === none || startsBefore(flow, resumed, best))) best = resumed;
+    const fresh = onlyResumed ? none : this.startableAt(priority);
+    const best = firstOfTwo(flow, fresh, this.startableAt(priority + priorities));
     if (best === none) return plain;
     const row = tickets.job.get(best);
     if (plain === none) return row;
@@ -312,8 +337,8 @@ export class Scheduler implements QueueScheduler {
     const { queue } = this;
     const { tree } = this.flow;
     const at = this.rootOf(row);
-    if (this.countBelow(at, 1) === 1) this.roots[at] = tree.addRoot(queue.namespace, queue.number);
-    tree.insert(this.roots[at], ticket, arrival, at >= priorities);
+    if (this.countBelow(at, 1) === 1) this.roots[at] = tree.addRoot(queue.namespace, queue.number, at >= keylessOffset);
+    tree.insert(this.roots[at], ticket, arrival, isRootOfWoken(at));
   }
 
   private plainJobEntering(row: number, state: number): void {

@@ -32,11 +32,8 @@ export function* sharedHolders(flow: FlowState, limit: Limit, queue: Queue): Ite
  */
 export function sharedPending(limit: Limit): number {
   let jobs = 0;
-  for (const queue of limit.boundQueues.keys()) {
-    const { boundLimits, patternLimits } = schedulerOf(queue)!;
-    const exempting = patternLimits.includes(limit) ? [limit] : boundLimits.filter((one) => one.lists(queue));
-    jobs += exempting.some((one) => one.jobsByQueue.has(queue.ownName)) ? queue.plainPending : queue.pending;
-  }
+  for (const queue of limit.boundQueues.keys())
+    jobs += schedulerOf(queue)!.hasJobExemptFrom(limit) ? queue.plainPending : queue.pending;
   return jobs;
 }
 

@@ -7,6 +7,7 @@ import { definePagedTable, defineTable } from "../../core/table.js";
 import type { Arena } from "../../core/tables/arena.js";
 import { noBytes, textOf } from "../../core/tables/bytes.js";
 import { HashIndex, hashBytes, sameBytes } from "../../core/tables/hash-index.js";
+import { priorities } from "../../core/tables/queues.js";
 import { Columns, DerivedLinks, LinkedLists, none, Rows } from "./columns.js";
 
 /**
@@ -193,10 +194,20 @@ export class GroupTable extends NamedTable {
 }
 
 /** The keys in the paths of woken jobs have the kind `paidKey`. Such a node stays open while its key is rate limited. */
-export const NodeKind = { root: 0, group: 1, key: 2, paidKey: 3 } as const;
+export const NodeKind = { root: 0, group: 1, key: 2, paidKey: 3, keylessRoot: 4 } as const;
 
 export function isKeyNode(kind: number): boolean {
-  return kind >= NodeKind.key;
+  return kind === NodeKind.key || kind === NodeKind.paidKey;
+}
+
+/**
+ * A queue has four roots for each priority. That of woken jobs is `priorities` positions after that of all other jobs, and
+ * both have a twin `keylessOffset` positions later, for the jobs that name no limit.
+ */
+export const keylessOffset = 2 * priorities;
+
+export function isRootOfWoken(at: number): boolean {
+  return at % keylessOffset >= priorities;
 }
 
 /** Reports whether a key in this `LimitKeyState` lets a job run. A job that resumes its attempt has already paid the rate. */

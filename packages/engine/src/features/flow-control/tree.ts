@@ -1,6 +1,7 @@
 // The tree that finds the next job without looking at jobs that cannot start.
 //
-// Each queue has two roots for each priority, one for woken jobs and one for all others. The path of a pending job
+// Each queue has roots for each priority. They keep woken jobs apart from all others, and the jobs that name no limit
+// apart from those that do, because each of these classes can start while another has to wait. The path of a pending job
 // consists of its group and its keys, and jobs with the same path form a list at its end. A node is in its parent's heap
 // only if it is not a closed key and has a job that can start, and it carries the rank of its best job. A fetch therefore
 // walks down at most five nodes, and closing a key hides all jobs below it in one step.
@@ -67,8 +68,9 @@ export class Tree {
   }
 
   /** Adds a root. It is removed together with its last job. */
-  addRoot(namespace: number, queueNumber: number): number {
+  addRoot(namespace: number, queueNumber: number, isKeyless: boolean): number {
     const root = this.nodes.rows.add(namespace);
+    if (isKeyless) this.nodes.kind.set(root, NodeKind.keylessRoot);
     this.nodes.subject.set(root, queueNumber);
     return root;
   }
