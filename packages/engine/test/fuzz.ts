@@ -81,7 +81,8 @@ export class Commands {
     const { dice } = this;
     if (dice.chance(8)) return this.schedule();
     if (dice.chance(1)) {
-      const limit = { name: "limit", queues: queues.slice(dice.below(2)), concurrency: 1 + dice.below(2) };
+      // The limit counts all jobs of its queues, so little else would happen if it were always tight.
+      const limit = { name: "limit", queues: queues.slice(dice.below(2)), concurrency: dice.one([1, 50, 50]) };
       return { verb: Verb.PUT_LIMIT, body: encode(PutLimitRequestSchema, limit) };
     }
     const n = dice.below(100);
