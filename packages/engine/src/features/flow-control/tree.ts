@@ -10,6 +10,7 @@
 // affects only the cost of updates, and never which job starts next. A waiting list for each key would be simpler, but
 // with two shared limits that close in turn, every start would move all waiting jobs from one list to the other.
 
+import { liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { HashIndex, hashMore, hashNumber } from "../../core/tables/hash-index.js";
 import { LinkedLists, none } from "./columns.js";
@@ -112,7 +113,7 @@ export class Tree {
     tickets.node.set(ticket, node);
     const followed = keepsPlace(arrival) ? this.woken.add(node, arrival) : undefined;
     if (followed !== undefined)
-      this.ticketsOfNode.insertAfter(node, this.tables.ticketOf(this.s.sequences.get(followed)), ticket);
+      this.ticketsOfNode.insertAfter(node, this.tables.ticketOf(liveJobRow(this.s, followed)), ticket);
     else if (arrival < 0) this.ticketsOfNode.prepend(node, ticket);
     else this.ticketsOfNode.append(node, ticket);
     if (this.nodes.firstTicket.get(node) === ticket) this.update(node);
