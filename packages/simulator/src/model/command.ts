@@ -254,6 +254,7 @@ type HandWrittenCommand =
       reason?: string;
       countAttempt?: boolean;
       unstarted?: boolean;
+      unknownHistory?: boolean;
       limits?: LimitReport[];
     }
   | { verb: "heartbeat"; jobs: Record<string, HeartbeatUpdate> }
