@@ -237,7 +237,7 @@ func (child *Child[R]) Result(ctx context.Context) (result R, err error) {
 
 // Call enqueues a child job once, and waits for its result. It returns a [*StepFailed] if the child is dead, cancelled or deleted.
 // The undos of a completed child run if this job rolls back. A child is always a new job, so it cannot have a unique key,
-// an idempotency key, dependencies or a batch. A replay must pass the same payload.
+// an idempotency key, dependencies or a batch. A replay must pass the same payload, but may add fields.
 func Call[R any](ctx context.Context, name string, payload Payload, options ...EnqueueOption) (result R, err error) {
 	c, err := newCall(ctx, corvov1.StepKind_STEP_KIND_CALL, name)
 	if err != nil {
@@ -305,7 +305,7 @@ func CallAll[R any, P Payload](ctx context.Context, name string, payloads []P, o
 		}
 		queue, inputs[i] = starts[0].Child.Queue, payloadOf(starts[i].Child)
 	}
-	c.start.Fingerprint, _ = fingerprintOf([]any{queue, inputs}) // addChild has checked them
+	_ = c.describeInput(c.start, []any{queue, inputs}) // addChild has checked them
 	records, err := c.branch.CallAll(ctx, c.start, starts)
 	if err != nil {
 		return nil, err
@@ -342,8 +342,7 @@ func (c *stepCall) addChild(start *steps.Start, job NewJob) (err error) {
 		return err
 	}
 	c.job.client.traceOf(c.ctx).addTo(start.Child)
-	start.Fingerprint, err = fingerprintOf([]any{start.Child.Queue, payloadOf(start.Child)})
-	return err
+	return c.describeInput(start, []any{start.Child.Queue, payloadOf(start.Child)})
 }
 
 func payloadOf(job *corvov1.EnqueueRequest) json.RawMessage {

@@ -6,8 +6,6 @@ package corvo
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
@@ -305,7 +303,7 @@ func Map[Item, Result any](
 		return nil, c.invalid(invalid("concurrency", fmt.Sprintf("must be 0 or more, not %d", concurrency)))
 	}
 	c.start.Concurrency = uint32(min(concurrency, math.MaxInt32))
-	if c.start.Fingerprint, err = fingerprintOf(append([]Item{}, items...)); err != nil {
+	if err := c.describeInput(c.start, append([]Item{}, items...)); err != nil {
 		return nil, c.invalid(err)
 	}
 	keys, results := make([]string, len(items)), make([]Result, len(items))
@@ -363,7 +361,7 @@ func newCall(ctx context.Context, kind corvov1.StepKind, name string) (*stepCall
 		return nil, e.Root.Overlaps(name, fmt.Sprintf("inside the function of %q; call it before or after that step", s.step.Name))
 	}
 	branch := cmp.Or(s.branch, e.Root)
-	return &stepCall{ctx, s.job, branch, &steps.Start{Name: branch.Name(name), Kind: kind}}, nil
+	return &stepCall{ctx, s.job, branch, &steps.Start{Name: branch.Name(name, kind), Kind: kind}}, nil
 }
 
 // invalid parks the job because of an argument.
@@ -399,16 +397,4 @@ func decodeAs[T any](text string) (none T, _ error) {
 		return none, fmt.Errorf("it does not fit the type %v (%w)", reflect.TypeFor[T](), err)
 	}
 	return value, nil
-}
-
-// fingerprintOf identifies a call's input, whatever the order of its keys.
-func fingerprintOf(input any) (string, error) {
-	text, err := jsonText("input", input)
-	if err != nil {
-		return "", err
-	}
-	untyped, _ := decodeAs[any](text) // it has just been encoded
-	sorted, _ := core.Marshal(untyped)
-	hash := sha256.Sum256(sorted)
-	return hex.EncodeToString(hash[:8]), nil
 }

@@ -150,3 +150,93 @@
     - *pay
     - { reaches: completed, gives: { attempt: 1 } }
     - { acted: {}, gives: [vat] }
+
+- name: "a patch can have the name of a step {where}"
+  each:
+    - where: that follows at once
+      program: [&scan { patched: scan, program: [{ step: scan }] }, *paid]
+      names: [{ name: scan%patch, kind: patch }, { name: scan, kind: run }, { name: paid }]
+    - where: that comes before it
+      program: [{ step: scan }, { patched: scan, program: [*paid] }]
+      names: [{ name: scan, kind: run }, { name: scan%patch, kind: patch }, { name: paid }]
+    - where: that follows when the patch is stored
+      program: [{ patched: scan, program: [{ sleep: nap, ms: 0 }, { step: scan, label: scan }] }, *paid]
+      names: [{ name: scan, kind: patch }, { name: nap }, { name: scan%step, kind: run }, { name: paid }]
+  steps:
+    - deploy: { =q: $program }
+    - *enqueue
+    - reaches: waiting
+    - { steps: { id: $job.id }, gives: { steps: $names } }
+    - *pay
+    - { reaches: completed, gives: { attempt: 1 } }
+    - { acted: {}, gives: [scan] }
+
+- name: a patch with the name of a recorded step is false for that job
+  steps:
+    - deploy: { =q: [{ step: scan }, *paid] }
+    - *enqueue
+    - reaches: waiting
+    - deploy: { =q: [{ patched: scan, program: [{ step: deep-scan }], else: [{ step: scan }] }, *paid] }
+    - *pay
+    - reaches: completed
+    - { acted: {}, gives: [scan] }
+
+- name: "a job goes on when a deploy adds a field to {what}"
+  each:
+    - what: a child's payload
+      old: { start: child, queue: =a, payload: { id: 1 } }
+      new: { start: child, queue: =a, payload: { id: 1, lang: de } }
+    - what: an empty payload
+      old: { start: child, queue: =a, payload: {} }
+      new: { start: child, queue: =a, payload: { lang: de } }
+    - what: the objects inside a payload
+      old: { start: child, queue: =a, payload: { doc: { id: 1 }, pages: [{ n: 1 }, { n: 2, text: b }] } }
+      new: { start: child, queue: =a, payload: { doc: { id: 1, v: 2 }, pages: [{ n: 1, dpi: 9 }, { n: 2, text: b, dpi: 9 }] } }
+    - what: the payloads of callAll
+      old: { callAll: children, queue: =undo, payloads: [{ id: 1 }, { id: 2 }] }
+      new: { callAll: children, queue: =undo, payloads: [{ id: 1, lang: de }, { id: 2, lang: fr }] }
+    - what: the items of a map
+      old: { map: each, items: [{ id: 1 }], program: [] }
+      new: { map: each, items: [{ id: 1, lang: de }], program: [] }
+    - what: a payload with more names than a record has room for
+      old:
+        start: child
+        queue: =a
+        payload:
+          words: &words
+            aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa: 1
+            bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb: 1
+            cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc: 1
+            dddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddd: 1
+            eeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeee: 1
+            ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff: 1
+            gggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggggg: 1
+            hhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhhh: 1
+            iiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiiii: 1
+            jjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjjj: 1
+      new: { start: child, queue: =a, payload: { words: *words, lang: de } }
+  steps:
+    - deploy: { =q: [$old, *paid] }
+    - *enqueue
+    - recorded: { id: $job.id, name: paid, state: open }
+    - reaches: waiting
+    - deploy: { =q: [$new, *paid] }
+    - *pay
+    - { reaches: completed, gives: { attempt: 1 } }
+
+- name: "a changed value is no added field: {what}"
+  each:
+    - { what: another value, payload: { id: 2, doc: { n: 1 }, lang: de } }
+    - { what: another value inside, payload: { id: 1, doc: { n: 2 } } }
+    - { what: a removed field, payload: { id: 1 } }
+    - { what: an object for a number, payload: { id: { value: 1 }, doc: { n: 1 } } }
+  steps:
+    - deploy: { =q: [{ start: culprit, queue: =a, payload: { id: 1, doc: { n: 1 } } }, *paid] }
+    - *enqueue
+    - reaches: waiting
+    - deploy: { =q: [{ start: culprit, queue: =a, payload: $payload }, *paid] }
+    - *pay
+    - explain: { id: $job.id }
+      gives: { reasons: { 0: { code: handed_back, detail: "/STEP_CHANGED[^]*culprit[^]*enerate[^]* in a step/" } } }
+      eventually: true
+    - cancel: { id: $job.id }

@@ -51,7 +51,7 @@
       gives:
         json:
           steps:
-            - { name: one, fingerprint: "adb755164fe64119" }
+            - { name: one, fingerprint: "adb755164fe64119", fingerprint_fields: '{"a":0,"b":0}' }
             - { name: each, fingerprint: "82c9656ed6aa58d0" }
             - { name: race, fingerprint: "118b6b6f0befb321" }
             - { name: review, fingerprint: "cf7c3bacddec7403" }

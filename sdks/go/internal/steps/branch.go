@@ -69,8 +69,26 @@ func (e *Execution) newBranch(path string) *Branch {
 
 var escaper = strings.NewReplacer("%", "%25", "/", "%2F")
 
+// A patch and a step can have the same name. The patch's marker gives way to the step, unless it is already stored.
+const markerSuffix, stepSuffix = "%patch", "%step"
+
 // Name returns the full name of one of the branch's calls.
-func (b *Branch) Name(name string) string { return b.path + escaper.Replace(name) }
+func (b *Branch) Name(name string, kind corvov1.StepKind) string {
+	full := b.path + escaper.Replace(name)
+	if kind != corvov1.StepKind_STEP_KIND_PATCH && isMarker(b.Record(full)) {
+		return full + stepSuffix
+	}
+	return full
+}
+
+// Record returns the record with this full name, or nil.
+func (b *Branch) Record(name string) *Record {
+	b.e.mu.Lock()
+	defer b.e.mu.Unlock()
+	return b.e.history.byName[name]
+}
+
+func isMarker(record *Record) bool { return record.GetKind() == corvov1.StepKind_STEP_KIND_PATCH }
 
 // Call waits for the outcome of a step, which has a function only if its kind is "run".
 func (b *Branch) Call(ctx context.Context, start *Start, function Function) (*Record, error) {
@@ -122,9 +140,17 @@ func (b *Branch) Patched(ctx context.Context, name string) (bool, error) {
 	}
 	isPatched, isKnown := e.patches[name]
 	if !isKnown {
-		isPatched = e.history.byName[name] != nil || len(e.unreached) == 0
-		if isPatched && !b.reach(&Start{Name: name, Kind: corvov1.StepKind_STEP_KIND_PATCH}) {
-			return false, e.refuse()
+		isRecorded := isMarker(e.history.byName[name]) || isMarker(e.history.byName[name+markerSuffix])
+		isPatched = isRecorded || len(e.unreached) == 0
+		marker := &Start{Name: name, Kind: corvov1.StepKind_STEP_KIND_PATCH}
+		if e.used[name] {
+			marker.Name += markerSuffix
+		}
+		if isPatched && !isRecorded {
+			if !b.reach(marker) {
+				return false, e.refuse()
+			}
+			e.markers[marker.Name], e.used[marker.Name] = marker, false
 		}
 		e.patches[name] = isPatched
 	}
@@ -232,9 +258,13 @@ func (b *Branch) reach(start *Start) bool {
 		e.stop(stepChanged(name, fmt.Sprintf("was recorded with the kind %q, and now has the kind %q",
 			convert.EnumWord("STEP_KIND_", record.Kind), convert.EnumWord("STEP_KIND_", start.Kind))))
 	case record != nil && record.Fingerprint != start.Fingerprint:
-		e.stop(stepChanged(name, "was recorded with another input, which must come from the payload or from an earlier step"))
+		e.stop(stepChanged(name, "was recorded with another input, which must come from the payload or from an earlier step "+
+			"(generate values such as a random ID or the time in a step)"))
 	default:
 		start.Branch, e.used[name] = b.path, true
+		if marker := e.markers[name]; marker != nil { // it has not been sent, because the name has no record
+			marker.Name += markerSuffix
+		}
 		delete(e.unreached, name)
 		e.queueStart(start)
 		return true

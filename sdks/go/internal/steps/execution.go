@@ -85,6 +85,7 @@ type Execution struct {
 	unreached map[string]*Record
 	used      map[string]bool // the names of the calls so far
 	patches   map[string]bool // the answers of Patched
+	markers   map[string]*Start // the markers that Patched has queued, by their first names
 
 	branches []*Branch
 	turn     *Branch // is running its own code
@@ -109,6 +110,7 @@ func (l *Link) NewExecution(job Job) *Execution {
 	e := &Execution{
 		job: job, link: l, history: newHistory(job.ID), done: make(chan struct{}),
 		unreached: make(map[string]*Record), used: make(map[string]bool), patches: make(map[string]bool), blocked: make(map[string]*call),
+		markers: make(map[string]*Start),
 	}
 	if job.Cursor != "" {
 		e.history = l.cache.take(job.ID)

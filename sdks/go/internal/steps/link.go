@@ -106,6 +106,12 @@ type reply struct {
 // exchange sends an update, and reads the records that did not fit into its result. A branch must see all of them or none,
 // because the outcomes would otherwise reach it out of order.
 func (l *Link) exchange(ctx context.Context, update *corvov1.StepUpdate) reply {
+	hasFields := func(start *Start) bool { return start.FingerprintFields != "" }
+	if slices.ContainsFunc(update.Start, hasFields) && !l.Supports("fingerprint_fields") {
+		for _, start := range update.Start {
+			start.FingerprintFields = ""
+		}
+	}
 	result, err := l.update(ctx, update)
 	r := reply{action: result.Action, err: err, run: result.Run, records: result.Steps, cursor: result.Cursor}
 	if err != nil || !result.HasMore || r.action != corvov1.StepAction_STEP_ACTION_UNSPECIFIED {

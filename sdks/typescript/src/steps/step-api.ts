@@ -173,7 +173,7 @@ export interface Undo<Payload = unknown> {
 }
 
 interface ParsedBy<T> {
-  /** Parses the result. A new result that does not match parks the job, and a stored one fails with `STEP_CHANGED`. */
+  /** Parses the result. A new result that does not match parks the job, and a stored one gives `STEP_CHANGED`. */
   schema: StandardSchema<unknown, T>;
 }
 

@@ -6,12 +6,15 @@ import { describe } from "../jobs/failure.js";
 import { Mistake, StepFailed } from "./step-errors.js";
 import type { Execution } from "./step-execution.js";
 import type { Start } from "./step-journal.js";
+import { stepName } from "./step-patches.js";
 import type { Branch } from "./step-turns.js";
 
 export class Call {
   /** False while the call checks its arguments. An error in that phase is a mistake. */
   hasBegun = false;
   /** The full name, which includes the groups. */
+  readonly plainName: string;
+  /** The name of its record, which differs only if the marker of a patch has the plain one. */
   readonly name: string;
 
   constructor(
@@ -19,7 +22,8 @@ export class Call {
     readonly branch: Branch,
     readonly shortName: string,
   ) {
-    this.name = branch.prefix + escaped(String(shortName));
+    this.plainName = branch.prefix + escaped(String(shortName));
+    this.name = stepName(execution.journal, this.plainName);
   }
 
   startOf(kind: StepKind, fields: Partial<Start> = {}): Start {
@@ -91,7 +95,7 @@ export function fingerprintOf(input: unknown): string {
   return createHash("sha256").update(text).digest("hex").slice(0, 16);
 }
 
-function sortedJson(value: unknown): string {
+export function sortedJson(value: unknown): string {
   if (typeof value !== "object" || value === null) return JSON.stringify(value);
   if (Array.isArray(value)) return `[${value.map(sortedJson).join(",")}]`;
   const fields = Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1));

@@ -16,6 +16,7 @@ import { type Call, fingerprintOf, parsedResult, resultOf } from "./step-call.js
 import { Mistake, StepFailed } from "./step-errors.js";
 import { StepFunction } from "./step-function.js";
 import { hasOutcome, type Start } from "./step-journal.js";
+import { markerName } from "./step-patches.js";
 
 const stepOptionNames = {
   undo: true,
@@ -63,12 +64,13 @@ export async function step(
 }
 
 export async function patched(call: Call): Promise<boolean> {
-  const { execution, name } = call;
-  let answer = execution.patches.get(name);
+  const { execution, plainName } = call;
+  let answer = execution.patches.get(plainName);
   if (answer === undefined) {
+    const name = markerName(execution.journal, plainName);
     answer = execution.journal.records.byName.has(name) || execution.hasReachedAll;
-    if (answer) call.claim(call.startOf(StepKind.PATCH));
-    execution.patches.set(name, answer);
+    if (answer) call.claim(call.startOf(StepKind.PATCH, { name }));
+    execution.patches.set(plainName, answer);
   }
   if (execution.halt) await call.outcomes([]);
   return answer;

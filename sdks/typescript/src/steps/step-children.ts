@@ -7,9 +7,10 @@ import { enqueueOptionNames } from "../jobs/job-options.js";
 import { checked, enqueueRequest, payloadText } from "../jobs/requests.js";
 import { traced } from "../jobs/trace.js";
 import type { Child, ChildOptions, StartOptions } from "./step-api.js";
-import { Call, fingerprintOf, makeCall, resultOf } from "./step-call.js";
+import { Call, makeCall, resultOf } from "./step-call.js";
 import { wait } from "./step-calls.js";
 import { errorOfGroup, StepFailed } from "./step-errors.js";
+import { describeInput } from "./step-inputs.js";
 import type { Start } from "./step-journal.js";
 
 const childOptionNames = { ...enqueueOptionNames, detached: true } as const;
@@ -35,7 +36,7 @@ export async function callAll(call: Call, job: AnyJob, payloads: readonly unknow
     ),
   );
   const input = [typeof job === "string" ? job : job.queue, Array.from(payloads, (one) => inputOf(job, one))];
-  call.claim(call.startOf(StepKind.GROUP, { fingerprint: fingerprintOf(input) }));
+  call.claim(call.startOf(StepKind.GROUP, describeInput(call, call.name, input)));
   for (const one of starts) call.claim(one);
   const records = await call.outcomes(starts.map(({ name }) => name));
   const failed = records.filter(({ state }) => state === StepState.FAILED);
@@ -64,7 +65,7 @@ async function startOf(
     child,
     detached,
     attached,
-    fingerprint: fingerprintOf([child.queue, inputOf(job, payload)]),
+    ...describeInput(call, name, [child.queue, inputOf(job, payload)]),
   });
 }
 

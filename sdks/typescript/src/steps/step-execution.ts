@@ -12,6 +12,7 @@ import { Interrupted, isOrdinary, Misfit, Mistake, replayError } from "./step-er
 import type { StepFunction } from "./step-function.js";
 import type { StepHost } from "./step-host.js";
 import { type Finish, hasOutcome, Journal, type Start } from "./step-journal.js";
+import { makeWayFor } from "./step-patches.js";
 import { Branch, Turns } from "./step-turns.js";
 
 /** How long an outcome waits for the next start, with which it would share a commit. */
@@ -19,6 +20,9 @@ const outcomeDelayMs = 20;
 const turnMsMax = 60_000;
 /** A handler that has swallowed this many interruptions is given up as stuck. */
 const interruptionsMax = 10_000;
+
+const inputChanged =
+  "It was recorded with another input. Build the input from the payload and earlier steps, and generate values such as a random ID or the time in a step.";
 
 const release: Verdict = { call: "release", how: {} };
 const failure = (thrown: unknown): Verdict => ({ call: "fail", thrown, how: {} });
@@ -161,15 +165,15 @@ export class Execution {
     const { name, kind, fingerprint = "" } = start;
     if (this.names.has(name))
       throw new Mistake("DUPLICATE_STEP", `The name "${name}" is used twice. In a loop, add an ID to the name.`);
-    this.names.add(name);
+    if (kind !== StepKind.PATCH) this.names.add(name);
+    makeWayFor(this.journal, name);
     this.unreached.delete(name);
     const record = this.journal.records.byName.get(name);
     if (!record || (kind === StepKind.RUN && !hasOutcome(record))) this.journal.starts.set(name, start);
     if (record && record.kind !== kind) {
       const [before, now] = [record.kind, kind].map((one) => StepKind[one].toLowerCase());
       this.changed(name, `It was recorded with the kind "${before}", but now has the kind "${now}".`);
-    } else if (record && record.fingerprint !== fingerprint)
-      this.changed(name, "It was recorded with another input, which must come from the payload or an earlier step.");
+    } else if (record && record.fingerprint !== fingerprint) this.changed(name, inputChanged);
     return record;
   }
 

@@ -3,8 +3,9 @@ import { StepKind } from "@corvo/gen/corvo/v1/step_pb.js";
 import { checkOptions } from "../core/option-names.js";
 import { checkedInteger, checkedList } from "../gen/conversions.js";
 import type { MapOptions } from "./step-api.js";
-import { type Call, escaped, fingerprintOf } from "./step-call.js";
+import { type Call, escaped } from "./step-call.js";
 import { errorOfGroup } from "./step-errors.js";
+import { describeInput } from "./step-inputs.js";
 import { Branch } from "./step-turns.js";
 
 type Body = (job: never) => unknown;
@@ -31,8 +32,8 @@ export async function map(
   if (typeof body !== "function") throw new TypeError("Pass the function for each item as the third argument.");
   const concurrency =
     options.concurrency === undefined ? 0 : checkedInteger("concurrency", options.concurrency, 1, 1e9);
-  const fingerprint = fingerprintOf(checkedList("items", items));
-  const record = call.claim(call.startOf(StepKind.GROUP, { fingerprint, concurrency }));
+  const input = describeInput(call, call.name, checkedList("items", items));
+  const record = call.claim(call.startOf(StepKind.GROUP, { ...input, concurrency }));
   const entries = items.map((item, i): [string, Body] => [String(i), (job) => body(item, job)]);
   return runGroup(call, entries, record?.concurrency ?? concurrency);
 }

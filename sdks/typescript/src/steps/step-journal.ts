@@ -53,6 +53,9 @@ export class Journal {
    * `ending` is added if that is all of them.
    */
   async send(starts: Start[], ending: Pick<Update, "suspend">): Promise<StepUpdateResult> {
+    const hasFields = starts.some(({ fingerprintFields }) => fingerprintFields);
+    if (hasFields && !(await this.host.backend.supports("fingerprint_fields")))
+      for (const start of starts) start.fingerprintFields = "";
     const items = [...this.finishes, ...starts].map((item) => ({ bytes: itemBytesMin + bytesAtMost(item) }));
     this.isPaid ||= this.finishes.some(({ usage }) => usage) || starts.some(({ reserveUsd }) => reserveUsd);
     const batch = takeBatch(items, this.isPaid ? paidStepsMax : undefined);

@@ -1,6 +1,8 @@
 // What is special to steps in TypeScript, on a real server. The rules of the loop have shared cases in conformance/sdks.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { setImmediate } from "node:timers/promises";
+import { create } from "@bufbuild/protobuf";
+import { GetServerInfoResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { defineJob, type JobContext, outcome } from "../index.js";
@@ -108,5 +110,20 @@ test("middleware that discards before a replay does not end the job", async () =
     (job) => job.sleep("pause", 1),
     (_, next) => (++runs === 1 ? next() : outcome.discard()),
   );
-  expect(await job.end()).toMatchObject({ state: "parked", error: expect.stringMatching(/^HISTORY_CHANGED/) });
+  expect(await job.handedBack()).toMatch(/^HISTORY_CHANGED/);
+});
+
+test("a server at engine level 1 gets no names of fields, and failed attempts instead of a hand-back", async () => {
+  const levelOne = create(GetServerInfoResponseSchema, { features: ["flow", "steps"] });
+  const info = vi.spyOn(client.rpc.worker, "getServerInfo").mockResolvedValue(levelOne);
+  onTestFinished(() => info.mockRestore());
+  const updates = countUpdates();
+  const payload: Record<string, number> = { id: 1 };
+  const job = await start(async (job) => {
+    await job.start("child", "nobody", payload);
+    payload.added = 2;
+    await job.sleep("pause", 1);
+  });
+  expect(await job.end()).toMatchObject({ state: "parked", attempt: 3, error: expect.stringMatching(/^STEP_CHANGED/) });
+  expect(updates.flatMap(([{ start = [] }]) => start).filter((one) => one.fingerprintFields)).toEqual([]);
 });

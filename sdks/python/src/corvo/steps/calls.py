@@ -12,7 +12,6 @@ from typing import Any, Literal, NoReturn, Self, Unpack, cast, overload
 
 from corvo.v1 import step_pb2 as pb, worker_pb2
 
-from .._core.calls import fill
 from .._core.conversions import Duration, enum_word, items, millis, seconds, short, timestamp, whole
 from .._core.errors import Interrupted, StepFailed
 from .._core.payload import MISSING, Codec, parsed, reject_sets
@@ -24,8 +23,9 @@ from .._jobs.outcome import Outcome
 from . import problems
 from .callers import Caller
 from .context import StepContext, branch_job
+from .inputs import describe_input, fingerprint
 from .output import log_entry
-from .results import Approval, Undo, Winner, codec_for, fingerprint, return_type
+from .results import Approval, Undo, Winner, codec_for, return_type
 from .step_run import StepFunction, StepRun
 from .turns import Branch, Call, Group
 
@@ -197,7 +197,7 @@ class Steps:
 
         Args:
             items: Values that have a JSON form, without sets, whose order varies. If a replay passes others, the
-                attempt fails with `STEP_CHANGED`.
+                job is handed back with `STEP_CHANGED`.
             concurrency: How many branches may run at once, from 1 to 10,000. Default: all of them. After a branch
                 has raised an exception, no further branch begins.
         """
@@ -205,7 +205,8 @@ class Steps:
             listed = list(items)
             reject_sets(items if isinstance(items, (set, frozenset)) else listed, "items")
             limit = 0 if concurrency is None else whole("concurrency", concurrency, 1, 10_000)
-            start = self._start(name, pb.STEP_KIND_GROUP, fingerprint=fingerprint(listed), concurrency=limit)
+            start = self._start(name, pb.STEP_KIND_GROUP, concurrency=limit)
+            self._describe_input(start, listed)
             codes = {str(index): partial(function, item) for index, item in enumerate(listed)}
         return await self._group(start, codes)
 
@@ -293,7 +294,7 @@ class Steps:
 
         Args:
             question: The text that the person sees, with 1 to 4,096 bytes. If a replay asks a different question under
-                the same name, the attempt fails with `STEP_CHANGED`.
+                the same name, the job is handed back with `STEP_CHANGED`.
             timeout: How long to wait for an answer. Default: 366 days.
 
         Raises:
@@ -323,8 +324,8 @@ class Steps:
 
         Args:
             job: A job definition, or the name of a queue.
-            payload: If a replay passes another payload or queue, the attempt fails with `STEP_CHANGED`. It cannot
-                contain a set, whose order varies.
+            payload: A replay may add fields. With another value or queue, the job is handed back with `STEP_CHANGED`.
+                It cannot contain a set, whose order varies.
             attached: True cancels the child when this job completes or continues, as a reminder or a watchdog needs.
             detached: True lets the child keep running even if this job rolls back, and keeps its undos apart.
             **options: See `JobOptions`. A child cannot have `unique_key`, `depends_on` or `batch_id`.
@@ -374,7 +375,9 @@ class Steps:
                 for index, payload in enumerate(payloads)
             ]
             queue, values = job if isinstance(job, str) else job.queue, [_payload(one.child) for one in parts]
-            fill(start, fingerprint=fingerprint([queue, values]))
+            self._describe_input(start, [queue, values])
+            for part, value in zip(parts, values, strict=True):
+                self._describe_input(part, [part.child.queue, value])
         records = await self._enter(start, partial(Call, parts=parts))
         if failed := [one for one in records if one.state == pb.STEP_STATE_FAILED]:
             raise error_of_group([_failure(one) for one in sorted(failed, key=lambda one: one.finished_version)])
@@ -446,7 +449,15 @@ class Steps:
             self._context.check_call()
         path = self._branch.path
         full_name = short("its full name", path + _escaped(short("its name", name, 255, 1)))
-        return pb.StepStart(name=full_name, branch=path, kind=kind, **fields)
+        if kind != pb.STEP_KIND_PATCH:
+            full_name = self._context.steps().step_name(full_name)
+        start = pb.StepStart(name=full_name, branch=path, kind=kind, **fields)
+        if start.HasField("child"):
+            self._describe_input(start, [start.child.queue, _payload(start.child)])
+        return start
+
+    def _describe_input(self, start: pb.StepStart, value: object) -> None:
+        describe_input(start, self._context.steps().record(start.name), value)
 
     @asynccontextmanager
     async def _checking(self, name: str) -> AsyncIterator[None]:
@@ -564,7 +575,7 @@ def _child(job: JobDefinition[Any, Any] | str, payload: Any, detached: bool, opt
     """Returns the fields of a start that enqueues a child."""
     reject_sets(payload, "payload")
     request = enqueue_request(job, payload, options)
-    return {"child": request, "detached": detached, "fingerprint": fingerprint([request.queue, _payload(request)])}
+    return {"child": request, "detached": detached}
 
 
 def _payload(request: worker_pb2.EnqueueRequest) -> Any:

@@ -33,6 +33,8 @@ _SLOW_BRANCH_S = 0.05
 """How long an outcome waits for the branch that has the turn, in order to share a commit with its next call."""
 _TURN_S_MAX = 60.0
 _REFUSALS_MAX = 10_000
+_MARKER_SUFFIX, _STEP_SUFFIX = "%patch", "%step"
+"""A patch and a step can have the same name. The marker gives way to the step, unless it is already stored."""
 _OUTCOMES = (pb.STEP_STATE_COMPLETED, pb.STEP_STATE_FAILED)
 
 
@@ -290,22 +292,38 @@ class Execution:
         if start.name in self._names:
             return problems.duplicate(start.name)
         self._names.add(start.name)
+        if (marker := self._starts.get(start.name)) and marker.kind == pb.STEP_KIND_PATCH:  # It has not been sent yet.
+            del self._starts[start.name]
+            marker.name += _MARKER_SUFFIX
+            self._starts[marker.name] = marker
         self.unreached.pop(start.name, None)
         if record.name and (record.kind, record.fingerprint) != (start.kind, start.fingerprint):
             return problems.step_changed(record, start)
         return None
 
+    def record(self, name: str) -> pb.StepRecord:
+        """Returns a step's record, or an empty message. The branch that has the turn may call it from its thread."""
+        return self._journal.records.get(name)
+
+    def step_name(self, name: str) -> str:
+        """Returns the name under which a call other than `patched` is recorded. It may be called like `record`."""
+        return name + _STEP_SUFFIX if self._holds_marker(name) else name
+
+    def _holds_marker(self, name: str) -> bool:
+        return self.record(name).kind == pb.STEP_KIND_PATCH
+
     def patched(self, caller: Caller, start: pb.StepStart) -> None:
         """Answers at once whether the job runs the new code, and records that it does."""
-        name, record = start.name, self._journal.records.get(start.name)
-        problem = None if name in self._patches else self._claim(start, record)
-        if problem or self.turns.is_unwinding:
-            self.refuse(caller, problem)
+        if self.turns.is_unwinding:
+            self.refuse(caller, None)
             return
+        name = start.name
         if name not in self._patches:
-            self._patches[name] = bool(record.name or not self.unreached)
-            if self._patches[name] and not record.name:
-                self._starts[name] = start
+            is_recorded = self._holds_marker(name) or self._holds_marker(name + _MARKER_SUFFIX)
+            self._patches[name] = is_recorded or not self.unreached
+            if self._patches[name] and not is_recorded:
+                start.name += _MARKER_SUFFIX if name in self._names else ""
+                self._starts[start.name] = start
         caller.resume(self._patches[name])
 
     def refuse(self, caller: Caller, problem: Outcome | None) -> None:

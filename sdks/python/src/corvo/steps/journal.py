@@ -51,6 +51,9 @@ class Journal:
 
     async def write(self, starts: Sequence[pb.StepStart], suspend: pb.Suspension | None) -> tuple[int, list[str]]:
         """Sends `finishes` and the starts, and returns the server's action and the functions to run."""
+        if any(one.fingerprint_fields for one in starts) and not await self._host.supports("fingerprint_fields"):
+            for one in starts:
+                one.ClearField("fingerprint_fields")
         messages: list[pb.StepFinish | pb.StepStart] = [*self.finishes, *starts]
         left = deque(_Part(one, one.ByteSize()) for one in messages)
         self._has_costs |= any(one.HasField("usage") for one in self.finishes) or any(one.reserve_usd for one in starts)

@@ -64,7 +64,10 @@ def step_changed(record: pb.StepRecord, start: pb.StepStart) -> Misfit:
     """A call differs from its record."""
     old, new = (enum_word(pb.StepKind, "STEP_KIND_", one.kind) for one in (record, start))
     change = f"has the kind {new}, but was recorded with the kind {old}" if old != new else "has another input now"
-    remedy = "Restore the earlier code, and build each input from the payload or from the results of earlier steps."
+    remedy = (
+        "Restore the earlier code, and build each input from the payload or from the results of earlier steps. "
+        "Generated values, such as a default of uuid4, belong in a step."
+    )
     return Misfit(_error("STEP_CHANGED", f'"{start.name}" {change}. {remedy}'))
 
 

@@ -1,16 +1,12 @@
 """The values that calls take and return, and the codecs that convert stored JSON to a declared type."""
 
-import hashlib
 import inspect
-import json
 from annotationlib import Format, get_annotations
 from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
 from functools import lru_cache, partial
 from types import SimpleNamespace
 from typing import Any, Literal, Unpack, get_args, get_origin, get_type_hints
-
-lazy from pydantic_core import to_jsonable_python  # It is slow to import.
 
 from .._core.payload import MISSING, Codec
 from .._jobs.job import JobDefinition, without_outcomes
@@ -56,16 +52,6 @@ class Winner:
     kind: Literal["child", "signal", "timeout"]
     name: str | None = None
     value: Any = None
-
-
-def fingerprint(value: object) -> str:
-    """Returns the hash with which a replay notices that the input of a call has changed."""
-    text = json.dumps(value, sort_keys=True, separators=(",", ":"), ensure_ascii=False, default=_jsonable)
-    return hashlib.sha256(text.encode()).hexdigest()[:16]
-
-
-def _jsonable(value: object) -> Any:
-    return to_jsonable_python(value, bytes_mode="base64")
 
 
 @lru_cache(maxsize=1024)
