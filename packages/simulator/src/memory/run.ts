@@ -161,7 +161,7 @@ export class MemoryRun implements Scene {
   #addSchedule(): void {
     const { rng, clock } = this.world;
     const timing = { cron: "@every 1s", timezone: "", overlap: "allow", catchUp: "all", jitter: "" } as const;
-    const job = { ...randomWorkflow(rng), flow: undefined }; // A sequence could reject a run.
+    const job = { queue: handlerQueues[0], payload: randomWorkflow(rng).payload };
     const commands = [{ verb: "putSchedule", name: scheduleName, ...timing, job } as const];
     this.#subject.apply({ index: ++this.#index, clockMs: clock.nowMs(), commands });
   }
