@@ -415,7 +415,7 @@ class Steps:
 
     @_must_be_awaited
     async def undo(self, name: str, error: BaseException) -> None:
-        """Runs the undos of the failed steps that a caught `StepFailed` stands for, and waits until they have completed.
+        """Runs the undos of the failed steps that a caught `StepFailed` stands for, and waits for them.
 
         A step that has run out of attempts may have acted, so if it has an undo, the job is parked at its end unless
         the handler has called `undo` or `keep`.
