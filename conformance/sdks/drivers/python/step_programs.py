@@ -22,7 +22,17 @@ _background: set[asyncio.Task[Any]] = set()
 logger = logging.getLogger("program")
 logger.addHandler(corvo.LogHandler())
 _LEAVES = object()
-_OPTIONS = ("timeoutMs", "signal", "signals", "attached", "detached", "default", "irreversible", "reserveUsd", "concurrency")
+_OPTIONS = (
+    "timeoutMs",
+    "signal",
+    "signals",
+    "attached",
+    "detached",
+    "default",
+    "irreversible",
+    "reserveUsd",
+    "concurrency",
+)
 _planned_failures: Counter[str] = Counter()
 
 
