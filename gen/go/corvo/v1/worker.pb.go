@@ -112,6 +112,7 @@ const (
 	// The agent job finished an iteration and is back in its queue for the next iteration.
 	AckOutcome_ACK_OUTCOME_CONTINUED AckOutcome = 6
 	// The agent job was held for approval, because the worker asked for it or because of a limit or an approval policy.
+	// A workflow also gets this outcome if it is parked or has to wait before it can end. Its handler then runs again.
 	AckOutcome_ACK_OUTCOME_HELD AckOutcome = 7
 	// The reported usage would exceed a budget that is set to `reject`. The acknowledgement was rejected, and the worker
 	// still has the job's lease.
@@ -5138,8 +5139,9 @@ type CommitResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The job's new state. It is `completed` by default, `pending` if an agent job continues, or `held` if the job needs
 	// approval. If the request set `keep`, the state is `active`, or `cancelled` if the job exceeded its budget.
-	// A workflow is `waiting` until its children have ended. If it was cancelled, no jobs are added, and it is
-	// `rolling_back` or `cancelled`.
+	// A workflow is `waiting` until the children that it cancels have ended. If it was cancelled, no jobs are added, and it
+	// is `rolling_back` or `cancelled`. Nor are they if it still has an undo, a signal or a child to settle. It is then
+	// `parked` or `waiting`, and its handler runs again.
 	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
 	// The IDs of the new jobs, in the order of the request. For a duplicate, the list has the ID of the existing job that
 	// holds the unique key.

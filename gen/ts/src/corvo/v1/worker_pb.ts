@@ -3314,8 +3314,9 @@ export type CommitResponse = Message<"corvo.v1.CommitResponse"> & {
   /**
    * The job's new state. It is `completed` by default, `pending` if an agent job continues, or `held` if the job needs
    * approval. If the request set `keep`, the state is `active`, or `cancelled` if the job exceeded its budget.
-   * A workflow is `waiting` until its children have ended. If it was cancelled, no jobs are added, and it is
-   * `rolling_back` or `cancelled`.
+   * A workflow is `waiting` until the children that it cancels have ended. If it was cancelled, no jobs are added, and it
+   * is `rolling_back` or `cancelled`. Nor are they if it still has an undo, a signal or a child to settle. It is then
+   * `parked` or `waiting`, and its handler runs again.
    *
    * @generated from field: string state = 1;
    */
@@ -4276,6 +4277,7 @@ export enum AckOutcome {
 
   /**
    * The agent job was held for approval, because the worker asked for it or because of a limit or an approval policy.
+   * A workflow also gets this outcome if it is parked or has to wait before it can end. Its handler then runs again.
    *
    * @generated from enum value: ACK_OUTCOME_HELD = 7;
    */
