@@ -251,6 +251,22 @@ test("a workflow that has filled its steps at level 1 goes on when the level ris
   bench.engine.checkInvariants();
 });
 
+test("a new job takes over only as many results as fit into a log entry", () => {
+  const bench = new StepBench();
+  const [job] = bench.start();
+  const large = json(limits.payloadBytesMax);
+  bench.write(job, [...times(9, (i) => `run:r${i}:${large}`), "run:last:1"]);
+  bench.ack([job]);
+  bench.apply({ verb: Verb.TICK });
+  const retryFrom = (fromStep: string) =>
+    bench.apply(commandOf(Verb.RETRY, encodeRetryJobRequest, { jobId: job.jobId, asNew: true, fromStep })).refusal;
+  expect(retryFrom("last")).toMatchObject({ reason: "TOO_LARGE", field: "from_step" });
+  expect(retryFrom("r8")).toBeUndefined();
+  const copies = bench.allSteps(bench.fetch("q")[0].jobId);
+  expect(copies.map(({ resultJson }) => resultJson === large)).toEqual(times(8, () => true));
+  bench.engine.checkInvariants();
+});
+
 test("thousands of short results stay on disk too", () => {
   const bench = new StepBench();
   const [job] = bench.start();

@@ -64,11 +64,12 @@ export function UnreadSignals({ job, signals }: { job: Job; signals: readonly Un
           {count(signals.length, "unread signal")}:{" "}
           {[...new Set(signals.map(({ name }) => name))].slice(0, rowsMax).join(", ")}
         </summary>
-        {signals.map(({ name, valueJson, sentAt, late }, i) => (
+        {signals.map(({ name, valueJson, valueOmitted, sentAt, late }, i) => (
           // biome-ignore lint/suspicious/noArrayIndexKey: signals have no ID, and these lines have no state
           <p key={i} className="muted">
             <b>{name}</b>, sent <Ago since={msOf(sentAt)} />
-            {late && ", after its wait had timed out"}: <code>{payloadText(valueJson)}</code>
+            {late && ", after its wait had timed out"}:{" "}
+            {valueOmitted ? "a large value" : <code>{payloadText(valueJson)}</code>}
           </p>
         ))}
       </details>

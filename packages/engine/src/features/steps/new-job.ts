@@ -17,7 +17,7 @@ import { StepRecordReader, StepRecordTag } from "@corvo/gen/corvo/v1/step_fast.j
 import { StepState, UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema, FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { formatJobId, isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { formatJobId, isRefusal, limits, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { type AttachedValue, dryRun, staleLookup } from "../../core/command.js";
 import { updateFacts } from "../../core/document.js";
 import type { JobRef, RetryOptions } from "../../core/hooks.js";
@@ -44,6 +44,7 @@ import { reviewPins } from "./pins.js";
 import { enqueuesChild, type StoredStep } from "./records.js";
 import { archivedWorkflow, type History, insertSteps, liveWorkflow } from "./restore.js";
 import { finishedRefusal, liveRetryRefusal, reopenedSteps, replacedRefusal } from "./retry.js";
+import { valueLength } from "./room.js";
 import { endingOf, findOrAddRun, findRun, stepTable, undosOf, undoTable } from "./tables.js";
 import { insertUndo } from "./undos.js";
 
@@ -56,7 +57,17 @@ interface Copies {
   undos: Uint8Array[];
 }
 
-function copiesFor(job: ArchivedJobReader, fromStep: string): Copies | Refusal {
+/** Returns what a new job takes over, or why it cannot. The copied values have to fit into the log entry of the command. */
+function copiesFor(s: State, job: ArchivedJobReader, fromStep: string): Copies | Refusal {
+  const copies = copiesBefore(job, fromStep);
+  if (isRefusal(copies) || copies.steps.length === 0 || s.level < 2) return copies;
+  const bytes = textsToCopy(job, copies).reduce((sum, text) => sum + valueLength(text), job.end - job.start);
+  if (bytes <= limits.entryBytesMax) return copies;
+  const message = `A new job cannot start at step ${quoted(fromStep)}, because it would have to copy ${bytes} bytes, and the limit is ${limits.entryBytesMax}. Start at an earlier step, or retry the job without "as_new" to continue it.`;
+  return refuse("TOO_LARGE", message, { field: "from_step" });
+}
+
+function copiesBefore(job: ArchivedJobReader, fromStep: string): Copies | Refusal {
   const id = formatJobId(job.createdMs, job.seq);
   const replaced = replacedRefusal(job);
   if (replaced !== undefined) return replaced;
@@ -126,7 +137,7 @@ export function valuesOfNewJob(
   const { asNew, fromStepStart, fromStepEnd } = retryRequest.read(body);
   if (!asNew || !archivedQueue(s, tenant, found.bytes, found.place)) return [];
   const job = new ArchivedJobReader().read(found.bytes);
-  const copies = copiesFor(job, textOf(body, fromStepStart, fromStepEnd));
+  const copies = copiesFor(s, job, textOf(body, fromStepStart, fromStepEnd));
   if (isRefusal(copies)) return []; // The command is rejected when it is applied.
   const values: AttachedValue[] = [];
   for (const [i, text] of textsToCopy(job, copies).entries()) {
@@ -142,7 +153,7 @@ export function valuesOfNewJob(
 export function retryAsNew(s: State, fromStep: string): JobRef | Refusal {
   const old = archivedJob;
   const queue = queueOfRecord(s);
-  const copies = copiesFor(old, fromStep);
+  const copies = copiesFor(s, old, fromStep);
   if (isRefusal(copies)) return copies;
   const texts = textsToCopy(old, copies).map((text) => s.command.resolve(text));
   if (!texts.every((text) => text !== undefined)) return staleLookup;
@@ -198,12 +209,12 @@ function ofEarlierChild({ childEndedVersion, createdVersion }: StoredStep): Uint
 }
 
 /** Previews the retry of a finished job. The caller must have checked that the tenant may see the job. */
-export function previewRetry(_s: State, _tenant: Tenant, record: Uint8Array, { asNew, fromStep }: RetryOptions) {
+export function previewRetry(s: State, _tenant: Tenant, record: Uint8Array, { asNew, fromStep }: RetryOptions) {
   const job = new ArchivedJobReader().read(record);
   const history = archivedWorkflow(job);
   const undos = archivedOwnedRecords(undoTable, job);
   if (!asNew) return finishedRefusal(job, false) ?? preview(history, undos, continuedSteps(history));
-  const copies = copiesFor(job, fromStep);
+  const copies = copiesFor(s, job, fromStep);
   if (isRefusal(copies)) return copies;
   const kept = new Set(copies.steps.map(({ name }) => name));
   return preview(
