@@ -108,7 +108,7 @@ export const uniqueKeys = defineFeature({
       }
       const queue = originalQueue(s, job, r);
       const table = locks.of(s);
-      const lock = queue === undefined ? -1 : table.find(queue.serial, uniqueKey(r));
+      const lock = queue === undefined ? -1 : table.findUniqueKey(s.level, queue.serial, uniqueKey(r));
       if (lock !== -1 && table.seq(lock) === job.seq) table.remove(lock);
     },
     beforeEntry: (s) => locks.of(s).sweep(s, expire),
@@ -139,7 +139,7 @@ export const uniqueKeys = defineFeature({
 
 function lockOfUniqueKey(s: State, tenant: Tenant, key: { queue: string; uniqueKey: string }): number {
   const queue = findQueueNamed(s, tenant, key.queue);
-  return queue === undefined ? -1 : locks.of(s).find(queue.serial, encodeUtf8(key.uniqueKey));
+  return queue === undefined ? -1 : locks.of(s).findUniqueKey(s.level, queue.serial, encodeUtf8(key.uniqueKey));
 }
 
 function isCancelling(s: State, job: JobRef): boolean {
@@ -169,7 +169,7 @@ export function holderOfKey(s: State, queue: Queue, key: Uint8Array): JobRef | u
 
 function holderOf(s: State, scope: number, key: Uint8Array): JobRef | undefined {
   const table = locks.of(s);
-  const lock = table.find(scope, key);
+  const lock = table.findUniqueKey(s.level, scope, key);
   if (lock === -1 || table.has(lock, Mark.remembered)) return undefined;
   const untilMs = table.untilMs(lock);
   // A job that was cleared, or deleted with its queue, no longer holds its key.
@@ -192,13 +192,13 @@ export function releaseUniqueKey(s: State, row: number): void {
 
 /** Frees a key that a finished job still holds for its `unique_period`. */
 export function releaseKeyOfFinished(s: State, queue: Queue, key: Uint8Array): void {
-  locks.of(s).remove(locks.of(s).find(queue.serial, key));
+  locks.of(s).remove(locks.of(s).findUniqueKey(s.level, queue.serial, key));
 }
 
 export function takeUniqueKey(s: State, row: number, queue: Queue, r: EnqueueRequestReader): void {
   if (r.uniqueKeyEnd === r.uniqueKeyStart) return;
   const job = { seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) };
-  s.jobs.setLock(row, locks.of(s).put(queue.serial, queue.namespace, uniqueKey(r), job));
+  s.jobs.setLock(row, locks.of(s).putUniqueKey(s.level, queue.serial, queue.namespace, uniqueKey(r), job));
   s.jobs.setFlag(row, holdsKey);
 }
 
@@ -222,9 +222,9 @@ function returnUniqueKey(s: State, job: ArchivedJobReader, r: EnqueueRequestRead
   const isOver = untilMs <= s.logTimeMs;
   const holder = holderOfKey(s, queue, uniqueKey(r));
   if (holder !== undefined) return isOver || holder.seq === job.seq;
-  const remembered = table.find(queue.serial, uniqueKey(r));
+  const remembered = table.findUniqueKey(s.level, queue.serial, uniqueKey(r));
   if (isOver && remembered !== -1 && table.seq(remembered) > job.seq) return true;
-  const lock = table.put(queue.serial, queue.namespace, uniqueKey(r), job);
+  const lock = table.putUniqueKey(s.level, queue.serial, queue.namespace, uniqueKey(r), job);
   if (isOver) table.remember(lock, s.servingMsAt(untilMs), !hasCompleted);
   else table.keepUntil(lock, untilMs);
   return true;

@@ -3,7 +3,8 @@
 // because their scope is the queue's serial. A row is free if it has no key.
 //
 // From engine level 2, the lock of an idempotency key has no text, so its size does not depend on the key. It stores a digest
-// of the key, and refers to a row with the name of its queue, which all such locks of that queue share.
+// of the key, and refers to a row with the name of its queue, which all such locks of that queue share. The text of
+// a unique key's lock is a digest too, because a key can name a person, and its lock can outlive its job.
 //
 // When its key is released, a lock is remembered for a while, so that the key still identifies its last job. Such locks block
 // nothing. Their number is limited, so they are not charged to their namespace.
@@ -104,8 +105,13 @@ export class UniqueLocks extends Pages implements PagedTable {
     return super.bytes + this.index.bytes + this.digests.bytes + this.heaps.reduce((sum, heap) => sum + heap.bytes, 0);
   }
 
-  /** Returns the lock of a key, even if it has expired, or -1 if there is none. */
-  find(scope: number, bytes: Uint8Array): number {
+  /** Returns the lock of a unique key, even if it has expired, or -1 if there is none. */
+  findUniqueKey(level: number, scope: number, key: Uint8Array): number {
+    const lock = level < 2 ? -1 : this.find(scope, digestText(key));
+    return lock === -1 ? this.find(scope, key) : lock;
+  }
+
+  private find(scope: number, bytes: Uint8Array): number {
     const hash = this.hash(scope, bytes, 0, bytes.length);
     for (let lock = this.index.first(hash); lock !== -1; lock = this.index.next()) {
       if (this.num(lock, F.scope) !== scope) continue;
@@ -141,7 +147,14 @@ export class UniqueLocks extends Pages implements PagedTable {
   }
 
   /** Gives a unique key to a job. It replaces any earlier lock of that key. */
-  put(scope: number, namespace: number, bytes: Uint8Array, job: JobRef): number {
+  putUniqueKey(level: number, scope: number, namespace: number, key: Uint8Array, job: JobRef): number {
+    if (level < 2) return this.put(scope, namespace, key, job);
+    const ofLevel1 = this.find(scope, key);
+    if (ofLevel1 !== -1) this.remove(ofLevel1);
+    return this.put(scope, namespace, digestText(key), job);
+  }
+
+  private put(scope: number, namespace: number, bytes: Uint8Array, job: JobRef): number {
     const earlier = this.find(scope, bytes);
     if (earlier !== -1) this.remove(earlier);
     const lock = this.addRow(job, namespace);
@@ -410,4 +423,12 @@ function digestOf(key: Uint8Array): readonly number[] {
     latest.digest = [hash.readInt32LE(0), hash.readInt32LE(4), hash.readInt32LE(8)];
   }
   return latest.digest;
+}
+
+/** Starts with a byte that cannot occur in UTF-8, so it equals no key. It has seven bits in each further byte, and so no `separator`. */
+function digestText(key: Uint8Array): Uint8Array {
+  const text = new Uint8Array(1 + 3 * 4).fill(separator - 1);
+  for (const [i, word] of digestOf(key).entries())
+    for (let byte = 0; byte < 4; byte++) text[1 + 4 * i + byte] = (word >>> (8 * byte)) & 0x7f;
+  return text;
 }
