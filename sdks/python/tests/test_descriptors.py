@@ -30,7 +30,7 @@ NOT_OFFERED = {
     "trace_json": "the server does not store it",
     "exit_reason": "the server does not store it",
     "stream_delta": "an older form of `job.write`",
-    "error_type": "only Django's tasks report it",
+    "error_type": "only the worker reports it",
 }
 LATER: Any = {
     "priority": "high",

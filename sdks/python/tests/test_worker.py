@@ -117,6 +117,7 @@ async def test_failures_are_retried_and_reported(client: corvo.Client, queue: st
     assert attempts == [1, 2]
     assert failed.value.job.state == "dead"
     assert "in fails" in failed.value.job.errors[0].backtrace
+    assert failed.value.job.errors[0].error_type == "builtins.KeyError"
     assert events.by_delivery() == [["started", "failed"]] * 2
 
 

@@ -36,7 +36,6 @@ const exempt = {
   "validateOnly() sets it in every request": ["validate_only"],
   "only Worker fetches ahead, and it uses frames": ["FetchBatchRequest.free_slots"],
   "only Worker has definitions, which it sends in its frames": ["FetchBatchRequest.job_defaults"],
-  "only Django's tasks report the class of an exception": ["FailRequest.error_type"],
   "only Celery repeats a task in another job": ["FailRequest.cancel"],
   "only Worker fetches by a pattern": ["FetchBatchRequest.pattern"],
 };
@@ -109,7 +108,7 @@ async function useEveryOption(client: CorvoClient): Promise<void> {
   await client.ack("j", { ...end, artifacts: [{ name: "n", url: "u" }] });
   await client.commit("j", { ...end, jobs, keep: true });
   await client.fail("j", "e", { fence: 1, backtrace: "b", retryAfterMs: 1, final: true, limits });
-  await client.fail("j", "e", { reason: "discarded", failedSteps: ["s"] });
+  await client.fail("j", "e", { reason: "discarded", failedSteps: ["s"], errorType: "t" });
   await client.commit("j", { result: Number.NaN });
   await client.ack("j", { result: Number.NaN });
   const flags = { cancel: true, countAttempt: true, unstarted: true };

@@ -74,6 +74,7 @@ const commitNames: OptionNames<CommitOptions & ReportOptions> = { ...resultNames
 const failNames: OptionNames<NonNullable<Parameters<WorkCalls["fail"]>[2]>> = {
   ...leaseNames,
   backtrace: true,
+  errorType: true,
   retryAfterMs: true,
   final: true,
   reason: true,
@@ -266,6 +267,8 @@ export class WorkCalls extends Connection {
     error: string,
     options: ReportOptions & {
       backtrace?: string;
+      /** The name of the error's class. Errors of different classes never share a group. */
+      errorType?: string;
       retryAfterMs?: number;
       final?: boolean;
       /** Why a handler has given up, if it discarded the job or ended with the failure of a step. */
@@ -279,6 +282,7 @@ export class WorkCalls extends Connection {
       jobId: id,
       error,
       backtrace: options.backtrace ?? "",
+      errorType: options.errorType ?? "",
       retryAfterMs:
         options.retryAfterMs === undefined ? undefined : BigInt(checkedDelayMs("retryAfterMs", options.retryAfterMs)),
       final: options.final ?? false,

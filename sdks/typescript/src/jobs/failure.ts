@@ -19,6 +19,12 @@ export function describe(thrown: unknown): { error: string; backtrace: string } 
   return { error: fit(message), backtrace: isError ? fit(shown) : "" };
 }
 
+/** Returns the name of an error's class if it says more than `Error`. Some libraries tell their errors apart only by it. */
+export function typeOf(thrown: unknown): string {
+  const name = isAnyError(thrown) && !(thrown instanceof CorvoError) ? thrown.name : "";
+  return typeof name === "string" && name !== "Error" ? fit(name) : "";
+}
+
 const isAnyError = (value: unknown): value is Error => value instanceof Error || types.isNativeError(value);
 
 /** Appends the messages of an error's causes, as in "fetch failed: connect ECONNREFUSED", unless it repeats them already. */

@@ -11,7 +11,7 @@ import { InFlight } from "../core/in-flight.js";
 import { scopes } from "../core/job-scope.js";
 import { jitteredMs, pause } from "../core/retry.js";
 import type { AckFields } from "../jobs/agent.js";
-import { describe } from "../jobs/failure.js";
+import { describe, typeOf } from "../jobs/failure.js";
 import { encodeReports } from "../jobs/limit-reports.js";
 import type { FailOptions, Verdict } from "../jobs/outcome.js";
 import { StepBackend } from "../steps/step-backend.js";
@@ -290,7 +290,7 @@ export class Deliveries {
     const { job } = delivery;
     const { error, backtrace } = describe(thrown);
     try {
-      const options = { ...how, backtrace, limits: delivery.limitReports, fence: job.fence };
+      const options = { ...how, backtrace, errorType: typeOf(thrown), limits: delivery.limitReports, fence: job.fence };
       const { status } = await this.persist(
         (once) => this.worker.client.fail(job.id, error, { ...options, ...once }),
         how.requestTimeoutMs === undefined,

@@ -110,6 +110,7 @@ test("a handler that throws fails the attempt with its words; the next one finds
     expect.stringContaining("is a function"),
   ]);
   expect(job.errors[0].backtrace).toContain("worker.system.test.ts");
+  expect(job.errors.map(({ errorType }) => errorType || undefined)).toEqual([undefined, undefined, "TypeError"]);
   expect(events.of("failed").map(({ status }) => status)).toEqual(["retrying", "retrying", "dead"]);
 });
 

@@ -85,7 +85,7 @@ async def _report(client: Client, job: Job[Any, Any], outcome: Outcome, request_
         client.fail,
         job.id,
         fence=job.fence,
-        error_type=outcome._error_type,
+        error_type=outcome._error_type or _type_of(outcome),
         retry_after=outcome.after if isinstance(outcome, Retry) else None,
         final=isinstance(outcome, (Discard, Final)),
         reason=why,
@@ -99,3 +99,11 @@ async def _report(client: Client, job: Job[Any, Any], outcome: Outcome, request_
             raise
         failed = await fail(text[:_SHORT_TEXT_MAX], request_id=f"{request_id}-short")
     return failed.status
+
+
+def _type_of(outcome: Outcome) -> str:
+    """Returns the class of the application's exception, if it says more than `Exception`."""
+    cause = outcome.error if isinstance(outcome, Failed) else outcome.__cause__
+    if not isinstance(cause, Exception) or type(cause) is Exception or isinstance(cause, (Outcome, CorvoError)):
+        return ""
+    return f"{type(cause).__module__}.{type(cause).__qualname__}"
