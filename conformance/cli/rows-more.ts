@@ -190,6 +190,10 @@ export const more: readonly CliRow[] = [
     ],
   },
   {
+    command: "error messages",
+    cases: [{ line: "error messages {group}", given: anErrorGroup, out: /^JOBS +MESSAGE\n +1 +\S/ }],
+  },
+  {
     command: "error resolve, mute, open, note",
     cases: [
       { line: "error resolve {group}", given: anErrorGroup, out: "Group {group} is resolved\n" },

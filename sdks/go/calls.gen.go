@@ -627,7 +627,7 @@ type JobError struct {
 	// Kind is what has caused the failure.
 	Kind FailureKind
 
-	// ErrorType is the name of the error's class, if the worker sent one. Django's workers do.
+	// ErrorType is the name of the error's class, if the worker sent one. The TypeScript and Python SDKs do.
 	ErrorType string
 }
 

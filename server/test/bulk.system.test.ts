@@ -348,7 +348,7 @@ describe("counters", () => {
       groups: [
         {
           queue: "c",
-          words: "cannot reach <ip>:<port> for <email> after <n> ms",
+          words: "cannot reach * for * after * ms",
           failures: 1,
           dead: 1,
           last_job_id: jobs[1].job_id,

@@ -104,7 +104,7 @@ describe("groups of errors", () => {
     expect((await set({ state: "muted" })).status).toBe(200);
     expect(await groupOf("grouped")).toMatchObject({ state: "muted", note: "new password" });
     expect((await set({ state: "asleep" })).status).toBe(400);
-    expect((await rest.post("errors/v1:0000000000000000", { state: "muted" })).status).toBe(404);
+    expect((await rest.post("errors/v2:0000000000000000", { state: "muted" })).status).toBe(404);
   });
 
   it("say what their jobs have in common", async () => {

@@ -138,6 +138,65 @@ test.each(["1", "2"])("what a job and its reviewers wrote is erased with the job
   expect(textsIn(receiver.received.map(({ body }) => body).join())).toEqual(inEvents);
 });
 
+test("errors, unique keys and the names of steps are erased with their jobs", async () => {
+  const server = await serve({ ...smallFiles, "read-view": "true", "webhook-allow-private": "true" });
+  const { rest } = server;
+  async function post(path: string, body = {}) {
+    const { status, text, json } = await rest.post(path, body, { "Idempotency-Key": `request ${requests++}` });
+    expect(status, `${path}: ${text}`).toBe(200);
+    return json;
+  }
+  let requests = 0;
+  const receiver = await new Receiver().start();
+  onTestFinished(() => receiver.stop());
+  receiver.behave = () => 500;
+  await post("webhooks", { url: receiver.url, retry_limit: 1 });
+  await post("queues/expired/retention", { dead_ms: minuteMs, completed_ms: minuteMs });
+
+  for (const queue of ["deleted", "bulk", "expired", "destroyed", "kept"]) {
+    const text = (what: string) => `zqj-${queue}-${what}`;
+    const done = await rest.add(queue, { unique_key: text("period"), unique_period: 86_400 });
+    await complete(rest, queue);
+    const id = await rest.add(queue, { unique_key: text("key") });
+    const write = async (update: object) => post("steps", { updates: [{ job_id: id, ...update }] });
+    const { fence } = await rest.take(queue);
+    await write({ fence, start: [{ name: text("step"), kind: "run", max_attempts: 1 }] });
+    await write({ fence, finish: [{ name: text("step"), run: 1, error: text("failure") }] });
+    const failure = { error: text("error"), error_type: text("type"), failed_steps: [text("step")] };
+    await post(`fail/${id}`, { ...failure, fence, reason: "discarded" });
+    if (queue === "deleted") for (const one of [done, id]) await rest.delete(`jobs/${one}`);
+    for (const key of queue === "bulk" ? ["key", "period"] : [])
+      await post("jobs/bulk", { action: "delete", filter: { unique_key: text(key) } });
+  }
+  await rest.delete("queues/destroyed");
+  await pass(server, 11, 5 * minuteMs);
+
+  const texts = filesIn(server.dir).flatMap((path) => readFileSync(path, "latin1").match(/zqj-[a-z]+-[a-z]{3}/g) ?? []);
+  const left = [...new Set(texts)].sort();
+  expect(left.filter((text) => !text.startsWith("zqj-kept"))).toEqual([]);
+  expect(left).toEqual(expect.arrayContaining(["err", "key", "ste"].map((what) => `zqj-kept-${what}`)));
+  expect((await rest.get("errors")).json.groups).toMatchObject([{ sample: "zqj-kept-error" }]);
+});
+
+test("what error groups have kept of deleted jobs before an upgrade is erased after it", async () => {
+  const old = await serve(smallFiles, undefined, { levels: { max: 1, neededBy: () => 1, waitMs: 0 } });
+  const id = await old.rest.add("mail");
+  await old.rest.post(`fail/${id}`, {
+    error: "zqj has moved",
+    final: true,
+    fence: (await old.rest.take("mail")).fence,
+  });
+  await old.rest.delete(`jobs/${id}`);
+  await pass(old, 12, 5 * minuteMs);
+  expect(filesWith(old, "zqj has moved")).not.toEqual([]);
+  await old.stop();
+
+  const server = await serve(smallFiles, old.dir);
+  await pass(server, 5, 1000);
+  await pass(server, 12, 5 * minuteMs);
+  expect(filesWith(server, "zqj has moved")).toEqual([]);
+});
+
 test("the space of a drained backlog comes back within a minute, although a few old jobs stay", async () => {
   const server = await serve({ ...smallFiles, "read-view": "false", "retention-completed": "5s" });
   const { rest } = server;

@@ -31,12 +31,12 @@ test("a handler cannot pass its error off as one of the server's", async () => {
 });
 
 test("an error group shows its latest message", async () => {
-  for (const error of ["KeyError: 'customer_id'", "KeyError: 'email'"]) {
+  for (const error of ["no customer 17", "no customer 18"]) {
     const id = await rest.add("latest");
     await rest.post(`fail/${id}`, { error, final: true, fence: (await rest.take("latest")).fence });
   }
   const { groups } = (await rest.get("errors?queue=latest")).json;
-  expect(groups).toMatchObject([{ failures: 2, sample: "KeyError: 'email'" }]);
+  expect(groups).toMatchObject([{ failures: 2, sample: "no customer 18" }]);
 });
 
 test("a cancelled job says who has cancelled it, until it is retried", async () => {

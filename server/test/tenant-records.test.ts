@@ -1,6 +1,6 @@
 // What the server keeps or selects for all namespaces together shows none of them the jobs of another one.
 import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
-import { errorCause, errorWords } from "@corvo/protocol";
+import { errorCause } from "@corvo/protocol";
 import { beforeAll, describe, expect, it } from "vitest";
 import { AuthServer, as } from "./auth-server.js";
 import { layouts } from "./tenant-layouts.js";
@@ -43,8 +43,9 @@ describe.each(layouts)("$name", (layout) => {
   it("an error that was computed to give the ID of another namespace's group shows nothing of that group", async () => {
     const forged =
       "蕴鄉焌緫琹徵芞樷萤扱榩窋駬蚵懢槽悒螙擃鄻駚虥憢玻狀芜霤嚦嶫箥錍鬗鴺嚕薋蹜鲬逜琩統冓竎聼鯣湈羅镩追貸髑僌殟囹鑋京鎬鈒籉挼宮騋酸胤骖珙铳悌萈菎领杂见犯騘把謀梌慕眒岡襗貕茼咹莤唼俕璾銛毯漣颏哉赖碏葧嶟鄵梸辊悥禧擫俏喙璽襄很紙跧箓缈庑鬴";
-    const id = errorCause("acme::pay", FailureKind.HANDLER, "card declined");
-    expect(errorCause("evil::q", FailureKind.HANDLER, errorWords(forged))).toBe(id);
+    const facts = { kind: FailureKind.HANDLER, step: "", errorType: "" };
+    const id = errorCause("acme::pay", { ...facts, error: "card declined" });
+    expect(errorCause("evil::q", { ...facts, error: forged })).toBe(id);
     await fail("evil", "q", forged, { card: "own" });
     for (let i = 0; i < 3; i++) await fail("acme", "pay", "card declined", { card: "secret" });
     const compared = async (namespace: string): Promise<string> => {
@@ -53,6 +54,7 @@ describe.each(layouts)("$name", (layout) => {
       return JSON.stringify(json);
     };
     expect(await compared("acme")).toContain("secret");
+    expect((await call("GET", "/errors", undefined, keys.evil)).json.groups).toMatchObject([{ id, sample: forged }]);
     const own = await compared("evil");
     expect([own.includes("own"), own.includes("secret")]).toEqual([true, false]);
   });

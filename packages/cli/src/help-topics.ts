@@ -69,6 +69,7 @@ Conditions:
   parent:ID            The job is a child of this job.
   worker:ID            This worker is running the job, or was the last to run it.
   error_group:ID       The job's last error is in this error group.
+  error_message:"..."  The job's last error has exactly this message.
   group:acme           The job is in this flow control group.
   sequence:KEY         The job has this sequence key.
   limit:tenant         The job uses this limit.

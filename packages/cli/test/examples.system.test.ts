@@ -86,7 +86,7 @@ const fixtures: Record<string, () => Promise<string>> = {
   batch_18a3f7c2e41b9a000000000c41: () => create("batch create"),
   chn_18a3f7c2e41b9a000000000c42: () => create("enqueue a --chain b").then(() => create("chain list --limit 1")),
   bulk_m3w_1: async () => create(`bulk hold --queue ${await createQueue()} --detach`),
-  "v1:0123456789abcdef": async () => create(`error list --queue ${await createQueue()}`),
+  "v2:0123456789abcdef": async () => create(`error list --queue ${await createQueue()}`),
   apol_18a3f7c2e41b9a000000000c41: () => create("approval-policy set policy --queue unused"),
   wh_18a3f7c2e41b9a000000000c41: () => create(`webhook set ${nowhere} --queue unused`),
   nightly: () => create(`schedule set ${unique("nightly")} @daily reports.build`),

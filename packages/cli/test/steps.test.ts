@@ -131,12 +131,17 @@ test("an operator finds parked workflows by their error, and continues them", as
   for (const lease of leases) await exhaustStep(server.rest, lease, "pack", "'north' is down\nsince noon");
   expect((await corvo("status")).out).toContain("queue outage has 2 parked workflows");
   expect((await corvo(`wait ${leases[0].job_id} --for parked`)).err).toContain("is parked: 'north' is down");
-  expect((await corvo("error list --queue outage")).out).toMatch(/ 'north' is down\n$/);
+  expect((await corvo("error list --queue outage")).out).toMatch(/ \[pack\] 'north' is down\n$/);
   expect((await corvo("error list --parked --queue other")).out).toBe("No parked workflows\n");
   const { out } = await corvo("error list --parked");
-  expect(out).toMatch(/outage +2 +'north' is down\n/);
-  const [group] = /v1:\w+(?= +outage)/.exec(out)!;
-  expect((await corvo(`bulk retry --state parked --error-group ${group}`)).out).toContain("Affected: 2 jobs");
+  expect(out).toMatch(/outage +2 +\[pack\] 'north' is down\n/);
+  const [group] = /v2:\w+(?= +outage)/.exec(out)!;
+  const message = "'north' is down since noon";
+  expect((await corvo(`error messages ${group}`)).out).toContain(`2  ${message}\n`);
+  const retry = `bulk retry --state parked --error-group ${group}`;
+  expect((await corvo(`${retry} --dry-run`)).out).toContain(`2 with "${message}"`);
+  expect((await corvo(`${retry} --error-message another`)).out).toContain("Affected: 0 jobs");
+  expect((await corvo(`${retry} --error-message "${message}"`)).out).toContain("Affected: 2 jobs");
 });
 
 test.each([

@@ -23,6 +23,13 @@ async function failAll(waiting: number): Promise<void> {
   }
 }
 
+async function killIn(queue: string, error: string): Promise<string> {
+  await server.rest.add(queue, { max_retries: 1 });
+  const { jobId, fence } = await server.rpc.worker.fetch({ queues: [queue], workerId: "w" });
+  await server.rpc.worker.fail({ jobId, fence, error });
+  return jobId;
+}
+
 const dead = async (): Promise<number> => (await server.rest.post("jobs/search", { state: ["dead"] })).json.total;
 
 it("retries 300 failures of one cause after a canary, exactly those that were counted", async () => {
@@ -69,14 +76,9 @@ it("retries 300 failures of one cause after a canary, exactly those that were co
 });
 
 it("moves the dead jobs of one cause and deletes those of another, and leaves the rest", async () => {
-  const kill = async (error: string): Promise<string> => {
-    await server.rest.add("print", { max_retries: 1 });
-    const { jobId, fence } = await server.rpc.worker.fetch({ queues: ["print"], workerId: "w" });
-    await server.rpc.worker.fail({ jobId, fence, error });
-    return jobId;
-  };
   const died: string[] = [];
-  for (const error of ["no paper", "no paper", "no ink", "no ink", "lid is open"]) died.push(await kill(error));
+  for (const error of ["no paper", "no paper", "no ink", "no ink", "lid is open"])
+    died.push(await killIn("print", error));
   await expect
     .poll(async () => (await server.rest.post("jobs/search", { queue: "print", state: ["dead"] })).json.total)
     .toBe(5);
@@ -97,4 +99,33 @@ it("moves the dead jobs of one cause and deletes those of another, and leaves th
   await start("no ink", "Delete");
   await confirm(page);
   await expect.poll(queues).toEqual(["attic", "attic", "gone", "gone", "print"]);
+});
+
+it("shows the messages of a group, and retries only the jobs with one of them", async () => {
+  const errors = ['no route to "10.0.0.1"', 'no route to "10.0.0.1"', 'no route to "10.0.0.2"'];
+  const died: string[] = [];
+  for (const error of errors) died.push(await killIn("routes", error));
+  const { page, faults } = await open(`${server.url}/ui/failures`);
+  await page.getByRole("table").getByRole("link", { name: "no route" }).click();
+  const listed = page.getByRole("list", { name: "Most frequent messages" }).getByRole("listitem");
+  await expect.poll(() => listed.allTextContents()).toEqual([`${errors[0]}2`, `${errors[2]}1`]);
+  await page.getByRole("button", { name: "Retry 3 jobs" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByRole("button", { name: `Only these: ${errors[0]}` }).click();
+  await dialog.getByText("Jobs with other messages are left out").waitFor();
+  await expectAccessible(page);
+  await dialog.getByRole("button", { name: "Retry 2 jobs" }).click();
+  const states = () => Promise.all(died.map(async (id) => (await server.rest.job(id)).state));
+  await expect.poll(states).toEqual(["pending", "pending", "dead"]);
+  expect(faults).toEqual([]);
+});
+
+it("brings the details of the chosen error onto the screen of a phone", async () => {
+  for (const letter of "abcdefghijklmnopqrst") await killIn("many", `cause ${letter}`);
+  const { page } = await open(`${server.url}/ui/failures`);
+  await page.setViewportSize({ width: 390, height: 700 });
+  await page.getByRole("table").getByRole("link", { name: "cause s" }).click();
+  await page.locator(".trace", { hasText: "cause s" }).waitFor();
+  const retry = page.getByRole("button", { name: "Retry 1 job" });
+  await expect.poll(async () => (await retry.boundingBox())!.y).toSatisfy((y: number) => y > 0 && y < 600);
 });

@@ -29,17 +29,17 @@ it("leads from a queue to its waiting steps, to their jobs, and to a bulk action
   expect(faults).toEqual([]);
 });
 
-it("leads from the overview to the parked workflows, and retries those of one error", async () => {
+it("leads from the overview to the parked workflows, and retries those of one error, and then all", async () => {
   const server = await serveInRealTime();
   const ids: string[] = [];
-  for (const error of ["warehouse is down", "warehouse is down", "address is missing"]) {
+  for (const error of ["warehouse is down", "warehouse is down", "address is missing", "card is missing"]) {
     ids.push(await server.rest.add("orders"));
     const job = await takeJob(server, "orders");
     await job.run("charge", { undo: { queue: "refunds" } });
     await job.fail(error);
   }
   const { page, faults } = await open(`${server.url}/ui/`);
-  await page.getByText("has 3 parked workflows").waitFor();
+  await page.getByText("has 4 parked workflows").waitFor();
   await page.getByRole("link", { name: "View errors: orders" }).click();
   const row = page.getByRole("row").filter({ hasText: "warehouse is down" });
   await row.waitFor();
@@ -48,8 +48,11 @@ it("leads from the overview to the parked workflows, and retries those of one er
   await page.getByRole("dialog").getByRole("button", { name: "Retry 2 jobs" }).click();
 
   const states = () => Promise.all(ids.map(async (id) => (await server.rest.job(id)).state));
-  await expect.poll(states, patience).toEqual(["pending", "pending", "parked"]);
+  await expect.poll(states, patience).toEqual(["pending", "pending", "parked", "parked"]);
   await row.waitFor({ state: "detached" });
-  await page.getByText("1 workflow is parked").waitFor();
+  await page.getByText("2 workflows are parked").waitFor();
+  await page.getByRole("button", { name: "Retry all" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Retry 2 jobs" }).click();
+  await expect.poll(states, patience).toEqual(Array(4).fill("pending"));
   expect(faults).toEqual([]);
 });

@@ -2,8 +2,9 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeSetBudgetRequest } from "@corvo/gen/corvo/v1/budget_fast.js";
 import { encodeMoveJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
+import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import * as worker from "@corvo/gen/corvo/v1/worker_fast.js";
-import { Verb } from "@corvo/protocol";
+import { errorCause, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { Bench } from "./kit.js";
 
@@ -53,11 +54,12 @@ test("a namespace loses only its own groups of errors", () => {
   acme.fail("card declined");
   for (let i = 0; i < 1000; i++) evil.fail(word(i));
   acme.fail("no funds");
-  const wordsOf = (queue: string) =>
-    bench.engine.errorGroups(20_000, (name) => name === queue).map(({ words }) => words);
-  expect(wordsOf("acme::q")).toEqual(["no funds", "card declined"]);
-  expect(wordsOf("evil::q")).toHaveLength(500);
-  expect(wordsOf("evil::q")).toContain(word(999));
+  const idsOf = (queue: string) => bench.engine.errorGroups(20_000, (name) => name === queue).map(({ id }) => id);
+  const idOf = (queue: string, error: string) =>
+    errorCause(queue, { kind: FailureKind.HANDLER, error, step: "", errorType: "" });
+  expect(idsOf("acme::q")).toEqual([idOf("acme::q", "no funds"), idOf("acme::q", "card declined")]);
+  expect(idsOf("evil::q")).toHaveLength(500);
+  expect(idsOf("evil::q")).toContain(idOf("evil::q", word(999)));
 });
 
 test("the usage of a namespace stays its own when its part of the ledger is full", () => {

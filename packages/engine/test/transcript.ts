@@ -5,6 +5,7 @@ import { encodeReplayJobRequest } from "@corvo/gen/corvo/v1/agent_fast.js";
 import { encodeCreateBatchRequest, encodeSealBatchRequest } from "@corvo/gen/corvo/v1/batch_fast.js";
 import { CreateBatchResponseSchema, SealBatchResponseSchema } from "@corvo/gen/corvo/v1/batch_pb.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
+import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import * as pb from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandFlags, isRefusal, parseJobId, Verb } from "@corvo/protocol";
 import { jobStateNames } from "../src/index.js";
@@ -164,7 +165,7 @@ export class Transcript {
       case "errors":
         return bench.engine
           .errorGroups()
-          .map(({ sample, failures, dead }) => `${JSON.stringify(sample)} failures=${failures} dead=${dead}`)
+          .map(({ queue, kind, failures, dead }) => `${queue} ${FailureKind[kind]} failures=${failures} dead=${dead}`)
           .join(" | ");
       case "show":
         return this.show(words[0]);

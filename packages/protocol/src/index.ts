@@ -9,6 +9,8 @@ export * from "./condition-waits.js";
 export * from "./duration.js";
 export * from "./entry.js";
 export * from "./error-cause.js";
+export * from "./error-cause-of-level-1.js";
+export * from "./error-words.js";
 export * from "./failpoint.js";
 export * from "./fair-queue.js";
 export * from "./flow-json.js";

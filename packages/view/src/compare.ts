@@ -4,6 +4,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { JobState } from "@corvo/engine";
 import { CompareErrorGroupResponseSchema } from "@corvo/gen/corvo/v1/stats_pb.js";
+import { causeSqlFor } from "./error-columns.js";
 import { type PayloadLocation, type PayloadReader, payloadColumns, textOf } from "./payloads.js";
 import { priorityName } from "./priorities.js";
 import type { Db } from "./schema.js";
@@ -46,7 +47,9 @@ export function compareGroup(
   }
   // The ID of a group does not prove its queue: a worker can choose an error that gives any ID.
   const ofQueue = "j.queue = (SELECT serial FROM queues WHERE name = ?)";
-  const failed = sharesOf(rows(`INDEXED BY jobs_cause WHERE j.cause = ? AND ${ofQueue}`, group, queue));
+  const failed = sharesOf(
+    rows(`INDEXED BY jobs_cause WHERE j.cause IS NOT NULL AND ${causeSqlFor(group)} = ? AND ${ofQueue}`, group, queue),
+  );
   const completed = sharesOf(rows(`INDEXED BY jobs_queue WHERE ${ofQueue} AND j.state = ${JobState.completed}`, queue));
   const facts = [...failed.shares]
     .map(([key, share]) => ({ key, failed: share, completed: completed.shares.get(key) ?? 0 }))

@@ -3,6 +3,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { jobStateNames } from "@corvo/engine";
 import { CountJobsResponseSchema } from "@corvo/gen/corvo/v1/search_pb.js";
+import { causeSql, errorMessageSql } from "./error-columns.js";
 import type { JobFilter, Plan } from "./filter.js";
 import type { Condition } from "./jq.js";
 import { priorityName } from "./priorities.js";
@@ -29,12 +30,13 @@ const valuesMax = 10_000;
 const valueCharsMax = 1024;
 
 /** Returns the SQL that selects a field. Values inside JSON are returned as JSON, because numbers can be long. */
-function columnsOf(name: string): { sql: string; values: string[] } {
+function columnsOf(name: string, level: number): { sql: string; values: string[] } {
   const simple = {
     state: "j.state",
     queue: "j.queue",
     priority: "j.priority",
-    error_group: "j.cause",
+    error_group: causeSql(level),
+    error_message: errorMessageSql,
     worker_id: "j.worker",
     group: "j.flow ->> '$.group'",
     sequence: "j.flow ->> '$.sequence.key'",
@@ -76,13 +78,14 @@ export class Counts {
   constructor(
     private readonly query: CountQuery,
     private readonly queues: ReadonlyMap<number, string>,
+    private readonly level: number,
   ) {
     this.found = query.by.map(() => new Map());
   }
 
   /** The SQL columns that `add` expects, with their bound values. */
   get columns(): Condition {
-    const columns = this.query.by.map(({ name }) => columnsOf(name));
+    const columns = this.query.by.map(({ name }) => columnsOf(name, this.level));
     return {
       sql: ["1", ...columns.map(({ sql }) => sql)].join(", "),
       values: columns.flatMap(({ values }) => values),

@@ -3,7 +3,7 @@
 import { isReference } from "@corvo/engine";
 import { JobDocumentReader, JobFailureReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { AgentConfigReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { errorCause, errorWords, isServerChainId, limits, namespaceIn } from "@corvo/protocol";
+import { errorCause, isServerChainId, limits, namespaceIn } from "@corvo/protocol";
 import type { AgentFacts } from "./agent.js";
 import { flowText } from "./flow.js";
 import { priorityNumber } from "./priorities.js";
@@ -82,6 +82,10 @@ export const errorSeparator = "\u001e";
 export interface DocumentFacts {
   /** The error group of the last error. */
   readonly cause: string | null;
+  /** The other facts of the last error. */
+  readonly errorKind: number | null;
+  readonly errorStep: string | null;
+  readonly errorType: string | null;
   /** The error messages, the last one first. */
   readonly errors: string | null;
   /** The job's holds, as an encoded `HoldList`. */
@@ -105,19 +109,29 @@ export function factsOfDocument(bytes: Buffer, start: number, end: number, queue
     const isEmpty = hold === null && cost === null && d.iteration === 0 && d.undoCount === 0;
     return isEmpty ? noDocument : { ...noDocument, hold, cost, agent, ...undos };
   }
-  let errors = "";
-  let cause = "";
-  for (let i = d.failuresCount - 1; i >= 0 && errors.length < errorCharsMax; i--) {
-    const f = failure.read(bytes, d.failuresStart[i], d.failuresEnd[i]);
-    const error = bytes.toString("utf8", f.errorStart, f.errorEnd);
-    errors += cause === "" ? error : errorSeparator + error;
-    cause ||= errorCause(queue, f.kind, errorWords(error));
+  const last = failure.read(bytes, d.failuresStart[d.failuresCount - 1], d.failuresEnd[d.failuresCount - 1]);
+  const errorKind = last.kind;
+  const errorStep = textOrNull(bytes, last.stepStart, last.stepEnd);
+  const errorType = textOrNull(bytes, last.errorTypeStart, last.errorTypeEnd);
+  let errors = bytes.toString("utf8", last.errorStart, last.errorEnd);
+  const cause = errorCause(queue, {
+    kind: errorKind,
+    error: errors,
+    step: errorStep ?? "",
+    errorType: errorType ?? "",
+  });
+  for (let i = d.failuresCount - 2; i >= 0 && errors.length < errorCharsMax; i--) {
+    const earlier = failure.read(bytes, d.failuresStart[i], d.failuresEnd[i]);
+    errors += errorSeparator + bytes.toString("utf8", earlier.errorStart, earlier.errorEnd);
   }
-  return { cause, errors, hold, cost, agent, ...undos };
+  return { cause, errorKind, errorStep, errorType, errors, hold, cost, agent, ...undos };
 }
 
 export const noDocument: DocumentFacts = {
   cause: null,
+  errorKind: null,
+  errorStep: null,
+  errorType: null,
   errors: null,
   hold: null,
   cost: null,

@@ -1,6 +1,7 @@
 // Plans a search. It translates a job filter to SQL conditions on jobs and on the summaries of their blocks.
 
-import { jobIdSequences } from "@corvo/protocol";
+import { isCauseOfLevel1, jobIdSequences } from "@corvo/protocol";
+import { causeSqlFor, errorMessageSql } from "./error-columns.js";
 import { type FlowFilter, wantedFlowValues } from "./flow.js";
 import { type Condition, jqCondition } from "./jq.js";
 import { jsonContains, textContains } from "./json-text.js";
@@ -52,6 +53,7 @@ export interface JobFilter extends FlowFilter, WaitingFilter {
   /** Only the jobs with these creation sequences. */
   seqs?: readonly number[];
   cause?: string;
+  errorMessage?: string;
 }
 
 /** What a job's payload must meet. The search index has no payloads, so a scan reads each one and then tests it. */
@@ -164,7 +166,7 @@ function indexedValues(f: JobFilter): IndexedValue[] {
   for (const column of ["batch", "parent", "chain"] as const) if (f[column]) inTags(rarePair(column, f[column]));
   if (f.agent) inTags(rarePair("agent", ""));
   if (f.worker) inJobs("INDEXED BY jobs_worker", "j.worker = ?", f.worker);
-  if (f.cause) inJobs("INDEXED BY jobs_cause", "j.cause = ?", f.cause);
+  if (f.cause && !isCauseOfLevel1(f.cause)) inJobs("INDEXED BY jobs_cause", "j.cause = ?", f.cause);
   for (const value of wantedFlowValues(f)) inTags(flowPair(value));
   for (const [key, value] of f.tags ?? []) inTags(tagPair(key, value));
   return found;
@@ -175,7 +177,7 @@ function blockCondition(f: JobFilter): Condition {
   if (f.scheduledAfter !== undefined || f.scheduledBefore !== undefined) return { sql: "0", values: [] };
   const all: [number | undefined, string][] = [
     [f.priority ? priorityNumber(f.priority) : undefined, "(priorities >> ?) & 1"],
-    [f.hasErrors || f.errorContains ? 1 : undefined, "has_errors = ?"],
+    [f.hasErrors || f.errorContains || f.cause || f.errorMessage ? 1 : undefined, "has_errors = ?"],
     [f.startedAfter, "started_max > ?"],
     [f.startedBefore, "started_min < ? AND started_max > -1"],
     [f.completedAfter, "completed_max > ?"],
@@ -214,7 +216,6 @@ function conditions(f: JobFilter): Condition[] {
     [f.worker, "worker"],
     [f.parent, "parent"],
     [f.chain, "chain"],
-    [f.cause, "cause"],
   ] as const) {
     if (value) add(`j.${column} = ?`, value);
   }
@@ -226,6 +227,8 @@ function conditions(f: JobFilter): Condition[] {
   if (waiting !== undefined) found.push(waiting);
   if (f.agent) add("j.agent IS NOT NULL");
   if (f.hasErrors) add("j.errors IS NOT NULL");
+  if (f.cause) add(`${causeSqlFor(f.cause)} = ?`, f.cause);
+  if (f.errorMessage) add(`${errorMessageSql} = ?`, f.errorMessage);
   if (f.errorContains) found.push(textContains("j.errors", f.errorContains));
   if (f.seqs) add("j.seq IN (SELECT value FROM json_each(?))", JSON.stringify(f.seqs));
   if (f.idPrefix) add(`substr(${idSql}, 1, ?) = ?`, f.idPrefix.length, f.idPrefix);

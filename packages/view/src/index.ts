@@ -1,5 +1,6 @@
 export type { CountQuery } from "./count.js";
 export { BadCursor } from "./cursor.js";
+export type { ErrorExample, Examples, StoredErrorGroup } from "./error-groups.js";
 export { ExitGate } from "./exit-gate.js";
 export { removeViews } from "./files.js";
 export type { JobFilter } from "./filter.js";

@@ -2,6 +2,7 @@
 
 import type { ArchivePlace, ArchiveRange } from "@corvo/storage";
 import type { CountQuery } from "./count.js";
+import type { ExampleQuery, Examples, StoredErrorGroup } from "./error-groups.js";
 import type { JobFilter } from "./filter.js";
 import type { PageQuery } from "./search.js";
 import type { Selection } from "./selection.js";
@@ -43,17 +44,22 @@ export type FromWriter = { response: unknown } | { error: string };
 
 /** Queries for a reading thread. */
 export type ViewQuery =
+  | { ask: "examples"; query: ExampleQuery }
+  | { ask: "storedErrors"; after: string }
   | { ask: "page"; query: PageQuery }
   | { ask: "count"; query: CountQuery }
   | { ask: "compare"; group: string; queue: string }
   | { ask: "select"; filter: JobFilter; max: number; before: number | undefined }
   | { ask: "fulltext"; q: string; limit: number; onlyQueues: readonly string[] | undefined };
 
+/** A query, with the engine level at which it was asked. */
+export type Question = ViewQuery & { level?: number };
+
 /** Messages to a reading thread. Each query gets one response before the next query is sent. */
-export type ToReader = { type: "open"; path: string } | { type: "ask"; question: ViewQuery; timeMs: number };
+export type ToReader = { type: "open"; path: string } | { type: "ask"; question: Question; timeMs: number };
 
 export type FromReader =
-  | { type: "answer"; bytes: Uint8Array | undefined; selection: Selection | undefined }
+  | { type: "answer"; bytes?: Uint8Array; selection?: Selection; examples?: Examples; stored?: StoredErrorGroup[] }
   | { type: "refused"; why: "slow" | "condition" | "damaged" | "failed"; error: string }
   /** The thread has had no query for a while. */
   | { type: "idle" };

@@ -3,7 +3,7 @@
 
 import { type Clock, FairQueue } from "@corvo/protocol";
 import { BadCondition } from "./jq.js";
-import type { FromReader, ToReader, ViewQuery } from "./messages.js";
+import type { FromReader, Question, ToReader } from "./messages.js";
 import { TooSlow } from "./search.js";
 
 /** A query first gets this much time. If it needs more, it starts again in the queue of long queries. */
@@ -35,7 +35,7 @@ export interface Requester {
 type QueryResponse = Extract<FromReader, { type: "answer" }>;
 
 interface PendingQuery {
-  question: ViewQuery;
+  question: Question;
   timeMs: number;
   by: Requester;
   kind: Kind;
@@ -86,7 +86,7 @@ export class Readers {
   }
 
   /** Runs a query. Its time limit `timeMs` does not include the time for which it waits for other queries. */
-  ask(question: ViewQuery, timeMs: number, by: Requester): Promise<QueryResponse> {
+  ask(question: Question, timeMs: number, by: Requester): Promise<QueryResponse> {
     return new Promise((resolve, reject) => {
       const isContinued = question.ask === "select" && question.before !== undefined;
       this.wait({ question, timeMs, by, kind: isContinued ? "bulk" : "quick", resolve, reject });

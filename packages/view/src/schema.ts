@@ -5,7 +5,7 @@ import type BetterSqlite3 from "better-sqlite3";
 export type Db = BetterSqlite3.Database;
 
 /** Incremented with each change of the tables. A file of another version is rebuilt. */
-export const schemaVersion = 20;
+export const schemaVersion = 21;
 
 /**
  * The table `jobs` has one row per job in any state. `seq` is also the order of creation, and times are Unix
@@ -48,6 +48,9 @@ CREATE TABLE jobs(
   flow TEXT,
   tags TEXT,
   cause TEXT,
+  error_kind INTEGER,
+  error_step TEXT,
+  error_type TEXT,
   errors TEXT,
   hold BLOB,
   hold_kind TEXT,

@@ -2,10 +2,18 @@
 
 import { create, toBinary } from "@bufbuild/protobuf";
 import { SearchFulltextResponseSchema, SearchJobsResponseSchema } from "@corvo/gen/corvo/v1/search_pb.js";
-import { formatJobId } from "@corvo/protocol";
+import { engineLevel, formatJobId } from "@corvo/protocol";
 import { compareGroup } from "./compare.js";
 import { type CountQuery, Counts } from "./count.js";
 import { orderOf, readCursor, writeCursor } from "./cursor.js";
+import { addErrorFunctions } from "./error-columns.js";
+import {
+  type ExampleQuery,
+  type Examples,
+  findExamples,
+  listStoredErrors,
+  type StoredErrorGroup,
+} from "./error-groups.js";
 import { type JobFilter, type PayloadTest, type Plan, planFilter } from "./filter.js";
 import { allWordsTest, anywhereTest } from "./fulltext.js";
 import { addNumberFunction, type Condition } from "./jq.js";
@@ -52,6 +60,8 @@ const partMs = 500;
 
 /** Executes searches on one file, one at a time. For every row, the query checks its time limit. */
 export class Searcher {
+  /** The engine level when the running query was asked, which decides the IDs of error groups in its result. */
+  level = engineLevel;
   private readonly scanner: Scanner;
   private untilMs = 0;
   /** The jobs whose payloads the running query could not read. */
@@ -76,6 +86,7 @@ export class Searcher {
     addTextFunctions(db);
     addNumberFunction(db);
     addTagFunction(db);
+    addErrorFunctions(db);
   }
 
   /** Returns one page as a SearchJobsResponse. */
@@ -117,7 +128,7 @@ export class Searcher {
 
   /** Collects the jobs of a page, after skipping `offset` of them. `add` returns false if a job does not fit any more. */
   private newPage(limit: number, offset = 0) {
-    const rowOf = this.db.prepare(`SELECT ${summaryColumns} FROM jobs WHERE seq = ?`);
+    const rowOf = this.db.prepare(`SELECT ${summaryColumns(this.level)} FROM jobs j WHERE seq = ?`);
     const jobs: ReturnType<typeof summaryOf>[] = [];
     let seen = 0;
     let bytes = 0;
@@ -166,7 +177,7 @@ export class Searcher {
   count(query: CountQuery, deadlineMs: number): Uint8Array {
     return this.reading(deadlineMs, (index) => {
       const plan = this.plan(query.filter, this.loadQueues());
-      const counts = new Counts(query, this.names);
+      const counts = new Counts(query, this.names, this.level);
       if (counts.takeKnown(plan)) return counts.response(index, false);
       try {
         for (const row of this.matches(plan, counts.columns, counts.readsPayloads)) counts.add(row);
@@ -195,6 +206,16 @@ export class Searcher {
     return this.reading(deadlineMs, (index) =>
       compareGroup({ db: this.db, payloads: this.payloads, checkTime: () => this.checkTime() }, group, queue, index),
     );
+  }
+
+  /** See `findExamples`. */
+  examples(query: ExampleQuery, deadlineMs: number): Examples {
+    return this.reading(deadlineMs, () => findExamples(this.db, query));
+  }
+
+  /** See `listStoredErrors`. */
+  storedErrors(after: string, deadlineMs: number): StoredErrorGroup[] {
+    return this.reading(deadlineMs, () => listStoredErrors(this.db, after));
   }
 
   /**

@@ -351,7 +351,8 @@ export class ViewStore {
     const times = [scheduled || null, started, completed, failed || null, expires || null];
     const rare = [worker, unique_key, idempotency_key, parent, chain, chainStep, batch, agent, flow, tags];
     const holdKind = state === JobState.held ? d.hold && firstHoldKind(d.hold) : null;
-    const outcome = [d.cause, d.errors, d.hold, holdKind, row.awaited, d.undos, d.undone, d.cost];
+    const failure = [d.cause, d.errorKind, d.errorStep, d.errorType, d.errors];
+    const outcome = [...failure, d.hold, holdKind, row.awaited, d.undos, d.undone, d.cost];
     this.jobs.put([...head, ...times, epoch, segment, position, q.reference, ...rare, ...outcome]);
     if (entered)
       for (const pair of pairsOfJob({ unique_key, idempotency_key, parent, chain, batch, agent, flow, tags }))

@@ -6,13 +6,14 @@ import { HoldListSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { firstLine, formatJobId } from "@corvo/protocol";
 import { agentFacts } from "./agent.js";
+import { causeSql } from "./error-columns.js";
 import { errorSeparator } from "./facts.js";
 import { flowMessage } from "./flow.js";
 import { longestAwaited } from "./waiting.js";
 
-/** The columns of a `SummaryRow`. */
-export const summaryColumns =
-  "seq, queue, state, priority, attempt, max_retries, created, scheduled, started, completed, failed, worker, unique_key, parent, chain, chain_step, batch, agent, flow, tags, cause, substr(errors, 1, 256) AS error, hold, awaited, undos, undone, cost";
+/** Returns the columns of a `SummaryRow`, from the table `j`. */
+export const summaryColumns = (level: number): string =>
+  `seq, queue, state, priority, attempt, max_retries, created, scheduled, started, completed, failed, worker, unique_key, parent, chain, chain_step, batch, agent, flow, tags, ${causeSql(level)} AS cause, substr(errors, 1, 256) AS error, hold, awaited, undos, undone, cost`;
 
 export interface SummaryRow {
   seq: number;

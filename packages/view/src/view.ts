@@ -10,6 +10,7 @@ import type { ArchiveRange, ArchiveStore } from "@corvo/storage";
 import type { CountQuery } from "./count.js";
 import { currentPayloads } from "./current-payloads.js";
 import { readCursor } from "./cursor.js";
+import type { ExampleQuery, Examples, StoredErrorGroup } from "./error-groups.js";
 import { removeView, removeViews, viewFiles } from "./files.js";
 import type { JobFilter } from "./filter.js";
 import type { FromWriter, ToWriter, ViewQuery, WriterCalls } from "./messages.js";
@@ -495,6 +496,14 @@ export class View {
   async compare(group: string, queue: string, timeMs: number, by: Requester): Promise<Uint8Array> {
     return (await this.ask({ ask: "compare", group, queue }, timeMs, by)).bytes!;
   }
+  /** Returns the latest error of each group that still has jobs. */
+  async examples(query: ExampleQuery, timeMs: number, by: Requester): Promise<Examples> {
+    return (await this.ask({ ask: "examples", query }, timeMs, by)).examples!;
+  }
+  /** Returns the next error groups that the stored jobs form, in the order of their IDs. */
+  async storedErrors(after: string, timeMs: number, by: Requester): Promise<StoredErrorGroup[]> {
+    return (await this.ask({ ask: "storedErrors", after }, timeMs, by)).stored!;
+  }
   /** Returns a SearchFulltextResponse in protobuf. */
   async fulltext(
     q: string,
@@ -532,7 +541,7 @@ export class View {
       );
     const { path } = this.readers;
     try {
-      return await this.readers.ask(question, timeMs, by);
+      return await this.readers.ask({ ...question, level: this.options.engine.level }, timeMs, by);
     } catch (cause) {
       if (!(cause instanceof ViewDamaged)) throw cause;
       if (this.state === "ready" && path === this.readers.path && !this.stopping) {

@@ -9,12 +9,11 @@ import Database from "better-sqlite3";
 import { ExitGate } from "./exit-gate.js";
 import { IdleIndexer } from "./idle-indexer.js";
 import { BadCondition } from "./jq.js";
-import type { FromReader, FromWriter, ToReader, ToWriter, ViewQuery, WriterCalls } from "./messages.js";
+import type { FromReader, FromWriter, Question, ToReader, ToWriter, WriterCalls } from "./messages.js";
 import { payloadClient } from "./payload-channel.js";
 import { PayloadReader } from "./payloads.js";
 import { type Db, fact, schemaVersion } from "./schema.js";
 import { Searcher, TooSlow } from "./search.js";
-import type { Selection } from "./selection.js";
 import { ViewStore } from "./store.js";
 import type { ThreadData } from "./thread.js";
 
@@ -192,16 +191,11 @@ function read(): void {
       searcher = new Searcher(db, payloads, nowMs, isCancelled);
       return;
     }
-    const response = { type: "answer" as const, bytes: undefined, selection: undefined };
     try {
       const found = ask(message.question, nowMs() + message.timeMs);
-      if (found instanceof Uint8Array)
-        port.postMessage({ ...response, bytes: found } satisfies FromReader, [found.buffer as ArrayBuffer]);
-      else
-        port.postMessage({ ...response, selection: found } satisfies FromReader, [
-          found.seqs.buffer as ArrayBuffer,
-          found.created.buffer as ArrayBuffer,
-        ]);
+      const arrays = [found.bytes, found.selection?.seqs, found.selection?.created];
+      const buffers = arrays.flatMap((array) => (array === undefined ? [] : [array.buffer as ArrayBuffer]));
+      port.postMessage({ type: "answer", ...found } satisfies FromReader, buffers);
     } catch (cause) {
       port.postMessage({
         type: "refused",
@@ -213,19 +207,24 @@ function read(): void {
       idleTimer.refresh();
     }
   });
-  const ask = (question: ViewQuery, deadlineMs: number): Uint8Array | Selection => {
+  const ask = (question: Question, deadlineMs: number): Omit<Extract<FromReader, { type: "answer" }>, "type"> => {
     if (db === undefined || searcher === undefined) throw new Error("the search index is not open");
+    searcher.level = question.level ?? searcher.level;
     switch (question.ask) {
+      case "examples":
+        return { examples: searcher.examples(question.query, deadlineMs) };
+      case "storedErrors":
+        return { stored: searcher.storedErrors(question.after, deadlineMs) };
       case "page":
-        return searcher.page(question.query, deadlineMs);
+        return { bytes: searcher.page(question.query, deadlineMs) };
       case "count":
-        return searcher.count(question.query, deadlineMs);
+        return { bytes: searcher.count(question.query, deadlineMs) };
       case "compare":
-        return searcher.compare(question.group, question.queue, deadlineMs);
+        return { bytes: searcher.compare(question.group, question.queue, deadlineMs) };
       case "select":
-        return searcher.select(question.filter, question.max, deadlineMs, question.before);
+        return { selection: searcher.select(question.filter, question.max, deadlineMs, question.before) };
       case "fulltext":
-        return searcher.fulltext(question.q, question.limit, question.onlyQueues, deadlineMs);
+        return { bytes: searcher.fulltext(question.q, question.limit, question.onlyQueues, deadlineMs) };
     }
   };
 }

@@ -1153,10 +1153,11 @@ type CountJobsOptions struct {
 	// Filter selects the jobs to count. By default all jobs are counted.
 	Filter *JobFilter
 
-	// By lists the fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`,
-	// `sequence`, `hold_kind`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field is counted
-	// separately. `waiting_step` gives patterns such as `translate/*`, and a job that is waiting at several of them
-	// counts once for each. If you omit this list, you get only the total. The list can have at most 8 items.
+	// By lists the fields to group by: `state`, `queue`, `priority`, `error_group`, `error_message`, `worker_id`,
+	// `group`, `sequence`, `hold_kind`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field is
+	// counted separately. `waiting_step` gives patterns such as `translate/*`, and a job that is waiting at several
+	// of them counts once for each. If you omit this list, you get only the total. The list can have at most 8
+	// items.
 	By []string
 
 	// Prefix counts only the field values that start with this text, which is useful for autocomplete.
@@ -1317,7 +1318,8 @@ type ListErrorGroupsOptions struct {
 	Limit int
 }
 
-// Errors returns groups of similar errors, most recent first.
+// Errors returns groups of similar errors, most recent first. A group is listed for as long as one of its jobs
+// exists. To see the different messages of a group, count its jobs by `error_message`.
 //
 // Result: The error groups, most recent first.
 func (g *Search) Errors(ctx context.Context, o ListErrorGroupsOptions) ([]ErrorGroup, error) {
@@ -3166,6 +3168,10 @@ type JobFilter struct {
 	// `Search.Errors`.
 	ErrorGroup *string
 
+	// ErrorMessage matches jobs whose last error has exactly this message, as `Search.CountBy` returns it for
+	// `ErrorMessage`: on one line, and cut after 500 characters.
+	ErrorMessage *string
+
 	// QueuePrefix matches jobs whose queue name starts with this text.
 	QueuePrefix *string
 
@@ -3662,6 +3668,10 @@ type BulkPreview struct {
 	// DamagedJobIDs lists the jobs that were left out although they may match, because their payloads are damaged
 	// on disk. At most 100 are listed.
 	DamagedJobIDs []string
+
+	// If the filter names an error group, the five most frequent messages of the matching jobs' last errors. Pass
+	// one of them as the filter's `error_message` to select only its jobs.
+	ErrorMessages []BulkErrorMessage
 }
 
 // BulkGroup is the matching jobs that share a queue, a state and the reason why they wait.
@@ -3679,6 +3689,16 @@ type BulkGroup struct {
 	// first entry in its `holds`. An approval or rejection would apply to that hold. The field is empty unless the
 	// jobs are held.
 	HoldKind string
+}
+
+// BulkErrorMessage is the matching jobs whose last errors have the same message.
+type BulkErrorMessage struct {
+	// Message is the message, on one line and cut after 500 characters.
+	Message string
+
+	// Count is the number of jobs. For a very large group, it covers only the jobs that could be counted within
+	// half a second.
+	Count int64
 }
 
 // BulkTask is a bulk action that runs in the background.
@@ -3988,7 +4008,8 @@ type StatsPoint struct {
 	Run []int64
 }
 
-// ErrorGroup is a group of similar errors in one queue.
+// ErrorGroup is the errors of one queue that have the same step, kind and type, and messages that differ only in
+// their values.
 type ErrorGroup struct {
 	// ID is the group's ID. Pass it to a search as `error_group` to find the affected jobs.
 	ID string
@@ -3996,11 +4017,13 @@ type ErrorGroup struct {
 	// Queue is the queue in which the errors occurred.
 	Queue string
 
-	// Words is the text that the errors have in common. It is the first line of the message, with placeholders for
-	// IDs, addresses, paths, quoted strings and long numbers.
+	// Words is the text that the errors have in common. It is the message with `*` in place of IDs, addresses,
+	// paths, times and numbers other than status codes.
 	Words string
 
-	// Sample is the original message of the group's latest error, truncated to 500 characters.
+	// Sample is the message of the latest error whose job still exists, truncated to 500 characters. Without the
+	// search index, only the last job that failed is read, so this field and `Words` are empty once that job is
+	// gone.
 	Sample string
 
 	// Failures is the number of attempts that failed with this error.
@@ -4031,6 +4054,12 @@ type ErrorGroup struct {
 
 	// Kind is what has caused the errors. Errors of different kinds never share a group.
 	Kind corvo.FailureKind
+
+	// Step is the step that has failed, with `*` as in `Words`. It is empty if the worker named no step.
+	Step string
+
+	// ErrorType is the name of the errors' class, if the worker sent one.
+	ErrorType string
 }
 
 // ErrorComparison is what distinguishes the jobs of an error group from completed jobs.
@@ -5095,6 +5124,7 @@ func encodeJobFilter(check *convert.Check, value JobFilter) *corvov1.SearchFilte
 	message.ErrorContains = convert.NotEmptyText(check, "error_contains", value.ErrorContains)
 	message.JobIdPrefix = convert.NotEmptyText(check, "job_id_prefix", value.JobIDPrefix)
 	message.ErrorGroup = convert.NotEmptyText(check, "error_group", value.ErrorGroup)
+	message.ErrorMessage = convert.NotEmptyText(check, "error_message", value.ErrorMessage)
 	message.QueuePrefix = convert.NotEmptyText(check, "queue_prefix", value.QueuePrefix)
 	message.Agent = value.Agent
 	message.Group = convert.NotEmptyText(check, "group", value.Group)
@@ -5341,6 +5371,7 @@ func decodeBulkPreview(message *corvov1.PreviewBulkResponse) (value BulkPreview)
 	value.Groups = convert.MapList(message.GetGroups(), func(item *corvov1.BulkGroup) BulkGroup { return decodeBulkGroup(item) })
 	value.Sample = message.GetSample()
 	value.DamagedJobIDs = message.GetDamagedJobIds()
+	value.ErrorMessages = convert.MapList(message.GetErrorMessages(), func(item *corvov1.BulkErrorMessage) BulkErrorMessage { return decodeBulkErrorMessage(item) })
 	return value
 }
 
@@ -5352,6 +5383,15 @@ func decodeBulkGroup(message *corvov1.BulkGroup) (value BulkGroup) {
 	value.State = corvo.JobState(message.GetState())
 	value.Count = message.GetCount()
 	value.HoldKind = message.GetHoldKind()
+	return value
+}
+
+func decodeBulkErrorMessage(message *corvov1.BulkErrorMessage) (value BulkErrorMessage) {
+	if message == nil {
+		return value
+	}
+	value.Message = message.GetMessage()
+	value.Count = message.GetCount()
 	return value
 }
 
@@ -5550,6 +5590,8 @@ func decodeErrorGroup(message *corvov1.ErrorGroup) (value ErrorGroup) {
 	value.State = message.GetState()
 	value.Note = message.GetNote()
 	value.Kind = corvo.FailureKind(convert.EnumWord("FAILURE_KIND_", message.GetKind()))
+	value.Step = message.GetStep()
+	value.ErrorType = message.GetErrorType()
 	return value
 }
 

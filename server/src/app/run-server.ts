@@ -31,6 +31,7 @@ import { startArtifactSweeps } from "../codeq/artifact-sweeps.js";
 import { type GivenFlags, OptionError, resolveServerOptions, type ServerOptions } from "../config/options.js";
 import { optionsOfShard, shardOfFailure, withShard } from "../config/shard-directories.js";
 import { RewoundClock } from "../features/dev/rewound-clock.js";
+import { startRegrouping } from "../features/error-groups/regroup.js";
 import { watchMissingDependencies } from "../features/retention/missing-dependencies.js";
 import { startReclaiming } from "../features/retention/reclaimer.js";
 import { forecastDisk } from "../monitoring/disk-forecast.js";
@@ -252,6 +253,7 @@ export async function startServer(
     closers.add(await forecastDisk(wiring.node));
     const { reclaimer } = closers.add(startReclaiming(services));
     for (const deps of services) closers.add(watchMissingDependencies(deps));
+    for (const { shard, clock } of services) closers.add(startRegrouping(shard, clock));
     closers.add(startArtifactSweeps(wiring.ofShards.map(({ codeq }) => codeq)));
     void startup?.close();
     const listening = closers.add(await listen(wiring, observers, restart, port));

@@ -2,7 +2,7 @@
 
 import type { Reads } from "@corvo/engine";
 import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
-import { errorCause, namespaceIn } from "@corvo/protocol";
+import { errorCause, errorCauseOfLevel1, namespaceIn } from "@corvo/protocol";
 import { Turn } from "@corvo/transport";
 import { Counter, Gauge, Registry } from "prom-client";
 import { subscriptionIn, subscriptionPrefix, tenantPrefix } from "../features/subscriptions/store.js";
@@ -127,7 +127,11 @@ export class CodeqMetrics {
       this.subscriptions.inc({ command }, ofAll.get(tenantPrefix(queue.name)) ?? 0);
       this.addDepth(command, countsOf(queue));
       const owner = engine.reads({ flags: 0, namespace: namespaceIn(queue.name) });
-      const expired = owner.errorGroup(errorCause(queue.name, FailureKind.LEASE_EXPIRED))?.failures ?? 0;
+      const kind = FailureKind.LEASE_EXPIRED;
+      const group =
+        owner.errorGroup(errorCause(queue.name, { kind, error: "", step: "", errorType: "" })) ??
+        owner.errorGroup(errorCauseOfLevel1(queue.name, kind));
+      const expired = group?.failures ?? 0;
       if (expired > 0) this.expired.inc({ command }, expired);
       await turn.end();
     }

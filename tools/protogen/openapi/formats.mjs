@@ -26,7 +26,7 @@ const condition = String.raw`${path} ?(?:${comparison}|\| ?(?:startswith|contain
 const role = { type: "string", pattern: "^[^@]+(?:@[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?)?$" };
 
 const queueScope = String.raw`[,\t-\r ]*[^,\t-\r ][\s\S]*`;
-const countedField = String.raw`state|queue|priority|error_group|worker_id|group|sequence|hold_kind|waiting_step|waiting_for|(?:tags|payload)\.[\s\S]+`;
+const countedField = String.raw`state|queue|priority|error_group|error_message|worker_id|group|sequence|hold_kind|waiting_step|waiting_for|(?:tags|payload)\.[\s\S]+`;
 
 /** The schema for each value of the `Format` enum, by its number. */
 const formats = {

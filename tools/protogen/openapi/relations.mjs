@@ -72,7 +72,7 @@ const conditions = {
     "queue priority payload_contains payload_jq unique_key batch_id worker_id parent_id chain_id error_contains",
     someText,
   ),
-  ...every("job_id_prefix error_group queue_prefix group sequence limit_name waiting_step", someText),
+  ...every("job_id_prefix error_group error_message queue_prefix group sequence limit_name waiting_step", someText),
   limit_key: { type: "string" },
   ...every(moments, someTime),
   ...every("attempt_min attempt_max", someNumber),

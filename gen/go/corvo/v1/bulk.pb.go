@@ -438,6 +438,9 @@ type PreviewBulkResponse struct {
 	// The jobs that were left out although they may match, because their payloads are damaged on disk. At most 100 are
 	// listed.
 	DamagedJobIds []string `protobuf:"bytes,102,rep,name=damaged_job_ids,json=damagedJobIds,proto3" json:"damaged_job_ids,omitempty"`
+	// If the filter names an error group, the five most frequent messages of the matching jobs' last errors. Pass one of
+	// them as the filter's `error_message` to select only its jobs.
+	ErrorMessages []*BulkErrorMessage `protobuf:"bytes,240,rep,name=error_messages,json=errorMessages,proto3" json:"error_messages,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -528,6 +531,68 @@ func (x *PreviewBulkResponse) GetDamagedJobIds() []string {
 	return nil
 }
 
+func (x *PreviewBulkResponse) GetErrorMessages() []*BulkErrorMessage {
+	if x != nil {
+		return x.ErrorMessages
+	}
+	return nil
+}
+
+// The matching jobs whose last errors have the same message.
+type BulkErrorMessage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The message, on one line and cut after 500 characters.
+	Message string `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
+	// The number of jobs. For a very large group, it covers only the jobs that could be counted within half a second.
+	Count         int64 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BulkErrorMessage) Reset() {
+	*x = BulkErrorMessage{}
+	mi := &file_corvo_v1_bulk_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BulkErrorMessage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BulkErrorMessage) ProtoMessage() {}
+
+func (x *BulkErrorMessage) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_bulk_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BulkErrorMessage.ProtoReflect.Descriptor instead.
+func (*BulkErrorMessage) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *BulkErrorMessage) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *BulkErrorMessage) GetCount() int64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
 // The matching jobs that share a queue, a state and the reason why they wait.
 type BulkGroup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -546,7 +611,7 @@ type BulkGroup struct {
 
 func (x *BulkGroup) Reset() {
 	*x = BulkGroup{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[4]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -558,7 +623,7 @@ func (x *BulkGroup) String() string {
 func (*BulkGroup) ProtoMessage() {}
 
 func (x *BulkGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[4]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -571,7 +636,7 @@ func (x *BulkGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkGroup.ProtoReflect.Descriptor instead.
 func (*BulkGroup) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{4}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *BulkGroup) GetQueue() string {
@@ -617,7 +682,7 @@ type GetBulkTaskRequest struct {
 
 func (x *GetBulkTaskRequest) Reset() {
 	*x = GetBulkTaskRequest{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[5]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -629,7 +694,7 @@ func (x *GetBulkTaskRequest) String() string {
 func (*GetBulkTaskRequest) ProtoMessage() {}
 
 func (x *GetBulkTaskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[5]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -642,7 +707,7 @@ func (x *GetBulkTaskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBulkTaskRequest.ProtoReflect.Descriptor instead.
 func (*GetBulkTaskRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{5}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *GetBulkTaskRequest) GetId() string {
@@ -672,7 +737,7 @@ type GetBulkTaskResponse struct {
 
 func (x *GetBulkTaskResponse) Reset() {
 	*x = GetBulkTaskResponse{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[6]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -684,7 +749,7 @@ func (x *GetBulkTaskResponse) String() string {
 func (*GetBulkTaskResponse) ProtoMessage() {}
 
 func (x *GetBulkTaskResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[6]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -697,7 +762,7 @@ func (x *GetBulkTaskResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBulkTaskResponse.ProtoReflect.Descriptor instead.
 func (*GetBulkTaskResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{6}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetBulkTaskResponse) GetTask() *BulkTask {
@@ -760,7 +825,7 @@ type BulkTask struct {
 
 func (x *BulkTask) Reset() {
 	*x = BulkTask{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[7]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -772,7 +837,7 @@ func (x *BulkTask) String() string {
 func (*BulkTask) ProtoMessage() {}
 
 func (x *BulkTask) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[7]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -785,7 +850,7 @@ func (x *BulkTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkTask.ProtoReflect.Descriptor instead.
 func (*BulkTask) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *BulkTask) GetId() string {
@@ -927,7 +992,7 @@ type ListBulkTasksRequest struct {
 
 func (x *ListBulkTasksRequest) Reset() {
 	*x = ListBulkTasksRequest{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[8]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -939,7 +1004,7 @@ func (x *ListBulkTasksRequest) String() string {
 func (*ListBulkTasksRequest) ProtoMessage() {}
 
 func (x *ListBulkTasksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[8]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -952,7 +1017,7 @@ func (x *ListBulkTasksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBulkTasksRequest.ProtoReflect.Descriptor instead.
 func (*ListBulkTasksRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListBulkTasksRequest) GetMinIndex() uint64 {
@@ -975,7 +1040,7 @@ type ListBulkTasksResponse struct {
 
 func (x *ListBulkTasksResponse) Reset() {
 	*x = ListBulkTasksResponse{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[9]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -987,7 +1052,7 @@ func (x *ListBulkTasksResponse) String() string {
 func (*ListBulkTasksResponse) ProtoMessage() {}
 
 func (x *ListBulkTasksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[9]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1000,7 +1065,7 @@ func (x *ListBulkTasksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBulkTasksResponse.ProtoReflect.Descriptor instead.
 func (*ListBulkTasksResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListBulkTasksResponse) GetTasks() []*BulkTask {
@@ -1039,7 +1104,7 @@ type ListBulkItemsRequest struct {
 
 func (x *ListBulkItemsRequest) Reset() {
 	*x = ListBulkItemsRequest{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[10]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1051,7 +1116,7 @@ func (x *ListBulkItemsRequest) String() string {
 func (*ListBulkItemsRequest) ProtoMessage() {}
 
 func (x *ListBulkItemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[10]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1064,7 +1129,7 @@ func (x *ListBulkItemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBulkItemsRequest.ProtoReflect.Descriptor instead.
 func (*ListBulkItemsRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListBulkItemsRequest) GetId() string {
@@ -1118,7 +1183,7 @@ type ListBulkItemsResponse struct {
 
 func (x *ListBulkItemsResponse) Reset() {
 	*x = ListBulkItemsResponse{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[11]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1130,7 +1195,7 @@ func (x *ListBulkItemsResponse) String() string {
 func (*ListBulkItemsResponse) ProtoMessage() {}
 
 func (x *ListBulkItemsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[11]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1143,7 +1208,7 @@ func (x *ListBulkItemsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBulkItemsResponse.ProtoReflect.Descriptor instead.
 func (*ListBulkItemsResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListBulkItemsResponse) GetItems() []*BulkItemOutcome {
@@ -1182,7 +1247,7 @@ type BulkItemOutcome struct {
 
 func (x *BulkItemOutcome) Reset() {
 	*x = BulkItemOutcome{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[12]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1194,7 +1259,7 @@ func (x *BulkItemOutcome) String() string {
 func (*BulkItemOutcome) ProtoMessage() {}
 
 func (x *BulkItemOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[12]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1207,7 +1272,7 @@ func (x *BulkItemOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkItemOutcome.ProtoReflect.Descriptor instead.
 func (*BulkItemOutcome) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *BulkItemOutcome) GetJobId() string {
@@ -1241,7 +1306,7 @@ type CancelBulkTaskRequest struct {
 
 func (x *CancelBulkTaskRequest) Reset() {
 	*x = CancelBulkTaskRequest{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[13]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1253,7 +1318,7 @@ func (x *CancelBulkTaskRequest) String() string {
 func (*CancelBulkTaskRequest) ProtoMessage() {}
 
 func (x *CancelBulkTaskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[13]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1266,7 +1331,7 @@ func (x *CancelBulkTaskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBulkTaskRequest.ProtoReflect.Descriptor instead.
 func (*CancelBulkTaskRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CancelBulkTaskRequest) GetId() string {
@@ -1301,7 +1366,7 @@ type CancelBulkTaskResponse struct {
 
 func (x *CancelBulkTaskResponse) Reset() {
 	*x = CancelBulkTaskResponse{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[14]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1313,7 +1378,7 @@ func (x *CancelBulkTaskResponse) String() string {
 func (*CancelBulkTaskResponse) ProtoMessage() {}
 
 func (x *CancelBulkTaskResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[14]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1326,7 +1391,7 @@ func (x *CancelBulkTaskResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBulkTaskResponse.ProtoReflect.Descriptor instead.
 func (*CancelBulkTaskResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *CancelBulkTaskResponse) GetStatus() string {
@@ -1347,7 +1412,7 @@ type WatchBulkTaskRequest struct {
 
 func (x *WatchBulkTaskRequest) Reset() {
 	*x = WatchBulkTaskRequest{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[15]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1359,7 +1424,7 @@ func (x *WatchBulkTaskRequest) String() string {
 func (*WatchBulkTaskRequest) ProtoMessage() {}
 
 func (x *WatchBulkTaskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[15]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1372,7 +1437,7 @@ func (x *WatchBulkTaskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchBulkTaskRequest.ProtoReflect.Descriptor instead.
 func (*WatchBulkTaskRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *WatchBulkTaskRequest) GetId() string {
@@ -1395,7 +1460,7 @@ type WatchBulkTaskResponse struct {
 
 func (x *WatchBulkTaskResponse) Reset() {
 	*x = WatchBulkTaskResponse{}
-	mi := &file_corvo_v1_bulk_proto_msgTypes[16]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1407,7 +1472,7 @@ func (x *WatchBulkTaskResponse) String() string {
 func (*WatchBulkTaskResponse) ProtoMessage() {}
 
 func (x *WatchBulkTaskResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_bulk_proto_msgTypes[16]
+	mi := &file_corvo_v1_bulk_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1420,7 +1485,7 @@ func (x *WatchBulkTaskResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchBulkTaskResponse.ProtoReflect.Descriptor instead.
 func (*WatchBulkTaskResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_bulk_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *WatchBulkTaskResponse) GetType() string {
@@ -1480,7 +1545,7 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\x06action\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\x98\x01\tR\x06action\x12;\n" +
 	"\x06filter\x18\x03 \x01(\v2\x16.corvo.v1.SearchFilterB\v\x8a\xb5\x18\aP\x01X\x01\xe8\x01\x01R\x06filter\x12\x15\n" +
 	"\x05force\x18\xa5\x01 \x01(\bR\x05force\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xd3\x02\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x97\x03\n" +
 	"\x13PreviewBulkResponse\x12\x1c\n" +
 	"\x05count\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05count\x12\"\n" +
 	"\beligible\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\beligible\x12\x1c\n" +
@@ -1490,7 +1555,11 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\x06groups\x18\x05 \x03(\v2\x13.corvo.v1.BulkGroupB\x06\x8a\xb5\x18\x02\x18\x01R\x06groups\x12\x1e\n" +
 	"\x06sample\x18\x06 \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\x06sample\x12\x1c\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x12.\n" +
-	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\x82\x01\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\x12B\n" +
+	"\x0eerror_messages\x18\xf0\x01 \x03(\v2\x1a.corvo.v1.BulkErrorMessageR\rerrorMessages\"R\n" +
+	"\x10BulkErrorMessage\x12 \n" +
+	"\amessage\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\amessage\x12\x1c\n" +
+	"\x05count\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05count\"\x82\x01\n" +
 	"\tBulkGroup\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x1c\n" +
@@ -1591,63 +1660,65 @@ func file_corvo_v1_bulk_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_bulk_proto_rawDescData
 }
 
-var file_corvo_v1_bulk_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_corvo_v1_bulk_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_corvo_v1_bulk_proto_goTypes = []any{
 	(*BulkRequest)(nil),            // 0: corvo.v1.BulkRequest
 	(*BulkResponse)(nil),           // 1: corvo.v1.BulkResponse
 	(*PreviewBulkRequest)(nil),     // 2: corvo.v1.PreviewBulkRequest
 	(*PreviewBulkResponse)(nil),    // 3: corvo.v1.PreviewBulkResponse
-	(*BulkGroup)(nil),              // 4: corvo.v1.BulkGroup
-	(*GetBulkTaskRequest)(nil),     // 5: corvo.v1.GetBulkTaskRequest
-	(*GetBulkTaskResponse)(nil),    // 6: corvo.v1.GetBulkTaskResponse
-	(*BulkTask)(nil),               // 7: corvo.v1.BulkTask
-	(*ListBulkTasksRequest)(nil),   // 8: corvo.v1.ListBulkTasksRequest
-	(*ListBulkTasksResponse)(nil),  // 9: corvo.v1.ListBulkTasksResponse
-	(*ListBulkItemsRequest)(nil),   // 10: corvo.v1.ListBulkItemsRequest
-	(*ListBulkItemsResponse)(nil),  // 11: corvo.v1.ListBulkItemsResponse
-	(*BulkItemOutcome)(nil),        // 12: corvo.v1.BulkItemOutcome
-	(*CancelBulkTaskRequest)(nil),  // 13: corvo.v1.CancelBulkTaskRequest
-	(*CancelBulkTaskResponse)(nil), // 14: corvo.v1.CancelBulkTaskResponse
-	(*WatchBulkTaskRequest)(nil),   // 15: corvo.v1.WatchBulkTaskRequest
-	(*WatchBulkTaskResponse)(nil),  // 16: corvo.v1.WatchBulkTaskResponse
-	nil,                            // 17: corvo.v1.BulkResponse.SkippedEntry
-	nil,                            // 18: corvo.v1.BulkTask.SkippedEntry
-	(*SearchFilter)(nil),           // 19: corvo.v1.SearchFilter
-	(*timestamppb.Timestamp)(nil),  // 20: google.protobuf.Timestamp
+	(*BulkErrorMessage)(nil),       // 4: corvo.v1.BulkErrorMessage
+	(*BulkGroup)(nil),              // 5: corvo.v1.BulkGroup
+	(*GetBulkTaskRequest)(nil),     // 6: corvo.v1.GetBulkTaskRequest
+	(*GetBulkTaskResponse)(nil),    // 7: corvo.v1.GetBulkTaskResponse
+	(*BulkTask)(nil),               // 8: corvo.v1.BulkTask
+	(*ListBulkTasksRequest)(nil),   // 9: corvo.v1.ListBulkTasksRequest
+	(*ListBulkTasksResponse)(nil),  // 10: corvo.v1.ListBulkTasksResponse
+	(*ListBulkItemsRequest)(nil),   // 11: corvo.v1.ListBulkItemsRequest
+	(*ListBulkItemsResponse)(nil),  // 12: corvo.v1.ListBulkItemsResponse
+	(*BulkItemOutcome)(nil),        // 13: corvo.v1.BulkItemOutcome
+	(*CancelBulkTaskRequest)(nil),  // 14: corvo.v1.CancelBulkTaskRequest
+	(*CancelBulkTaskResponse)(nil), // 15: corvo.v1.CancelBulkTaskResponse
+	(*WatchBulkTaskRequest)(nil),   // 16: corvo.v1.WatchBulkTaskRequest
+	(*WatchBulkTaskResponse)(nil),  // 17: corvo.v1.WatchBulkTaskResponse
+	nil,                            // 18: corvo.v1.BulkResponse.SkippedEntry
+	nil,                            // 19: corvo.v1.BulkTask.SkippedEntry
+	(*SearchFilter)(nil),           // 20: corvo.v1.SearchFilter
+	(*timestamppb.Timestamp)(nil),  // 21: google.protobuf.Timestamp
 }
 var file_corvo_v1_bulk_proto_depIdxs = []int32{
-	19, // 0: corvo.v1.BulkRequest.filter:type_name -> corvo.v1.SearchFilter
-	17, // 1: corvo.v1.BulkResponse.skipped:type_name -> corvo.v1.BulkResponse.SkippedEntry
-	19, // 2: corvo.v1.PreviewBulkRequest.filter:type_name -> corvo.v1.SearchFilter
-	20, // 3: corvo.v1.PreviewBulkResponse.expires_at:type_name -> google.protobuf.Timestamp
-	4,  // 4: corvo.v1.PreviewBulkResponse.groups:type_name -> corvo.v1.BulkGroup
-	7,  // 5: corvo.v1.GetBulkTaskResponse.task:type_name -> corvo.v1.BulkTask
-	20, // 6: corvo.v1.BulkTask.created_at:type_name -> google.protobuf.Timestamp
-	20, // 7: corvo.v1.BulkTask.updated_at:type_name -> google.protobuf.Timestamp
-	20, // 8: corvo.v1.BulkTask.finished_at:type_name -> google.protobuf.Timestamp
-	18, // 9: corvo.v1.BulkTask.skipped:type_name -> corvo.v1.BulkTask.SkippedEntry
-	7,  // 10: corvo.v1.ListBulkTasksResponse.tasks:type_name -> corvo.v1.BulkTask
-	12, // 11: corvo.v1.ListBulkItemsResponse.items:type_name -> corvo.v1.BulkItemOutcome
-	7,  // 12: corvo.v1.WatchBulkTaskResponse.task:type_name -> corvo.v1.BulkTask
-	0,  // 13: corvo.v1.BulkService.Bulk:input_type -> corvo.v1.BulkRequest
-	2,  // 14: corvo.v1.BulkService.PreviewBulk:input_type -> corvo.v1.PreviewBulkRequest
-	5,  // 15: corvo.v1.BulkService.GetBulkTask:input_type -> corvo.v1.GetBulkTaskRequest
-	8,  // 16: corvo.v1.BulkService.ListBulkTasks:input_type -> corvo.v1.ListBulkTasksRequest
-	10, // 17: corvo.v1.BulkService.ListBulkItems:input_type -> corvo.v1.ListBulkItemsRequest
-	13, // 18: corvo.v1.BulkService.CancelBulkTask:input_type -> corvo.v1.CancelBulkTaskRequest
-	15, // 19: corvo.v1.BulkService.WatchBulkTask:input_type -> corvo.v1.WatchBulkTaskRequest
-	1,  // 20: corvo.v1.BulkService.Bulk:output_type -> corvo.v1.BulkResponse
-	3,  // 21: corvo.v1.BulkService.PreviewBulk:output_type -> corvo.v1.PreviewBulkResponse
-	6,  // 22: corvo.v1.BulkService.GetBulkTask:output_type -> corvo.v1.GetBulkTaskResponse
-	9,  // 23: corvo.v1.BulkService.ListBulkTasks:output_type -> corvo.v1.ListBulkTasksResponse
-	11, // 24: corvo.v1.BulkService.ListBulkItems:output_type -> corvo.v1.ListBulkItemsResponse
-	14, // 25: corvo.v1.BulkService.CancelBulkTask:output_type -> corvo.v1.CancelBulkTaskResponse
-	16, // 26: corvo.v1.BulkService.WatchBulkTask:output_type -> corvo.v1.WatchBulkTaskResponse
-	20, // [20:27] is the sub-list for method output_type
-	13, // [13:20] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	20, // 0: corvo.v1.BulkRequest.filter:type_name -> corvo.v1.SearchFilter
+	18, // 1: corvo.v1.BulkResponse.skipped:type_name -> corvo.v1.BulkResponse.SkippedEntry
+	20, // 2: corvo.v1.PreviewBulkRequest.filter:type_name -> corvo.v1.SearchFilter
+	21, // 3: corvo.v1.PreviewBulkResponse.expires_at:type_name -> google.protobuf.Timestamp
+	5,  // 4: corvo.v1.PreviewBulkResponse.groups:type_name -> corvo.v1.BulkGroup
+	4,  // 5: corvo.v1.PreviewBulkResponse.error_messages:type_name -> corvo.v1.BulkErrorMessage
+	8,  // 6: corvo.v1.GetBulkTaskResponse.task:type_name -> corvo.v1.BulkTask
+	21, // 7: corvo.v1.BulkTask.created_at:type_name -> google.protobuf.Timestamp
+	21, // 8: corvo.v1.BulkTask.updated_at:type_name -> google.protobuf.Timestamp
+	21, // 9: corvo.v1.BulkTask.finished_at:type_name -> google.protobuf.Timestamp
+	19, // 10: corvo.v1.BulkTask.skipped:type_name -> corvo.v1.BulkTask.SkippedEntry
+	8,  // 11: corvo.v1.ListBulkTasksResponse.tasks:type_name -> corvo.v1.BulkTask
+	13, // 12: corvo.v1.ListBulkItemsResponse.items:type_name -> corvo.v1.BulkItemOutcome
+	8,  // 13: corvo.v1.WatchBulkTaskResponse.task:type_name -> corvo.v1.BulkTask
+	0,  // 14: corvo.v1.BulkService.Bulk:input_type -> corvo.v1.BulkRequest
+	2,  // 15: corvo.v1.BulkService.PreviewBulk:input_type -> corvo.v1.PreviewBulkRequest
+	6,  // 16: corvo.v1.BulkService.GetBulkTask:input_type -> corvo.v1.GetBulkTaskRequest
+	9,  // 17: corvo.v1.BulkService.ListBulkTasks:input_type -> corvo.v1.ListBulkTasksRequest
+	11, // 18: corvo.v1.BulkService.ListBulkItems:input_type -> corvo.v1.ListBulkItemsRequest
+	14, // 19: corvo.v1.BulkService.CancelBulkTask:input_type -> corvo.v1.CancelBulkTaskRequest
+	16, // 20: corvo.v1.BulkService.WatchBulkTask:input_type -> corvo.v1.WatchBulkTaskRequest
+	1,  // 21: corvo.v1.BulkService.Bulk:output_type -> corvo.v1.BulkResponse
+	3,  // 22: corvo.v1.BulkService.PreviewBulk:output_type -> corvo.v1.PreviewBulkResponse
+	7,  // 23: corvo.v1.BulkService.GetBulkTask:output_type -> corvo.v1.GetBulkTaskResponse
+	10, // 24: corvo.v1.BulkService.ListBulkTasks:output_type -> corvo.v1.ListBulkTasksResponse
+	12, // 25: corvo.v1.BulkService.ListBulkItems:output_type -> corvo.v1.ListBulkItemsResponse
+	15, // 26: corvo.v1.BulkService.CancelBulkTask:output_type -> corvo.v1.CancelBulkTaskResponse
+	17, // 27: corvo.v1.BulkService.WatchBulkTask:output_type -> corvo.v1.WatchBulkTaskResponse
+	21, // [21:28] is the sub-list for method output_type
+	14, // [14:21] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_bulk_proto_init() }
@@ -1663,7 +1734,7 @@ func file_corvo_v1_bulk_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_bulk_proto_rawDesc), len(file_corvo_v1_bulk_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   19,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

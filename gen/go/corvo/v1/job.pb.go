@@ -291,7 +291,7 @@ type JobError struct {
 	WorkerVersion string `protobuf:"bytes,102,opt,name=worker_version,json=workerVersion,proto3" json:"worker_version,omitempty"`
 	// What has caused the failure.
 	Kind FailureKind `protobuf:"varint,103,opt,name=kind,proto3,enum=corvo.v1.FailureKind" json:"kind,omitempty"`
-	// The name of the error's class, if the worker sent one. Django's workers do.
+	// The name of the error's class, if the worker sent one. The TypeScript and Python SDKs do.
 	ErrorType     string `protobuf:"bytes,104,opt,name=error_type,json=errorType,proto3" json:"error_type,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

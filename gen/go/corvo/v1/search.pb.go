@@ -92,6 +92,9 @@ type SearchFilter struct {
 	JobIdPrefix string `protobuf:"bytes,26,opt,name=job_id_prefix,json=jobIdPrefix,proto3" json:"job_id_prefix,omitempty"`
 	// Matches jobs whose last error belongs to this error group. Get the group's ID from `ListErrorGroups`.
 	ErrorGroup string `protobuf:"bytes,100,opt,name=error_group,json=errorGroup,proto3" json:"error_group,omitempty"`
+	// Matches jobs whose last error has exactly this message, as `CountJobs` returns it for `error_message`: on one line,
+	// and cut after 500 characters.
+	ErrorMessage string `protobuf:"bytes,240,opt,name=error_message,json=errorMessage,proto3" json:"error_message,omitempty"`
 	// Matches jobs whose queue name starts with this text.
 	QueuePrefix string `protobuf:"bytes,101,opt,name=queue_prefix,json=queuePrefix,proto3" json:"queue_prefix,omitempty"`
 	// If true, matches only agent jobs.
@@ -348,6 +351,13 @@ func (x *SearchFilter) GetErrorGroup() string {
 	return ""
 }
 
+func (x *SearchFilter) GetErrorMessage() string {
+	if x != nil {
+		return x.ErrorMessage
+	}
+	return ""
+}
+
 func (x *SearchFilter) GetQueuePrefix() string {
 	if x != nil {
 		return x.QueuePrefix
@@ -490,6 +500,9 @@ type SearchJobsRequest struct {
 	JobIdPrefix string `protobuf:"bytes,26,opt,name=job_id_prefix,json=jobIdPrefix,proto3" json:"job_id_prefix,omitempty"`
 	// Matches jobs whose last error belongs to this error group. Get the group's ID from `ListErrorGroups`.
 	ErrorGroup string `protobuf:"bytes,100,opt,name=error_group,json=errorGroup,proto3" json:"error_group,omitempty"`
+	// Matches jobs whose last error has exactly this message, as `CountJobs` returns it for `error_message`: on one line,
+	// and cut after 500 characters.
+	ErrorMessage string `protobuf:"bytes,240,opt,name=error_message,json=errorMessage,proto3" json:"error_message,omitempty"`
 	// Matches jobs whose queue name starts with this text.
 	QueuePrefix string `protobuf:"bytes,101,opt,name=queue_prefix,json=queuePrefix,proto3" json:"queue_prefix,omitempty"`
 	// If true, matches only agent jobs.
@@ -762,6 +775,13 @@ func (x *SearchJobsRequest) GetJobIdPrefix() string {
 func (x *SearchJobsRequest) GetErrorGroup() string {
 	if x != nil {
 		return x.ErrorGroup
+	}
+	return ""
+}
+
+func (x *SearchJobsRequest) GetErrorMessage() string {
+	if x != nil {
+		return x.ErrorMessage
 	}
 	return ""
 }
@@ -1696,8 +1716,8 @@ type CountJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Selects the jobs to count. By default all jobs are counted.
 	Filter *SearchFilter `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
-	// The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`, `sequence`,
-	// `hold_kind`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field is counted
+	// The fields to group by: `state`, `queue`, `priority`, `error_group`, `error_message`, `worker_id`, `group`,
+	// `sequence`, `hold_kind`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field is counted
 	// separately. `waiting_step` gives patterns such as `translate/*`, and a job that is waiting at several of them
 	// counts once for each. If you omit this list, you get only the total.
 	By []string `protobuf:"bytes,2,rep,name=by,proto3" json:"by,omitempty"`
@@ -1920,7 +1940,7 @@ var File_corvo_v1_search_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_search_proto_rawDesc = "" +
 	"\n" +
-	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x89\x11\n" +
+	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xaf\x11\n" +
 	"\fSearchFilter\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12I\n" +
@@ -1956,7 +1976,8 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\x0eerror_contains\x18\x19 \x01(\tR\rerrorContains\x12*\n" +
 	"\rjob_id_prefix\x18\x1a \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\vjobIdPrefix\x12\x1f\n" +
 	"\verror_group\x18d \x01(\tR\n" +
-	"errorGroup\x12)\n" +
+	"errorGroup\x12$\n" +
+	"\rerror_message\x18\xf0\x01 \x01(\tR\ferrorMessage\x12)\n" +
 	"\fqueue_prefix\x18e \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\vqueuePrefix\x12\x14\n" +
 	"\x05agent\x18f \x01(\bR\x05agent\x12\x14\n" +
 	"\x05group\x18g \x01(\tR\x05group\x12\x1a\n" +
@@ -1977,7 +1998,7 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\f_attempt_minB\x0e\n" +
 	"\f_attempt_maxB\f\n" +
 	"\n" +
-	"_limit_key\"\x8f\x13\n" +
+	"_limit_key\"\xb5\x13\n" +
 	"\x11SearchJobsRequest\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12I\n" +
@@ -2013,7 +2034,8 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\x0eerror_contains\x18\x19 \x01(\tR\rerrorContains\x12*\n" +
 	"\rjob_id_prefix\x18\x1a \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\vjobIdPrefix\x12\x1f\n" +
 	"\verror_group\x18d \x01(\tR\n" +
-	"errorGroup\x12)\n" +
+	"errorGroup\x12$\n" +
+	"\rerror_message\x18\xf0\x01 \x01(\tR\ferrorMessage\x12)\n" +
 	"\fqueue_prefix\x18e \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\vqueuePrefix\x12\x14\n" +
 	"\x05agent\x18f \x01(\bR\x05agent\x12\x14\n" +
 	"\x05group\x18g \x01(\tR\x05group\x12\x1a\n" +

@@ -683,17 +683,18 @@ func (x *ListErrorGroupsResponse) GetLogIndex() uint64 {
 	return 0
 }
 
-// A group of similar errors in one queue.
+// The errors of one queue that have the same step, kind and type, and messages that differ only in their values.
 type ErrorGroup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The group's ID. Pass it to a search as `error_group` to find the affected jobs.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The queue in which the errors occurred.
 	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
-	// The text that the errors have in common. It is the first line of the message, with placeholders for IDs, addresses,
-	// paths, quoted strings and long numbers.
+	// The text that the errors have in common. It is the message with `*` in place of IDs, addresses, paths, times and
+	// numbers other than status codes.
 	Words string `protobuf:"bytes,3,opt,name=words,proto3" json:"words,omitempty"`
-	// The original message of the group's latest error, truncated to 500 characters.
+	// The message of the latest error whose job still exists, truncated to 500 characters. Without the search index, only
+	// the last job that failed is read, so this field and `words` are empty once that job is gone.
 	Sample string `protobuf:"bytes,4,opt,name=sample,proto3" json:"sample,omitempty"`
 	// The number of attempts that failed with this error.
 	Failures int64 `protobuf:"varint,5,opt,name=failures,proto3" json:"failures,omitempty"`
@@ -714,7 +715,11 @@ type ErrorGroup struct {
 	// The note that an operator has added to the group, if any.
 	Note string `protobuf:"bytes,102,opt,name=note,proto3" json:"note,omitempty"`
 	// What has caused the errors. Errors of different kinds never share a group.
-	Kind          FailureKind `protobuf:"varint,103,opt,name=kind,proto3,enum=corvo.v1.FailureKind" json:"kind,omitempty"`
+	Kind FailureKind `protobuf:"varint,103,opt,name=kind,proto3,enum=corvo.v1.FailureKind" json:"kind,omitempty"`
+	// The step that has failed, with `*` as in `words`. It is empty if the worker named no step.
+	Step string `protobuf:"bytes,104,opt,name=step,proto3" json:"step,omitempty"`
+	// The name of the errors' class, if the worker sent one.
+	ErrorType     string `protobuf:"bytes,105,opt,name=error_type,json=errorType,proto3" json:"error_type,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -838,6 +843,20 @@ func (x *ErrorGroup) GetKind() FailureKind {
 		return x.Kind
 	}
 	return FailureKind_FAILURE_KIND_UNSPECIFIED
+}
+
+func (x *ErrorGroup) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *ErrorGroup) GetErrorType() string {
+	if x != nil {
+		return x.ErrorType
+	}
+	return ""
 }
 
 // The parameters of `CompareErrorGroup`.
@@ -1229,7 +1248,7 @@ const file_corvo_v1_stats_proto_rawDesc = "" +
 	"\x17ListErrorGroupsResponse\x124\n" +
 	"\x06groups\x18\x01 \x03(\v2\x14.corvo.v1.ErrorGroupB\x06\x8a\xb5\x18\x02\x18\x01R\x06groups\x12\x1c\n" +
 	"\x05total\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05total\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xc1\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xf4\x03\n" +
 	"\n" +
 	"ErrorGroup\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x01R\x02id\x12\x1c\n" +
@@ -1244,7 +1263,10 @@ const file_corvo_v1_stats_proto_rawDesc = "" +
 	"\x05trend\x18d \x03(\x05R\x05trend\x12\x1c\n" +
 	"\x05state\x18e \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x12\n" +
 	"\x04note\x18f \x01(\tR\x04note\x12)\n" +
-	"\x04kind\x18g \x01(\x0e2\x15.corvo.v1.FailureKindR\x04kind\"R\n" +
+	"\x04kind\x18g \x01(\x0e2\x15.corvo.v1.FailureKindR\x04kind\x12\x12\n" +
+	"\x04step\x18h \x01(\tR\x04step\x12\x1d\n" +
+	"\n" +
+	"error_type\x18i \x01(\tR\terrorType\"R\n" +
 	"\x18CompareErrorGroupRequest\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04@\x04X\x01R\x02id\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xb2\x01\n" +

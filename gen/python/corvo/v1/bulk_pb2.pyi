@@ -89,7 +89,7 @@ class PreviewBulkRequest(_message.Message):
     def __init__(self, action: _Optional[str] = ..., filter: _Optional[_Union[_search_pb2.SearchFilter, _Mapping]] = ..., force: _Optional[bool] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class PreviewBulkResponse(_message.Message):
-    __slots__ = ("count", "eligible", "token", "expires_at", "groups", "sample", "log_index", "damaged_job_ids")
+    __slots__ = ("count", "eligible", "token", "expires_at", "groups", "sample", "log_index", "damaged_job_ids", "error_messages")
     COUNT_FIELD_NUMBER: _ClassVar[int]
     ELIGIBLE_FIELD_NUMBER: _ClassVar[int]
     TOKEN_FIELD_NUMBER: _ClassVar[int]
@@ -98,6 +98,7 @@ class PreviewBulkResponse(_message.Message):
     SAMPLE_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     DAMAGED_JOB_IDS_FIELD_NUMBER: _ClassVar[int]
+    ERROR_MESSAGES_FIELD_NUMBER: _ClassVar[int]
     count: int
     eligible: int
     token: str
@@ -106,7 +107,16 @@ class PreviewBulkResponse(_message.Message):
     sample: _containers.RepeatedScalarFieldContainer[str]
     log_index: int
     damaged_job_ids: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, count: _Optional[int] = ..., eligible: _Optional[int] = ..., token: _Optional[str] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., groups: _Optional[_Iterable[_Union[BulkGroup, _Mapping]]] = ..., sample: _Optional[_Iterable[str]] = ..., log_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ...) -> None: ...
+    error_messages: _containers.RepeatedCompositeFieldContainer[BulkErrorMessage]
+    def __init__(self, count: _Optional[int] = ..., eligible: _Optional[int] = ..., token: _Optional[str] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., groups: _Optional[_Iterable[_Union[BulkGroup, _Mapping]]] = ..., sample: _Optional[_Iterable[str]] = ..., log_index: _Optional[int] = ..., damaged_job_ids: _Optional[_Iterable[str]] = ..., error_messages: _Optional[_Iterable[_Union[BulkErrorMessage, _Mapping]]] = ...) -> None: ...
+
+class BulkErrorMessage(_message.Message):
+    __slots__ = ("message", "count")
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    message: str
+    count: int
+    def __init__(self, message: _Optional[str] = ..., count: _Optional[int] = ...) -> None: ...
 
 class BulkGroup(_message.Message):
     __slots__ = ("queue", "state", "count", "hold_kind")

@@ -57,7 +57,8 @@ class StatsService(Protocol):
 
     async def list_error_groups(self, request: ListErrorGroupsRequest, ctx: RequestContext[ListErrorGroupsRequest, ListErrorGroupsResponse], /) -> ListErrorGroupsResponse:
         """
-        Returns groups of similar errors, most recent first.
+        Returns groups of similar errors, most recent first. A group is listed for as long as one of its jobs exists. To
+        see the different messages of a group, count its jobs by `error_message`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -283,7 +284,8 @@ class StatsServiceClient(ConnectClient, service=StatsService):
             use_get: bool = False,
         ) -> ListErrorGroupsResponse:
             """
-            Returns groups of similar errors, most recent first.
+            Returns groups of similar errors, most recent first. A group is listed for as long as one of its jobs exists. To
+            see the different messages of a group, count its jobs by `error_message`.
             """
             ...
 
@@ -333,7 +335,8 @@ class StatsServiceSync(Protocol):
 
     def list_error_groups(self, request: ListErrorGroupsRequest, ctx: RequestContext[ListErrorGroupsRequest, ListErrorGroupsResponse], /) -> ListErrorGroupsResponse:
         """
-        Returns groups of similar errors, most recent first.
+        Returns groups of similar errors, most recent first. A group is listed for as long as one of its jobs exists. To
+        see the different messages of a group, count its jobs by `error_message`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -553,7 +556,8 @@ class StatsServiceClientSync(ConnectClientSync, service=StatsServiceSync):
             use_get: bool = False,
         ) -> ListErrorGroupsResponse:
             """
-            Returns groups of similar errors, most recent first.
+            Returns groups of similar errors, most recent first. A group is listed for as long as one of its jobs exists. To
+            see the different messages of a group, count its jobs by `error_message`.
             """
             ...
 

@@ -122,7 +122,7 @@ class ListErrorGroupsResponse(_message.Message):
     def __init__(self, groups: _Optional[_Iterable[_Union[ErrorGroup, _Mapping]]] = ..., total: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class ErrorGroup(_message.Message):
-    __slots__ = ("id", "queue", "words", "sample", "failures", "dead", "first_at", "last_at", "last_job_id", "trend", "state", "note", "kind")
+    __slots__ = ("id", "queue", "words", "sample", "failures", "dead", "first_at", "last_at", "last_job_id", "trend", "state", "note", "kind", "step", "error_type")
     ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     WORDS_FIELD_NUMBER: _ClassVar[int]
@@ -136,6 +136,8 @@ class ErrorGroup(_message.Message):
     STATE_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
+    STEP_FIELD_NUMBER: _ClassVar[int]
+    ERROR_TYPE_FIELD_NUMBER: _ClassVar[int]
     id: str
     queue: str
     words: str
@@ -149,7 +151,9 @@ class ErrorGroup(_message.Message):
     state: str
     note: str
     kind: _job_pb2.FailureKind
-    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., words: _Optional[str] = ..., sample: _Optional[str] = ..., failures: _Optional[int] = ..., dead: _Optional[int] = ..., first_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_job_id: _Optional[str] = ..., trend: _Optional[_Iterable[int]] = ..., state: _Optional[str] = ..., note: _Optional[str] = ..., kind: _Optional[_Union[_job_pb2.FailureKind, str]] = ...) -> None: ...
+    step: str
+    error_type: str
+    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., words: _Optional[str] = ..., sample: _Optional[str] = ..., failures: _Optional[int] = ..., dead: _Optional[int] = ..., first_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_job_id: _Optional[str] = ..., trend: _Optional[_Iterable[int]] = ..., state: _Optional[str] = ..., note: _Optional[str] = ..., kind: _Optional[_Union[_job_pb2.FailureKind, str]] = ..., step: _Optional[str] = ..., error_type: _Optional[str] = ...) -> None: ...
 
 class CompareErrorGroupRequest(_message.Message):
     __slots__ = ("id", "min_index")

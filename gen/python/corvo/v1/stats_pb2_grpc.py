@@ -83,7 +83,8 @@ class StatsServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ListErrorGroups(self, request, context):
-        """Returns groups of similar errors, most recent first.
+        """Returns groups of similar errors, most recent first. A group is listed for as long as one of its jobs exists. To
+        see the different messages of a group, count its jobs by `error_message`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

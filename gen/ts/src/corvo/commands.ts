@@ -129,6 +129,7 @@ export enum Verb {
   CONTINUE_CALL = 119,
   DELETE_SIGNALS = 120,
   FORGET_KEYS = 121,
+  REGROUP_ERRORS = 133,
 }
 
 /** The methods that have the `command` option. */

@@ -902,6 +902,7 @@ export interface PreviewBulkResponse {
   sample?: string[];
   log_index?: number;
   damaged_job_ids?: string[];
+  error_messages?: BulkErrorMessage[];
 }
 
 export interface BulkTask {
@@ -1663,6 +1664,11 @@ export interface BulkGroup {
   hold_kind?: string;
 }
 
+export interface BulkErrorMessage {
+  message: string;
+  count: number;
+}
+
 export interface BulkItemOutcome {
   job_id: string;
   outcome: string;
@@ -1731,6 +1737,8 @@ export interface ErrorGroup {
   state: string;
   note?: string;
   kind?: string;
+  step?: string;
+  error_type?: string;
 }
 
 export interface ErrorFact {

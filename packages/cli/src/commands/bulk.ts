@@ -103,7 +103,7 @@ export const bulk: CommandSpec = {
     checkCount(plan.count, groupLines(plan), flags);
     if (session.dryRun) return printDryRun(session, action, preview);
     if (plan.count > 0) {
-      session.note([planLine(action, plan), ...groupLines(plan)].join("\n"));
+      session.note([planLine(action, plan), ...groupLines(plan), ...messageLines(plan)].join("\n"));
       const inScripts = !destructiveActions.has(action) || (action !== "delete" && namesQueue(filter));
       if (!(await session.confirm(`${action} ${jobs(plan.count)}?`, { inScripts }))) return exitCodes.failed;
     }
@@ -205,6 +205,17 @@ function groupLines(plan: PreviewBulkResponse): string[] {
   return rest > 0 ? [...lines, `  ${rest.toLocaleString("en-US")} in other queues and states`] : lines;
 }
 
+/** Shows what an error group's jobs have failed with, because one group can have more than one cause. */
+function messageLines({ count: total, error_messages: messages = [] }: PreviewBulkResponse): string[] {
+  if (messages.length === 0) return [];
+  const lines = messages.map(
+    ({ message, count }) => `  ${count.toLocaleString("en-US")} with ${JSON.stringify(message)}`,
+  );
+  const rest = messages.reduce((left, { count }) => left - count, total);
+  if (rest > 0) lines.push(`  and ${rest.toLocaleString("en-US")} more`);
+  return [messages.length > 1 ? "errors (select one with --error-message):" : "error:", ...lines];
+}
+
 function planLine(action: string, { count, eligible }: PreviewBulkResponse): string {
   const skipped = count - eligible;
   const fits = skipped > 0 ? `; ${jobs(skipped)} will be skipped because of their state` : "";
@@ -215,7 +226,7 @@ function printDryRun(session: Session, action: string, response: ApiResponse<Pre
   const plan = response.body;
   if (session.output === "name") return session.lines(plan.sample ?? []);
   if (session.output !== "table" || session.outputJson) return session.printChange(response, plan.token, "");
-  session.lines([planLine(action, plan), ...groupLines(plan), "nothing was changed (dry run)"]);
+  session.lines([planLine(action, plan), ...groupLines(plan), ...messageLines(plan), "nothing was changed (dry run)"]);
 }
 
 /** A filter on payloads or errors makes the server read all of them, which can take minutes. */

@@ -74,6 +74,10 @@ const conditionFlags = new RequestFlags(fields, {
       flag: "error-group <id>",
       description: "matches jobs whose last error is in this group (see corvo error list)",
     },
+    error_message: {
+      flag: "error-message <text>",
+      description: "matches jobs whose last error has exactly this message (see corvo error messages)",
+    },
   },
 });
 

@@ -76,6 +76,7 @@ const tools: Record<string, Tool> = {
         "payload_contains",
         "error_contains",
         "error_group",
+        "error_message",
         "unique_key",
         "parent_id",
         "created_after",
@@ -87,7 +88,7 @@ const tools: Record<string, Tool> = {
   },
   count_jobs: apiTool(
     "countJobs",
-    "Counts jobs by fields such as hold_kind or waiting_step. The filter takes the conditions of search_jobs.",
+    "Counts jobs by fields such as hold_kind, waiting_step or error_message. The filter takes the conditions of search_jobs.",
     ["filter", "by", "limit"],
   ),
   get_job: {

@@ -7,3 +7,8 @@ export function inQuotes(value: string): string {
 export function exactly(value: string): string {
   return /^[^\s"*]+$/.test(value) ? value : inQuotes(value);
 }
+
+/** Narrows a search to the jobs whose last error has this message. */
+export function withErrorMessage(query: string, message: string): string {
+  return message === "" ? query : `${query} error_message:${inQuotes(message)}`;
+}

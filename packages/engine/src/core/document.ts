@@ -157,6 +157,8 @@ export class DocumentEdit {
   backtraceStart = 0;
   backtraceEnd = 0;
   errorType: Uint8Array | undefined;
+  /** The step whose failure has ended the handler. Engine level 1 has none. */
+  step: Uint8Array | undefined;
   /** An error message that the server wrote. It takes precedence over `errorStart` and `errorEnd`. */
   error: Uint8Array | undefined;
   atMs = 0;
@@ -169,7 +171,7 @@ export class DocumentEdit {
     this.checkpointEnd = this.progressEnd = this.resultEnd = 0;
     this.dropsCheckpoint = this.dropsFailure = this.resultObject = this.failure = false;
     this.errorStart = this.errorEnd = this.backtraceStart = this.backtraceEnd = 0;
-    this.error = this.errorType = this.worker = undefined;
+    this.error = this.errorType = this.step = this.worker = undefined;
     this.startedMs = this.reason = 0;
     this.kind = FailureKind.HANDLER;
     this.failuresKeptMax = limits.failuresKeptMax;
@@ -343,6 +345,7 @@ function writeFailure(w: Writer, s: State, row: number, change: DocumentEdit, to
   if (change.backtraceEnd !== 0)
     putNewText(w, JobFailureTag.backtrace, s, row, change.source, change.backtraceStart, change.backtraceEnd, to);
   if (change.errorType?.length) putBytes(w, JobFailureTag.errorType, change.errorType);
+  if (change.step?.length) putBytes(w, JobFailureTag.step, change.step);
   putUint64(w, JobFailureTag.atMs, change.atMs);
   putUint32(w, JobFailureTag.kind, change.kind);
   const { worker, startedMs } = change;

@@ -22,6 +22,14 @@ import type { FinishedState } from "./tables/job-table.js";
 import type { Queue, QueueGate } from "./tables/queues.js";
 import type { WaitLink } from "./wait-links.js";
 
+/** What is known about a failed attempt. The texts are UTF-8, and `step` and `errorType` may be empty. */
+export interface Failure {
+  readonly kind: FailureKind;
+  readonly error: Uint8Array;
+  readonly step: Uint8Array;
+  readonly errorType: Uint8Array;
+}
+
 /** A job's identity. `formatJobId` turns it into the public ID. */
 export interface JobRef {
   readonly seq: number;
@@ -245,9 +253,9 @@ export interface EngineHooks {
   progressReported(s: State, row: number, progress: Uint8Array): void;
   /** A heartbeat has brought a `stream_delta` for a running job. */
   textStreamed(s: State, row: number, text: Uint8Array): void;
-  attemptFailed(s: State, job: JobRef, queue: Queue, error: Uint8Array, kind: FailureKind): void;
+  attemptFailed(s: State, job: JobRef, queue: Queue, failure: Failure): void;
   /** A job has become dead through a failure that `attemptFailed` has reported, perhaps long ago. */
-  jobDied(s: State, queue: Queue, error: Uint8Array, kind: FailureKind): void;
+  jobDied(s: State, queue: Queue, failure: Failure): void;
   /** Returns why a finished or deleted job cannot run again. `action` is "retried", "requeued" or "undeleted". */
   admitRetry(
     s: State,

@@ -3,10 +3,9 @@
 
 import { JobFailureReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
-import type { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { durationText, formatJobId } from "@corvo/protocol";
 import { readDocument } from "../core/document.js";
-import { always } from "../core/hooks.js";
+import { always, type Failure } from "../core/hooks.js";
 import { positionInQueue } from "../core/lists.js";
 import { type ExplainSubject, formatTime, listedMax, type Reason, ReasonCode, type SlotsOf } from "../core/reasons.js";
 import type { State } from "../core/state.js";
@@ -225,11 +224,16 @@ export function lastError(s: State, row: number): string {
   return textOf(lastFailure(s, row)?.error.subarray(0, 1024) ?? noBytes);
 }
 
-export function lastFailure(s: State, row: number): { error: Uint8Array; kind: FailureKind } | undefined {
+export function lastFailure(s: State, row: number): Failure | undefined {
   const { buf, failuresCount: count, failuresStart, failuresEnd } = readDocument(s, row);
   if (count === 0) return undefined;
-  const { errorStart, errorEnd, kind } = failure.read(buf, failuresStart[count - 1], failuresEnd[count - 1]);
-  return { error: buf.subarray(errorStart, errorEnd), kind };
+  const f = failure.read(buf, failuresStart[count - 1], failuresEnd[count - 1]);
+  return {
+    kind: f.kind,
+    error: buf.subarray(f.errorStart, f.errorEnd),
+    step: buf.subarray(f.stepStart, f.stepEnd),
+    errorType: buf.subarray(f.errorTypeStart, f.errorTypeEnd),
+  };
 }
 
 /** Workers repeat their long polls at least once a minute, so a queue without a fetch for this long has no worker. */

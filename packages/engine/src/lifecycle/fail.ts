@@ -16,11 +16,11 @@ import {
   shortenFailure,
   updateFacts,
 } from "../core/document.js";
-import { always } from "../core/hooks.js";
+import { always, type Failure } from "../core/hooks.js";
 import { assign, enter, leave } from "../core/lists.js";
 import { findJob, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { cutText, putTimestampField, textOf, textsOf } from "../core/tables/bytes.js";
+import { cutText, encodeUtf8, noBytes, putTimestampField, textOf, textsOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { hashNumber } from "../core/tables/hash-index.js";
 import { JobState, jobStateNames, Suspicion } from "../core/tables/job-table.js";
@@ -70,6 +70,7 @@ export function fail(s: State, c: Command): Refusal | undefined {
   change.backtraceEnd = cutText(c.buf, r.backtraceStart, r.backtraceEnd, limits.errorBytesMax);
   const afterMs = r.hasRetryAfterMs ? Math.min(Math.max(r.retryAfterMs, 0), limits.delayMsMax) : undefined;
   const failedSteps = textsOf(c.buf, r.failedStepsCount, r.failedStepsStart, r.failedStepsEnd);
+  if (s.level >= 2 && failedSteps.length > 0) change.step = encodeUtf8(failedSteps[0]);
   const ifFinished = r.cancel || jobs.hasFlag(row, cancellingFlag) ? JobState.cancelled : JobState.dead;
   const { remaining, nextMs } = failAttempt(s, row, change, { afterMs, final, cancel: r.cancel, failedSteps });
   if (!s.needsResponse) return undefined;
@@ -140,8 +141,10 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   // A workflow is held only after its rollback.
   const newHold = remaining > 0 || isWorkflow(s, row) ? undefined : s.hooks.holdFailedJob.first(flags, s, row);
   if (remaining === 0 && newHold === undefined) {
+    // A workflow keeps this failure in memory, and its error group must be that of the text that is kept.
+    if (s.level >= 2 && isWorkflow(s, row)) shortenFailure(s, row, change);
     recordFailure(s, row, change);
-    if (endJob(s, row, end)) s.hooks.jobDied.each(always, s, queue, errorOf(change), change.kind);
+    if (endJob(s, row, end)) s.hooks.jobDied.each(always, s, queue, failureOf(change));
     return { remaining, nextMs };
   }
   countRun(s, row, queue);
@@ -166,6 +169,11 @@ function errorOf(change: DocumentEdit): Uint8Array {
   return change.error ?? change.source.subarray(change.errorStart, change.errorEnd);
 }
 
+function failureOf(change: DocumentEdit): Failure {
+  const { kind, step = noBytes, errorType = noBytes } = change;
+  return { kind, error: errorOf(change), step, errorType };
+}
+
 /** Announces and counts the failure in `change`, and adds it to its error group. */
 export function recordFailure(s: State, row: number, change: DocumentEdit): void {
   const [job, queue] = [{ seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) }, s.queueOfJob(row)];
@@ -173,7 +181,7 @@ export function recordFailure(s: State, row: number, change: DocumentEdit): void
   s.events.setAttempt(change.attempt, change.worker);
   s.events.setReason(errorOf(change));
   countFailure(s, queue);
-  s.hooks.attemptFailed.each(always, s, job, queue, errorOf(change), change.kind);
+  s.hooks.attemptFailed.each(always, s, job, queue, failureOf(change));
 }
 
 function notActive(id: string, state: number): Refusal {

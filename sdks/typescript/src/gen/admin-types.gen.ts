@@ -12,6 +12,7 @@ export type {
   BillingRow,
   BudgetInfo,
   BulkAction,
+  BulkErrorMessage,
   BulkGroup,
   BulkItemOutcome,
   BulkPreview,

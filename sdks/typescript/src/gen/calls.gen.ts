@@ -576,7 +576,8 @@ export class SearchBase {
   }
 
   /**
-   * Returns groups of similar errors, most recent first.
+   * Returns groups of similar errors, most recent first. A group is listed for as long as one of its jobs
+   * exists. To see the different messages of a group, count its jobs by `error_message`.
    *
    * @returns The error groups, most recent first.
    */

@@ -28,7 +28,7 @@ import * as convert from "../gen/conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "../core/option-names.js";
-import type { WaitCode, RemedyAction, WaitKind, ConditionKind, ConditionSeverity, JobState, FailureKind, SequenceMode, HoldKind, CancelCause, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, Explanation, WaitReason, Remedy, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, Condition, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, JobInfo, JobError, AgentPosition, Dependency, Artifact, Flow, LimitUse, Sequence, AwaitedStep, HoldInfo, JobBatch, BatchCounts, Undoing, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Children, FoundJob, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, FoundJobs, BulkResult } from "../gen/types.gen.js";
+import type { WaitCode, RemedyAction, WaitKind, ConditionKind, ConditionSeverity, JobState, FailureKind, SequenceMode, HoldKind, CancelCause, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, Explanation, WaitReason, Remedy, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, Condition, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, JobInfo, JobError, AgentPosition, Dependency, Artifact, Flow, LimitUse, Sequence, AwaitedStep, HoldInfo, JobBatch, BatchCounts, Undoing, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Children, FoundJob, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkErrorMessage, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, FoundJobs, BulkResult } from "../gen/types.gen.js";
 
 export function decodeExplanation(message: explainPb.ExplainJobResponse): Explanation {
   return {
@@ -753,7 +753,7 @@ export function decodeRetryJobResult(message: jobPb.RetryJobResponse): RetryJobR
 }
 
 export function encodeJobFilter(value: JobFilter): MessageInitShape<typeof searchPb.SearchFilterSchema> & { $typeName?: undefined } {
-  checkOptions("a job filter", value, { queue: true, state: true, priority: true, tags: true, payloadContains: true, payloadJq: true, createdAfter: true, createdBefore: true, scheduledAfter: true, scheduledBefore: true, startedAfter: true, startedBefore: true, completedAfter: true, completedBefore: true, expireAfter: true, expireBefore: true, attemptMin: true, attemptMax: true, uniqueKey: true, idempotencyKey: true, batchId: true, workerId: true, parentId: true, chainId: true, hasErrors: true, errorContains: true, jobIdPrefix: true, errorGroup: true, queuePrefix: true, agent: true, group: true, sequence: true, limitName: true, limitKey: true, holdKind: true, waitingStep: true, waitingFor: true, waitingSinceAfter: true, waitingSinceBefore: true });
+  checkOptions("a job filter", value, { queue: true, state: true, priority: true, tags: true, payloadContains: true, payloadJq: true, createdAfter: true, createdBefore: true, scheduledAfter: true, scheduledBefore: true, startedAfter: true, startedBefore: true, completedAfter: true, completedBefore: true, expireAfter: true, expireBefore: true, attemptMin: true, attemptMax: true, uniqueKey: true, idempotencyKey: true, batchId: true, workerId: true, parentId: true, chainId: true, hasErrors: true, errorContains: true, jobIdPrefix: true, errorGroup: true, errorMessage: true, queuePrefix: true, agent: true, group: true, sequence: true, limitName: true, limitKey: true, holdKind: true, waitingStep: true, waitingFor: true, waitingSinceAfter: true, waitingSinceBefore: true });
   return {
     queue: value.queue === undefined ? undefined : convert.checkedType("queue", convert.notEmpty("queue", value.queue), "string"),
     state: value.state === undefined ? undefined : convert.notEmpty("state", convert.checkedList("state", value.state)).map((item) => convert.checkedWord("state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"])),
@@ -783,6 +783,7 @@ export function encodeJobFilter(value: JobFilter): MessageInitShape<typeof searc
     errorContains: value.errorContains === undefined ? undefined : convert.checkedType("errorContains", convert.notEmpty("errorContains", value.errorContains), "string"),
     jobIdPrefix: value.jobIdPrefix === undefined ? undefined : convert.checkedType("jobIdPrefix", convert.notEmpty("jobIdPrefix", value.jobIdPrefix), "string"),
     errorGroup: value.errorGroup === undefined ? undefined : convert.checkedType("errorGroup", convert.notEmpty("errorGroup", value.errorGroup), "string"),
+    errorMessage: value.errorMessage === undefined ? undefined : convert.checkedType("errorMessage", convert.notEmpty("errorMessage", value.errorMessage), "string"),
     queuePrefix: value.queuePrefix === undefined ? undefined : convert.checkedType("queuePrefix", convert.notEmpty("queuePrefix", value.queuePrefix), "string"),
     agent: value.agent === undefined ? undefined : convert.checkedType("agent", convert.notEmpty("agent", value.agent), "boolean"),
     group: value.group === undefined ? undefined : convert.checkedType("group", convert.notEmpty("group", value.group), "string"),
@@ -1002,6 +1003,7 @@ export function decodeBulkPreview(message: bulkPb.PreviewBulkResponse): BulkPrev
     groups: message.groups.map((item) => decodeBulkGroup(item)),
     sample: message.sample.map((item) => item),
     damagedJobIds: message.damagedJobIds.map((item) => item),
+    errorMessages: message.errorMessages.map((item) => decodeBulkErrorMessage(item)),
   };
 }
 
@@ -1011,6 +1013,13 @@ export function decodeBulkGroup(message: bulkPb.BulkGroup): BulkGroup {
     state: message.state as JobState,
     count: Number(message.count),
     holdKind: message.holdKind,
+  };
+}
+
+export function decodeBulkErrorMessage(message: bulkPb.BulkErrorMessage): BulkErrorMessage {
+  return {
+    message: message.message,
+    count: Number(message.count),
   };
 }
 
@@ -1184,6 +1193,8 @@ export function decodeErrorGroup(message: statsPb.ErrorGroup): ErrorGroup {
     state: message.state,
     note: message.note,
     kind: convert.enumWord(jobPb.FailureKindSchema, message.kind) as FailureKind,
+    step: message.step,
+    errorType: message.errorType,
   };
 }
 

@@ -1337,7 +1337,7 @@ export interface JobError {
   workerVersion: string;
   /** What has caused the failure. */
   kind: FailureKind;
-  /** The name of the error's class, if the worker sent one. Django's workers do. */
+  /** The name of the error's class, if the worker sent one. The TypeScript and Python SDKs do. */
   errorType: string;
 }
 
@@ -1620,6 +1620,11 @@ export interface JobFilter {
   jobIdPrefix?: string;
   /** Matches jobs whose last error belongs to this error group. Get the group's ID from `search.errors`. */
   errorGroup?: string;
+  /**
+   * Matches jobs whose last error has exactly this message, as `search.countBy` returns it for `errorMessage`:
+   * on one line, and cut after 500 characters.
+   */
+  errorMessage?: string;
   /** Matches jobs whose queue name starts with this text. */
   queuePrefix?: string;
   /** If true, matches only agent jobs. */
@@ -2040,6 +2045,11 @@ export interface BulkPreview {
    * are listed.
    */
   damagedJobIds: string[];
+  /**
+   * If the filter names an error group, the five most frequent messages of the matching jobs' last errors. Pass
+   * one of them as the filter's `error_message` to select only its jobs.
+   */
+  errorMessages: BulkErrorMessage[];
 }
 
 /** The matching jobs that share a queue, a state and the reason why they wait. */
@@ -2056,6 +2066,17 @@ export interface BulkGroup {
    * held.
    */
   holdKind: string;
+}
+
+/** The matching jobs whose last errors have the same message. */
+export interface BulkErrorMessage {
+  /** The message, on one line and cut after 500 characters. */
+  message: string;
+  /**
+   * The number of jobs. For a very large group, it covers only the jobs that could be counted within half a
+   * second.
+   */
+  count: number;
 }
 
 /** A bulk action that runs in the background. */
@@ -2364,18 +2385,21 @@ export interface StatsPoint {
   run: number[];
 }
 
-/** A group of similar errors in one queue. */
+/** The errors of one queue that have the same step, kind and type, and messages that differ only in their values. */
 export interface ErrorGroup {
   /** The group's ID. Pass it to a search as `error_group` to find the affected jobs. */
   id: string;
   /** The queue in which the errors occurred. */
   queue: string;
   /**
-   * The text that the errors have in common. It is the first line of the message, with placeholders for IDs,
-   * addresses, paths, quoted strings and long numbers.
+   * The text that the errors have in common. It is the message with `*` in place of IDs, addresses, paths, times
+   * and numbers other than status codes.
    */
   words: string;
-  /** The original message of the group's latest error, truncated to 500 characters. */
+  /**
+   * The message of the latest error whose job still exists, truncated to 500 characters. Without the search
+   * index, only the last job that failed is read, so this field and `words` are empty once that job is gone.
+   */
   sample: string;
   /** The number of attempts that failed with this error. */
   failures: number;
@@ -2401,6 +2425,10 @@ export interface ErrorGroup {
   note: string;
   /** What has caused the errors. Errors of different kinds never share a group. */
   kind: FailureKind;
+  /** The step that has failed, with `*` as in `words`. It is empty if the worker named no step. */
+  step: string;
+  /** The name of the errors' class, if the worker sent one. */
+  errorType: string;
 }
 
 /** What distinguishes the jobs of an error group from completed jobs. */
@@ -3241,10 +3269,10 @@ export interface CountJobsOptions extends CallOptions {
   /** Selects the jobs to count. By default all jobs are counted. */
   filter?: JobFilter;
   /**
-   * The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`, `sequence`,
-   * `hold_kind`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field is counted separately.
-   * `waiting_step` gives patterns such as `translate/*`, and a job that is waiting at several of them counts
-   * once for each. If you omit this list, you get only the total. The list can have at most 8 items.
+   * The fields to group by: `state`, `queue`, `priority`, `error_group`, `error_message`, `worker_id`, `group`,
+   * `sequence`, `hold_kind`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field is counted
+   * separately. `waiting_step` gives patterns such as `translate/*`, and a job that is waiting at several of
+   * them counts once for each. If you omit this list, you get only the total. The list can have at most 8 items.
    */
   by?: readonly string[];
   /** Counts only the field values that start with this text, which is useful for autocomplete. */

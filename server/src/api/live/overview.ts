@@ -3,10 +3,13 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type ErrorGroupRecord, histogramBoundsMs } from "@corvo/engine";
 import { type Condition, ConditionKind } from "@corvo/gen/corvo/v1/condition_pb.js";
+import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { LiveTotalsSchema } from "@corvo/gen/corvo/v1/live_pb.js";
+import { firstLine } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
-import { knownQueues } from "../../auth/names.js";
+import { knownQueues, ownName } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
+import { type Reading, withExamples } from "../../features/error-groups/examples.js";
 import { bySeverity } from "../../monitoring/conditions/row.js";
 import { readsOf } from "../../rpc/context.js";
 import type { LongRead } from "../../rpc/read-turns.js";
@@ -35,15 +38,36 @@ export async function readOverview(deps: LiveDeps, call: Call, read: LongRead) {
     await read.end();
   }
   const openGroups = parts.includes("errors") ? recentErrorGroups(deps, call).filter(isOpen) : [];
+  const { total: openErrorGroups } = await withExamples({ deps, call, read }, openGroups, { max: 0 });
+  // Conditions of one kind are next to each other after sorting.
+  const shown = conditions.sort(bySeverity).filter(({ kind }, i, all) => all[i - conditionsPerKindMax]?.kind !== kind);
+  await quoteDeadJobs({ deps, call, read }, shown);
   return {
-    totals: { ...totalsOf(queues), ...waits(deps, call, nowMs), openErrorGroups: BigInt(openGroups.length) },
-    // Conditions of one kind are next to each other after sorting.
-    conditions: conditions.sort(bySeverity).filter(({ kind }, i, all) => all[i - conditionsPerKindMax]?.kind !== kind),
+    totals: { ...totalsOf(queues), ...waits(deps, call, nowMs), openErrorGroups: BigInt(openErrorGroups) },
+    conditions: shown,
     // Everybody needs to know that there is no leader, which `/healthz` tells anybody anyway.
     serverConditions: deps.conditions
       .ofCluster(who)
       .filter(({ kind }) => parts.includes("cluster") || kind === ConditionKind.NO_LEADER),
   };
+}
+
+/** Lets the conditions of dying jobs name the latest error whose jobs are still dead, and not one that was retried. */
+async function quoteDeadJobs(reading: Reading, conditions: readonly Condition[]): Promise<void> {
+  const { deps, call } = reading;
+  const who = principalOf(call);
+  const dying = new Map(conditions.filter(({ kind }) => kind === ConditionKind.DYING).map((one) => [one.subject, one]));
+  if (dying.size === 0) return;
+  const isKnown = knownQueues(who) ?? (() => true);
+  const candidates = deps.replica.engine
+    .errorGroups(errorGroupsMax, (queue) => isKnown(queue) && dying.has(ownName(who, queue)))
+    .filter((group) => isOpen(group) && group.kind !== FailureKind.LEASE_EXPIRED);
+  const { groups } = await withExamples(reading, candidates, { max: Infinity, isDeadOnly: true });
+  for (const [queue, condition] of dying) {
+    const group = groups.find((one) => ownName(who, one.queue) === queue);
+    condition.errorGroup = group?.id ?? "";
+    condition.example = firstLine(group?.sample.trim() ?? "");
+  }
 }
 
 export function recentErrorGroups({ replica }: LiveDeps, call: Call): ErrorGroupRecord[] {

@@ -44,7 +44,7 @@ export function liveService(deps: LiveDeps): Handlers<typeof LiveService> {
         const jobs: JobSummary[] = [];
         for (const id of new Set(jobIds)) {
           const record = await findJob(deps, call, id);
-          if (record?.id === id) jobs.push(jobSummary(record));
+          if (record?.id === id) jobs.push(jobSummary(record, deps.replica.engine.level));
           await read.end();
         }
         const state = { now: timestamp(deps.clock.nowMs()), serverVersion, leaderId: leaderOf(deps), jobs };

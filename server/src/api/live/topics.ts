@@ -9,6 +9,7 @@ import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import { parseJobId } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { principalOf } from "../../auth/principal.js";
+import { withExamples } from "../../features/error-groups/examples.js";
 import { readsOf } from "../../rpc/context.js";
 import type { LongRead } from "../../rpc/read-turns.js";
 import { encode, encodedField } from "../../util/messages.js";
@@ -72,15 +73,16 @@ export const topics: Partial<Record<LiveTopic, Topic>> = {
       for (const id of reads.heldJobs(heldMax)) {
         const record = reads.findLive(parseJobId(id)!);
         // The job may have been approved since it was listed.
-        if (record?.holds.length) yield [field.heldJobs, jobSummary(record)];
+        if (record?.holds.length) yield [field.heldJobs, jobSummary(record, deps.replica.engine.level)];
       }
     },
   },
   [LiveTopic.ERRORS]: {
     method: StatsService.method.listErrorGroups,
-    async *read({ deps, call }) {
+    async *read({ deps, call, read }) {
       const who = principalOf(call);
-      for (const group of recentErrorGroups(deps, call)) yield [field.errors, errorGroupMessage(who, group)];
+      const { groups } = await withExamples({ deps, call, read }, recentErrorGroups(deps, call), { max: Infinity });
+      for (const group of groups) yield [field.errors, errorGroupMessage(who, group)];
     },
   },
 };

@@ -48,6 +48,7 @@ import { describeAction } from "../../features/bulk/describe.js";
 import { type Action, countDryRun, eligibility } from "../../features/bulk/dry-run.js";
 import { Previews, previewMs } from "../../features/bulk/previews.js";
 import { progressOf, taskMessage } from "../../features/bulk/progress.js";
+import { frequentErrorMessages } from "../../features/error-groups/messages.js";
 import { decisions, submitChecked } from "../../rpc/changes.js";
 import { commands } from "../../rpc/commands.js";
 import { type Caller, callerOf, clientOfCall, principalName, readsOf } from "../../rpc/context.js";
@@ -280,9 +281,11 @@ async function preview(
   const { lastFence } = deps.replica.engine;
   const selection = await select(deps, call, action, filter ?? create(SearchFilterSchema), Number(minIndex));
   const eligible = await countEligible(deps, call, selection, { action, force });
+  const errorMessages = filter?.errorGroup ? await frequentErrorMessages(deps, call, filter) : [];
   const nowMs = deps.clock.nowMs();
   setLogIndex(call, selection.index);
   return {
+    errorMessages,
     count: BigInt(selection.seqs.length),
     eligible: BigInt(eligible),
     damagedJobIds: selection.damagedJobIds,

@@ -12,7 +12,17 @@ import {
 } from "@corvo/gen/corvo/v1/job_pb.js";
 import { type JobSummary, JobSummarySchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { errorCause, errorWords, firstLine, isRefusal, limits, parseJobId, quoted, toMessage } from "@corvo/protocol";
+import {
+  errorCause,
+  errorCauseOfLevel1,
+  errorWordsOfLevel1,
+  firstLine,
+  isRefusal,
+  limits,
+  parseJobId,
+  quoted,
+  toMessage,
+} from "@corvo/protocol";
 import { type Call, RpcError, rejected } from "@corvo/transport";
 import { readsOf } from "../../rpc/context.js";
 import { findWholeJob, isDataLost, jobNotFound, warnOfDamage } from "../../rpc/find-job.js";
@@ -168,7 +178,7 @@ const lastErrorCharsMax = 256;
 const listedOptions = copiedOptions.filter(({ localName }) => localName in JobSummarySchema.field);
 
 /** Builds the `JobSummary` message for a job, which is the short form that appears in search results and lists. */
-export function jobSummary(record: JobRecord): JobSummary {
+export function jobSummary(record: JobRecord, level: number): JobSummary {
   const last = record.failures.at(-1);
   const holds = record.state === JobState.HELD ? record.holds : [];
   // `record` loads its checkpoint and result lazily, and the summary needs neither. We use `Object.create` because a
@@ -176,7 +186,7 @@ export function jobSummary(record: JobRecord): JobSummary {
   const summary = Object.assign(Object.create(record) as JobRecord, {
     ...readOptions(record.request, listedOptions),
     payloadJson: listedPayload(record),
-    errorGroup: last === undefined ? "" : errorCause(record.queue, last.kind, errorWords(last.error)),
+    errorGroup: last === undefined ? "" : errorGroupOf(record.queue, last, level),
     lastError: firstLine((last?.error ?? "").slice(0, lastErrorCharsMax)),
     holds,
     heldAt: holds[0]?.createdAt,
@@ -184,6 +194,11 @@ export function jobSummary(record: JobRecord): JobSummary {
     why: undefined,
   });
   return toMessage(JobSummarySchema, summary);
+}
+
+function errorGroupOf(queue: string, failure: JobRecord["failures"][number], level: number): string {
+  if (level >= 2) return errorCause(queue, { ...failure, step: "" });
+  return errorCauseOfLevel1(queue, failure.kind, errorWordsOfLevel1(failure.error));
 }
 
 /**

@@ -82,7 +82,7 @@ export const searchService = (deps: ServiceDeps) =>
   }) satisfies Handlers<typeof SearchService>;
 
 const countedFields =
-  /^(state|queue|priority|error_group|worker_id|group|sequence|hold_kind|waiting_step|waiting_for|(tags|payload)\..+)$/s;
+  /^(state|queue|priority|error_group|error_message|worker_id|group|sequence|hold_kind|waiting_step|waiting_for|(tags|payload)\..+)$/s;
 /**
  * The maximum length of a field name that `CountJobs` can group by. It is limited because the response repeats the name
  * for every distinct value of that field.
@@ -102,7 +102,7 @@ async function countJobs(deps: ServiceDeps, call: Call, request: CountJobsReques
   if (wrong !== undefined)
     throw rejected(
       "INVALID_VALUE",
-      `Jobs cannot be counted by ${quoted(wrong)}. Use state, queue, priority, error_group, worker_id, group, sequence, hold_kind, waiting_step, waiting_for, tags.NAME or payload.PATH.`,
+      `Jobs cannot be counted by ${quoted(wrong)}. Use state, queue, priority, error_group, error_message, worker_id, group, sequence, hold_kind, waiting_step, waiting_for, tags.NAME or payload.PATH.`,
       {
         field: "by",
       },

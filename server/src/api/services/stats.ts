@@ -2,16 +2,18 @@
 
 import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import type { Reads } from "@corvo/engine";
-import { type ErrorGroupRecord, histogramBoundsMs } from "@corvo/engine";
+import { histogramBoundsMs } from "@corvo/engine";
 import * as pb from "@corvo/gen/corvo/v1/stats_pb.js";
 import { type Clock, pageSize, toMessage } from "@corvo/protocol";
-import { type Call, rejected } from "@corvo/transport";
+import { rejected } from "@corvo/transport";
 import { fullName, ownName } from "../../auth/names.js";
 import { type Principal, principalOf } from "../../auth/principal.js";
+import { type DescribedGroup, type Reading, withExamples } from "../../features/error-groups/examples.js";
 import { readsOf } from "../../rpc/context.js";
 import { applied, setLogIndex } from "../../rpc/index-waits.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
+import { longRead } from "../interceptors/read-turns.js";
 import type { ServiceDeps } from "./deps.js";
 import { querySearchIndex } from "./search.js";
 
@@ -20,7 +22,10 @@ const minuteMs = 60_000;
 export const statsService = (deps: ServiceDeps): Handlers<typeof pb.StatsService> => ({
   getThroughput: (_request, context) => throughput(deps.clock, readsOf(deps, callOf(context))),
   getStats: (request, context) => stats(deps.clock, readsOf(deps, callOf(context)), request),
-  listErrorGroups: (request, context) => errorGroups(deps, callOf(context), request),
+  listErrorGroups(request, context) {
+    const call = callOf(context);
+    return longRead(deps, call, (read) => errorGroups({ deps, call, read, isPatient: true }, request));
+  },
   async compareErrorGroup({ id, minIndex }, context) {
     const call = callOf(context);
     await applied(deps, call, Number(minIndex));
@@ -75,21 +80,22 @@ function stats(
   };
 }
 
-function errorGroups(
-  deps: ServiceDeps,
-  call: Call,
+async function errorGroups(
+  reading: Reading,
   { queue, limit }: pb.ListErrorGroupsRequest,
-): MessageInitShape<typeof pb.ListErrorGroupsResponseSchema> {
+): Promise<MessageInitShape<typeof pb.ListErrorGroupsResponseSchema>> {
+  const { deps, call } = reading;
   const principal = principalOf(call);
   const wanted = fullName(principal, queue);
   const found = readsOf(deps, call).errorGroups(Infinity, (name) => queue === "" || name === wanted);
-  const groups = found.slice(0, pageSize(limit, 100)).map((group) => errorGroupMessage(principal, group));
-  return { groups, total: BigInt(found.length) };
+  const { groups, total } = await withExamples(reading, found, { max: pageSize(limit, 100) });
+  deps.guard.checkUnchanged(call);
+  return { groups: groups.map((group) => errorGroupMessage(principal, group)), total: BigInt(total) };
 }
 
 export function errorGroupMessage(
   principal: Principal | undefined,
-  group: ErrorGroupRecord,
+  group: DescribedGroup,
 ): MessageInitShape<typeof pb.ErrorGroupSchema> {
   return toMessage(pb.ErrorGroupSchema, { ...group, queue: ownName(principal, group.queue) });
 }

@@ -5,6 +5,15 @@ import { type SearchFilter, SearchFilterSchema } from "@corvo/gen/corvo/v1/searc
 import { rejected } from "@corvo/transport";
 
 const filterCharsMax = 800;
+const maskedFields = [
+  "payloadContains",
+  "payloadJq",
+  "errorContains",
+  "errorMessage",
+  "uniqueKey",
+  "idempotencyKey",
+  "waitingStep",
+] as const;
 
 /**
  * Formats a search filter as JSON for the audit log. Values that may contain job data are masked, because such data
@@ -12,7 +21,7 @@ const filterCharsMax = 800;
  */
 export function describeFilter(filter: SearchFilter): string {
   const shown = { ...filter, tags: Object.fromEntries(Object.keys(filter.tags).map((name) => [name, "***"])) };
-  for (const field of ["payloadContains", "payloadJq", "errorContains"] as const) shown[field] &&= "***";
+  for (const field of maskedFields) shown[field] &&= "***";
   let text: string;
   try {
     text = JSON.stringify(toJson(SearchFilterSchema, shown, { useProtoFieldName: true }));

@@ -32,7 +32,7 @@ export interface SearchDeps extends RpcDeps {
 }
 
 /** How long a search waits for the index to catch up with earlier writes. */
-const freshMsMax = 1_000;
+export const freshMsMax = 1_000;
 
 const conditionsMax = 100;
 
@@ -165,6 +165,7 @@ export function filterOf(call: Call, f: SearchFilter | SearchJobsRequest): JobFi
     errorContains: f.errorContains,
     idPrefix: f.jobIdPrefix,
     cause: f.errorGroup,
+    errorMessage: f.errorMessage,
     group: f.group,
     sequence: f.sequence,
     limitName: f.limitName,

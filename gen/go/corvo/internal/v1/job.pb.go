@@ -1226,7 +1226,9 @@ type JobFailure struct {
 	// The corvo.v1.FailureKind.
 	Kind uint32 `protobuf:"varint,8,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The name of the error's class.
-	ErrorType     []byte `protobuf:"bytes,9,opt,name=error_type,json=errorType,proto3" json:"error_type,omitempty"`
+	ErrorType []byte `protobuf:"bytes,9,opt,name=error_type,json=errorType,proto3" json:"error_type,omitempty"`
+	// From engine level 2: the full name of the first step whose failure has ended the handler.
+	Step          []byte `protobuf:"bytes,240,opt,name=step,proto3" json:"step,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1320,6 +1322,13 @@ func (x *JobFailure) GetKind() uint32 {
 func (x *JobFailure) GetErrorType() []byte {
 	if x != nil {
 		return x.ErrorType
+	}
+	return nil
+}
+
+func (x *JobFailure) GetStep() []byte {
+	if x != nil {
+		return x.Step
 	}
 	return nil
 }
@@ -1951,7 +1960,7 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\vresult_json\x18\x06 \x01(\fR\n" +
 	"resultJson\x12\x14\n" +
 	"\x05usage\x18\a \x01(\fR\x05usage\x12\x1d\n" +
-	"\x05at_ms\x18\b \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x04atMs:\x06\x9a\xb5\x18\x02\b\x01\"\xa6\x02\n" +
+	"\x05at_ms\x18\b \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x04atMs:\x06\x9a\xb5\x18\x02\b\x01\"\xbb\x02\n" +
 	"\n" +
 	"JobFailure\x12\x18\n" +
 	"\aattempt\x18\x01 \x01(\rR\aattempt\x12\x14\n" +
@@ -1963,7 +1972,8 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\x0eworker_version\x18\a \x01(\fR\rworkerVersion\x12\x12\n" +
 	"\x04kind\x18\b \x01(\rR\x04kind\x12\x1d\n" +
 	"\n" +
-	"error_type\x18\t \x01(\fR\terrorType:\x06\x9a\xb5\x18\x02\b\x01\"\x9a\x01\n" +
+	"error_type\x18\t \x01(\fR\terrorType\x12\x13\n" +
+	"\x04step\x18\xf0\x01 \x01(\fR\x04step:\x06\x9a\xb5\x18\x02\b\x01\"\x9a\x01\n" +
 	"\fRevokedLease\x12\x1d\n" +
 	"\n" +
 	"parent_seq\x18\x0f \x01(\x01R\tparentSeq\x12\x1b\n" +

@@ -78,6 +78,8 @@ const (
 	InternalVerb_INTERNAL_VERB_CONTINUE_CALL InternalVerb = 119
 	// The body is a ForgetKeysCommand. It needs engine level 2.
 	InternalVerb_INTERNAL_VERB_FORGET_KEYS InternalVerb = 121
+	// The body is a RegroupErrorsCommand. It needs engine level 2.
+	InternalVerb_INTERNAL_VERB_REGROUP_ERRORS InternalVerb = 133
 )
 
 // Enum value maps for InternalVerb.
@@ -107,6 +109,7 @@ var (
 		118: "INTERNAL_VERB_ERASE_QUOTES",
 		119: "INTERNAL_VERB_CONTINUE_CALL",
 		121: "INTERNAL_VERB_FORGET_KEYS",
+		133: "INTERNAL_VERB_REGROUP_ERRORS",
 	}
 	InternalVerb_value = map[string]int32{
 		"INTERNAL_VERB_UNSPECIFIED":       0,
@@ -133,6 +136,7 @@ var (
 		"INTERNAL_VERB_ERASE_QUOTES":      118,
 		"INTERNAL_VERB_CONTINUE_CALL":     119,
 		"INTERNAL_VERB_FORGET_KEYS":       121,
+		"INTERNAL_VERB_REGROUP_ERRORS":    133,
 	}
 )
 
@@ -1766,7 +1770,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"created_ms\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\x12\x14\n" +
 	"\x05queue\x18\x04 \x01(\fR\x05queue\x12\x18\n" +
 	"\asegment\x18\x05 \x01(\rR\asegment\x12\x16\n" +
-	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\xf9\x05\n" +
+	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\x9c\x06\n" +
 	"\fInternalVerb\x12\x1d\n" +
 	"\x19INTERNAL_VERB_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18INTERNAL_VERB_BULK_START\x10*\x12\x1d\n" +
@@ -1791,7 +1795,8 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x1dINTERNAL_VERB_FAIL_DEPENDENTS\x10b\x12\x1e\n" +
 	"\x1aINTERNAL_VERB_ERASE_QUOTES\x10v\x12\x1f\n" +
 	"\x1bINTERNAL_VERB_CONTINUE_CALL\x10w\x12\x1d\n" +
-	"\x19INTERNAL_VERB_FORGET_KEYS\x10yB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x19INTERNAL_VERB_FORGET_KEYS\x10y\x12!\n" +
+	"\x1cINTERNAL_VERB_REGROUP_ERRORS\x10\x85\x01B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_log_proto_rawDescOnce sync.Once

@@ -30,9 +30,9 @@ type ErrorGroupText struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Name of the queue.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	// Common text of the errors.
+	// Only at engine level 1: the common text of the errors.
 	Words string `protobuf:"bytes,2,opt,name=words,proto3" json:"words,omitempty"`
-	// The message of the latest error.
+	// Only at engine level 1: the message of the latest error.
 	Sample string `protobuf:"bytes,3,opt,name=sample,proto3" json:"sample,omitempty"`
 	// What people noted about it.
 	Note string `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`
@@ -107,6 +107,170 @@ func (x *ErrorGroupText) GetKind() uint32 {
 	return 0
 }
 
+// Replaces the error groups of engine level 1. The leader sends it until none of them is left.
+type RegroupErrorsCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The groups that the stored jobs form by the rule of level 2. A command without any converts some of the old groups.
+	Groups        []*StoredErrors `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RegroupErrorsCommand) Reset() {
+	*x = RegroupErrorsCommand{}
+	mi := &file_corvo_internal_v1_stats_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RegroupErrorsCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RegroupErrorsCommand) ProtoMessage() {}
+
+func (x *RegroupErrorsCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_stats_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RegroupErrorsCommand.ProtoReflect.Descriptor instead.
+func (*RegroupErrorsCommand) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_stats_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *RegroupErrorsCommand) GetGroups() []*StoredErrors {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+// The stored jobs whose last errors belong to one group.
+type StoredErrors struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ID of the group.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The full name of the queue.
+	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The corvo.v1.FailureKind of the errors.
+	Kind uint32 `protobuf:"varint,3,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The number of jobs.
+	Jobs float64 `protobuf:"fixed64,4,opt,name=jobs,proto3" json:"jobs,omitempty"`
+	// How many of them are dead.
+	Dead float64 `protobuf:"fixed64,5,opt,name=dead,proto3" json:"dead,omitempty"`
+	// When the first of them failed, in Unix milliseconds.
+	FirstMs float64 `protobuf:"fixed64,6,opt,name=first_ms,json=firstMs,proto3" json:"first_ms,omitempty"`
+	// When the last of them failed, in Unix milliseconds.
+	LastMs float64 `protobuf:"fixed64,7,opt,name=last_ms,json=lastMs,proto3" json:"last_ms,omitempty"`
+	// The sequence number of that last job.
+	LastSeq float64 `protobuf:"fixed64,8,opt,name=last_seq,json=lastSeq,proto3" json:"last_seq,omitempty"`
+	// When it was created, in Unix milliseconds.
+	LastCreatedMs float64 `protobuf:"fixed64,9,opt,name=last_created_ms,json=lastCreatedMs,proto3" json:"last_created_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StoredErrors) Reset() {
+	*x = StoredErrors{}
+	mi := &file_corvo_internal_v1_stats_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StoredErrors) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StoredErrors) ProtoMessage() {}
+
+func (x *StoredErrors) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_stats_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StoredErrors.ProtoReflect.Descriptor instead.
+func (*StoredErrors) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_stats_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *StoredErrors) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *StoredErrors) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *StoredErrors) GetKind() uint32 {
+	if x != nil {
+		return x.Kind
+	}
+	return 0
+}
+
+func (x *StoredErrors) GetJobs() float64 {
+	if x != nil {
+		return x.Jobs
+	}
+	return 0
+}
+
+func (x *StoredErrors) GetDead() float64 {
+	if x != nil {
+		return x.Dead
+	}
+	return 0
+}
+
+func (x *StoredErrors) GetFirstMs() float64 {
+	if x != nil {
+		return x.FirstMs
+	}
+	return 0
+}
+
+func (x *StoredErrors) GetLastMs() float64 {
+	if x != nil {
+		return x.LastMs
+	}
+	return 0
+}
+
+func (x *StoredErrors) GetLastSeq() float64 {
+	if x != nil {
+		return x.LastSeq
+	}
+	return 0
+}
+
+func (x *StoredErrors) GetLastCreatedMs() float64 {
+	if x != nil {
+		return x.LastCreatedMs
+	}
+	return 0
+}
+
 var File_corvo_internal_v1_stats_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_stats_proto_rawDesc = "" +
@@ -117,7 +281,19 @@ const file_corvo_internal_v1_stats_proto_rawDesc = "" +
 	"\x05words\x18\x02 \x01(\tR\x05words\x12\x16\n" +
 	"\x06sample\x18\x03 \x01(\tR\x06sample\x12\x12\n" +
 	"\x04note\x18\x04 \x01(\tR\x04note\x12\x12\n" +
-	"\x04kind\x18\x05 \x01(\rR\x04kind:\x06\x9a\xb5\x18\x02\b\x01B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x04kind\x18\x05 \x01(\rR\x04kind:\x06\x9a\xb5\x18\x02\b\x01\"O\n" +
+	"\x14RegroupErrorsCommand\x127\n" +
+	"\x06groups\x18\x01 \x03(\v2\x1f.corvo.internal.v1.StoredErrorsR\x06groups\"\xe7\x01\n" +
+	"\fStoredErrors\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
+	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x12\n" +
+	"\x04kind\x18\x03 \x01(\rR\x04kind\x12\x12\n" +
+	"\x04jobs\x18\x04 \x01(\x01R\x04jobs\x12\x12\n" +
+	"\x04dead\x18\x05 \x01(\x01R\x04dead\x12\x19\n" +
+	"\bfirst_ms\x18\x06 \x01(\x01R\afirstMs\x12\x17\n" +
+	"\alast_ms\x18\a \x01(\x01R\x06lastMs\x12\x19\n" +
+	"\blast_seq\x18\b \x01(\x01R\alastSeq\x12&\n" +
+	"\x0flast_created_ms\x18\t \x01(\x01R\rlastCreatedMsB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_stats_proto_rawDescOnce sync.Once
@@ -131,16 +307,19 @@ func file_corvo_internal_v1_stats_proto_rawDescGZIP() []byte {
 	return file_corvo_internal_v1_stats_proto_rawDescData
 }
 
-var file_corvo_internal_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 1)
+var file_corvo_internal_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
 var file_corvo_internal_v1_stats_proto_goTypes = []any{
-	(*ErrorGroupText)(nil), // 0: corvo.internal.v1.ErrorGroupText
+	(*ErrorGroupText)(nil),       // 0: corvo.internal.v1.ErrorGroupText
+	(*RegroupErrorsCommand)(nil), // 1: corvo.internal.v1.RegroupErrorsCommand
+	(*StoredErrors)(nil),         // 2: corvo.internal.v1.StoredErrors
 }
 var file_corvo_internal_v1_stats_proto_depIdxs = []int32{
-	0, // [0:0] is the sub-list for method output_type
-	0, // [0:0] is the sub-list for method input_type
-	0, // [0:0] is the sub-list for extension type_name
-	0, // [0:0] is the sub-list for extension extendee
-	0, // [0:0] is the sub-list for field type_name
+	2, // 0: corvo.internal.v1.RegroupErrorsCommand.groups:type_name -> corvo.internal.v1.StoredErrors
+	1, // [1:1] is the sub-list for method output_type
+	1, // [1:1] is the sub-list for method input_type
+	1, // [1:1] is the sub-list for extension type_name
+	1, // [1:1] is the sub-list for extension extendee
+	0, // [0:1] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_stats_proto_init() }
@@ -154,7 +333,7 @@ func file_corvo_internal_v1_stats_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_stats_proto_rawDesc), len(file_corvo_internal_v1_stats_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   1,
+			NumMessages:   3,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -57,7 +57,8 @@ type StatsServiceClient interface {
 	GetThroughput(context.Context, *connect.Request[v1.GetThroughputRequest]) (*connect.Response[v1.GetThroughputResponse], error)
 	// Returns the activity of one queue or all queues over time, including how long jobs waited and ran.
 	GetStats(context.Context, *connect.Request[v1.GetStatsRequest]) (*connect.Response[v1.GetStatsResponse], error)
-	// Returns groups of similar errors, most recent first.
+	// Returns groups of similar errors, most recent first. A group is listed for as long as one of its jobs exists. To
+	// see the different messages of a group, count its jobs by `error_message`.
 	ListErrorGroups(context.Context, *connect.Request[v1.ListErrorGroupsRequest]) (*connect.Response[v1.ListErrorGroupsResponse], error)
 	// Helps you find the cause of an error by comparing the failed jobs with completed jobs from the same queue. It
 	// returns the tag and payload values that are more common among the failed jobs, based on the latest 500 jobs of each
@@ -155,7 +156,8 @@ type StatsServiceHandler interface {
 	GetThroughput(context.Context, *connect.Request[v1.GetThroughputRequest]) (*connect.Response[v1.GetThroughputResponse], error)
 	// Returns the activity of one queue or all queues over time, including how long jobs waited and ran.
 	GetStats(context.Context, *connect.Request[v1.GetStatsRequest]) (*connect.Response[v1.GetStatsResponse], error)
-	// Returns groups of similar errors, most recent first.
+	// Returns groups of similar errors, most recent first. A group is listed for as long as one of its jobs exists. To
+	// see the different messages of a group, count its jobs by `error_message`.
 	ListErrorGroups(context.Context, *connect.Request[v1.ListErrorGroupsRequest]) (*connect.Response[v1.ListErrorGroupsResponse], error)
 	// Helps you find the cause of an error by comparing the failed jobs with completed jobs from the same queue. It
 	// returns the tag and payload values that are more common among the failed jobs, based on the latest 500 jobs of each

@@ -41,7 +41,8 @@ type StatsServiceClient interface {
 	GetThroughput(ctx context.Context, in *GetThroughputRequest, opts ...grpc.CallOption) (*GetThroughputResponse, error)
 	// Returns the activity of one queue or all queues over time, including how long jobs waited and ran.
 	GetStats(ctx context.Context, in *GetStatsRequest, opts ...grpc.CallOption) (*GetStatsResponse, error)
-	// Returns groups of similar errors, most recent first.
+	// Returns groups of similar errors, most recent first. A group is listed for as long as one of its jobs exists. To
+	// see the different messages of a group, count its jobs by `error_message`.
 	ListErrorGroups(ctx context.Context, in *ListErrorGroupsRequest, opts ...grpc.CallOption) (*ListErrorGroupsResponse, error)
 	// Helps you find the cause of an error by comparing the failed jobs with completed jobs from the same queue. It
 	// returns the tag and payload values that are more common among the failed jobs, based on the latest 500 jobs of each
@@ -120,7 +121,8 @@ type StatsServiceServer interface {
 	GetThroughput(context.Context, *GetThroughputRequest) (*GetThroughputResponse, error)
 	// Returns the activity of one queue or all queues over time, including how long jobs waited and ran.
 	GetStats(context.Context, *GetStatsRequest) (*GetStatsResponse, error)
-	// Returns groups of similar errors, most recent first.
+	// Returns groups of similar errors, most recent first. A group is listed for as long as one of its jobs exists. To
+	// see the different messages of a group, count its jobs by `error_message`.
 	ListErrorGroups(context.Context, *ListErrorGroupsRequest) (*ListErrorGroupsResponse, error)
 	// Helps you find the cause of an error by comparing the failed jobs with completed jobs from the same queue. It
 	// returns the tag and payload values that are more common among the failed jobs, based on the latest 500 jobs of each

@@ -236,7 +236,7 @@ class IterationRecord(_message.Message):
     def __init__(self, id: _Optional[int] = ..., iteration: _Optional[int] = ..., status: _Optional[int] = ..., checkpoint_json: _Optional[bytes] = ..., hold_reason: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., usage: _Optional[bytes] = ..., at_ms: _Optional[int] = ...) -> None: ...
 
 class JobFailure(_message.Message):
-    __slots__ = ("attempt", "error", "backtrace", "at_ms", "worker_id", "started_at_ms", "worker_version", "kind", "error_type")
+    __slots__ = ("attempt", "error", "backtrace", "at_ms", "worker_id", "started_at_ms", "worker_version", "kind", "error_type", "step")
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
     BACKTRACE_FIELD_NUMBER: _ClassVar[int]
@@ -246,6 +246,7 @@ class JobFailure(_message.Message):
     WORKER_VERSION_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     ERROR_TYPE_FIELD_NUMBER: _ClassVar[int]
+    STEP_FIELD_NUMBER: _ClassVar[int]
     attempt: int
     error: bytes
     backtrace: bytes
@@ -255,7 +256,8 @@ class JobFailure(_message.Message):
     worker_version: bytes
     kind: int
     error_type: bytes
-    def __init__(self, attempt: _Optional[int] = ..., error: _Optional[bytes] = ..., backtrace: _Optional[bytes] = ..., at_ms: _Optional[int] = ..., worker_id: _Optional[bytes] = ..., started_at_ms: _Optional[int] = ..., worker_version: _Optional[bytes] = ..., kind: _Optional[int] = ..., error_type: _Optional[bytes] = ...) -> None: ...
+    step: bytes
+    def __init__(self, attempt: _Optional[int] = ..., error: _Optional[bytes] = ..., backtrace: _Optional[bytes] = ..., at_ms: _Optional[int] = ..., worker_id: _Optional[bytes] = ..., started_at_ms: _Optional[int] = ..., worker_version: _Optional[bytes] = ..., kind: _Optional[int] = ..., error_type: _Optional[bytes] = ..., step: _Optional[bytes] = ...) -> None: ...
 
 class RevokedLease(_message.Message):
     __slots__ = ("parent_seq", "worker_id", "sequence", "units")

@@ -34,6 +34,7 @@ class InternalVerb(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     INTERNAL_VERB_ERASE_QUOTES: _ClassVar[InternalVerb]
     INTERNAL_VERB_CONTINUE_CALL: _ClassVar[InternalVerb]
     INTERNAL_VERB_FORGET_KEYS: _ClassVar[InternalVerb]
+    INTERNAL_VERB_REGROUP_ERRORS: _ClassVar[InternalVerb]
 INTERNAL_VERB_UNSPECIFIED: InternalVerb
 INTERNAL_VERB_BULK_START: InternalVerb
 INTERNAL_VERB_SET_API_KEY: InternalVerb
@@ -58,6 +59,7 @@ INTERNAL_VERB_FAIL_DEPENDENTS: InternalVerb
 INTERNAL_VERB_ERASE_QUOTES: InternalVerb
 INTERNAL_VERB_CONTINUE_CALL: InternalVerb
 INTERNAL_VERB_FORGET_KEYS: InternalVerb
+INTERNAL_VERB_REGROUP_ERRORS: InternalVerb
 
 class LogEntry(_message.Message):
     __slots__ = ("version", "engine_level", "log_time_ms", "commands", "clock_step_ms", "free_memory_bytes", "used_memory_bytes")

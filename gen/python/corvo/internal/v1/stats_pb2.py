@@ -18,7 +18,7 @@ _sym_db = _symbol_database.Default()
 from corvo.options.v1 import options_pb2 as corvo_dot_options_dot_v1_dot_options__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1d\x63orvo/internal/v1/stats.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\x84\x01\n\x0e\x45rrorGroupText\x12\x14\n\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n\x05words\x18\x02 \x01(\tR\x05words\x12\x16\n\x06sample\x18\x03 \x01(\tR\x06sample\x12\x12\n\x04note\x18\x04 \x01(\tR\x04note\x12\x12\n\x04kind\x18\x05 \x01(\rR\x04kind:\x06\x9a\xb5\x18\x02\x08\x01\x42\x35Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1d\x63orvo/internal/v1/stats.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\x84\x01\n\x0e\x45rrorGroupText\x12\x14\n\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n\x05words\x18\x02 \x01(\tR\x05words\x12\x16\n\x06sample\x18\x03 \x01(\tR\x06sample\x12\x12\n\x04note\x18\x04 \x01(\tR\x04note\x12\x12\n\x04kind\x18\x05 \x01(\rR\x04kind:\x06\x9a\xb5\x18\x02\x08\x01\"O\n\x14RegroupErrorsCommand\x12\x37\n\x06groups\x18\x01 \x03(\x0b\x32\x1f.corvo.internal.v1.StoredErrorsR\x06groups\"\xe7\x01\n\x0cStoredErrors\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n\x05queue\x18\x02 \x01(\tR\x05queue\x12\x12\n\x04kind\x18\x03 \x01(\rR\x04kind\x12\x12\n\x04jobs\x18\x04 \x01(\x01R\x04jobs\x12\x12\n\x04\x64\x65\x61\x64\x18\x05 \x01(\x01R\x04\x64\x65\x61\x64\x12\x19\n\x08\x66irst_ms\x18\x06 \x01(\x01R\x07\x66irstMs\x12\x17\n\x07last_ms\x18\x07 \x01(\x01R\x06lastMs\x12\x19\n\x08last_seq\x18\x08 \x01(\x01R\x07lastSeq\x12&\n\x0flast_created_ms\x18\t \x01(\x01R\rlastCreatedMsB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -30,4 +30,8 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_ERRORGROUPTEXT']._serialized_options = b'\232\265\030\002\010\001'
   _globals['_ERRORGROUPTEXT']._serialized_start=85
   _globals['_ERRORGROUPTEXT']._serialized_end=217
+  _globals['_REGROUPERRORSCOMMAND']._serialized_start=219
+  _globals['_REGROUPERRORSCOMMAND']._serialized_end=298
+  _globals['_STOREDERRORS']._serialized_start=301
+  _globals['_STOREDERRORS']._serialized_end=532
 # @@protoc_insertion_point(module_scope)

@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/bulk.proto.
  */
 export const file_corvo_v1_bulk: GenFile = /*@__PURE__*/
-  fileDesc("ChNjb3J2by92MS9idWxrLnByb3RvEghjb3J2by52MSL4AwoLQnVsa1JlcXVlc3QSGQoGYWN0aW9uGAEgASgJQgmKtRgFWAGYAQkSJgoHam9iX2lkcxgCIAMoCUIVirUYEfoBBXRva2Vu+gEGZmlsdGVyEjEKBmZpbHRlchgDIAEoCzIWLmNvcnZvLnYxLlNlYXJjaEZpbHRlckIJirUYBVAB6AEBEh4KDW1vdmVfdG9fcXVldWUYBCABKAlCB4q1GANg/wESUwoIcHJpb3JpdHkYBSABKAlCQYq1GD2KAQhjcml0aWNhbIoBBGhpZ2iKAQZub3JtYWyKAQNsb3eKAQEzigEBNIoBATWKAQE2igEBN4oBATiKAQE5Eg0KBWFzeW5jGAYgASgIEhYKBXRva2VuGGQgASgJQgeKtRgD6AEBEiQKDmV4cGVjdGVkX2NvdW50GGUgASgDQgeKtRgD6AEBSACIAQESEQoJdW5jaGFuZ2VkGGYgASgIEi0KCXNwcmVhZF9tcxhnIAEoA0IairUYFjICbXNxAAAAAAAAAAB5AAAAAHCZlEESFwoEbm90ZRh7IAEoCUIJirUYBUABYIAgEg4KBWZvcmNlGKUBIAEoCBIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIQhEKD19leHBlY3RlZF9jb3VudCL2AgoMQnVsa1Jlc3BvbnNlEhgKCGFmZmVjdGVkGAEgASgDQgaKtRgCGAESFgoGZXJyb3JzGAIgASgDQgaKtRgCGAESHwoLZHVyYXRpb25fbXMYAyABKANCCoq1GAYYATICbXMSIQoRYnVsa19vcGVyYXRpb25faWQYBCABKAlCBoq1GAJABBIOCgZzdGF0dXMYBSABKAkSFwoPZXN0aW1hdGVkX3RvdGFsGAYgASgDEhQKDHByb2dyZXNzX3VybBgHIAEoCRIWCgZxdWV1ZWQYZCABKAhCBoq1GAIgARI0Cgdza2lwcGVkGGUgAygLMiMuY29ydm8udjEuQnVsa1Jlc3BvbnNlLlNraXBwZWRFbnRyeRISCglsb2dfaW5kZXgYwAEgASgEEh8KD2RhbWFnZWRfam9iX2lkcxhmIAMoCUIGirUYAkADGi4KDFNraXBwZWRFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAM6AjgBIogBChJQcmV2aWV3QnVsa1JlcXVlc3QSGQoGYWN0aW9uGAEgASgJQgmKtRgFWAGYAQkSMwoGZmlsdGVyGAMgASgLMhYuY29ydm8udjEuU2VhcmNoRmlsdGVyQguKtRgHUAFYAegBARIOCgVmb3JjZRilASABKAgSEgoJbWluX2luZGV4GL8BIAEoBCKHAgoTUHJldmlld0J1bGtSZXNwb25zZRIVCgVjb3VudBgBIAEoA0IGirUYAhgBEhgKCGVsaWdpYmxlGAIgASgDQgaKtRgCGAESFQoFdG9rZW4YAyABKAlCBoq1GAIYARIuCgpleHBpcmVzX2F0GAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIrCgZncm91cHMYBSADKAsyEy5jb3J2by52MS5CdWxrR3JvdXBCBoq1GAIYARIWCgZzYW1wbGUYBiADKAlCBoq1GAJAAxISCglsb2dfaW5kZXgYwAEgASgEEh8KD2RhbWFnZWRfam9iX2lkcxhmIAMoCUIGirUYAkADImMKCUJ1bGtHcm91cBIVCgVxdWV1ZRgBIAEoCUIGirUYAhgBEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESFQoFY291bnQYAyABKANCBoq1GAIYARIRCglob2xkX2tpbmQYBCABKAkiPAoSR2V0QnVsa1Rhc2tSZXF1ZXN0EhIKAmlkGAEgASgJQgaKtRgCQAQSEgoJbWluX2luZGV4GL8BIAEoBCJLChNHZXRCdWxrVGFza1Jlc3BvbnNlEiAKBHRhc2sYASABKAsyEi5jb3J2by52MS5CdWxrVGFzaxISCglsb2dfaW5kZXgYwAEgASgEIq0ECghCdWxrVGFzaxIUCgJpZBgBIAEoCUIIirUYBBgBQAQSFgoGc3RhdHVzGAIgASgJQgaKtRgCGAESFgoGYWN0aW9uGAMgASgJQgaKtRgCGAESFQoFdG90YWwYBCABKANCBoq1GAIYARIZCglwcm9jZXNzZWQYBSABKANCBoq1GAIYARIYCghhZmZlY3RlZBgGIAEoA0IGirUYAhgBEhYKBmVycm9ycxgHIAEoA0IGirUYAhgBEg0KBWVycm9yGAggASgJEi4KCmNyZWF0ZWRfYXQYCSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi4KCnVwZGF0ZWRfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi8KC2ZpbmlzaGVkX2F0GAsgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgdza2lwcGVkGGQgAygLMh8uY29ydm8udjEuQnVsa1Rhc2suU2tpcHBlZEVudHJ5EhUKDW1vdmVfdG9fcXVldWUYZSABKAkSEAoIcHJpb3JpdHkYZiABKAkSEQoJcHJpbmNpcGFsGGcgASgJEgwKBG5vdGUYaCABKAkSGwoJc3ByZWFkX21zGGkgASgDQgiKtRgEMgJtcxIOCgVmb3JjZRilASABKAgaLgoMU2tpcHBlZEVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoAzoCOAEiKgoUTGlzdEJ1bGtUYXNrc1JlcXVlc3QSEgoJbWluX2luZGV4GL8BIAEoBCJWChVMaXN0QnVsa1Rhc2tzUmVzcG9uc2USKQoFdGFza3MYASADKAsyEi5jb3J2by52MS5CdWxrVGFza0IGirUYAhgBEhIKCWxvZ19pbmRleBjAASABKAQi4wEKFExpc3RCdWxrSXRlbXNSZXF1ZXN0EhIKAmlkGAEgASgJQgaKtRgCQAQSDwoHb3V0Y29tZRgCIAEoCRINCgVsaW1pdBgDIAEoBRKCAQoGY3Vyc29yGAQgASgJQnKKtRhukgEKWzAtOV17MSw5faoBXkludmFsaWQgY3Vyc29yICU6IHBhc3MgdGhlIHZhbHVlIGZyb20gdGhlIHByZXZpb3VzIHJlc3BvbnNlLCBvciBvbWl0IGl0IHRvIGdldCB0aGUgZmlyc3QgcGFnZS4SEgoJbWluX2luZGV4GL8BIAEoBCJtChVMaXN0QnVsa0l0ZW1zUmVzcG9uc2USMAoFaXRlbXMYASADKAsyGS5jb3J2by52MS5CdWxrSXRlbU91dGNvbWVCBoq1GAIYARIOCgZjdXJzb3IYAiABKAkSEgoJbG9nX2luZGV4GMABIAEoBCJCCg9CdWxrSXRlbU91dGNvbWUSFgoGam9iX2lkGAEgASgJQgaKtRgCGAESFwoHb3V0Y29tZRgCIAEoCUIGirUYAhgBImQKFUNhbmNlbEJ1bGtUYXNrUmVxdWVzdBIWCgJpZBgBIAEoCUIKirUYBkAEWAFgQBIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIjAKFkNhbmNlbEJ1bGtUYXNrUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiKgoUV2F0Y2hCdWxrVGFza1JlcXVlc3QSEgoCaWQYASABKAlCBoq1GAJABCJHChVXYXRjaEJ1bGtUYXNrUmVzcG9uc2USDAoEdHlwZRgBIAEoCRIgCgR0YXNrGAIgASgLMhIuY29ydm8udjEuQnVsa1Rhc2sy4gcKC0J1bGtTZXJ2aWNlEoMBCgRCdWxrEhUuY29ydm8udjEuQnVsa1JlcXVlc3QaFi5jb3J2by52MS5CdWxrUmVzcG9uc2UiTJK1GBcSBnF1ZXVlZBjKATIKQlVMS19FUlJPUqK1GBEKBGpvYnMSBXdyaXRlGAYgA4LT5JMCFjoBKiIRL2FwaS92MS9qb2JzL2J1bGsSlwEKC1ByZXZpZXdCdWxrEhwuY29ydm8udjEuUHJldmlld0J1bGtSZXF1ZXN0Gh0uY29ydm8udjEuUHJldmlld0J1bGtSZXNwb25zZSJLkAIBkrUYDDIKQlVMS19FUlJPUqK1GBAKBGpvYnMSBHJlYWQYBiADgtPkkwIeOgEqIhkvYXBpL3YxL2pvYnMvYnVsay9wcmV2aWV3EoIBCgtHZXRCdWxrVGFzaxIcLmNvcnZvLnYxLkdldEJ1bGtUYXNrUmVxdWVzdBodLmNvcnZvLnYxLkdldEJ1bGtUYXNrUmVzcG9uc2UiNpACAaK1GBAKBGJ1bGsSBHJlYWQYAyAEgtPkkwIZYgR0YXNrEhEvYXBpL3YxL2J1bGsve2lkfRKEAQoNTGlzdEJ1bGtUYXNrcxIeLmNvcnZvLnYxLkxpc3RCdWxrVGFza3NSZXF1ZXN0Gh8uY29ydm8udjEuTGlzdEJ1bGtUYXNrc1Jlc3BvbnNlIjKQAgGitRgQCgRidWxrEgRyZWFkGAMgBILT5JMCFWIFdGFza3MSDC9hcGkvdjEvYnVsaxKIAQoNTGlzdEJ1bGtJdGVtcxIeLmNvcnZvLnYxLkxpc3RCdWxrSXRlbXNSZXF1ZXN0Gh8uY29ydm8udjEuTGlzdEJ1bGtJdGVtc1Jlc3BvbnNlIjaQAgGitRgQCgRidWxrEgRyZWFkGAMgBILT5JMCGRIXL2FwaS92MS9idWxrL3tpZH0vaXRlbXMSsQEKDkNhbmNlbEJ1bGtUYXNrEh8uY29ydm8udjEuQ2FuY2VsQnVsa1Rhc2tSZXF1ZXN0GiAuY29ydm8udjEuQ2FuY2VsQnVsa1Rhc2tSZXNwb25zZSJckrUYDDIKQlVMS19FUlJPUqK1GBIKBGJ1bGsSBmNhbmNlbBgGIASqtRgPCCsSC2J1bGtfY2FuY2VsgtPkkwIdOgEqIhgvYXBpL3YxL2J1bGsve2lkfS9jYW5jZWwSaAoNV2F0Y2hCdWxrVGFzaxIeLmNvcnZvLnYxLldhdGNoQnVsa1Rhc2tSZXF1ZXN0Gh8uY29ydm8udjEuV2F0Y2hCdWxrVGFza1Jlc3BvbnNlIhSitRgQCgRidWxrEgRyZWFkGAMgBDABQilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_search, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChNjb3J2by92MS9idWxrLnByb3RvEghjb3J2by52MSL4AwoLQnVsa1JlcXVlc3QSGQoGYWN0aW9uGAEgASgJQgmKtRgFWAGYAQkSJgoHam9iX2lkcxgCIAMoCUIVirUYEfoBBXRva2Vu+gEGZmlsdGVyEjEKBmZpbHRlchgDIAEoCzIWLmNvcnZvLnYxLlNlYXJjaEZpbHRlckIJirUYBVAB6AEBEh4KDW1vdmVfdG9fcXVldWUYBCABKAlCB4q1GANg/wESUwoIcHJpb3JpdHkYBSABKAlCQYq1GD2KAQhjcml0aWNhbIoBBGhpZ2iKAQZub3JtYWyKAQNsb3eKAQEzigEBNIoBATWKAQE2igEBN4oBATiKAQE5Eg0KBWFzeW5jGAYgASgIEhYKBXRva2VuGGQgASgJQgeKtRgD6AEBEiQKDmV4cGVjdGVkX2NvdW50GGUgASgDQgeKtRgD6AEBSACIAQESEQoJdW5jaGFuZ2VkGGYgASgIEi0KCXNwcmVhZF9tcxhnIAEoA0IairUYFjICbXNxAAAAAAAAAAB5AAAAAHCZlEESFwoEbm90ZRh7IAEoCUIJirUYBUABYIAgEg4KBWZvcmNlGKUBIAEoCBIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIQhEKD19leHBlY3RlZF9jb3VudCL2AgoMQnVsa1Jlc3BvbnNlEhgKCGFmZmVjdGVkGAEgASgDQgaKtRgCGAESFgoGZXJyb3JzGAIgASgDQgaKtRgCGAESHwoLZHVyYXRpb25fbXMYAyABKANCCoq1GAYYATICbXMSIQoRYnVsa19vcGVyYXRpb25faWQYBCABKAlCBoq1GAJABBIOCgZzdGF0dXMYBSABKAkSFwoPZXN0aW1hdGVkX3RvdGFsGAYgASgDEhQKDHByb2dyZXNzX3VybBgHIAEoCRIWCgZxdWV1ZWQYZCABKAhCBoq1GAIgARI0Cgdza2lwcGVkGGUgAygLMiMuY29ydm8udjEuQnVsa1Jlc3BvbnNlLlNraXBwZWRFbnRyeRISCglsb2dfaW5kZXgYwAEgASgEEh8KD2RhbWFnZWRfam9iX2lkcxhmIAMoCUIGirUYAkADGi4KDFNraXBwZWRFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAM6AjgBIogBChJQcmV2aWV3QnVsa1JlcXVlc3QSGQoGYWN0aW9uGAEgASgJQgmKtRgFWAGYAQkSMwoGZmlsdGVyGAMgASgLMhYuY29ydm8udjEuU2VhcmNoRmlsdGVyQguKtRgHUAFYAegBARIOCgVmb3JjZRilASABKAgSEgoJbWluX2luZGV4GL8BIAEoBCK8AgoTUHJldmlld0J1bGtSZXNwb25zZRIVCgVjb3VudBgBIAEoA0IGirUYAhgBEhgKCGVsaWdpYmxlGAIgASgDQgaKtRgCGAESFQoFdG9rZW4YAyABKAlCBoq1GAIYARIuCgpleHBpcmVzX2F0GAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIrCgZncm91cHMYBSADKAsyEy5jb3J2by52MS5CdWxrR3JvdXBCBoq1GAIYARIWCgZzYW1wbGUYBiADKAlCBoq1GAJAAxISCglsb2dfaW5kZXgYwAEgASgEEh8KD2RhbWFnZWRfam9iX2lkcxhmIAMoCUIGirUYAkADEjMKDmVycm9yX21lc3NhZ2VzGPABIAMoCzIaLmNvcnZvLnYxLkJ1bGtFcnJvck1lc3NhZ2UiQgoQQnVsa0Vycm9yTWVzc2FnZRIXCgdtZXNzYWdlGAEgASgJQgaKtRgCGAESFQoFY291bnQYAiABKANCBoq1GAIYASJjCglCdWxrR3JvdXASFQoFcXVldWUYASABKAlCBoq1GAIYARIVCgVzdGF0ZRgCIAEoCUIGirUYAhgBEhUKBWNvdW50GAMgASgDQgaKtRgCGAESEQoJaG9sZF9raW5kGAQgASgJIjwKEkdldEJ1bGtUYXNrUmVxdWVzdBISCgJpZBgBIAEoCUIGirUYAkAEEhIKCW1pbl9pbmRleBi/ASABKAQiSwoTR2V0QnVsa1Rhc2tSZXNwb25zZRIgCgR0YXNrGAEgASgLMhIuY29ydm8udjEuQnVsa1Rhc2sSEgoJbG9nX2luZGV4GMABIAEoBCKtBAoIQnVsa1Rhc2sSFAoCaWQYASABKAlCCIq1GAQYAUAEEhYKBnN0YXR1cxgCIAEoCUIGirUYAhgBEhYKBmFjdGlvbhgDIAEoCUIGirUYAhgBEhUKBXRvdGFsGAQgASgDQgaKtRgCGAESGQoJcHJvY2Vzc2VkGAUgASgDQgaKtRgCGAESGAoIYWZmZWN0ZWQYBiABKANCBoq1GAIYARIWCgZlcnJvcnMYByABKANCBoq1GAIYARINCgVlcnJvchgIIAEoCRIuCgpjcmVhdGVkX2F0GAkgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgp1cGRhdGVkX2F0GAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIvCgtmaW5pc2hlZF9hdBgLIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoHc2tpcHBlZBhkIAMoCzIfLmNvcnZvLnYxLkJ1bGtUYXNrLlNraXBwZWRFbnRyeRIVCg1tb3ZlX3RvX3F1ZXVlGGUgASgJEhAKCHByaW9yaXR5GGYgASgJEhEKCXByaW5jaXBhbBhnIAEoCRIMCgRub3RlGGggASgJEhsKCXNwcmVhZF9tcxhpIAEoA0IIirUYBDICbXMSDgoFZm9yY2UYpQEgASgIGi4KDFNraXBwZWRFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAM6AjgBIioKFExpc3RCdWxrVGFza3NSZXF1ZXN0EhIKCW1pbl9pbmRleBi/ASABKAQiVgoVTGlzdEJ1bGtUYXNrc1Jlc3BvbnNlEikKBXRhc2tzGAEgAygLMhIuY29ydm8udjEuQnVsa1Rhc2tCBoq1GAIYARISCglsb2dfaW5kZXgYwAEgASgEIuMBChRMaXN0QnVsa0l0ZW1zUmVxdWVzdBISCgJpZBgBIAEoCUIGirUYAkAEEg8KB291dGNvbWUYAiABKAkSDQoFbGltaXQYAyABKAUSggEKBmN1cnNvchgEIAEoCUJyirUYbpIBClswLTldezEsOX2qAV5JbnZhbGlkIGN1cnNvciAlOiBwYXNzIHRoZSB2YWx1ZSBmcm9tIHRoZSBwcmV2aW91cyByZXNwb25zZSwgb3Igb21pdCBpdCB0byBnZXQgdGhlIGZpcnN0IHBhZ2UuEhIKCW1pbl9pbmRleBi/ASABKAQibQoVTGlzdEJ1bGtJdGVtc1Jlc3BvbnNlEjAKBWl0ZW1zGAEgAygLMhkuY29ydm8udjEuQnVsa0l0ZW1PdXRjb21lQgaKtRgCGAESDgoGY3Vyc29yGAIgASgJEhIKCWxvZ19pbmRleBjAASABKAQiQgoPQnVsa0l0ZW1PdXRjb21lEhYKBmpvYl9pZBgBIAEoCUIGirUYAhgBEhcKB291dGNvbWUYAiABKAlCBoq1GAIYASJkChVDYW5jZWxCdWxrVGFza1JlcXVlc3QSFgoCaWQYASABKAlCCoq1GAZABFgBYEASGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIwChZDYW5jZWxCdWxrVGFza1Jlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIioKFFdhdGNoQnVsa1Rhc2tSZXF1ZXN0EhIKAmlkGAEgASgJQgaKtRgCQAQiRwoVV2F0Y2hCdWxrVGFza1Jlc3BvbnNlEgwKBHR5cGUYASABKAkSIAoEdGFzaxgCIAEoCzISLmNvcnZvLnYxLkJ1bGtUYXNrMuIHCgtCdWxrU2VydmljZRKDAQoEQnVsaxIVLmNvcnZvLnYxLkJ1bGtSZXF1ZXN0GhYuY29ydm8udjEuQnVsa1Jlc3BvbnNlIkyStRgXEgZxdWV1ZWQYygEyCkJVTEtfRVJST1KitRgRCgRqb2JzEgV3cml0ZRgGIAOC0+STAhY6ASoiES9hcGkvdjEvam9icy9idWxrEpcBCgtQcmV2aWV3QnVsaxIcLmNvcnZvLnYxLlByZXZpZXdCdWxrUmVxdWVzdBodLmNvcnZvLnYxLlByZXZpZXdCdWxrUmVzcG9uc2UiS5ACAZK1GAwyCkJVTEtfRVJST1KitRgQCgRqb2JzEgRyZWFkGAYgA4LT5JMCHjoBKiIZL2FwaS92MS9qb2JzL2J1bGsvcHJldmlldxKCAQoLR2V0QnVsa1Rhc2sSHC5jb3J2by52MS5HZXRCdWxrVGFza1JlcXVlc3QaHS5jb3J2by52MS5HZXRCdWxrVGFza1Jlc3BvbnNlIjaQAgGitRgQCgRidWxrEgRyZWFkGAMgBILT5JMCGWIEdGFzaxIRL2FwaS92MS9idWxrL3tpZH0ShAEKDUxpc3RCdWxrVGFza3MSHi5jb3J2by52MS5MaXN0QnVsa1Rhc2tzUmVxdWVzdBofLmNvcnZvLnYxLkxpc3RCdWxrVGFza3NSZXNwb25zZSIykAIBorUYEAoEYnVsaxIEcmVhZBgDIASC0+STAhViBXRhc2tzEgwvYXBpL3YxL2J1bGsSiAEKDUxpc3RCdWxrSXRlbXMSHi5jb3J2by52MS5MaXN0QnVsa0l0ZW1zUmVxdWVzdBofLmNvcnZvLnYxLkxpc3RCdWxrSXRlbXNSZXNwb25zZSI2kAIBorUYEAoEYnVsaxIEcmVhZBgDIASC0+STAhkSFy9hcGkvdjEvYnVsay97aWR9L2l0ZW1zErEBCg5DYW5jZWxCdWxrVGFzaxIfLmNvcnZvLnYxLkNhbmNlbEJ1bGtUYXNrUmVxdWVzdBogLmNvcnZvLnYxLkNhbmNlbEJ1bGtUYXNrUmVzcG9uc2UiXJK1GAwyCkJVTEtfRVJST1KitRgSCgRidWxrEgZjYW5jZWwYBiAEqrUYDwgrEgtidWxrX2NhbmNlbILT5JMCHToBKiIYL2FwaS92MS9idWxrL3tpZH0vY2FuY2VsEmgKDVdhdGNoQnVsa1Rhc2sSHi5jb3J2by52MS5XYXRjaEJ1bGtUYXNrUmVxdWVzdBofLmNvcnZvLnYxLldhdGNoQnVsa1Rhc2tSZXNwb25zZSIUorUYEAoEYnVsaxIEcmVhZBgDIAQwAUIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_search, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * The parameters of `Bulk`.
@@ -347,6 +347,14 @@ export type PreviewBulkResponse = Message<"corvo.v1.PreviewBulkResponse"> & {
    * @generated from field: repeated string damaged_job_ids = 102;
    */
   damagedJobIds: string[];
+
+  /**
+   * If the filter names an error group, the five most frequent messages of the matching jobs' last errors. Pass one of
+   * them as the filter's `error_message` to select only its jobs.
+   *
+   * @generated from field: repeated corvo.v1.BulkErrorMessage error_messages = 240;
+   */
+  errorMessages: BulkErrorMessage[];
 };
 
 /**
@@ -355,6 +363,34 @@ export type PreviewBulkResponse = Message<"corvo.v1.PreviewBulkResponse"> & {
  */
 export const PreviewBulkResponseSchema: GenMessage<PreviewBulkResponse> = /*@__PURE__*/
   messageDesc(file_corvo_v1_bulk, 3);
+
+/**
+ * The matching jobs whose last errors have the same message.
+ *
+ * @generated from message corvo.v1.BulkErrorMessage
+ */
+export type BulkErrorMessage = Message<"corvo.v1.BulkErrorMessage"> & {
+  /**
+   * The message, on one line and cut after 500 characters.
+   *
+   * @generated from field: string message = 1;
+   */
+  message: string;
+
+  /**
+   * The number of jobs. For a very large group, it covers only the jobs that could be counted within half a second.
+   *
+   * @generated from field: int64 count = 2;
+   */
+  count: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.BulkErrorMessage.
+ * Use `create(BulkErrorMessageSchema)` to create a new message.
+ */
+export const BulkErrorMessageSchema: GenMessage<BulkErrorMessage> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_bulk, 4);
 
 /**
  * The matching jobs that share a queue, a state and the reason why they wait.
@@ -397,7 +433,7 @@ export type BulkGroup = Message<"corvo.v1.BulkGroup"> & {
  * Use `create(BulkGroupSchema)` to create a new message.
  */
 export const BulkGroupSchema: GenMessage<BulkGroup> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 4);
+  messageDesc(file_corvo_v1_bulk, 5);
 
 /**
  * The parameters of `GetBulkTask`.
@@ -427,7 +463,7 @@ export type GetBulkTaskRequest = Message<"corvo.v1.GetBulkTaskRequest"> & {
  * Use `create(GetBulkTaskRequestSchema)` to create a new message.
  */
 export const GetBulkTaskRequestSchema: GenMessage<GetBulkTaskRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 5);
+  messageDesc(file_corvo_v1_bulk, 6);
 
 /**
  * The result of `GetBulkTask`.
@@ -455,7 +491,7 @@ export type GetBulkTaskResponse = Message<"corvo.v1.GetBulkTaskResponse"> & {
  * Use `create(GetBulkTaskResponseSchema)` to create a new message.
  */
 export const GetBulkTaskResponseSchema: GenMessage<GetBulkTaskResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 6);
+  messageDesc(file_corvo_v1_bulk, 7);
 
 /**
  * A bulk action that runs in the background.
@@ -596,7 +632,7 @@ export type BulkTask = Message<"corvo.v1.BulkTask"> & {
  * Use `create(BulkTaskSchema)` to create a new message.
  */
 export const BulkTaskSchema: GenMessage<BulkTask> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 7);
+  messageDesc(file_corvo_v1_bulk, 8);
 
 /**
  * The parameters of `ListBulkTasks`.
@@ -619,7 +655,7 @@ export type ListBulkTasksRequest = Message<"corvo.v1.ListBulkTasksRequest"> & {
  * Use `create(ListBulkTasksRequestSchema)` to create a new message.
  */
 export const ListBulkTasksRequestSchema: GenMessage<ListBulkTasksRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 8);
+  messageDesc(file_corvo_v1_bulk, 9);
 
 /**
  * The result of `ListBulkTasks`.
@@ -647,7 +683,7 @@ export type ListBulkTasksResponse = Message<"corvo.v1.ListBulkTasksResponse"> & 
  * Use `create(ListBulkTasksResponseSchema)` to create a new message.
  */
 export const ListBulkTasksResponseSchema: GenMessage<ListBulkTasksResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 9);
+  messageDesc(file_corvo_v1_bulk, 10);
 
 /**
  * The parameters of `ListBulkItems`.
@@ -699,7 +735,7 @@ export type ListBulkItemsRequest = Message<"corvo.v1.ListBulkItemsRequest"> & {
  * Use `create(ListBulkItemsRequestSchema)` to create a new message.
  */
 export const ListBulkItemsRequestSchema: GenMessage<ListBulkItemsRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 10);
+  messageDesc(file_corvo_v1_bulk, 11);
 
 /**
  * The result of `ListBulkItems`.
@@ -735,7 +771,7 @@ export type ListBulkItemsResponse = Message<"corvo.v1.ListBulkItemsResponse"> & 
  * Use `create(ListBulkItemsResponseSchema)` to create a new message.
  */
 export const ListBulkItemsResponseSchema: GenMessage<ListBulkItemsResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 11);
+  messageDesc(file_corvo_v1_bulk, 12);
 
 /**
  * What a background task did to one job.
@@ -765,7 +801,7 @@ export type BulkItemOutcome = Message<"corvo.v1.BulkItemOutcome"> & {
  * Use `create(BulkItemOutcomeSchema)` to create a new message.
  */
 export const BulkItemOutcomeSchema: GenMessage<BulkItemOutcome> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 12);
+  messageDesc(file_corvo_v1_bulk, 13);
 
 /**
  * The parameters of `CancelBulkTask`.
@@ -802,7 +838,7 @@ export type CancelBulkTaskRequest = Message<"corvo.v1.CancelBulkTaskRequest"> & 
  * Use `create(CancelBulkTaskRequestSchema)` to create a new message.
  */
 export const CancelBulkTaskRequestSchema: GenMessage<CancelBulkTaskRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 13);
+  messageDesc(file_corvo_v1_bulk, 14);
 
 /**
  * The result of `CancelBulkTask`.
@@ -823,7 +859,7 @@ export type CancelBulkTaskResponse = Message<"corvo.v1.CancelBulkTaskResponse"> 
  * Use `create(CancelBulkTaskResponseSchema)` to create a new message.
  */
 export const CancelBulkTaskResponseSchema: GenMessage<CancelBulkTaskResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 14);
+  messageDesc(file_corvo_v1_bulk, 15);
 
 /**
  * The parameters of `WatchBulkTask`.
@@ -844,7 +880,7 @@ export type WatchBulkTaskRequest = Message<"corvo.v1.WatchBulkTaskRequest"> & {
  * Use `create(WatchBulkTaskRequestSchema)` to create a new message.
  */
 export const WatchBulkTaskRequestSchema: GenMessage<WatchBulkTaskRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 15);
+  messageDesc(file_corvo_v1_bulk, 16);
 
 /**
  * An update on a background task's progress.
@@ -872,7 +908,7 @@ export type WatchBulkTaskResponse = Message<"corvo.v1.WatchBulkTaskResponse"> & 
  * Use `create(WatchBulkTaskResponseSchema)` to create a new message.
  */
 export const WatchBulkTaskResponseSchema: GenMessage<WatchBulkTaskResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_bulk, 16);
+  messageDesc(file_corvo_v1_bulk, 17);
 
 /**
  * Applies one action, such as a retry or a deletion, to many jobs. Corvo selects all the jobs first, and then treats

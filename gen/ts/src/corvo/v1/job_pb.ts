@@ -103,7 +103,7 @@ export type JobError = Message<"corvo.v1.JobError"> & {
   kind: FailureKind;
 
   /**
-   * The name of the error's class, if the worker sent one. Django's workers do.
+   * The name of the error's class, if the worker sent one. The TypeScript and Python SDKs do.
    *
    * @generated from field: string error_type = 104;
    */

@@ -4,13 +4,14 @@ import { useQuery } from "@connectrpc/connect-query";
 import { type BulkGroup, BulkService, type PreviewBulkResponse } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { type JobSummary, SearchFilterSchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import { whereFilter } from "@corvo/sdk/where";
-import { useMemo, useRef, useState } from "react";
+import { type ReactNode, useMemo, useRef, useState } from "react";
 import { serverNow } from "../../api/server-status.js";
 import { DamagedJobs } from "../../components/damaged-jobs.js";
 import { Dialog } from "../../components/dialog.js";
 import { Failed } from "../../components/panel-state.js";
 import { Link } from "../../router/link.js";
 import { jobsWhere } from "../../words/addresses.js";
+import { withErrorMessage } from "../../words/conditions.js";
 import { count, exact } from "../../words/numbers.js";
 import { clock } from "../../words/time.js";
 import { actionWords, type BulkAction } from "./actions.js";
@@ -37,20 +38,30 @@ export interface PlanProps {
 /** Previews a bulk action, then applies it to exactly the jobs that were counted. */
 export function PlanDialog({ scope, ...given }: PlanProps) {
   const [force, onForce] = useState(false);
+  const [message, onMessage] = useState("");
   const props = { ...given, force, onForce };
-  if ("query" in scope) return <Matching {...props} {...scope} />;
+  if ("query" in scope) {
+    const query = withErrorMessage(scope.query, message);
+    return <Matching key={message} {...props} {...scope} query={query} message={message} onMessage={onMessage} />;
+  }
   const { action } = props;
   if (action === "approve" || action === "reject") return <DecideDialog {...props} {...scope} action={action} />;
   const jobIds = scope.selected.map(({ id }) => id);
   return <Plan {...props} jobs={jobIds.length} request={{ jobIds }} again={{ jobIds }} />;
 }
 
-interface MatchingProps extends Omit<PlanProps, "scope">, Matches {
+/** The message of an error group to which the person has narrowed the action, or an empty string. */
+interface Narrowing {
+  message: string;
+  onMessage(message: string): void;
+}
+
+interface MatchingProps extends Omit<PlanProps, "scope">, Matches, Narrowing {
   force: boolean;
   onForce(force: boolean): void;
 }
 
-function Matching({ query, nowMs, ...props }: MatchingProps) {
+function Matching({ query, nowMs, message, onMessage, ...props }: MatchingProps) {
   const filter = useMemo(
     () => fromJson(SearchFilterSchema, whereFilter(query, nowMs ?? serverNow()) as JsonObject),
     [query, nowMs],
@@ -81,7 +92,9 @@ function Matching({ query, nowMs, ...props }: MatchingProps) {
       steps={
         data && (
           <>
-            <Counted preview={data} action={props.action} query={query} />
+            <Counted preview={data} action={props.action} query={query}>
+              <ErrorMessages preview={data} message={message} onMessage={onMessage} />
+            </Counted>
             {canTry && (
               <li className={tried ? "done" : "next"}>
                 <h3>
@@ -104,8 +117,51 @@ const groupsShown = 4;
 const stateText = ({ state, holdKind }: BulkGroup): string =>
   [state.replace("_", " "), holdKind].filter(Boolean).join(", ");
 
+/** Lists the messages of an error group, and lets the person narrow the action to one of them. */
+function ErrorMessages({ preview, message, onMessage }: Narrowing & { preview: PreviewBulkResponse }) {
+  const { errorMessages } = preview;
+  const others = errorMessages.reduce((left, { count: jobs }) => left - jobs, preview.count);
+  if (errorMessages.length === 0 && message === "") return null;
+  return (
+    <ul className="messages" aria-label="Error messages">
+      {errorMessages.map(({ message: text, count: jobs }) => (
+        <li key={text}>
+          <span>{text || "(no text)"}</span>
+          <span className="n">{exact(jobs)}</span>
+          {errorMessages.length > 1 && text !== "" && (
+            <button
+              type="button"
+              className="btn quiet"
+              aria-label={`Only these: ${text}`}
+              onClick={() => onMessage(text)}
+            >
+              Only these
+            </button>
+          )}
+        </li>
+      ))}
+      {others > 0n && <li className="muted">and {count(others, "more job")}</li>}
+      {message !== "" && (
+        <li>
+          <span className="muted">Jobs with other messages are left out.</span>
+          <button type="button" className="btn quiet" onClick={() => onMessage("")}>
+            Include all
+          </button>
+        </li>
+      )}
+    </ul>
+  );
+}
+
+interface CountedProps {
+  preview: PreviewBulkResponse;
+  action: BulkAction;
+  query: string;
+  children: ReactNode;
+}
+
 /** Shows the jobs that the preview has found. */
-function Counted({ preview, action, query }: { preview: PreviewBulkResponse; action: BulkAction; query: string }) {
+function Counted({ preview, action, query, children }: CountedProps) {
   const at = useRef(serverNow()).current;
   const { count: found, eligible, groups } = preview;
   return (
@@ -149,6 +205,7 @@ function Counted({ preview, action, query }: { preview: PreviewBulkResponse; act
           )}
         </ul>
       )}
+      {children}
       <DamagedJobs ids={preview.damagedJobIds} />
       <p className="muted">
         Only these jobs are affected. Jobs that change before you confirm are skipped.{" "}

@@ -4,7 +4,7 @@ import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { type ErrorFact, type ErrorGroup, StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
-import { type FormEvent, useState } from "react";
+import { type FormEvent, useEffect, useRef, useState } from "react";
 import { call } from "../../api/call.js";
 import { useSession } from "../../api/session.js";
 import { corvo } from "../../api/shell.js";
@@ -25,6 +25,7 @@ import { exact } from "../../words/numbers.js";
 import { failureWords } from "../../words/workflows.js";
 import { actionText, type BulkAction } from "../bulk/actions.js";
 import { PlanDialog } from "../bulk/plan-dialog.js";
+import { Messages } from "./messages.js";
 
 const { bulk } = BulkService.method;
 const { setErrorGroup } = StatsService.method;
@@ -41,7 +42,12 @@ function useStillDead(group: ErrorGroup): bigint {
 }
 
 /** The details of an error group: its latest error and the actions for its dead jobs. */
-export function Cause({ group }: { group: ErrorGroup }) {
+export function Cause({ group, isChosen }: { group: ErrorGroup; isChosen: boolean }) {
+  const details = useRef<HTMLElement>(null);
+  // The details follow the list, which can be longer than the screen.
+  useEffect(() => {
+    if (isChosen) details.current?.scrollIntoView({ block: "nearest" });
+  }, [isChosen]);
   const [action, setAction] = useState<BulkAction>();
   const dead = `error_group:${group.id} state:dead`;
   const stillDead = useStillDead(group);
@@ -49,8 +55,9 @@ export function Cause({ group }: { group: ErrorGroup }) {
   const canResolve = none !== undefined && group.state !== "resolved";
   return (
     <>
-      <section className="band act-first" aria-label="Selected error">
+      <section ref={details} className="band act-first" aria-label="Selected error">
         <div className="w4">
+          <Messages group={group.id} />
           <Differences group={group} />
         </div>
         <div className="w2">

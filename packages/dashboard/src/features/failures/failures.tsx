@@ -64,7 +64,7 @@ export default function FailuresPage() {
       {groups === undefined || shown === undefined ? (
         <LoadingLive needs={[StatsService.method.listErrorGroups]} />
       ) : groups.length === 0 ? (
-        <Empty title="No failures">When jobs fail, their errors appear here, grouped by message.</Empty>
+        <Empty title="No failures">When jobs fail, their errors appear here, grouped by cause.</Empty>
       ) : shown.length === 0 ? (
         <Empty title="No errors match these filters">
           Change the state or time filter to see {count(groups.length, "other error")}.
@@ -89,7 +89,7 @@ function Causes({ groups, chosen }: { groups: readonly ErrorGroup[]; chosen: str
         idOf={({ id }) => id}
         selected={new Set([current.id])}
       />
-      <Cause key={current.id} group={current} />
+      <Cause key={current.id} group={current} isChosen={current.id === chosen} />
     </>
   );
 }
@@ -123,9 +123,9 @@ const columns: Column<ErrorGroup>[] = [
     title: "Error",
     phone: 1,
     className: "name",
-    cell: ({ id, sample }) => (
-      <Link to={withQuery("failures", { group: id })}>
-        <CauseText sample={sample} />
+    cell: (group) => (
+      <Link to={withQuery("failures", { group: group.id })}>
+        <CauseText group={group} />
       </Link>
     ),
   },

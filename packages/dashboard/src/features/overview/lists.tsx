@@ -102,10 +102,10 @@ export function RecentErrors() {
         {
           title: "Recent errors",
           phone: 1,
-          cell: ({ id, sample }) => (
-            <Link className="state s-dead" to={withQuery("failures", { group: id })}>
+          cell: (group) => (
+            <Link className="state s-dead" to={withQuery("failures", { group: group.id })}>
               <Icon name="dead" />
-              <CauseText sample={sample} />
+              <CauseText group={group} />
             </Link>
           ),
         },

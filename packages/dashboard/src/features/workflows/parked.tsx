@@ -71,6 +71,11 @@ export function Parked({ queue, parked }: { queue: string; parked: bigint }) {
             <Link className="t-12 link" to={jobsWhere(all)}>
               View jobs
             </Link>
+            {rows.length > 1 && (
+              <ActionButton method={BulkService.method.bulk} icon="retrying" onClick={() => setRetried(all)}>
+                Retry all
+              </ActionButton>
+            )}
           </div>
           {counted.error ? (
             <Failed error={counted.error} />
@@ -97,7 +102,7 @@ const columns: Column<Row>[] = [
     className: "name",
     cell: ({ group, query }) => (
       <Link to={jobsWhere(query)} title={group?.sample}>
-        <CauseText sample={group?.sample ?? "Unlisted error"} />
+        {group ? <CauseText group={group} /> : "Unlisted error"}
       </Link>
     ),
   },

@@ -1,31 +1,25 @@
-// Groups the failures of each queue by their kind and similar messages. An operator can mute or resolve a group and add a note.
+// Counts the failures of each queue by their cause. An operator can mute or resolve a group and add a note.
 
-import { ErrorGroupTextReader } from "@corvo/gen/corvo/internal/v1/stats_fast.js";
-import { ErrorGroupTextSchema } from "@corvo/gen/corvo/internal/v1/stats_pb.js";
+import { RegroupErrorsCommandSchema } from "@corvo/gen/corvo/internal/v1/stats_pb.js";
 import type { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
-import { errorCause, errorWords, formatJobId, refuse } from "@corvo/protocol";
-import { command, defineFeature, perEngine } from "../../core/feature.js";
-import { findOldest, hasRoomFor } from "../../core/quotas.js";
+import { errorCause, formatJobId, refuse, Verb } from "@corvo/protocol";
+import { command, defineFeature, internalCommand, perEngine } from "../../core/feature.js";
+import type { Failure } from "../../core/hooks.js";
+import { findOldest } from "../../core/quotas.js";
 import { findVisible, visibleRows } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { type AnyRow, defineTable, type RowIn } from "../../core/table.js";
 import { textOf } from "../../core/tables/bytes.js";
-import { ownNameFor } from "../../core/tenant.js";
+import { type Group, groups, hasRoomForGroup, queueOf, sampleOf, states } from "./groups.js";
+import { groupOfLevel1, hasErrorsToRegroup, regroup } from "./level-1.js";
 import { ErrorTrends } from "./trends.js";
-
-declare module "../../core/state.js" {
-  interface EngineOptions {
-    /** Beyond this number of error groups, a namespace's oldest is removed. See `hasRoomFor`. The default is 10,000. */
-    errorGroupsMax?: number;
-  }
-}
 
 /** A group of similar errors in one queue. */
 export interface ErrorGroupRecord {
   id: string;
   queue: string;
   kind: FailureKind;
+  /** This and `sample` are empty from engine level 2 on. */
   words: string;
   sample: string;
   failures: number;
@@ -33,6 +27,7 @@ export interface ErrorGroupRecord {
   firstMs: number;
   lastMs: number;
   lastJobId: string;
+  lastSeq: number;
   /**
    * The failed attempts in each of the last 48 half hours, oldest first. It is empty if there were none since this node
    * started.
@@ -43,21 +38,7 @@ export interface ErrorGroupRecord {
   note: string;
 }
 
-const states = ["open", "muted", "resolved"];
-const sampleCharsMax = 500;
-/** The key is the group's ID. `state` is an index into `states`, and `stateSetMs` is when an operator chose it. */
-const groups = defineTable({
-  kind: 11,
-  owner: "namespace",
-  unmetered: true,
-  value: ErrorGroupTextSchema,
-  numbers: ["failures", "dead", "firstMs", "lastMs", "lastSeq", "lastCreatedMs", "stateSetMs"],
-  integers: ["state"],
-  allows: (s, tenant, group): boolean => tenant.inScope?.(ownNameFor(s, tenant, queueOf(group))) ?? true,
-});
-type Group = RowIn<typeof groups>;
 const trends = perEngine(() => new ErrorTrends());
-const reader = new ErrorGroupTextReader();
 
 export const errorGroups = defineFeature({
   tables: [groups],
@@ -69,7 +50,9 @@ export const errorGroups = defineFeature({
       if (note !== undefined) group.save({ ...group.load(), note });
       return { status: "ok" };
     }),
+    internalCommand(Verb.REGROUP_ERRORS, RegroupErrorsCommandSchema, regroup),
   ],
+  properties: { hasErrorsToRegroup },
   queries: {
     /** Returns the groups of the queues that `isWanted` accepts by their full names, the most recent first. */
     errorGroups(
@@ -89,17 +72,13 @@ export const errorGroups = defineFeature({
     },
   },
   hooks: {
-    attemptFailed(s, job, { name, namespace }, error, kind) {
-      const text = startOf(error);
-      const words = errorWords(text);
-      const sample = text.slice(0, sampleCharsMax);
-      const id = errorCause(name, kind, words);
+    attemptFailed(s, job, { name, namespace }, failure) {
+      const { id, words, sample } = groupOf(s, name, failure);
       let group = groups.find(s, namespace, id);
       if (group !== undefined && queueOf(group) !== name) return; // A worker can craft an error with another group's ID.
       if (group === undefined) {
-        if (!hasRoomFor(s, groups, namespace, s.options.errorGroupsMax ?? 10_000))
-          findOldest(s, groups, (old) => old.namespace === namespace)?.remove();
-        group = groups.add(s, namespace, id, { queue: name, kind, words, sample });
+        if (!hasRoomForGroup(s, namespace)) findOldest(s, groups, (old) => old.namespace === namespace)?.remove();
+        group = groups.add(s, namespace, id, { queue: name, kind: failure.kind, words, sample });
         group.firstMs = s.logTimeMs;
       } else if (sampleOf(group) !== sample) group.save({ ...group.load(), sample });
       group.failures++;
@@ -108,25 +87,18 @@ export const errorGroups = defineFeature({
       group.lastCreatedMs = job.createdMs;
       trends(s).add(group.serial, s.logTimeMs);
     },
-    jobDied(s, { name, namespace }, error, kind) {
-      const group = groups.find(s, namespace, errorCause(name, kind, errorWords(startOf(error))));
+    jobDied(s, { name, namespace }, failure) {
+      const group = groups.find(s, namespace, groupOf(s, name, failure).id);
       if (group !== undefined && queueOf(group) === name) group.dead++;
     },
   },
 });
 
-function startOf(error: Uint8Array): string {
-  return textOf(error.subarray(0, 4 * sampleCharsMax));
-}
-
-function queueOf(group: AnyRow): string {
-  const { buf, queueStart, queueEnd } = group.read(reader);
-  return textOf(buf, queueStart, queueEnd);
-}
-
-function sampleOf(group: AnyRow): string {
-  const { buf, sampleStart, sampleEnd } = group.read(reader);
-  return textOf(buf, sampleStart, sampleEnd);
+/** Returns the ID of a failure's group, and the text that the group stores. */
+function groupOf(s: State, queue: string, failure: Failure): ReturnType<typeof groupOfLevel1> {
+  if (s.level < 2) return groupOfLevel1(queue, failure);
+  const [error, step, errorType] = [failure.error, failure.step, failure.errorType].map((bytes) => textOf(bytes));
+  return { id: errorCause(queue, { kind: failure.kind, error, step, errorType }), words: "", sample: "" };
 }
 
 function readGroup(s: State, group: Group): ErrorGroupRecord {
@@ -145,6 +117,7 @@ function readGroup(s: State, group: Group): ErrorGroupRecord {
     firstMs,
     lastMs,
     lastJobId,
+    lastSeq: group.lastSeq,
     trend: trends(s).of(group.serial, s.logTimeMs),
     state,
     note,

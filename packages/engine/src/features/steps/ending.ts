@@ -290,7 +290,7 @@ function conclude(run: Run, state: FinishedState): void {
     : new DocumentEdit();
   if (state === JobState.dead) Object.assign(change, { reason, error: encodeUtf8(lastError(s, row)) });
   const failure = hasFailed ? lastFailure(s, row) : undefined;
-  if (failure !== undefined) s.hooks.jobDied.each(always, s, s.queueOfJob(row), failure.error, failure.kind);
+  if (failure !== undefined) s.hooks.jobDied.each(always, s, s.queueOfJob(row), failure);
   const { releaseReason } = readFacts(s, row);
   finish(s, row, state, change);
   if (state === JobState.cancelled) s.events.setReason(releaseReason);

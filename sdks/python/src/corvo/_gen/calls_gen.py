@@ -108,6 +108,7 @@ from .types_gen import (
     BillingRow,
     BulkPreview,
     BulkGroup,
+    BulkErrorMessage,
     BulkTask,
     BulkItemOutcome,
     EventPage,
@@ -209,6 +210,7 @@ from .types_gen import (
     decode_billing_row,
     decode_bulk_preview,
     decode_bulk_group,
+    decode_bulk_error_message,
     decode_bulk_task,
     decode_bulk_item_outcome,
     decode_event_page,
@@ -701,11 +703,11 @@ class SearchBase(Calls):
 
         Args:
             filter: Selects the jobs to count. By default all jobs are counted.
-            by: The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`,
-                `sequence`, `hold_kind`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field
-                is counted separately. `waiting_step` gives patterns such as `translate/*`, and a job that is
-                waiting at several of them counts once for each. If you omit this list, you get only the total.
-                The list can have at most 8 items.
+            by: The fields to group by: `state`, `queue`, `priority`, `error_group`, `error_message`,
+                `worker_id`, `group`, `sequence`, `hold_kind`, `waiting_step`, `waiting_for`, `tags.KEY` or
+                `payload.PATH`. Each field is counted separately. `waiting_step` gives patterns such as
+                `translate/*`, and a job that is waiting at several of them counts once for each. If you omit
+                this list, you get only the total. The list can have at most 8 items.
             prefix: Counts only the field values that start with this text, which is useful for autocomplete.
             limit: The maximum number of values to return for each field, from 1 to 100. The default is 10.
         """
@@ -856,7 +858,8 @@ class SearchBase(Calls):
         return result
 
     async def errors(self, queue: str | None = None, *, limit: int | None = None) -> builtins.list[ErrorGroup]:
-        """Returns groups of similar errors, most recent first.
+        """Returns groups of similar errors, most recent first. A group is listed for as long as one of its jobs
+        exists. To see the different messages of a group, count its jobs by `error_message`.
 
         Args:
             queue: Returns only the error groups of this queue. By default you get the groups of all queues.
@@ -2776,11 +2779,11 @@ class SyncSearchBase(SyncCalls):
 
         Args:
             filter: Selects the jobs to count. By default all jobs are counted.
-            by: The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`,
-                `sequence`, `hold_kind`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field
-                is counted separately. `waiting_step` gives patterns such as `translate/*`, and a job that is
-                waiting at several of them counts once for each. If you omit this list, you get only the total.
-                The list can have at most 8 items.
+            by: The fields to group by: `state`, `queue`, `priority`, `error_group`, `error_message`,
+                `worker_id`, `group`, `sequence`, `hold_kind`, `waiting_step`, `waiting_for`, `tags.KEY` or
+                `payload.PATH`. Each field is counted separately. `waiting_step` gives patterns such as
+                `translate/*`, and a job that is waiting at several of them counts once for each. If you omit
+                this list, you get only the total. The list can have at most 8 items.
             prefix: Counts only the field values that start with this text, which is useful for autocomplete.
             limit: The maximum number of values to return for each field, from 1 to 100. The default is 10.
         """
@@ -2874,7 +2877,8 @@ class SyncSearchBase(SyncCalls):
         return run(self._calls.stats(queue=queue, since=since, until=until))
 
     def errors(self, queue: str | None = None, *, limit: int | None = None) -> builtins.list[ErrorGroup]:
-        """Returns groups of similar errors, most recent first.
+        """Returns groups of similar errors, most recent first. A group is listed for as long as one of its jobs
+        exists. To see the different messages of a group, count its jobs by `error_message`.
 
         Args:
             queue: Returns only the error groups of this queue. By default you get the groups of all queues.

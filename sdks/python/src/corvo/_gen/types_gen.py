@@ -1986,7 +1986,7 @@ class JobError:
         started_at: When the attempt started. It is not set if the job was not running when it failed.
         worker_version: The version of the application that ran the attempt, if its worker reported one.
         kind: What has caused the failure.
-        error_type: The name of the error's class, if the worker sent one. Django's workers do.
+        error_type: The name of the error's class, if the worker sent one. The TypeScript and Python SDKs do.
     """
 
     id: int
@@ -2305,6 +2305,8 @@ class JobFilter:
         job_id_prefix: Matches jobs whose ID starts with this text.
         error_group: Matches jobs whose last error belongs to this error group. Get the group's ID from
             `search.errors`.
+        error_message: Matches jobs whose last error has exactly this message, as `search.count_by` returns
+            it for `error_message`: on one line, and cut after 500 characters.
         queue_prefix: Matches jobs whose queue name starts with this text.
         agent: If true, matches only agent jobs.
         group: Matches jobs in this flow control group.
@@ -2352,6 +2354,7 @@ class JobFilter:
     error_contains: str | None = convert.OMITTED
     job_id_prefix: str | None = convert.OMITTED
     error_group: str | None = convert.OMITTED
+    error_message: str | None = convert.OMITTED
     queue_prefix: str | None = convert.OMITTED
     agent: bool | None = convert.OMITTED
     group: str | None = convert.OMITTED
@@ -2396,6 +2399,7 @@ def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
         error_contains=None if value.error_contains is None else convert.not_empty("error_contains", value.error_contains),
         job_id_prefix=None if value.job_id_prefix is None else convert.not_empty("job_id_prefix", value.job_id_prefix),
         error_group=None if value.error_group is None else convert.not_empty("error_group", value.error_group),
+        error_message=None if value.error_message is None else convert.not_empty("error_message", value.error_message),
         queue_prefix=None if value.queue_prefix is None else convert.not_empty("queue_prefix", value.queue_prefix),
         agent=None if value.agent is None else convert.not_empty("agent", value.agent),
         group=None if value.group is None else convert.not_empty("group", value.group),
@@ -3050,6 +3054,8 @@ class BulkPreview:
         sample: The IDs of the first few matching jobs.
         damaged_job_ids: The jobs that were left out although they may match, because their payloads are
             damaged on disk. At most 100 are listed.
+        error_messages: If the filter names an error group, the five most frequent messages of the matching
+            jobs' last errors. Pass one of them as the filter's `error_message` to select only its jobs.
     """
 
     count: int
@@ -3059,6 +3065,7 @@ class BulkPreview:
     groups: list[BulkGroup]
     sample: list[str]
     damaged_job_ids: list[str]
+    error_messages: list[BulkErrorMessage]
 
 
 def decode_bulk_preview(message: bulk_pb2.PreviewBulkResponse) -> BulkPreview:
@@ -3070,6 +3077,7 @@ def decode_bulk_preview(message: bulk_pb2.PreviewBulkResponse) -> BulkPreview:
         groups=[decode_bulk_group(item) for item in message.groups],
         sample=[item for item in message.sample],
         damaged_job_ids=[item for item in message.damaged_job_ids],
+        error_messages=[decode_bulk_error_message(item) for item in message.error_messages],
     )
 
 
@@ -3098,6 +3106,27 @@ def decode_bulk_group(message: bulk_pb2.BulkGroup) -> BulkGroup:
         state=convert.word(message.state),
         count=message.count,
         hold_kind=message.hold_kind or None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class BulkErrorMessage:
+    """The matching jobs whose last errors have the same message.
+
+    Attributes:
+        message: The message, on one line and cut after 500 characters.
+        count: The number of jobs. For a very large group, it covers only the jobs that could be counted
+            within half a second.
+    """
+
+    message: str
+    count: int
+
+
+def decode_bulk_error_message(message: bulk_pb2.BulkErrorMessage) -> BulkErrorMessage:
+    return BulkErrorMessage(
+        message=message.message,
+        count=message.count,
     )
 
 
@@ -3597,14 +3626,17 @@ def decode_stats_point(message: stats_pb2.StatsPoint) -> StatsPoint:
 
 @dataclass(frozen=True, slots=True)
 class ErrorGroup:
-    """A group of similar errors in one queue.
+    """The errors of one queue that have the same step, kind and type, and messages that differ only in their
+    values.
 
     Attributes:
         id: The group's ID. Pass it to a search as `error_group` to find the affected jobs.
         queue: The queue in which the errors occurred.
-        words: The text that the errors have in common. It is the first line of the message, with
-            placeholders for IDs, addresses, paths, quoted strings and long numbers.
-        sample: The original message of the group's latest error, truncated to 500 characters.
+        words: The text that the errors have in common. It is the message with `*` in place of IDs,
+            addresses, paths, times and numbers other than status codes.
+        sample: The message of the latest error whose job still exists, truncated to 500 characters. Without
+            the search index, only the last job that failed is read, so this field and `words` are empty once
+            that job is gone.
         failures: The number of attempts that failed with this error.
         dead: The number of jobs that moved to the `dead` state with this error.
         first_at: When the error first occurred.
@@ -3616,6 +3648,8 @@ class ErrorGroup:
             again after the group was resolved.
         note: The note that an operator has added to the group, if any.
         kind: What has caused the errors. Errors of different kinds never share a group.
+        step: The step that has failed, with `*` as in `words`. It is empty if the worker named no step.
+        error_type: The name of the errors' class, if the worker sent one.
     """
 
     id: str
@@ -3631,6 +3665,8 @@ class ErrorGroup:
     state: str
     note: str | None
     kind: FailureKind
+    step: str | None
+    error_type: str | None
 
 
 def decode_error_group(message: stats_pb2.ErrorGroup) -> ErrorGroup:
@@ -3648,6 +3684,8 @@ def decode_error_group(message: stats_pb2.ErrorGroup) -> ErrorGroup:
         state=message.state,
         note=message.note or None,
         kind=convert.enum_word(job_pb2.FailureKind, "FAILURE_KIND_", message.kind),
+        step=message.step or None,
+        error_type=message.error_type or None,
     )
 
 

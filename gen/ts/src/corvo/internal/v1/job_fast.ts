@@ -1836,6 +1836,8 @@ export class JobFailureReader extends Reader {
   kind = -0;
   errorTypeStart = 0;
   errorTypeEnd = 0;
+  stepStart = 0;
+  stepEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1860,6 +1862,8 @@ export class JobFailureReader extends Reader {
     this.kind = 0;
     this.errorTypeStart = 0;
     this.errorTypeEnd = 0;
+    this.stepStart = 0;
+    this.stepEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1875,6 +1879,7 @@ export class JobFailureReader extends Reader {
           pos = this.pos;
         }
       }
+      if (tag < 128) {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
@@ -2037,6 +2042,30 @@ export class JobFailureReader extends Reader {
         default:
           pos = this.unknown(tag, pos);
       }
+      } else {
+      switch (tag >>> 3) {
+        case 240: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.stepEnd !== 0) this.hasUnknown = true;
+          this.stepStart = pos;
+          this.stepEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
     }
     return this;
   }
@@ -2053,6 +2082,7 @@ export const JobFailureTag = {
   workerVersion: 58,
   kind: 64,
   errorType: 74,
+  step: 1922,
 } as const;
 
 /** What `encodeJobFailure` writes. What is absent or zero is not written. */
@@ -2066,6 +2096,7 @@ export interface JobFailureInit {
   workerVersion?: string | Uint8Array;
   kind?: number;
   errorType?: string | Uint8Array;
+  step?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.internal.v1.JobFailure, without a length before them. */
@@ -2079,6 +2110,7 @@ export function encodeJobFailure(w: Writer, init: JobFailureInit): void {
   if (init.workerVersion !== undefined && init.workerVersion.length > 0) putStringOrBytes(w, 58, init.workerVersion);
   if (init.kind !== undefined && init.kind !== 0) putUint32(w, 64, init.kind);
   if (init.errorType !== undefined && init.errorType.length > 0) putStringOrBytes(w, 74, init.errorType);
+  if (init.step !== undefined && init.step.length > 0) putStringOrBytes(w, 1922, init.step);
 }
 
 /** Reads corvo.internal.v1.ArchivedJob. */

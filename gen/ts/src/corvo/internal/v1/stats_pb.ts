@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/stats.proto.
  */
 export const file_corvo_internal_v1_stats: GenFile = /*@__PURE__*/
-  fileDesc("Ch1jb3J2by9pbnRlcm5hbC92MS9zdGF0cy5wcm90bxIRY29ydm8uaW50ZXJuYWwudjEiYgoORXJyb3JHcm91cFRleHQSDQoFcXVldWUYASABKAkSDQoFd29yZHMYAiABKAkSDgoGc2FtcGxlGAMgASgJEgwKBG5vdGUYBCABKAkSDAoEa2luZBgFIAEoDToGmrUYAggBQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
+  fileDesc("Ch1jb3J2by9pbnRlcm5hbC92MS9zdGF0cy5wcm90bxIRY29ydm8uaW50ZXJuYWwudjEiYgoORXJyb3JHcm91cFRleHQSDQoFcXVldWUYASABKAkSDQoFd29yZHMYAiABKAkSDgoGc2FtcGxlGAMgASgJEgwKBG5vdGUYBCABKAkSDAoEa2luZBgFIAEoDToGmrUYAggBIkcKFFJlZ3JvdXBFcnJvcnNDb21tYW5kEi8KBmdyb3VwcxgBIAMoCzIfLmNvcnZvLmludGVybmFsLnYxLlN0b3JlZEVycm9ycyKhAQoMU3RvcmVkRXJyb3JzEgoKAmlkGAEgASgJEg0KBXF1ZXVlGAIgASgJEgwKBGtpbmQYAyABKA0SDAoEam9icxgEIAEoARIMCgRkZWFkGAUgASgBEhAKCGZpcnN0X21zGAYgASgBEg8KB2xhc3RfbXMYByABKAESEAoIbGFzdF9zZXEYCCABKAESFwoPbGFzdF9jcmVhdGVkX21zGAkgASgBQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
 
 /**
  * Text of an error group. Its numbers: failures, deaths, first (ms), last (ms), sequence and creation time of the last
@@ -30,14 +30,14 @@ export type ErrorGroupText = Message<"corvo.internal.v1.ErrorGroupText"> & {
   queue: string;
 
   /**
-   * Common text of the errors.
+   * Only at engine level 1: the common text of the errors.
    *
    * @generated from field: string words = 2;
    */
   words: string;
 
   /**
-   * The message of the latest error.
+   * Only at engine level 1: the message of the latest error.
    *
    * @generated from field: string sample = 3;
    */
@@ -64,4 +64,102 @@ export type ErrorGroupText = Message<"corvo.internal.v1.ErrorGroupText"> & {
  */
 export const ErrorGroupTextSchema: GenMessage<ErrorGroupText> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_stats, 0);
+
+/**
+ * Replaces the error groups of engine level 1. The leader sends it until none of them is left.
+ *
+ * @generated from message corvo.internal.v1.RegroupErrorsCommand
+ */
+export type RegroupErrorsCommand = Message<"corvo.internal.v1.RegroupErrorsCommand"> & {
+  /**
+   * The groups that the stored jobs form by the rule of level 2. A command without any converts some of the old groups.
+   *
+   * @generated from field: repeated corvo.internal.v1.StoredErrors groups = 1;
+   */
+  groups: StoredErrors[];
+};
+
+/**
+ * Describes the message corvo.internal.v1.RegroupErrorsCommand.
+ * Use `create(RegroupErrorsCommandSchema)` to create a new message.
+ */
+export const RegroupErrorsCommandSchema: GenMessage<RegroupErrorsCommand> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_stats, 1);
+
+/**
+ * The stored jobs whose last errors belong to one group.
+ *
+ * @generated from message corvo.internal.v1.StoredErrors
+ */
+export type StoredErrors = Message<"corvo.internal.v1.StoredErrors"> & {
+  /**
+   * The ID of the group.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * The full name of the queue.
+   *
+   * @generated from field: string queue = 2;
+   */
+  queue: string;
+
+  /**
+   * The corvo.v1.FailureKind of the errors.
+   *
+   * @generated from field: uint32 kind = 3;
+   */
+  kind: number;
+
+  /**
+   * The number of jobs.
+   *
+   * @generated from field: double jobs = 4;
+   */
+  jobs: number;
+
+  /**
+   * How many of them are dead.
+   *
+   * @generated from field: double dead = 5;
+   */
+  dead: number;
+
+  /**
+   * When the first of them failed, in Unix milliseconds.
+   *
+   * @generated from field: double first_ms = 6;
+   */
+  firstMs: number;
+
+  /**
+   * When the last of them failed, in Unix milliseconds.
+   *
+   * @generated from field: double last_ms = 7;
+   */
+  lastMs: number;
+
+  /**
+   * The sequence number of that last job.
+   *
+   * @generated from field: double last_seq = 8;
+   */
+  lastSeq: number;
+
+  /**
+   * When it was created, in Unix milliseconds.
+   *
+   * @generated from field: double last_created_ms = 9;
+   */
+  lastCreatedMs: number;
+};
+
+/**
+ * Describes the message corvo.internal.v1.StoredErrors.
+ * Use `create(StoredErrorsSchema)` to create a new message.
+ */
+export const StoredErrorsSchema: GenMessage<StoredErrors> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_stats, 2);
 
