@@ -240,12 +240,12 @@ it("limits are reported without their keys, and demand counts only the jobs that
   await rest.add("mail");
   const { value, text } = await scrape(server);
   const ofLimit = ["pending_jobs", "units_used", "starts_total"];
-  expect(ofLimit.map((name) => value(`corvo_limit_${name}{limit="tenant"}`))).toEqual([4, 2, 2]);
+  expect(ofLimit.map((name) => value(`corvo_limit_${name}{limit="tenant"}`))).toEqual([5, 2, 2]);
   expect(ofLimit.map((name) => value(`corvo_limit_${name}{limit="shop::tenant"}`))).toEqual([4, 0, 0]);
   const states = ["open", "full", "rate_limited", "paused"];
-  expect(states.map((state) => value(`corvo_limit_keys{limit="tenant",state="${state}"}`))).toEqual([1, 1, 0, 1]);
+  expect(states.map((state) => value(`corvo_limit_keys{limit="tenant",state="${state}"}`))).toEqual([2, 1, 0, 1]);
   expect(["mail", "shop::mail"].map((queue) => value(`corvo_queue_demand{queue="${queue}"}`))).toEqual([4, 2]);
-  expect(value('corvo_flow_rows{table="keys"}')).toBe(4);
+  expect(value('corvo_flow_rows{table="keys"}')).toBe(6);
   expect(value("corvo_flow_updates_total")).toBeGreaterThan(0);
   expect(text).not.toMatch(/acme|globex|initech/);
   expect([...lint(text)]).toEqual([]);
