@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { coreUrl } from "@corvo/raft";
+import { buildLevels } from "@corvo/replica";
 import { expect, test } from "vitest";
 import { requestedSeed } from "../../../../tools/scale.js";
 import { forEachSeed, withSeed } from "../../../../tools/seeded.js";
@@ -36,7 +37,8 @@ test("steps keep their promises", async () => {
 test("steps keep their promises on a cluster that breaks", async () => {
   const core = await WebAssembly.compile(readFileSync(coreUrl));
   await forEachSeed([1, 281_256], 0.4, async (seed) => {
-    const { coverage } = await runOnCluster(new Cluster({ seed, core, founders: 3, syncMsMax: 4 }), 6);
+    const levels = { ...buildLevels, waitMs: 0 };
+    const { coverage } = await runOnCluster(new Cluster({ seed, core, founders: 3, syncMsMax: 4, levels }), 6);
     expect([...coverage]).toContain("run completed");
   });
 });

@@ -1,6 +1,7 @@
 // Runs random workflows with workers and an operator, and checks the promises of steps after every log entry. The
 // server is either one engine, which is fast enough for many seeds, or a simulated cluster.
 
+import { engineLevel } from "@corvo/protocol";
 import type { Cluster } from "../cluster/cluster.js";
 import { Nemesis } from "../cluster/nemesis.js";
 import type { Command, Entry, Outcome } from "../model/command.js";
@@ -162,6 +163,8 @@ export async function runOnCluster(cluster: Cluster, faults: number): Promise<Pr
     await Promise.all([new Nemesis(cluster).run(faults), world.sleep(3_000)]);
   };
   await cluster.form(3);
+  // The promises are those of the newest engine level, which a new cluster reaches after the wait in its `levels`.
+  await cluster.until(() => cluster.leader?.engine?.level === engineLevel, "the engine level has risen");
   await play(scene, promises, breakCluster());
   for (const { name, fatal } of cluster.machines) if (fatal) throw new Error(`${name} has ended`, { cause: fatal });
   return promises;
