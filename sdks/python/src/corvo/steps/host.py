@@ -131,7 +131,8 @@ class StepHost:
             while feature not in known.features and known.features_until <= time.monotonic():
                 try:
                     request = worker_pb2.GetServerInfoRequest()
-                    known.features = tuple((await self.connection.call(request, worker_pb2.GetServerInfoResponse)).features)
+                    info = await self.connection.call(request, worker_pb2.GetServerInfoResponse)
+                    known.features = tuple(info.features)
                 except CorvoError as error:
                     if is_temporary(error) and not self._closed.is_set():
                         await asyncio.sleep(Backoff().wait(next(tries), error.retry_after))

@@ -31,8 +31,9 @@ def describe_input(start: pb.StepStart, record: pb.StepRecord, value: object) ->
     if not record.name:
         start.fingerprint_fields = _fields_text(json.loads(text))
     elif record.fingerprint_fields and record.fingerprint != start.fingerprint:
+        restricted = _restricted(json.loads(text), json.loads(record.fingerprint_fields))
         # Keys that were numbers are strings by now, and would be sorted differently.
-        start.fingerprint = _hash(_text(_restricted(json.loads(text), json.loads(record.fingerprint_fields)), sort=False))
+        start.fingerprint = _hash(_text(restricted, sort=False))
 
 
 def _text(value: object, *, sort: bool = True) -> str:
