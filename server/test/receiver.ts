@@ -14,7 +14,7 @@ export interface Received {
 /**
  * What the receiver does with a delivery: responds with a status, closes the connection, never responds, or redirects.
  */
-export type Behaviour = number | "reset" | "hang" | { redirect: string };
+export type Behaviour = number | "reset" | "hang" | { redirect: string } | { status: number; retryAfter: string };
 
 /** A system that receives webhooks, correctly or not. */
 export class Receiver {
@@ -51,6 +51,9 @@ export class Receiver {
     else if (typeof behaviour === "number") {
       one.status = behaviour;
       response.writeHead(behaviour, { "content-type": "text/plain" }).end("thanks");
+    } else if (behaviour !== "hang" && "retryAfter" in behaviour) {
+      one.status = behaviour.status;
+      response.writeHead(behaviour.status, { "retry-after": behaviour.retryAfter }).end();
     } else if (behaviour !== "hang") {
       one.status = 302;
       response.writeHead(302, { location: behaviour.redirect }).end();

@@ -3,7 +3,7 @@ import { Webhook } from "standardwebhooks";
 import { afterEach, beforeAll, describe, expect, it } from "vitest";
 import { isPublicAddress } from "../src/features/webhooks/addresses.js";
 import { WebhookClient } from "../src/features/webhooks/client.js";
-import { backoffMs } from "../src/features/webhooks/deliverer.js";
+import { backoffMs } from "../src/features/webhooks/pace.js";
 import { serve, type TestServer } from "./harness.js";
 import { Receiver } from "./receiver.js";
 import type { Rest } from "./rest.js";
@@ -323,6 +323,8 @@ describe("deliveries", () => {
     open = true;
     const before = to.received.length;
     const second = await serve({ "read-view": "false", "webhook-allow-private": "true" }, first.dir);
+    await second.idle();
+    await second.advance(60_000); // The webhook has been backing off.
     expect((await shown(id, second)).delivered).toBe(31);
     const after = to.received.slice(before).map((one) => one.json.event.job_id);
     expect(after.sort()).toEqual(later.sort());

@@ -131,6 +131,23 @@ it("approves some selected jobs and rejects others, with a slow spinner if motio
   expect(await states()).toEqual(["pending", "pending", "dead", "held", "held"]);
 });
 
+it("shows a webhook that is backing off or gone, and sends its waiting events", async () => {
+  const receiver = await new Receiver().start();
+  cleanUps.push(() => receiver.stop());
+  receiver.behave = () => ({ status: 429, retryAfter: "3600" });
+  await server.rest.post("webhooks", { id: "paced", url: receiver.url, events: ["enqueued"] });
+  await server.rest.add("paced");
+  const { page } = await open(`${server.url}/ui/webhooks`);
+  await page.getByText("backing off: http 429").waitFor();
+  receiver.behave = () => 410;
+  await choose(page, receiver.url, "Send waiting events now");
+  await page.getByText("disabled by status 410").waitFor();
+  receiver.behave = () => 200;
+  await choose(page, receiver.url, "Enable");
+  await expect.poll(async () => (await server.rest.get("webhooks")).json).toMatchObject([{ delivered: 1 }]);
+  await server.rest.delete("webhooks/paced");
+});
+
 it("tests, switches off and deletes a webhook, and deletes a budget", async () => {
   const receiver = await new Receiver().start();
   cleanUps.push(() => receiver.stop());

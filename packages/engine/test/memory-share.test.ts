@@ -218,22 +218,6 @@ test("events for the webhooks of a namespace take no memory that it does not hav
   expect(bench.engine.webhooks()[0]).toMatchObject({ pending, dropped: 1 });
 });
 
-test("callbacks of jobs take no memory that their namespace does not have", () => {
-  const bench = new Bench();
-  const end = (): void => {
-    const job = { queue: "mail", callbackUrl: "http://example.com/", expireAfterMs: 1 };
-    send(bench, "acme", Verb.ENQUEUE, (w) => encodeEnqueueRequest(w, job));
-    bench.nowMs += 10;
-    bench.freeMemoryBytes = bench.engine.webhooks().length === 0 ? undefined : 1;
-    bench.apply({ verb: Verb.TICK });
-  };
-  end();
-  expect(bench.engine.webhooks()[0]).toMatchObject({ pending: 1, dropped: 0 });
-  enqueue(bench, "acme", "other");
-  end();
-  expect(bench.engine.webhooks()[0]).toMatchObject({ pending: 1, dropped: 1 });
-});
-
 test("no namespace takes all bulk operations", () => {
   const bench = new Bench();
   const start = (namespace: string): string => {

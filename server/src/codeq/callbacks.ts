@@ -40,6 +40,7 @@ export async function taskCallback(
     url: event.url,
     headers: { ...signedHeaders(codeq.webhookHmacSecret, body, deps.nowMs()), ...traceHeaders(job) },
     body,
+    hasOwnPace: true,
     attemptsMax: codeq.resultWebhookMaxAttempts,
     retryMs: (attempts) =>
       Math.min(codeq.resultWebhookBaseBackoffSeconds * 2 ** (attempts - 1), codeq.resultWebhookMaxBackoffSeconds) *

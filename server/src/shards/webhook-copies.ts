@@ -14,12 +14,16 @@ export function copiesOf(
   });
 }
 
-/** Returns a webhook whose delivery counters include those of its copies. */
+/** Returns a webhook whose delivery counters and problems include those of its copies. */
 export function withCopies(shards: readonly Shard[], hook: WebhookRecord): WebhookRecord {
   const all = [hook, ...copiesOf(shards, hook).map((copy) => copy.hook)];
   const { lastStatus, lastError, lastMs } = all.reduce((a, b) => (b.lastMs > a.lastMs ? b : a));
   const merged = { ...hook, lastStatus, lastError, lastMs };
   for (const name of ["delivered", "pending", "dead", "dropped"] as const)
     merged[name] = sumOver(all, (one) => one[name]);
+  for (const name of ["backoffSinceMs", "backoffUntilMs", "droppedMs"] as const)
+    merged[name] = Math.max(...all.map((one) => one[name]));
+  merged.gone = all.some(({ gone }) => gone);
+  merged.enabled &&= !merged.gone;
   return merged;
 }

@@ -68,8 +68,8 @@ export const run: CommandSpec = {
     "On SIGTERM, Ctrl-C or corvo worker stop, the worker stops fetching and waits for running jobs. After --shutdown-timeout, it terminates the remaining programs and releases their jobs without using up an attempt. A job with a single attempt and no checkpoint becomes dead instead. The exit code is 0 if all jobs finished, and 1 otherwise.",
     "If corvo run itself is killed, its programs are terminated too, and their attempts fail when the leases expire.",
 
-    "With --url, each job is a POST request that is signed with the secret in CORVO_PUSH_SECRET, as Standard Webhooks describes. A 2xx response with an empty or JSON body completes the job, and other responses fail the attempt. If no connection can be established, the job is released without using up an attempt.",
-    "After a broken connection or status 502 or 504, the attempt fails only when --handler-timeout has passed, because the handler may still be running. For the same reason, a shutdown leaves open jobs to expire with their leases.",
+    "With --url, each job is a POST request that is signed with the secret in CORVO_PUSH_SECRET, as Standard Webhooks describes. A 2xx response completes the job, unless its body is an HTML page. Other responses fail the attempt. If no connection can be established, the job is released without using up an attempt.",
+    "After a broken connection or a status above 500, the attempt fails only when --handler-timeout has passed, because the handler may still be running. For the same reason, a shutdown leaves open jobs to expire with their leases. Status 503 with Retry-After fails the attempt at once.",
   ],
   async run(session, program, flags) {
     const plan = planOf(session.io.hostname(), program, flags);

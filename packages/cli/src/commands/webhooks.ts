@@ -1,8 +1,9 @@
 // `corvo webhook` manages webhooks, and inspects and retries their deliveries.
 
+import { methods } from "@corvo/gen/corvo/cli.js";
 import { isStandardSecret, standardSecretForm } from "@corvo/protocol/webhook-secret";
 import type { CommandGroup } from "../core/command.js";
-import { usageFailure } from "../core/failure.js";
+import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import { rejectTogether } from "../input/values.js";
 import { plural } from "../text/format.js";
 import { declared, rpcCommand } from "./rpc-command.js";
@@ -19,7 +20,8 @@ const listWebhooks = rpcCommand("listWebhooks", {
       { title: "EVENTS", value: (hook) => hook.events.join(",") },
       { title: "QUEUES", value: (hook) => hook.queues?.join(",") ?? "*", wide: true },
       { title: "NAMESPACE", value: (hook) => hook.namespace ?? "*", wide: true },
-      { title: "ENABLED", value: (hook) => (hook.enabled ? "yes" : "no") },
+      { title: "ENABLED", value: (hook) => enabledText(hook) },
+      { title: "NEXT TRY", value: (hook) => session.time(hook.backoff_until), wide: true },
       { title: "SIGNED", value: (hook) => (hook.has_secret ? "yes" : "no"), wide: true },
       { title: "DELIVERED", value: (hook) => hook.delivered },
       { title: "PENDING", value: (hook) => hook.pending },
@@ -34,6 +36,11 @@ const listWebhooks = rpcCommand("listWebhooks", {
     ],
   }),
 });
+
+function enabledText(hook: { enabled: boolean; gone?: boolean; backoff_until?: string }): string {
+  if (!hook.enabled) return hook.gone ? "no (status 410)" : "no";
+  return hook.backoff_until ? "yes (backing off)" : "yes";
+}
 
 /** The error does not repeat the secret. */
 function requireStandardSecret(secret: string): void {
@@ -97,6 +104,24 @@ const setWebhook = rpcCommand("setWebhook", {
   },
 });
 
+/** Returns a command that changes only `enabled`. The request needs the URL too, which it looks up. */
+const switchCommand = (word: "enable" | "disable", summary: string) =>
+  rpcCommand("setWebhook", {
+    command: `${word} <id>`,
+    summary,
+    examples: [`corvo webhook ${word} wh_18a3f7c2e41b9a000000000c41`],
+    omit: methods.setWebhook.fields.map(({ name }) => name),
+    async prepare({ session, request }) {
+      const { body: webhooks } = await session.client.call("listWebhooks", {});
+      const webhook = webhooks.find(({ id }) => id === request.id);
+      if (webhook === undefined)
+        throw new Failure(exitCodes.notFound, `webhook "${request.id}" not found`, { hint: "run corvo webhook list" });
+      if (webhook.url === "") throw usageFailure("the built-in webhook for callbacks is always enabled");
+      Object.assign(request, { url: webhook.url, enabled: word === "enable" });
+    },
+    success: ({ id }) => `Webhook ${id} ${word}d`,
+  });
+
 const redeliver = rpcCommand("redeliverWebhook", {
   command: "redeliver <id> [event=event_ids...]",
   summary: "retry a webhook's failed deliveries",
@@ -141,6 +166,8 @@ export const webhookGroup: CommandGroup = {
   subcommands: [
     listWebhooks,
     setWebhook,
+    switchCommand("enable", "enable a webhook or end its backoff, and send its waiting events"),
+    switchCommand("disable", "stop a webhook from collecting events, and keep those that are waiting"),
     declared("webhook test"),
     declared("webhook deliveries"),
     redeliver,

@@ -28,6 +28,8 @@ export interface PostResult {
   status: number;
   /** Why the attempt failed. It is empty if the status was 2xx. */
   error: string;
+  /** The headers that say when to try again, if the response has a `Retry-After`. */
+  headers?: { "retry-after": string; date?: string };
 }
 
 /** At most this many bytes of a response are read. Their content is ignored. */
@@ -145,6 +147,8 @@ export class WebhookClient {
       request.on("response", (response) => {
         const status = response.statusCode ?? 0;
         const result: PostResult = { status, error: status >= 200 && status < 300 ? "" : `http ${status}` };
+        const { "retry-after": retryAfter, date } = response.headers;
+        if (retryAfter !== undefined) result.headers = { "retry-after": retryAfter, date };
         let read = 0;
         response.on("data", (chunk: Buffer) => {
           read += chunk.length;

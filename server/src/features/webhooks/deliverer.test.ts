@@ -11,9 +11,9 @@ import type { PostResult } from "./client.js";
 import { type DelivererOptions, WebhookDeliverer } from "./deliverer.js";
 
 const hook = { serial: 1, id: "wh_1", url: "http://10.0.0.1/", namespace: "acme", enabled: true, retryLimit: 3 };
-const pending = Array.from({ length: 1000 }, (_, i) => ({ serial: i + 1, webhook: 1, jobSeq: i + 1, attempts: 0 }));
+const pending = Array.from({ length: 1000 }, (_, i) => ({ serial: i + 1, webhook: 1, jobSeq: i + 1 }));
 const texts = { type: "enqueued", jobId: "", queue: "acme::mail", workerId: "", actor: "", reason: "" };
-const event = { ...texts, dead: false, atMs: 0, seq: 1, index: 1, attempt: 0, data: new Uint8Array() };
+const event = { ...texts, dead: false, atMs: 0, seq: 1, index: 1, attempt: 0, attempts: 0, data: new Uint8Array() };
 
 /** `urlOf`: where a callback goes. Without it, all deliveries are events of the webhook. */
 function delivererOf(post: DelivererOptions["post"], urlOf?: (serial: number) => string): WebhookDeliverer {
@@ -41,7 +41,10 @@ function delivererOf(post: DelivererOptions["post"], urlOf?: (serial: number) =>
 
 test("deliveries that fail at once leave turns of the event loop to others", async () => {
   let posted = 0;
-  const deliverer = delivererOf(async () => ({ status: 0, error: `refused ${++posted}` }));
+  const deliverer = delivererOf(
+    async () => ({ status: 0, error: `refused ${++posted}` }),
+    (serial) => `http://host-${serial}.example/`,
+  );
   deliverer.wake();
   let mostInOneTurn = 0;
   for (let before = 0; posted < pending.length; before = posted) {

@@ -1,13 +1,19 @@
 // Delivers webhooks and job callbacks at least once. The engine stores the pending deliveries. The leader sends them,
-// retries them with backoff, and logs the outcome of each attempt.
+// retries them with backoff, slows down for a receiver that fails, and logs the outcome of each attempt.
 
 import { type Engine, isOther, type WebhookDeliveryRecord, type WebhookRecord } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { encodeWebhookDeliveredCommand, type WebhookOutcomeInit } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
-import { type Clock, ConditionWaits } from "@corvo/protocol";
+import {
+  encodeWebhookDeliveredCommand,
+  type WebhookOutcomeInit,
+  type WebhookPaceInit,
+} from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
+import { type Clock, ConditionWaits, retryAfterMsOf } from "@corvo/protocol";
 import { SharedLimit } from "@corvo/transport";
 import type { Log } from "../../util/log.js";
 import type { PostResult } from "./client.js";
+import { type Line, Lines } from "./lines.js";
+import { backoffMs, Pace } from "./pace.js";
 import { bodyOf, headersOf, signatureHeaders } from "./sign.js";
 
 /** A delivery that is ready to be sent. */
@@ -19,6 +25,8 @@ export interface Message {
   attemptsMax: number;
   /** Returns the delay before the next attempt, after `attempts` failures. */
   retryMs(attempts: number): number;
+  /** True if only `retryMs` may delay the delivery, so its failures do not make the receiver back off. */
+  hasOwnPace?: boolean;
   /** Called when the delivery has succeeded, or when its last attempt has failed. */
   settled?(delivered: boolean): void;
 }
@@ -26,7 +34,13 @@ export interface Message {
 export interface DelivererOptions {
   engine: Pick<
     Engine,
-    "isNamespaceStopped" | "lastDeliverySerial" | "webhookDelivery" | "webhookPending" | "webhooks" | "webhooksVersion"
+    | "isNamespaceStopped"
+    | "lastDeliverySerial"
+    | "level"
+    | "webhookDelivery"
+    | "webhookPending"
+    | "webhooks"
+    | "webhooksVersion"
   >;
   /** Reports whether this node is the leader, which is the only node that delivers. */
   serving: () => boolean;
@@ -54,10 +68,6 @@ export interface DelivererOptions {
 }
 
 /**
- * The maximum number of concurrent deliveries to one receiver, so that a receiver that hangs does not delay the others.
- */
-const perReceiverMax = 8;
-/**
  * At most this many deliveries start in one turn of the event loop, and starting them takes about 5 ms. Without a
  * limit, deliveries that fail immediately could keep the server from serving requests.
  */
@@ -68,7 +78,6 @@ const startsMax = 16;
  */
 const settleMs = 20;
 const settleMax = 256;
-const backoffMsMax = 300_000;
 
 /**
  * The pending deliveries to one endpoint. Each webhook normally has one `Receiver`. Callbacks to the URLs of individual
@@ -83,22 +92,13 @@ interface Receiver {
    * The namespace that owns these deliveries. The limit on concurrent deliveries is shared fairly between namespaces.
    */
   namespace: string;
-  /** The pending events of each job, by the job's sequence number. Events without a job have the key 0. */
-  lines: Map<number, Line>;
-  /**
-   * The entries of `lines` whose first event can be sent now, because it is neither in flight nor waiting for a retry.
-   */
-  ready: Line[];
+  /** Test events have a receiver of their own, so they are sent while the webhook is disabled or backing off. */
+  kind: "events" | "tests" | "callbacks";
+  lines: Lines;
+  pace: Pace;
+  /** Whether the endpoint has responded with status 410. */
+  isGone: boolean;
   inFlight: number;
-}
-
-/** One job's pending events for one receiver, which are delivered in order. */
-interface Line {
-  jobSeq: number;
-  events: { serial: number; attempts: number }[];
-  /** Whether the first item in `events` is being delivered or is waiting for a retry. */
-  busy: boolean;
-  cancelRetry: (() => void) | undefined;
 }
 
 export interface DelivererCounters {
@@ -115,7 +115,7 @@ export interface DelivererCounters {
  */
 export class WebhookDeliverer {
   readonly counters: DelivererCounters = { attempts: 0, delivered: 0, failed: 0, dead: 0 };
-  private readonly hooks = new Map<number, WebhookRecord>();
+  private hooks = new Map<number, WebhookRecord>();
   private readonly receivers = new Map<string, Receiver>();
   /**
    * The endpoints that may have a delivery ready to send, by namespace. Tracking them avoids scanning all the endpoints
@@ -130,6 +130,8 @@ export class WebhookDeliverer {
    */
   private readonly inFlight: SharedLimit;
   private outcomes: WebhookOutcomeInit[] = [];
+  /** The changes of pace that those outcomes have caused. */
+  private paces: WebhookPaceInit[] = [];
   private cancelSettling: (() => void) | undefined;
   /** The number of deliveries that have started and have no result yet. */
   private running = 0;
@@ -204,10 +206,12 @@ export class WebhookDeliverer {
     const { engine } = this.o;
     if (engine.lastDeliverySerial > this.seenSerial) {
       const pending = engine.webhookPending(this.seenSerial);
-      for (const { serial, webhook, jobSeq, attempts } of pending) {
-        this.seenSerial = serial;
+      for (const { serial, webhook, jobSeq, isTest } of pending) {
         const hook = this.hooks.get(webhook);
-        if (hook !== undefined) this.putInLine(this.receiverOf(hook, serial), jobSeq, serial, attempts);
+        if (hook === undefined) continue;
+        const receiver = this.receiverOf(hook, serial, isTest);
+        receiver.lines.add(serial, jobSeq);
+        this.noteDue(receiver);
       }
       this.seenSerial = Math.max(this.seenSerial, engine.lastDeliverySerial);
     }
@@ -218,48 +222,67 @@ export class WebhookDeliverer {
     const { engine } = this.o;
     if (this.version === engine.webhooksVersion) return;
     this.version = engine.webhooksVersion;
-    this.hooks.clear();
-    for (const hook of engine.webhooks()) this.hooks.set(hook.serial, hook);
-    for (const receiver of this.receivers.values()) if (!this.hooks.has(receiver.webhook)) this.forget(receiver);
+    const before = this.hooks;
+    this.hooks = new Map(engine.webhooks().map((hook) => [hook.serial, hook]));
+    for (const receiver of this.receivers.values()) {
+      const hook = this.hooks.get(receiver.webhook);
+      if (hook === undefined) this.forget(receiver);
+      else if (hook.revision !== before.get(hook.serial)?.revision) {
+        receiver.pace.reset();
+        receiver.isGone = false;
+      }
+      this.noteDue(receiver);
+    }
   }
 
   private forget(receiver: Receiver): void {
-    for (const line of receiver.lines.values()) line.cancelRetry?.();
     receiver.lines.clear();
-    receiver.ready = [];
+    receiver.pace.reset();
     // Delete the map entry only if it still refers to this receiver. If this node lost and regained leadership during a
     // delivery, a new receiver may have the same key.
-    if (this.receivers.get(receiver.key) === receiver) this.receivers.delete(receiver.key);
+    if (this.isCurrent(receiver)) this.receivers.delete(receiver.key);
   }
 
-  private receiverOf({ serial, url, namespace: given }: WebhookRecord, delivery: number): Receiver {
-    const own = url === "" ? this.o.engine.webhookDelivery(delivery)?.url : undefined;
-    const key = own === undefined ? String(serial) : `${serial} ${hostOf(own)}`;
-    let receiver = this.receivers.get(key);
-    if (receiver === undefined) {
-      const namespace = isOther(given) ? given : "";
-      receiver = { key, webhook: serial, namespace, lines: new Map(), ready: [], inFlight: 0 };
-      this.receivers.set(key, receiver);
-    }
-    return receiver;
+  /** A receiver can be forgotten while one of its deliveries is running. */
+  private isCurrent(receiver: Receiver): boolean {
+    return this.receivers.get(receiver.key) === receiver;
   }
 
-  private putInLine(receiver: Receiver, jobSeq: number, serial: number, attempts: number): void {
-    let line = receiver.lines.get(jobSeq);
-    if (line === undefined)
-      receiver.lines.set(jobSeq, (line = { jobSeq, events: [], busy: false, cancelRetry: undefined }));
-    line.events.push({ serial, attempts });
-    if (line.events.length === 1 && !line.busy) receiver.ready.push(line);
-    this.noteDue(receiver);
+  private receiverOf(hook: WebhookRecord, delivery: number, isTest: boolean): Receiver {
+    if (isTest) return this.findOrAddReceiver(hook, "tests");
+    if (hook.url !== "") return this.findOrAddReceiver(hook, "events");
+    return this.findOrAddReceiver(hook, "callbacks", hostOf(this.o.engine.webhookDelivery(delivery)?.url ?? ""));
   }
 
-  /**
-   * Reports whether a receiver can start another delivery. It cannot if it was removed from `receivers`, which can
-   * happen while one of its deliveries is running.
-   */
+  private findOrAddReceiver(hook: WebhookRecord, kind: Receiver["kind"], host = ""): Receiver {
+    const key = `${hook.serial} ${kind} ${host}`;
+    return this.receivers.getOrInsertComputed(key, () => {
+      const receiver: Receiver = {
+        ...{ key, kind, webhook: hook.serial, isGone: hook.gone, inFlight: 0 },
+        namespace: isOther(hook.namespace) ? hook.namespace : "",
+        lines: new Lines((serial) => this.o.engine.webhookDelivery(serial)?.jobSeq ?? 0),
+        pace: new Pace(this.o, () => this.proceed(receiver)),
+      };
+      // An earlier leader has begun this pause.
+      if (kind === "events" && hook.backoffUntilMs > 0)
+        receiver.pace.pause(Math.max(0, hook.backoffUntilMs - this.o.nowMs()));
+      return receiver;
+    });
+  }
+
+  /** Reports whether a receiver can start another delivery. A disabled webhook keeps its pending deliveries. */
   private mayStart(receiver: Receiver): boolean {
-    const { key, inFlight, ready } = receiver;
-    return inFlight < perReceiverMax && ready.length > 0 && this.receivers.get(key) === receiver;
+    const { kind, inFlight, pace, lines, isGone } = receiver;
+    if (inFlight >= pace.inFlightMax || !lines.hasReady || !this.isCurrent(receiver)) return false;
+    return kind === "tests" || (!isGone && this.hooks.get(receiver.webhook)!.enabled);
+  }
+
+  /** Call it when a delivery or a wait has ended. Callbacks can go to any number of hosts, so idle ones are forgotten. */
+  private proceed(receiver: Receiver): void {
+    const { kind, inFlight, pace, lines } = receiver;
+    if (kind === "callbacks" && inFlight === 0 && lines.isEmpty && !pace.isPaused) this.forget(receiver);
+    this.noteDue(receiver);
+    this.plan();
   }
 
   private noteDue(receiver: Receiver): void {
@@ -284,30 +307,29 @@ export class WebhookDeliverer {
   }
 
   private start(receiver: Receiver): void {
-    const line = receiver.ready.shift()!;
-    line.busy = true;
+    const { lines, pace } = receiver;
+    // A deleted namespace keeps its pending deliveries, and nothing announces that it was restored.
+    if (receiver.kind !== "tests" && this.o.engine.isNamespaceStopped(receiver.namespace)) {
+      this.inFlight.add([receiver.namespace], -1);
+      return pace.pause(5000);
+    }
+    const line = pace.keepsFailing ? lines.takeSample(this.o.random()) : lines.take();
     receiver.inFlight++;
     this.running++;
     void this.attempt(receiver, line).finally(() => {
       receiver.inFlight--;
       this.running--;
-      if (receiver.inFlight === 0 && receiver.lines.size === 0) this.forget(receiver);
       this.inFlight.add([receiver.namespace], -1);
-      this.noteDue(receiver);
-      this.plan();
+      this.proceed(receiver);
     });
     this.noteDue(receiver);
   }
 
   private async attempt(receiver: Receiver, line: Line): Promise<void> {
-    const first = line.events[0];
     const { engine, nowMs } = this.o;
-    const event = engine.webhookDelivery(first.serial);
+    const event = engine.webhookDelivery(line.serials[0]);
     const hook = this.hooks.get(receiver.webhook)!;
-    if (event === undefined || event.dead) return this.next(receiver, line);
-    // A disabled webhook keeps its pending deliveries, and so does a deleted namespace. Test events are sent anyway.
-    const isOff = !hook.enabled || engine.isNamespaceStopped(hook.namespace);
-    if (isOff && event.type !== "webhook_test") return this.retryAfter(receiver, line, 5000);
+    if (event === undefined || event.dead) return receiver.lines.advance(line);
     let message = this.eventMessage(hook, event);
     let result: PostResult;
     try {
@@ -325,23 +347,22 @@ export class WebhookDeliverer {
     } catch (cause) {
       result = { status: 0, error: (cause as Error).message };
     }
-    if (this.stopped || !this.hooks.has(hook.serial)) return;
-    first.attempts++;
+    if (this.stopped || !this.isCurrent(receiver)) return;
+    // The result says nothing about the endpoint if the webhook has changed meanwhile.
+    if (hook.revision === this.hooks.get(hook.serial)!.revision) this.adjustPace(receiver, event, message, result);
     const error = result.error.slice(0, 500);
-    const dead = error !== "" && first.attempts >= message.attemptsMax;
-    this.settle({
-      delivery: first.serial,
-      attempts: first.attempts,
-      statusCode: result.status,
-      error,
-      dead,
-      atMs: nowMs(),
-    });
+    // The event is not to blame for an endpoint that is gone.
+    const isKept = receiver.kind === "events" && receiver.isGone && error !== "";
+    line.attempts = Math.max(line.attempts, event.attempts) + (isKept ? 0 : 1);
+    const { attempts } = line;
+    const dead = error !== "" && !isKept && attempts >= message.attemptsMax;
+    this.settle({ delivery: event.serial, attempts, statusCode: result.status, error, dead, atMs: nowMs() });
     if (error === "" || dead) message.settled?.(error === "");
     if (error === "") this.counters.delivered++;
     else {
       this.counters.failed++;
-      if (!dead) return this.retryAfter(receiver, line, message.retryMs(first.attempts));
+      if (isKept) return receiver.lines.retry(line);
+      if (!dead) return this.retryAfter(receiver, line, message.retryMs(attempts));
       this.counters.dead++;
       this.o.log.warn("giving up on a webhook delivery; check the endpoint", {
         webhook_id: hook.id,
@@ -349,7 +370,29 @@ export class WebhookDeliverer {
         error,
       });
     }
-    this.next(receiver, line);
+    receiver.lines.advance(line);
+  }
+
+  /** Tells the receiver's pace what has become of an attempt. */
+  private adjustPace(receiver: Receiver, event: WebhookDeliveryRecord, message: Message, result: PostResult): void {
+    const hook = this.hooks.get(receiver.webhook)!;
+    const paced = receiver.kind === "tests" ? this.findOrAddReceiver(hook, "events") : receiver;
+    const { pace, isGone: wasGone } = paced;
+    const before = pace.backoffUntilMs;
+    // The log has a place only for the pace of a whole webhook, and only from engine level 2 on.
+    const isLogged = paced.kind === "events" && this.o.engine.level >= 2;
+    if (receiver.kind === "tests") {
+      if (result.error === "") pace.reset();
+      this.noteDue(paced);
+    } else if (result.error === "") pace.succeeded();
+    else if (result.status === 410 && isLogged) {
+      paced.isGone = true;
+      pace.reset();
+    } else if (!message.hasOwnPace)
+      pace.failed(event.serial, retryAfterMsOf(result.headers ?? {}, this.o.nowMs()) ?? 0);
+    if (!isLogged || (pace.backoffUntilMs === before && paced.isGone === wasGone)) return;
+    const { serial: webhook, revision } = hook;
+    this.paces.push({ webhook, revision, gone: paced.isGone, backoffUntilMs: pace.backoffUntilMs });
   }
 
   /** Builds the message for an event in Corvo's standard webhook format. */
@@ -363,24 +406,11 @@ export class WebhookDeliverer {
     };
   }
 
-  /**
-   * Removes a job's first pending event, which needs no further attempt, and marks the job's next event as ready to
-   * send.
-   */
-  private next(receiver: Receiver, line: Line): void {
-    line.events.shift();
-    line.busy = false;
-    if (line.events.length > 0) receiver.ready.push(line);
-    else receiver.lines.delete(line.jobSeq);
-  }
-
   private retryAfter(receiver: Receiver, line: Line, waitMs: number): void {
     line.cancelRetry = this.o.clock.after(waitMs, () => {
       line.cancelRetry = undefined;
-      line.busy = false;
-      receiver.ready.push(line);
-      this.noteDue(receiver);
-      this.plan();
+      receiver.lines.retry(line);
+      this.proceed(receiver);
     });
   }
 
@@ -393,11 +423,12 @@ export class WebhookDeliverer {
   private propose(): void {
     this.cancelSettling?.();
     this.cancelSettling = undefined;
-    const outcomes = this.outcomes;
+    const { outcomes, paces } = this;
     this.outcomes = [];
+    this.paces = [];
     if (outcomes.length === 0 || !this.o.serving()) return;
     const w = new Writer(1024);
-    encodeWebhookDeliveredCommand(w, { outcomes });
+    encodeWebhookDeliveredCommand(w, { outcomes, paces });
     this.o.propose(w.copy());
   }
 }
@@ -408,12 +439,4 @@ export class WebhookDeliverer {
  */
 function hostOf(url: string): string {
   return URL.canParse(url) ? new URL(url).host : "";
-}
-
-/**
- * Returns the delay after the n-th failure: n² × 200 ms, up to five minutes. A jitter of up to 25% either way spreads
- * the retries.
- */
-export function backoffMs(attempts: number, random: number): number {
-  return Math.min(backoffMsMax, attempts * attempts * 200) * (0.75 + random / 2);
 }

@@ -159,6 +159,11 @@ const cases: [Kind, fault: (server: Server) => unknown, says: string][] = [
   [Kind.JOBS_WAITING, (s) => waitsFor(s, 11), "waiting for 11m"],
   [Kind.BUDGET_EXCEEDED, (s) => s.data.budgets.push({ exceeded: true, scope: "global", spentUsd: 5 }), "5.00 USD"],
   [Kind.WEBHOOK_FAILING, (s) => s.data.webhooks.push({ id: "w", enabled: true, dead: 1 }), "1 delivery to webhook w"],
+  [
+    Kind.WEBHOOK_DROPPING,
+    (s) => s.data.webhooks.push({ id: "w", dropped: 7, droppedMs: s.clock.nowMs() }),
+    "webhook w has dropped events within the last day (7 in all)",
+  ],
   [Kind.HELD_TOO_LONG, (s) => s.data.held.push(jobId), "1 held job has"],
 ];
 

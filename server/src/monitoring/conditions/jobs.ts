@@ -3,8 +3,8 @@ import { ReasonCode } from "@corvo/engine";
 import { ConditionKind as Kind } from "@corvo/gen/corvo/v1/condition_pb.js";
 import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { parseJobId, plural, shortDuration } from "@corvo/protocol";
-import { withCopies } from "../../shards/webhook-copies.js";
 import { error, type JobsRow, type Queue, warning } from "./row.js";
+import { webhookRows } from "./webhooks.js";
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
@@ -172,25 +172,7 @@ export const namespaceRows: readonly JobsRow[] = [
         })),
     remedy: "raise the budget with corvo budget set, or wait until midnight UTC",
   },
-  {
-    kind: Kind.WEBHOOK_FAILING,
-    severity: warning,
-    area: "webhooks",
-    needs: "webhooks",
-    find: ({ reads, shard, shards }) =>
-      reads
-        .webhooks()
-        .filter(({ namespace }) => namespace !== "" || shard === shards[0])
-        .map((hook) => withCopies(shards, hook))
-        .filter(({ enabled, dead }) => enabled && dead > 0)
-        .map(({ id, dead, lastError, lastMs }) => ({
-          subject: id,
-          message: `${plural(dead, "delivery", "deliveries")} to webhook ${id} failed permanently`,
-          example: lastError,
-          sinceMs: lastMs,
-        })),
-    remedy: "repair the receiver, and then retry or delete the failed deliveries",
-  },
+  ...webhookRows,
   {
     kind: Kind.HELD_TOO_LONG,
     severity: warning,

@@ -13,6 +13,8 @@ export const readWebhook = async ({ id }: Webhook) =>
 
 /** What can be done with a webhook. */
 export const test = (id: string) => call(method.testWebhook, { id }, corvo("webhook", "test", id));
+export const enable = (id: string, url: string) =>
+  call(method.setWebhook, { id, url, enabled: true }, corvo("webhook", "enable", id));
 export const remove = (id: string) =>
   call(method.deleteWebhook, { id }, corvo("webhook", "delete", id, ...flag("y", true)));
 /** Sends events again that were given up: these, or all. */

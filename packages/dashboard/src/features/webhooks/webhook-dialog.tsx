@@ -28,6 +28,8 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
   const { mayCoverAllNamespaces } = useSession();
   const isUrl = /^https?:\/\/[^\s/]+/.test(url.trim());
   const [eventNames, queueNames] = [namesIn(events, webhook?.events), namesIn(queues, webhook?.queues)];
+  // Saying that a webhook is disabled would end the collection of events, which goes on after status 410.
+  const staysGone = Boolean(webhook?.gone) && !enabled;
   const set = call(
     WebhookService.method.setWebhook,
     {
@@ -36,7 +38,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
       events: webhook !== undefined && eventNames.length === 0 ? ["*"] : eventNames,
       queues: queueNames,
       allQueues: Boolean(webhook?.queues.length) && queueNames.length === 0,
-      enabled,
+      enabled: staysGone ? undefined : enabled,
       allNamespaces,
       retryLimit: webhook?.retryLimit,
       generateSecret: webhook === undefined,
@@ -51,7 +53,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
       ...flag("all-queues", Boolean(webhook?.queues.length) && queueNames.length === 0),
       ...flag("enabled", webhook?.enabled === false && enabled),
       ...flag("retry-limit", webhook?.retryLimit),
-      ...[...flag("generate-secret", webhook === undefined), ...flag("disabled", !enabled)],
+      ...[...flag("generate-secret", webhook === undefined), ...flag("disabled", !enabled && !staysGone)],
     ),
   );
   const save = async (): Promise<boolean> => {

@@ -40,7 +40,7 @@ export default function WebhooksPage() {
   const all = webhooks.data?.webhooks;
   const [chosen] = useQueryParameter("id");
   const current = all?.find(({ id }) => id === chosen) ?? all?.[0];
-  const failing = all?.filter((webhook) => webhook.dead > 0n).length ?? 0;
+  const failing = all?.filter((webhook) => webhook.dead > 0n || webhook.gone || webhook.backoffUntil).length ?? 0;
   return (
     <>
       <PageHead
@@ -139,8 +139,10 @@ const columns: Column<Webhook>[] = [
   { title: "Failed", number: true, cell: ({ dead }) => <Amount value={dead} tone="dead" /> },
 ];
 
-function Status({ webhook: { enabled, lastError, lastDeliveryAt } }: { webhook: Webhook }) {
+function Status({ webhook: { enabled, gone, backoffUntil, lastError, lastDeliveryAt } }: { webhook: Webhook }) {
+  if (gone) return <StateMark state="dead" icon="pause" word="disabled by status 410" />;
   if (!enabled) return <StateMark state="pending" icon="pause" word="disabled" />;
+  if (backoffUntil) return <StateMark state="retrying" word={`backing off: ${lastError}`} />;
   if (lastError !== "") return <StateMark state="dead" icon="warn" word={lastError} />;
   return lastDeliveryAt ? (
     <StateMark state="completed" word="healthy" />
@@ -155,10 +157,18 @@ interface ActionsProps {
   onDelete(): void;
 }
 
-function Actions({ webhook: { id, url, dead, namespace }, onEdit, onDelete }: ActionsProps) {
+function Actions({ webhook, onEdit, onDelete }: ActionsProps) {
+  const { id, url, dead, namespace, enabled, backoffUntil } = webhook;
   const needs = useSession().lacksFor({ namespace });
   const act = useAct();
+  const enable: MenuItem = {
+    label: enabled ? "Send waiting events now" : "Enable",
+    icon: "resume",
+    call: calls.enable(id, url),
+    act: () => void act(calls.enable(id, url), { done: enabled ? "Backoff ended" : "Webhook enabled" }),
+  };
   const items: MenuItem[] = [
+    ...(!enabled || backoffUntil ? [enable] : []),
     {
       label: "Send a test event",
       icon: "resume",

@@ -13,7 +13,7 @@ import type { State } from "../../core/state.js";
 import { replaceField, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { auditTable } from "../audit-log/index.js";
-import { deliveryReader, deliveryTable } from "../webhooks/outbox.js";
+import { deliveryReader, deliveryTable } from "../webhooks/tables.js";
 
 interface Quote extends JobRef {
   erase(): void;

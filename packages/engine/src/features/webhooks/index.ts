@@ -3,12 +3,7 @@
 // delivered, counted and listed like events. Their secret belongs to the namespace, and so outlasts that webhook.
 
 import type { ServerSetting } from "@corvo/gen/corvo/internal/v1/log_pb.js";
-import { WebhookDeliveryTextTag, WebhookTextReader } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
-import {
-  WebhookDeliveredCommandSchema,
-  type WebhookOutcome,
-  WebhookTextSchema,
-} from "@corvo/gen/corvo/internal/v1/webhook_pb.js";
+import { WebhookDeliveredCommandSchema, WebhookTextSchema } from "@corvo/gen/corvo/internal/v1/webhook_pb.js";
 import {
   type RedeliverWebhookRequest,
   type SetWebhookRequest,
@@ -27,8 +22,8 @@ import {
   trimAscii,
   Verb,
 } from "@corvo/protocol";
-import { command, defineFeature, internalCommand, jobFlag } from "../../core/feature.js";
-import { findOldest, quotaExceeded } from "../../core/quotas.js";
+import { command, defineFeature, internalCommand, jobFlag, onTimer } from "../../core/feature.js";
+import { quotaExceeded } from "../../core/quotas.js";
 import {
   canAccessRow,
   findAnywhereUnchecked,
@@ -39,7 +34,7 @@ import {
 import type { State } from "../../core/state.js";
 import { defineTable } from "../../core/table.js";
 import type { ArchivePlace } from "../../core/tables/archive.js";
-import { decode, encode, encodeUtf8, replaceField, textOf } from "../../core/tables/bytes.js";
+import { decode, encode, encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { wholeServer } from "../../core/tables/entities.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { ensure } from "../../core/tables/invariant.js";
@@ -56,28 +51,24 @@ import {
 } from "../../core/tenant.js";
 import { resultErrorOf } from "../../lifecycle/finish.js";
 import { sharedSettingChanged, sharedSettingsRefusal } from "../shards/index.js";
+import { healthAt, recordPace } from "./health.js";
+import { addDelivery, flushOutbox, outbox, refreshSubscriptions } from "./outbox.js";
+import { deadLettersOf, deadSerials, recordOutcome, reviveDeadLetters } from "./outcomes.js";
+import { continueRemoval, removedWebhooks, removeWebhook } from "./removal.js";
+import { hasRoomForCallback, testEventRefusal } from "./room.js";
 import {
-  addDelivery,
-  admitDelivery,
   type DeliveryRow,
   deliveriesOf,
   deliveryReader,
   deliveryTable,
-  flushOutbox,
-  outbox,
-  refreshSubscriptions,
   type WebhookRow,
-  webhookPendingMax,
-  webhookPendingOfNamespaceMax,
   webhookTable,
-} from "./outbox.js";
+} from "./tables.js";
 
 const { method } = WebhookService;
 const hasCallback = jobFlag(10);
 /** This many attempts take about 8 minutes, which outlasts a restart of the receiver. */
 const defaultRetryLimit = 20;
-/** A webhook keeps this many dead letters. The oldest are removed. */
-const deadLettersMax = 1000;
 /** The IDs of the built-in webhooks for callbacks start with this text. */
 const callbacksId = "corvo-callbacks";
 /** A namespace has at most one row, whose key is `callbacksId` and whose value is the secret. */
@@ -88,7 +79,8 @@ export type WebhookRecord = ReturnType<typeof readWebhook>;
 export type WebhookDeliveryRecord = ReturnType<typeof readDelivery>;
 
 export const webhooks = defineFeature({
-  tables: [webhookTable, deliveryTable, callbackSecrets],
+  tables: [webhookTable, deliveryTable, callbackSecrets, removedWebhooks],
+  timers: [onTimer(removedWebhooks, continueRemoval)],
   jobOptions: [EnqueueRequestSchema.field.callbackUrl],
   jobFlags: [hasCallback],
   commands: [
@@ -104,11 +96,8 @@ export const webhooks = defineFeature({
     command(method.testWebhook, (s, { id }) => {
       const webhook = builtInRefusal(id) ?? namedWebhook(s, id);
       if (isRefusal(webhook)) return webhook;
-      if (webhook.pending >= webhookPendingMax)
-        return refuse(
-          "OVERLOADED",
-          `This webhook already has ${webhookPendingMax} undelivered events, which is the limit. Check its endpoint, and retry when some have been delivered.`,
-        );
+      const refusal = testEventRefusal(s, webhook);
+      if (refusal !== undefined) return refusal;
       s.emitQueueEvent(EventType.webhookTest, noQueueOf(ownerName(s, webhook.namespace)));
       const { lastSeq: seq, actor } = s.events;
       return {
@@ -124,8 +113,9 @@ export const webhooks = defineFeature({
       setCallbackSecret(s, secret);
       return { status: "ok" };
     }),
-    internalCommand(Verb.WEBHOOK_DELIVERED, WebhookDeliveredCommandSchema, (s, { outcomes }) => {
+    internalCommand(Verb.WEBHOOK_DELIVERED, WebhookDeliveredCommandSchema, (s, { outcomes, paces }) => {
       for (const outcome of outcomes) recordOutcome(s, outcome);
+      if (s.level >= 2) for (const pace of paces) recordPace(s, pace);
     }),
   ],
   queries: {
@@ -133,13 +123,16 @@ export const webhooks = defineFeature({
     webhooks: (s, tenant): WebhookRecord[] =>
       visibleRows(s, webhookTable, tenant).map((row) => readWebhook(s, tenant, row)),
     /** Returns a webhook's pending deliveries, its dead letters, or both if `dead` is undefined, oldest first. */
-    webhookDeliveries(s, _tenant, webhook: number, dead: boolean | undefined, max: number): WebhookDeliveryRecord[] {
-      const found: WebhookDeliveryRecord[] = [];
-      for (const delivery of deliveriesOf(s, webhook)) {
-        if (found.length >= max) break;
-        if (dead === undefined || delivery.dead === dead) found.push(readDelivery(s, delivery));
-      }
-      return found;
+    webhookDeliveries(s, _tenant, serial: number, dead: boolean | undefined, max: number): WebhookDeliveryRecord[] {
+      const webhook = webhookTable.bySerial(s, serial);
+      if (webhook === undefined) return [];
+      const deadLetters = dead === false ? [] : deadLettersOf(s, webhook);
+      // The counter ends the search, which would otherwise pass the whole backlog of other webhooks.
+      const pending = deliveriesOf(s, serial)
+        .filter((delivery) => !delivery.dead)
+        .take(dead ? 0 : Math.min(max, webhook.pending));
+      const found = [...deadLetters, ...pending].sort((a, b) => a.serial - b.serial);
+      return found.slice(0, max).map((delivery) => readDelivery(s, delivery));
     },
     webhookDelivery(s, _tenant, serial: number): WebhookDeliveryRecord | undefined {
       const delivery = deliveryTable.bySerial(s, serial);
@@ -148,9 +141,10 @@ export const webhooks = defineFeature({
     /** Returns the pending deliveries with a serial above this one, in the order of delivery. */
     webhookPending(s, _tenant, afterSerial: number) {
       const found = [];
-      for (const { serial, webhook, jobSeq, attempts, dead } of deliveryTable.newestFirst(s)) {
+      for (const delivery of deliveryTable.newestFirst(s)) {
+        const { serial, webhook, jobSeq, dead } = delivery;
         if (serial <= afterSerial) break;
-        if (!dead) found.push({ serial, webhook, jobSeq, attempts });
+        if (!dead) found.push({ serial, webhook, jobSeq, isTest: jobSeq === 0 && typeOf(delivery) === "webhook_test" });
       }
       return found.reverse();
     },
@@ -199,6 +193,7 @@ export const webhooks = defineFeature({
       updateCopy(s, row, setting);
     },
     afterSplit(s, _isOwn, onMove) {
+      deadSerials(s).clear();
       for (const webhook of webhookTable.rows(s)) {
         // The server adds up the counters of a server-wide webhook over all shards, so only shard 0 keeps its history.
         if (webhook.namespace === wholeServer && s.placement.shard !== 0)
@@ -214,7 +209,9 @@ export const webhooks = defineFeature({
       const unclaimed = new Map(
         Array.from(webhookTable.rows(s), ({ serial, pending, dead }) => [serial, { pending, dead }]),
       );
+      const removed = new Set(removedWebhooks.rows(s).map(({ webhook }) => webhook));
       for (const { serial, webhook, dead } of deliveryTable.rows(s)) {
+        if (removed.has(webhook)) continue;
         ensure(unclaimed.has(webhook), `delivery ${serial} belongs to webhook ${webhook}, which does not exist`);
         unclaimed.get(webhook)![dead ? "dead" : "pending"]--;
       }
@@ -276,6 +273,8 @@ function setWebhook(s: State, given: SetWebhookRequest) {
   }
   const events = [...new Set(given.events.map((type) => lowerAscii(trimAscii(type))))].filter((type) => type !== "");
   const queues = given.queues.map((queue) => fullQueueName(s, s.tenant.namespace, queue));
+  const isFreshStart = s.level >= 2 && old !== undefined && (given.enabled !== undefined || url !== old.url);
+  const revision = (old?.revision ?? 0) + Number(isFreshStart);
   const value = encode(WebhookTextSchema, {
     url,
     events: events.length === 0 ? (old?.events ?? ["*"]) : events,
@@ -287,6 +286,8 @@ function setWebhook(s: State, given: SetWebhookRequest) {
         : Math.min(given.retryLimit, limits.webhookAttemptsMax),
     createdMs: old?.createdMs ?? BigInt(s.logTimeMs),
     lastError: old?.lastError,
+    revision,
+    health: healthAt(revision, old),
   });
   const { own, ofOthers } = webhookTable.share(s, owner);
   const refusal =
@@ -319,72 +320,29 @@ function webhookOwner({ tenant }: State, given: SetWebhookRequest, known: Webhoo
   return refuse("INVALID_VALUE", message, { field: "queues" });
 }
 
-/** A copy has its own deliveries, counters and last error. */
+/** A copy has its own deliveries, counters, last error and health. */
 function updateCopy(s: State, copy: WebhookRow, { content, enabled }: ServerSetting): void {
-  copy.save({ ...decode(WebhookTextSchema, content), lastError: copy.load().lastError });
+  const [original, old] = [decode(WebhookTextSchema, content), copy.load()];
+  copy.save({ ...original, lastError: old.lastError, health: healthAt(original.revision, old) });
   copy.enabled = enabled;
   refreshSubscriptions(s);
 }
 
-function removeWebhook(s: State, webhook: WebhookRow): void {
-  for (const delivery of deliveriesOf(s, webhook.serial)) delivery.remove();
-  webhook.remove();
-  refreshSubscriptions(s);
-}
-
-/** Makes dead letters pending again, either those of the given events or all of them. Each keeps its event's ID. */
+/** Makes dead letters pending again, either those of the given events or all of them. */
 function redeliver(s: State, { id, eventIds }: RedeliverWebhookRequest) {
   const webhook = namedWebhook(s, id);
   if (isRefusal(webhook)) return webhook;
   const candidates =
     eventIds.length === 0
-      ? [...deliveryTable.rows(s)]
+      ? deadLettersOf(s, webhook)
       : [...new Set(eventIds)].flatMap((eventId) => deliveryTable.findAll(s, webhook.namespace, eventId));
   const dead = candidates.filter((delivery) => delivery.dead && delivery.webhook === webhook.serial);
-  for (const delivery of dead) {
-    const { key, bytes, jobSeq, segment, offset } = delivery;
-    delivery.remove(); // A new row puts it after the pending deliveries.
-    Object.assign(deliveryTable.add(s, webhook.namespace, key, bytes), {
-      webhook: webhook.serial,
-      jobSeq,
-      segment,
-      offset,
-    });
-  }
-  webhook.dead -= dead.length;
-  webhook.pending += dead.length;
-  if (dead.length > 0) outbox(s).version++;
+  reviveDeadLetters(s, webhook, dead);
   return { status: "ok", redelivered: dead.length };
 }
 
-const webhookReader = new WebhookTextReader();
-
-function recordOutcome(s: State, outcome: WebhookOutcome): void {
-  const delivery = deliveryTable.bySerial(s, Number(outcome.delivery));
-  if (delivery === undefined || delivery.dead) return;
-  const webhook = webhookTable.bySerial(s, delivery.webhook);
-  if (webhook === undefined) return delivery.remove();
-  const { error } = outcome;
-  webhook.lastStatus = outcome.statusCode;
-  webhook.lastMs = Number(outcome.atMs);
-  const { buf, lastErrorStart, lastErrorEnd } = webhook.read(webhookReader);
-  if (textOf(buf, lastErrorStart, lastErrorEnd) !== error) webhook.save({ ...webhook.load(), lastError: error });
-  if (error === "") {
-    delivery.remove();
-    webhook.pending--;
-    webhook.delivered++;
-    return;
-  }
-  delivery.attempts = outcome.attempts;
-  delivery.lastStatus = outcome.statusCode;
-  delivery.bytes = replaceField(delivery.bytes, WebhookDeliveryTextTag.lastError, error);
-  if (!outcome.dead) return;
-  delivery.dead = true;
-  delivery.deadMs = Number(outcome.atMs);
-  webhook.pending--;
-  if (webhook.dead < deadLettersMax) webhook.dead++;
-  else findOldest(s, deliveryTable, (row) => row.dead && row.webhook === webhook.serial)?.remove();
-}
+/** It also applies to the callbacks that were waiting at engine level 1. */
+const callbackRetryLimit = (s: State): number => (s.level < 2 ? 5 : defaultRetryLimit);
 
 function addCallback(s: State, row: number, state: FinishedState, { segment, offset }: ArchivePlace): void {
   const { jobs, events } = s;
@@ -392,11 +350,14 @@ function addCallback(s: State, row: number, state: FinishedState, { segment, off
   const id = queue.namespace === 0 ? callbacksId : `${callbacksId}-${s.namespaceNames[queue.namespace]}`;
   let webhook = webhookTable.find(s, queue.namespace, id);
   if (webhook === undefined) {
-    webhook = webhookTable.add(s, queue.namespace, id, { retryLimit: 5, createdMs: BigInt(s.logTimeMs) });
+    webhook = webhookTable.add(s, queue.namespace, id, {
+      retryLimit: callbackRetryLimit(s),
+      createdMs: BigInt(s.logTimeMs),
+    });
     webhook.enabled = true;
     refreshSubscriptions(s);
   }
-  if (!admitDelivery(s, webhook, webhookPendingOfNamespaceMax)) return;
+  if (!hasRoomForCallback(s, webhook)) return void webhook.dropped++;
   const r = s.readRequest(row, request);
   const worker = s.workers.byNumber[jobs.worker(row)];
   const resultError = resultErrorOf(s, row);
@@ -418,7 +379,7 @@ function addCallback(s: State, row: number, state: FinishedState, { segment, off
 
 /** An empty `namespace` means all namespaces, and an empty `url` means that the webhook sends callbacks. */
 function readWebhook(s: State, tenant: Tenant, webhook: WebhookRow) {
-  const { url, events, queues, secret, retryLimit, createdMs, lastError, health } = webhook.load();
+  const { url, events, queues, secret, retryLimit, createdMs, lastError, revision, health } = webhook.load();
   const { serial, key: id, enabled, lastStatus, lastMs, delivered, pending, dead, dropped } = webhook;
   return {
     ...{
@@ -427,8 +388,9 @@ function readWebhook(s: State, tenant: Tenant, webhook: WebhookRow) {
       url,
       events,
       secret: url === "" ? callbackSecret(s, webhook.namespace) : secret,
-      enabled,
-      retryLimit,
+      enabled: enabled && !health?.gone,
+      retryLimit: url === "" ? callbackRetryLimit(s) : retryLimit,
+      revision,
       lastStatus,
       lastError,
       lastMs,
@@ -441,8 +403,15 @@ function readWebhook(s: State, tenant: Tenant, webhook: WebhookRow) {
     namespace: ownerName(s, webhook.namespace),
     createdMs: Number(createdMs),
     gone: health?.gone ?? false,
+    backoffSinceMs: Number(health?.backoffSinceMs ?? 0),
     backoffUntilMs: Number(health?.backoffUntilMs ?? 0),
+    droppedMs: webhook.gapFrom === 0 ? Number(health?.droppedMs ?? 0) : s.logTimeMs,
   };
+}
+
+function typeOf(delivery: DeliveryRow): string {
+  const { buf, typeStart, typeEnd } = delivery.read(deliveryReader);
+  return textOf(buf, typeStart, typeEnd);
 }
 
 /** Only a callback has a `url`. Its `place` is the archive record of its job, which is kept while the delivery is pending. */
@@ -459,6 +428,7 @@ function readDelivery(s: State, delivery: DeliveryRow) {
     url: text("url"),
     seq: r.seq,
     index: r.index,
+    jobSeq: r.jobSeq,
     type: text("type"),
     jobId: r.jobSeq === 0 ? "" : formatJobId(r.jobCreatedMs, r.jobSeq),
     queue: text("queue"),

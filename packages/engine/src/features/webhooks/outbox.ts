@@ -2,62 +2,23 @@
 // that caused its event, so it is as durable as the event. The server sends deliveries in the order of their rows.
 
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import {
-  encodeWebhookDeliveryText,
-  type WebhookDeliveryTextInit,
-  WebhookDeliveryTextReader,
-} from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
-import { WebhookTextSchema } from "@corvo/gen/corvo/internal/v1/webhook_pb.js";
-import { entityId, jobIdSequences, namespaceIn } from "@corvo/protocol";
+import { encodeWebhookDeliveryText, type WebhookDeliveryTextInit } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
+import { entityId, jobIdSequences } from "@corvo/protocol";
 import { perEngine } from "../../core/feature.js";
-import { hasRoomForData } from "../../core/memory.js";
 import type { State } from "../../core/state.js";
-import { defineTable, type RowIn } from "../../core/table.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { EventType, eventTypes } from "../../core/tables/event-types.js";
 import { ownerName, queuesOf } from "../../core/tenant.js";
 import { isNamespaceStopped } from "../access/deleted-namespaces.js";
-
-/**
- * The key is the webhook's ID. `gapFrom` and `gapTo` are the first and last event that were dropped since the last stored
- * one. In a copy of a server-wide webhook, `originalSerial` is the serial that the webhook has in shard 0.
- */
-export const webhookTable = defineTable({
-  kind: 12,
-  owner: "namespace",
-  value: WebhookTextSchema,
-  numbers: ["delivered", "pending", "dead", "dropped", "gapFrom", "gapTo", "lastMs", "originalSerial"],
-  integers: ["lastStatus"],
-  flags: ["enabled"],
-});
-export type WebhookRow = RowIn<typeof webhookTable>;
-
-export const deliveryReader = new WebhookDeliveryTextReader();
-
-/** One event for one webhook, pending or dead. The key is the event's ID. `segment` and `offset` locate a callback's job. */
-export const deliveryTable = defineTable({
-  kind: 13,
-  owner: "namespace",
-  numbers: ["webhook", "jobSeq", "deadMs", "segment", "offset"],
-  integers: ["attempts", "lastStatus"],
-  flags: ["dead"],
-  // A delivery goes with its queue, so that the receiver gets it before the later events of the same job.
-  shard(row, shardOfNamespace) {
-    const { buf, queueStart, queueEnd } = row.read(deliveryReader);
-    return shardOfNamespace(namespaceIn(textOf(buf, queueStart, queueEnd))) ?? 0;
-  },
-});
-export type DeliveryRow = RowIn<typeof deliveryTable>;
-
-/** Beyond this many pending deliveries, a webhook's events are dropped, and a `gap` event reports them. */
-export const webhookPendingMax = 10_000;
-/** All webhooks of a namespace share this limit equally, because each event is stored once for each of them. */
-export const webhookPendingOfNamespaceMax = 50_000;
+import { noteDrop } from "./health.js";
+import { hasRoomForEvent, pendingMaxAtLevel1 } from "./room.js";
+import { type DeliveryRow, deliveryTable, type WebhookRow, webhookTable } from "./tables.js";
 
 type Delivery = WebhookDeliveryTextInit & { seq: number; type: string; atMs: number; jobSeq?: number };
 
 interface Subscription {
   serial: number;
+  /** Applies only at engine level 1. */
   pendingMax: number;
   matches(type: string, queue: string): boolean;
 }
@@ -84,10 +45,7 @@ export function refreshSubscriptions(s: State): void {
     const isOwn = (queue: string) => isOwnQueue?.(queue) !== false || (queue === "" && webhook.namespace === 0);
     all.push({
       serial: webhook.serial,
-      pendingMax: Math.min(
-        webhookPendingMax,
-        Math.floor(webhookPendingOfNamespaceMax / webhookTable.share(s, webhook.namespace).own),
-      ),
+      pendingMax: pendingMaxAtLevel1(s, webhook),
       matches: (type, queue) =>
         (types.has("*") || types.has(type)) && (queues.size === 0 || queues.has(queue)) && isOwn(queue),
     });
@@ -123,25 +81,32 @@ export function flushOutbox(s: State): void {
       const webhook = webhookTable.bySerial(s, serial);
       if (webhook === undefined) continue; // The same command has deleted it.
       if (isNamespaceStopped(s, ownerName(s, webhook.namespace))) continue;
-      if (!admitDelivery(s, webhook, pendingMax)) {
+      if (hasRoomForEvent(s, webhook, pendingMax)) {
+        closeGap(s, webhook, delivery.atMs);
+        addDelivery(s, webhook, delivery);
+      } else {
+        webhook.dropped++;
         webhook.gapFrom ||= delivery.seq;
         webhook.gapTo = delivery.seq;
-        continue;
       }
-      if (webhook.gapFrom !== 0) {
-        const dataJson = JSON.stringify({ from: webhook.gapFrom, to: webhook.gapTo });
-        addDelivery(s, webhook, { seq: webhook.gapTo, type: "gap", atMs: delivery.atMs, dataJson });
-        webhook.gapFrom = webhook.gapTo = 0;
-      }
-      addDelivery(s, webhook, delivery);
     }
 }
 
-/** Reports whether the webhook may have another pending delivery, and otherwise counts the delivery as dropped. */
-export function admitDelivery(s: State, webhook: WebhookRow, pendingMax: number): boolean {
-  if (webhook.pending < pendingMax && hasRoomForData(s, webhook.namespace)) return true;
-  webhook.dropped++;
-  return false;
+/**
+ * Call it after the outcome of a delivery. A webhook drops events only while it has pending deliveries, and has room when
+ * the last of them is gone, so its receiver hears of a gap even if no further event comes.
+ */
+export function closeGapIfRoom(s: State, webhook: WebhookRow): void {
+  if (webhook.gapFrom !== 0 && hasRoomForEvent(s, webhook)) closeGap(s, webhook, s.logTimeMs);
+}
+
+/** Tells the receiver which events were dropped, if any. */
+function closeGap(s: State, webhook: WebhookRow, atMs: number): void {
+  if (webhook.gapFrom === 0) return;
+  const dataJson = JSON.stringify({ from: webhook.gapFrom, to: webhook.gapTo });
+  addDelivery(s, webhook, { seq: webhook.gapTo, type: "gap", atMs, dataJson });
+  webhook.gapFrom = webhook.gapTo = 0;
+  noteDrop(s, webhook);
 }
 
 const w = new Writer(1024);
@@ -158,8 +123,4 @@ export function addDelivery(s: State, webhook: WebhookRow, delivery: Delivery): 
   row.jobSeq = delivery.jobSeq ?? 0;
   webhook.pending++;
   return row;
-}
-
-export function* deliveriesOf(s: State, webhook: number): Generator<DeliveryRow> {
-  for (const delivery of deliveryTable.rows(s)) if (delivery.webhook === webhook) yield delivery;
 }

@@ -1,0 +1,43 @@
+// The tables of webhooks and of their deliveries.
+
+import { WebhookDeliveryTextReader } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
+import { WebhookTextSchema } from "@corvo/gen/corvo/internal/v1/webhook_pb.js";
+import { namespaceIn } from "@corvo/protocol";
+import type { State } from "../../core/state.js";
+import { defineTable, type RowIn } from "../../core/table.js";
+import { textOf } from "../../core/tables/bytes.js";
+
+/**
+ * The key is the webhook's ID. `gapFrom` and `gapTo` are the first and last event that were dropped since the last stored
+ * one. In a copy of a server-wide webhook, `originalSerial` is the serial that the webhook has in shard 0.
+ */
+export const webhookTable = defineTable({
+  kind: 12,
+  owner: "namespace",
+  value: WebhookTextSchema,
+  numbers: ["delivered", "pending", "dead", "dropped", "gapFrom", "gapTo", "lastMs", "originalSerial"],
+  integers: ["lastStatus"],
+  flags: ["enabled"],
+});
+export type WebhookRow = RowIn<typeof webhookTable>;
+
+export const deliveryReader = new WebhookDeliveryTextReader();
+
+/** One event for one webhook, pending or dead. The key is the event's ID. `segment` and `offset` locate a callback's job. */
+export const deliveryTable = defineTable({
+  kind: 13,
+  owner: "namespace",
+  numbers: ["webhook", "jobSeq", "deadMs", "segment", "offset"],
+  integers: ["attempts", "lastStatus"],
+  flags: ["dead"],
+  // A delivery goes with its queue, so that the receiver gets it before the later events of the same job.
+  shard(row, shardOfNamespace) {
+    const { buf, queueStart, queueEnd } = row.read(deliveryReader);
+    return shardOfNamespace(namespaceIn(textOf(buf, queueStart, queueEnd))) ?? 0;
+  },
+});
+export type DeliveryRow = RowIn<typeof deliveryTable>;
+
+export function* deliveriesOf(s: State, webhook: number): Generator<DeliveryRow> {
+  for (const delivery of deliveryTable.rows(s)) if (delivery.webhook === webhook) yield delivery;
+}
