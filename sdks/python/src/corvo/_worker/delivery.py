@@ -54,8 +54,8 @@ class _Held[In = Any, State = Any](FetchedJob[In]):
         """Why the handler should stop, or None if it may continue.
 
         The reasons are `LEASE_LOST`, `SHUTDOWN`, `TIMEOUT`, `SUSPENDED` (the job has to wait for a step) and
-        `INTERRUPTED` (the steps have stopped the handler for another reason). After `SHUTDOWN`, a plain return counts as
-        stopping, so raise `corvo.Done` if the work is done.
+        `INTERRUPTED` (the steps have stopped the handler for another reason). After `SHUTDOWN`, a plain return counts
+        as stopping, so raise `corvo.Done` if the work is done.
         """
         return self._lease_state.cancelled or self._context.interruption
 
