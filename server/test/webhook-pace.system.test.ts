@@ -92,6 +92,18 @@ test("a test event is sent during a backoff, and its success ends the backoff", 
   expect(await shown(server)).toMatchObject({ pending: 0, delivered: 21 });
 });
 
+test("redelivering the dead letters ends a backoff", async () => {
+  const { server, receiver } = await startBoth({ status: 503, retryAfter: "3600" });
+  await server.rest.post("webhooks", { id: "hook", url: receiver.url, retry_limit: 1 });
+  await enqueue(server.rest, 20);
+  await server.idle();
+  receiver.behave = () => 200;
+  await server.rest.post("webhooks/hook/redeliver");
+  const resumed = await shown(server);
+  expect(resumed).toMatchObject({ pending: 0, dead: 0, delivered: 20 });
+  expect(resumed).not.toHaveProperty("backoff_until");
+});
+
 test.each(["1", "2"])("status 410 disables a webhook, whose events wait (%s shards)", async (shards) => {
   const { server, receiver } = await startBoth(410, { "raft-shards": shards });
   const tenant = server.rest.with({ "X-Corvo-Namespace": "acme" });

@@ -226,11 +226,12 @@ export class WebhookDeliverer {
     this.hooks = new Map(engine.webhooks().map((hook) => [hook.serial, hook]));
     for (const receiver of this.receivers.values()) {
       const hook = this.hooks.get(receiver.webhook);
+      const old = before.get(receiver.webhook);
       if (hook === undefined) this.forget(receiver);
-      else if (hook.revision !== before.get(hook.serial)?.revision) {
+      else if (hook.revision !== old?.revision) {
         receiver.pace.reset();
         receiver.isGone = false;
-      }
+      } else if (hook.resumptions !== old.resumptions) receiver.pace.reset();
       this.noteDue(receiver);
     }
   }

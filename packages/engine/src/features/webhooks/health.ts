@@ -8,6 +8,7 @@ import {
   type WebhookPace,
   type WebhookText,
 } from "@corvo/gen/corvo/internal/v1/webhook_pb.js";
+import { perEngine } from "../../core/feature.js";
 import type { State } from "../../core/state.js";
 import { type WebhookRow, webhookTable } from "./tables.js";
 
@@ -18,6 +19,15 @@ export function recordPace(s: State, { webhook: serial, revision, gone, backoffU
   if (stored.revision !== revision) return; // The pace is that of an earlier URL, or was ended by a request.
   const backoffSinceMs = backoffUntilMs === 0n ? 0n : stored.health?.backoffSinceMs || BigInt(s.logTimeMs);
   changeHealth(webhook, { gone, backoffSinceMs, backoffUntilMs });
+}
+
+/** Counts how often a request has ended each webhook's backoff on this node. The leader notices a change, and resumes. */
+export const resumptions = perEngine(() => new Map<number, number>());
+
+export function endBackoff(s: State, webhook: WebhookRow): void {
+  if (s.level < 2) return;
+  changeHealth(webhook, { backoffSinceMs: 0n, backoffUntilMs: 0n });
+  resumptions(s).set(webhook.serial, (resumptions(s).get(webhook.serial) ?? 0) + 1);
 }
 
 export function noteDrop(s: State, webhook: WebhookRow): void {

@@ -51,7 +51,7 @@ import {
 } from "../../core/tenant.js";
 import { resultErrorOf } from "../../lifecycle/finish.js";
 import { sharedSettingChanged, sharedSettingsRefusal } from "../shards/index.js";
-import { healthAt, recordPace } from "./health.js";
+import { healthAt, recordPace, resumptions } from "./health.js";
 import { addDelivery, flushOutbox, outbox, refreshSubscriptions } from "./outbox.js";
 import { deadLettersOf, deadSerials, recordOutcome, reviveDeadLetters } from "./outcomes.js";
 import { continueRemoval, removedWebhooks, removeWebhook } from "./removal.js";
@@ -402,6 +402,7 @@ function readWebhook(s: State, tenant: Tenant, webhook: WebhookRow) {
     queues: queues.map((name) => ownNameFor(s, tenant, name)),
     namespace: ownerName(s, webhook.namespace),
     createdMs: Number(createdMs),
+    resumptions: resumptions(s).get(serial) ?? 0,
     gone: health?.gone ?? false,
     backoffSinceMs: Number(health?.backoffSinceMs ?? 0),
     backoffUntilMs: Number(health?.backoffUntilMs ?? 0),

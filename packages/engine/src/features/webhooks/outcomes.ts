@@ -5,7 +5,7 @@ import type { WebhookOutcome } from "@corvo/gen/corvo/internal/v1/webhook_pb.js"
 import { perEngine } from "../../core/feature.js";
 import type { State } from "../../core/state.js";
 import { replaceField, textOf } from "../../core/tables/bytes.js";
-import { noteDrop } from "./health.js";
+import { endBackoff, noteDrop } from "./health.js";
 import { closeGapIfRoom, outbox } from "./outbox.js";
 import { type DeliveryRow, deliveriesOf, deliveryTable, type WebhookRow, webhookTable } from "./tables.js";
 
@@ -79,5 +79,6 @@ export function reviveDeadLetters(s: State, webhook: WebhookRow, dead: readonly 
   webhook.pending += dead.length;
   if (dead.length === 0) return;
   deadSerials(s).delete(webhook.serial);
+  endBackoff(s, webhook); // Whoever asks for this expects the receiver to work again.
   outbox(s).version++;
 }

@@ -3,6 +3,7 @@
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import { noBytes } from "../../core/tables/bytes.js";
+import { resumptions } from "./health.js";
 import { refreshSubscriptions } from "./outbox.js";
 import { deadSerials } from "./outcomes.js";
 import { type DeliveryRow, deliveryTable, type WebhookRow } from "./tables.js";
@@ -22,6 +23,7 @@ export function removeWebhook(s: State, webhook: WebhookRow): void {
   removeDeliveries(s, serial, namespace, undefined);
   webhook.remove();
   deadSerials(s).delete(serial);
+  resumptions(s).delete(serial);
   refreshSubscriptions(s);
 }
 
