@@ -133,6 +133,7 @@ test.each(["1", "2"])("what a job and its reviewers wrote is erased with the job
   expect.soft(textsIn((await rest.get("cluster/events?limit=1000")).text)).toEqual(inEvents);
   for (const queue of ["deleted", "expired", "destroyed"]) expect.soft(filesWith(server, `zqj-${queue}`)).toEqual([]);
   receiver.received.length = 0;
+  receiver.behave = () => 200;
   await post(`webhooks/${webhook.id}/redeliver`);
   await server.idle();
   expect(textsIn(receiver.received.map(({ body }) => body).join())).toEqual(inEvents);
