@@ -61,6 +61,14 @@ describe("Poll", () => {
     expect(await poll()).toMatchObject({ heldJobs: [], totals: { held: 0n } });
   });
 
+  it("leaves out a large payload", async () => {
+    const { jobId } = await server.rpc.worker.enqueue({ queue: "large", payloadJson: "1".repeat(300_000) });
+    await server.rpc.job.holdJob({ jobId });
+    const { jobs, heldJobs } = await clientOf(server.url).poll({ jobIds: [jobId], topics: [LiveTopic.INBOX] });
+    expect([...jobs, ...heldJobs]).toMatchObject(Array(2).fill({ id: jobId, payloadJson: "", payloadOmitted: true }));
+    await server.rpc.job.deleteJob({ jobId });
+  });
+
   it("reports totals, workers, errors and what needs a person", async () => {
     await server.rpc.worker.enqueue({ queue: "waiting-room" });
     const { jobId } = await server.rpc.worker.enqueue({ queue: "sick", maxRetries: 1 });

@@ -60,7 +60,7 @@ export { EnqueueOutcome } from "./lifecycle/enqueue.js";
 export type { Explanation } from "./lifecycle/explain.js";
 export { copiedOptions, copiedOptionsToJson, readOptions } from "./lifecycle/job-options.js";
 export { joinedResponses, type Remainder } from "./lifecycle/partial-commands.js";
-export type { JobBrief, JobRecord } from "./lifecycle/read-jobs.js";
+export { type JobBrief, type JobRecord, payloadLengthOf } from "./lifecycle/read-jobs.js";
 export type { MeasuredQueue, QueueActivity, QueueRecord, WorkerRecord } from "./lifecycle/read-queues.js";
 export type { ParsedId } from "./lifecycle/reads.js";
 export { requestIdReused } from "./lifecycle/request-ids.js";

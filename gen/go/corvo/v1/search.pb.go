@@ -1102,9 +1102,11 @@ type JobSummary struct {
 	UndoCount uint32 `protobuf:"varint,111,opt,name=undo_count,json=undoCount,proto3" json:"undo_count,omitempty"`
 	// How many of those undos have completed or were skipped. A finished job has rolled back if this is not 0 and equals
 	// `undo_count`.
-	UndoneCount   uint32 `protobuf:"varint,112,opt,name=undone_count,json=undoneCount,proto3" json:"undone_count,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	UndoneCount uint32 `protobuf:"varint,112,opt,name=undone_count,json=undoneCount,proto3" json:"undone_count,omitempty"`
+	// True if `payload_json` is empty because the payload is large. Only `Poll` leaves payloads out.
+	PayloadOmitted bool `protobuf:"varint,215,opt,name=payload_omitted,json=payloadOmitted,proto3" json:"payload_omitted,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *JobSummary) Reset() {
@@ -1359,6 +1361,13 @@ func (x *JobSummary) GetUndoneCount() uint32 {
 		return x.UndoneCount
 	}
 	return 0
+}
+
+func (x *JobSummary) GetPayloadOmitted() bool {
+	if x != nil {
+		return x.PayloadOmitted
+	}
+	return false
 }
 
 // The parameters of `SearchFulltext`.
@@ -2075,7 +2084,7 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\x0etotal_at_least\x18d \x01(\bR\ftotalAtLeast\x12\x18\n" +
 	"\apartial\x18e \x01(\bR\apartial\x12\x1c\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x12.\n" +
-	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\xb9\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\xeb\n" +
 	"\n" +
 	"\n" +
 	"JobSummary\x12\x18\n" +
@@ -2120,7 +2129,8 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\aawaited\x18n \x01(\v2\x15.corvo.v1.AwaitedStepR\aawaited\x12\x1d\n" +
 	"\n" +
 	"undo_count\x18o \x01(\rR\tundoCount\x12!\n" +
-	"\fundone_count\x18p \x01(\rR\vundoneCountB\r\n" +
+	"\fundone_count\x18p \x01(\rR\vundoneCount\x120\n" +
+	"\x0fpayload_omitted\x18\xd7\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x0epayloadOmittedB\r\n" +
 	"\v_chain_step\"d\n" +
 	"\x15SearchFulltextRequest\x12\x17\n" +
 	"\x01q\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xe8\aR\x01q\x12\x14\n" +

@@ -24,6 +24,7 @@ import { decode, encodeUtf8, noBytes, textOf } from "../core/tables/bytes.js";
 import { JobState } from "../core/tables/job-table.js";
 import { memoryNeedOf } from "../core/tables/memory-lines.js";
 import type { Queue } from "../core/tables/queues.js";
+import { isReference, parseReference } from "../core/tables/value-reference.js";
 import { chainNameFor, nameFor, serverTenant, type Tenant, writtenNameFor } from "../core/tenant.js";
 import { priorityOf } from "./enqueue.js";
 import { backoffName, baseDelayMs, maxDelayMs } from "./fail.js";
@@ -390,6 +391,12 @@ function stepJson({ s, tenant, home }: Shown, buf: Uint8Array, start: number, en
 const document = new JobDocumentReader();
 const failure = new JobFailureReader();
 const artifact = new JobArtifactReader();
+
+/** Returns the size of a job's payload without reading it from the archive. */
+export function payloadLengthOf({ request }: JobRecord): number {
+  const { payloadJsonStart: start, payloadJsonEnd: end } = new EnqueueRequestReader().read(request);
+  return isReference(request, start, end) ? parseReference(request, start).length : end - start;
+}
 
 /** Adds a job's document to its record, and replaces the record's references with their values. */
 function addTexts(s: State, record: JobRecord, source: Uint8Array): void {

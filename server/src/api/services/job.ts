@@ -1,7 +1,7 @@
 // Looks up jobs by ID or by key, both unfinished jobs in memory and finished jobs in the archive. RPCs that change a job go
 // directly to the engine, so they have no handlers in this file.
 
-import { copiedOptions, type JobRecord, readOptions } from "@corvo/engine";
+import { copiedOptions, type JobRecord, payloadLengthOf, readOptions } from "@corvo/engine";
 import {
   type FindJobRequest,
   type Job,
@@ -177,15 +177,20 @@ async function fullJob(deps: ServiceDeps, call: Call, record: JobRecord): Promis
 const lastErrorCharsMax = 256;
 const listedOptions = copiedOptions.filter(({ localName }) => localName in JobSummarySchema.field);
 
-/** Builds the `JobSummary` message for a job, which is the short form that appears in search results and lists. */
+/** A dashboard polls hundreds of summaries every two seconds, so it reads a larger payload only when it shows that. */
+const polledPayloadBytesMax = 256 * 1024;
+
+/** Builds the `JobSummary` message for a job, which is the short form that the dashboard polls. */
 export function jobSummary(record: JobRecord, level: number): JobSummary {
+  const payloadOmitted = payloadLengthOf(record) > polledPayloadBytesMax;
   const last = record.failures.at(-1);
   const holds = record.state === JobState.HELD ? record.holds : [];
   // `record` loads its checkpoint and result lazily, and the summary needs neither. We use `Object.create` because a
   // spread would load both.
   const summary = Object.assign(Object.create(record) as JobRecord, {
     ...readOptions(record.request, listedOptions),
-    payloadJson: listedPayload(record),
+    payloadJson: payloadOmitted ? "" : listedPayload(record),
+    payloadOmitted,
     errorGroup: last === undefined ? "" : errorGroupOf(record.queue, last, level),
     lastError: firstLine((last?.error ?? "").slice(0, lastErrorCharsMax)),
     holds,

@@ -37,7 +37,7 @@ export interface DecisionProps {
 
 /** Shows everything that an operator needs in order to decide on a job's first hold. Use that hold's ID as the key. */
 export function Decision({ job: summary, place, total, dueMs, onDecided }: DecisionProps) {
-  const { id: jobId, queue, createdAt, heldAt, payloadJson, holds } = summary;
+  const { id: jobId, queue, createdAt, heldAt, holds } = summary;
   const [hold, ...otherHolds] = holds;
   // What was read during an earlier hold of the job is out of date.
   const fresh = { refetchInterval: 10_000, staleTime: 0 };
@@ -46,7 +46,10 @@ export function Decision({ job: summary, place, total, dueMs, onDecided }: Decis
   const recorded = useSteps(jobId, 2000);
   const records = (recorded.data ?? noSteps).steps;
   const steps = iterations.data?.iterations ?? [];
-  if (!iterations.isFetchedAfterMount || !recorded.isFetched)
+  // A summary has no large payload, and the job may have had another one during an earlier hold.
+  const payloadJson = summary.payloadOmitted ? (job.data?.job?.payloadJson ?? "") : summary.payloadJson;
+  const awaitsPayload = summary.payloadOmitted && !job.isFetchedAfterMount;
+  if (!iterations.isFetchedAfterMount || !recorded.isFetched || awaitsPayload)
     return (
       <article className="decision">
         <Loading />
