@@ -83,8 +83,8 @@ type Execution struct {
 
 	history   *history
 	unreached map[string]*Record
-	used      map[string]bool // the names of the calls so far
-	patches   map[string]bool // the answers of Patched
+	used      map[string]bool   // the names of the calls so far
+	patches   map[string]bool   // the answers of Patched
 	markers   map[string]*Start // the markers that Patched has queued, by their first names
 
 	branches []*Branch
