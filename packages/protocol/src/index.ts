@@ -21,6 +21,7 @@ export * from "./job-options-json.js";
 export * from "./json.js";
 export * from "./json-fields.js";
 export * from "./limits.js";
+export * from "./limits-of-level-1.js";
 export * from "./manual-clock.js";
 export * from "./message-guard.js";
 export * from "./message-parts.js";
