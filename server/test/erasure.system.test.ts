@@ -139,7 +139,7 @@ test.each(["1", "2"])("what a job and its reviewers wrote is erased with the job
   expect(textsIn(receiver.received.map(({ body }) => body).join())).toEqual(inEvents);
 });
 
-test("errors, unique keys and the names of steps are erased with their jobs", async () => {
+test("errors, unique keys and the names of steps and signals are erased with their jobs", async () => {
   const server = await serve({ ...smallFiles, "read-view": "true", "webhook-allow-private": "true" });
   const { rest } = server;
   async function post(path: string, body = {}) {
@@ -160,6 +160,10 @@ test("errors, unique keys and the names of steps are erased with their jobs", as
     await complete(rest, queue);
     const id = await rest.add(queue, { unique_key: text("key") });
     const write = async (update: object) => post("steps", { updates: [{ job_id: id, ...update }] });
+    const start = [{ name: text("wait"), kind: "wait", wait: { signals: [text("signal")] } }];
+    await write({ fence: (await rest.take(queue)).fence, start, suspend: {} });
+    await post("signals", { job_id: id, name: text("unread") });
+    await post("signals", { job_id: id, name: text("signal") });
     const { fence } = await rest.take(queue);
     await write({ fence, start: [{ name: text("step"), kind: "run", max_attempts: 1 }] });
     await write({ fence, finish: [{ name: text("step"), run: 1, error: text("failure") }] });
@@ -175,7 +179,7 @@ test("errors, unique keys and the names of steps are erased with their jobs", as
   const texts = filesIn(server.dir).flatMap((path) => readFileSync(path, "latin1").match(/zqj-[a-z]+-[a-z]{3}/g) ?? []);
   const left = [...new Set(texts)].sort();
   expect(left.filter((text) => !text.startsWith("zqj-kept"))).toEqual([]);
-  expect(left).toEqual(expect.arrayContaining(["err", "key", "ste"].map((what) => `zqj-kept-${what}`)));
+  expect(left).toEqual(expect.arrayContaining(["err", "key", "sig", "ste"].map((what) => `zqj-kept-${what}`)));
   expect((await rest.get("errors")).json.groups).toMatchObject([{ sample: "zqj-kept-error" }]);
 });
 

@@ -107,6 +107,23 @@ export class RequestIdTable extends Pages {
     return this.arena.view(this.text(entry)).subarray(this.keyBytes(entry) + requestHashBytes);
   }
 
+  /** Returns the verb of the command that an entry was stored for. */
+  verb(entry: number): number {
+    const text = this.text(entry);
+    return this.arena.memory(text)[this.arena.start(text)];
+  }
+
+  replaceResponse(entry: number, response: Uint8Array): void {
+    const old = this.text(entry);
+    const text = Buffer.concat([this.arena.view(old).subarray(0, this.keyBytes(entry) + requestHashBytes), response]);
+    const addedBytes = text.length - this.arena.length(old);
+    this.textBytes += addedBytes;
+    this.shares.get(this.int(entry, I.share))!.bytes += addedBytes;
+    this.touch(entry);
+    this.arena.free(old);
+    this.setInt(entry, I.text, this.arena.put(TextKind.remembered, entry, text, 0, text.length) | 0);
+  }
+
   add(
     namespace: number,
     key: Uint8Array,

@@ -1,16 +1,17 @@
-// Events, webhook deliveries and audit records outlive their job, but can quote its notes, hold reasons, errors and
-// progress. This feature erases those quotes, and keeps the rest of each record. Only the archive knows whether a finished
+// Events, webhook deliveries and audit records outlive their job, but can quote its notes, hold reasons, errors,
+// progress, and the names of its steps and signals. This feature erases those quotes, and keeps the rest of each record. Only the archive knows whether a finished
 // job still exists, so the leader looks the quoted jobs up and names the missing ones in a command.
 
 import { AuditEntryReader, AuditEntryTag } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
 import { EraseQuotesCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { WebhookDeliveryTextTag } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
+import { SignalJobResponseSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import { parseJobId, rangeIs, Verb } from "@corvo/protocol";
 import { defineFeature, internalCommand } from "../../core/feature.js";
 import type { JobRef } from "../../core/hooks.js";
 import { liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { replaceField, textOf } from "../../core/tables/bytes.js";
+import { decode, encode, replaceField, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { auditTable } from "../audit-log/index.js";
 import { deliveryReader, deliveryTable } from "../webhooks/tables.js";
@@ -56,27 +57,48 @@ export const quotes = defineFeature({
   properties: { deletions: (s): number => s.archive.deletions },
 });
 
-/** The data of a `progress` event comes from the handler. Other events have only names and numbers in their data. */
-function* quotesInEvents({ events }: State, lastSeq: number): Generator<Quote> {
+/** The data of these events comes from the handler, or names one of its steps or signals. */
+const quotingTypes = ["progress", "signalled", "held", "approved", "rejected", "revised", "completed"] as const;
+const quotingTypesOf = ({ level }: State) => (level >= 2 ? quotingTypes : (["progress"] as const));
+
+function* quotesInEvents(s: State, lastSeq: number): Generator<Quote> {
+  const { events } = s;
+  const quoting: readonly number[] = quotingTypesOf(s).map((type) => EventType[type]);
   for (let n = events.firstSeq; n <= Math.min(lastSeq, events.lastSeq); n++) {
     const slot = events.slot(n);
     const extra = events.extraAt(slot);
     const seq = events.jobSeqAt(slot);
     if (extra === undefined || seq === 0) continue;
-    const isProgress = events.typeAt(slot) === EventType.progress;
-    if ((isProgress ? extra.data : extra.reason).length > 0)
-      yield { seq, createdMs: events.jobCreatedMsAt(slot), erase: () => events.erase(slot, !isProgress) };
+    const isDataQuote = quoting.includes(events.typeAt(slot));
+    if (extra.reason.length > 0 || (isDataQuote && extra.data.length > 0))
+      yield { seq, createdMs: events.jobCreatedMsAt(slot), erase: () => events.erase(slot, !isDataQuote) };
+  }
+}
+
+/** The response to a signal names the step that has received it, and is kept for a retry of the request. */
+function* quotesInResponses({ requestIds }: State): Generator<Quote> {
+  for (let entry = requestIds.oldest; entry !== -1; entry = requestIds.following(entry)) {
+    if (requestIds.verb(entry) !== Verb.SIGNAL) continue;
+    const { jobId, step } = decode(SignalJobResponseSchema, requestIds.response(entry));
+    const id = parseJobId(jobId);
+    if (id === undefined || step === "") continue;
+    const erase = (): void => requestIds.replaceResponse(entry, encode(SignalJobResponseSchema, { jobId }));
+    yield { seq: id.seq40, createdMs: id.createdMs, erase };
   }
 }
 
 function* allQuotes(s: State): Generator<Quote> {
   yield* quotesInEvents(s, Infinity);
+  if (s.level >= 2) yield* quotesInResponses(s);
+  const quoting = quotingTypesOf(s);
   for (const row of deliveryTable.rows(s)) {
     const r = row.read(deliveryReader);
-    const field = rangeIs(r.buf, r.typeStart, r.typeEnd, "progress") ? "dataJson" : "reason";
-    if (r.jobSeq === 0 || r[`${field}End`] === r[`${field}Start`]) continue;
+    const isDataQuote = quoting.some((type) => rangeIs(r.buf, r.typeStart, r.typeEnd, type));
+    const quoted = isDataQuote ? (["reason", "dataJson"] as const) : (["reason"] as const);
+    const fields = quoted.filter((field) => r[`${field}End`] > r[`${field}Start`]);
+    if (r.jobSeq === 0 || fields.length === 0) continue;
     const erase = (): void => {
-      row.bytes = replaceField(row.bytes, WebhookDeliveryTextTag[field], "");
+      for (const field of fields) row.bytes = replaceField(row.bytes, WebhookDeliveryTextTag[field], "");
     };
     yield { seq: r.jobSeq, createdMs: r.jobCreatedMs, erase };
   }
