@@ -109,8 +109,9 @@ test("an error stays listed when its job goes on to fail with another one", asyn
 
 test("without a search index, a group has the text of its last job for as long as that job exists", async () => {
   const server = await serve(withoutSearch);
-  const [, bob] = await kill(server, ["bounced ada@example.com", "bounced bob@example.com"]);
-  expect(await groupsOf(server)).toMatchObject([{ sample: "bounced bob@example.com" }]);
+  const ofStep = { reason: "exhausted", failed_steps: ["send"] };
+  const [, bob] = await kill(server, ["bounced ada@example.com", "bounced bob@example.com"], ofStep);
+  expect(await groupsOf(server)).toMatchObject([{ sample: "bounced bob@example.com", step: "send" }]);
   await server.rest.delete(`jobs/${bob}`);
   expect(await groupsOf(server)).toMatchObject([{ sample: "", words: "", dead: 2 }]);
 });

@@ -36,6 +36,8 @@ export interface FailureRecord {
   kind: FailureKind;
   error: string;
   errorType: string;
+  /** The step whose failure has ended the handler, or an empty string. */
+  step: string;
   backtrace: string;
   atMs: number;
   /** The ID of the worker that ran the attempt, which may be empty. */
@@ -453,6 +455,7 @@ function addDocument(s: State, record: JobRecord, source: Uint8Array, values: La
       kind: f.kind,
       error: textOf(source, f.errorStart, f.errorEnd),
       errorType: textOf(source, f.errorTypeStart, f.errorTypeEnd),
+      step: textOf(source, f.stepStart, f.stepEnd),
       backtrace: textOf(source, f.backtraceStart, f.backtraceEnd),
       atMs: f.atMs,
       workerId: textOf(source, f.workerIdStart, f.workerIdEnd),

@@ -202,7 +202,7 @@ export function jobSummary(record: JobRecord, level: number): JobSummary {
 }
 
 function errorGroupOf(queue: string, failure: JobRecord["failures"][number], level: number): string {
-  if (level >= 2) return errorCause(queue, { ...failure, step: "" });
+  if (level >= 2) return errorCause(queue, failure);
   return errorCauseOfLevel1(queue, failure.kind, errorWordsOfLevel1(failure.error));
 }
 

@@ -94,8 +94,6 @@ async function errorOfLastJob(
     throw cause;
   });
   if (job === undefined || (isDeadOnly && job.state !== JobState.DEAD)) return undefined;
-  const failure = job.failures
-    .slice(isDeadOnly ? -1 : 0)
-    .findLast((one) => errorCause(queue, { ...one, step: "" }) === id);
-  return failure && { jobId: job.id, error: failure.error, step: "", errorType: failure.errorType };
+  const failure = job.failures.slice(isDeadOnly ? -1 : 0).findLast((one) => errorCause(queue, one) === id);
+  return failure && { jobId: job.id, error: failure.error, step: failure.step, errorType: failure.errorType };
 }
