@@ -98,7 +98,7 @@ def create_app(broker: str, queue: str, folder: str, **settings: Any) -> Celery:
 
 
 def limited(queue: str) -> corvo.Flow:
-    return corvo.Flow(limits={queue: corvo.Use()})
+    return corvo.Flow(limits={queue: corvo.Use(key="shop")})
 
 
 if "SHOP" in os.environ:

@@ -251,6 +251,7 @@ async def test_a_task_with_a_flow_is_not_starved_by_prefetched_or_rate_limited_t
     shop = open_shop()
     # If the worker fetched the task too early and gave it back, this rate would be used up.
     shop.client.limits.put(shop.queue, queues=[shop.queue], rate=1, period=3600)
+    shop.client.limits.set_key(shop.queue, key="", rate=0)  # The tasks without a flow have no rate limit.
     shop.finish("rare", "limited")
     for _ in range(3):
         shop.hold_rarely.delay("rare")
