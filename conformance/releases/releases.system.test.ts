@@ -121,6 +121,12 @@ async function finishJobs(server: TestServer, { jobs, leases, tenantKey }: Recor
   expect((await api.get(`jobs/${jobs.order}`)).result).toEqual({ receipt: large.length, early: "unread" });
   expect((await api.get(`jobs/${jobs.report}`)).result).toEqual(["quick", "slow"]);
 
+  if (jobs.handedBack !== undefined) {
+    await api.until(jobs.handedBack, "parked");
+    await api.post(`jobs/${jobs.handedBack}/retry`);
+    await api.post(`ack/${jobs.handedBack}`, { fence: (await api.take("redeployed")).fence });
+  }
+
   const queues = "plain linked chain-end callbacks paused.mail agents costly limited hourly".split(" ");
   const done: string[] = [];
   for (let lease = await api.take(...queues); lease !== undefined; lease = await api.take(...queues)) {
@@ -152,6 +158,9 @@ const alwaysEmpty: Record<number, string> = {
   52: "only a cluster has nodes, and a cluster does not start while its clock stands still",
   56: "the leader continues these calls at once",
   57: "it needs a workflow whose retention has passed",
+  64: "it needs a memory that is nearly full",
+  65: "it needs a memory that is more than half full",
+  80: "its rows exist only while the events of a deleted webhook are being removed",
 };
 
 test("the newest recording has rows in every table of the engine", async () => {

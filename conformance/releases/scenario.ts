@@ -158,6 +158,12 @@ async function addWaitingJobs(api: Api, { jobs }: Scenario): Promise<void> {
   await api.post(`jobs/${jobs.held}/hold`, { note: "looks odd" });
   jobs.paused = await api.add("paused.mail");
 
+  jobs.handedBack = await api.add("redeployed");
+  const { job_id, fence } = await api.post("fetch", { queues: ["redeployed"], worker_id: "outdated", timeout: 60 });
+  await api.post("steps", { updates: [{ job_id, fence, start: [{ name: "scan", kind: "run" }] }] });
+  await api.post("steps", { updates: [{ job_id, fence, finish: [{ name: "scan", run: 1, result: "clean" }] }] });
+  await api.post(`release/${job_id}`, { fence, unknown_history: true, reason: "the step scan is unknown" });
+
   jobs.agent = await api.add("agents", { agent: { max_iterations: 5, max_cost_usd: 2 } });
   await api.take("agents");
   await api.post(`ack/${jobs.agent}`, { agent_status: "continue", checkpoint: { turn: 1 }, usage: { cost_usd: 0.1 } });
