@@ -52,7 +52,18 @@ export class Api {
 }
 
 /** The fields that describe the running server or its position in the log, and not its data. */
-const transient = new Set(["log_index", "cursor", "lease_expires_at", "trend", "in_per_second", "out_per_second"]);
+const transient = new Set([
+  "log_index",
+  "cursor",
+  "lease_expires_at",
+  "trend",
+  "in_per_second",
+  "out_per_second",
+  "memory_bytes",
+]);
+
+export const withoutTransient = (responses: object): Record<string, unknown> =>
+  JSON.parse(JSON.stringify(responses, (name, value) => (transient.has(name) ? undefined : value)));
 
 /** Returns the responses for these paths. A path in another namespace starts with its name and a space. */
 export async function describe(server: TestServer, paths: readonly string[]): Promise<Record<string, unknown>> {
@@ -61,5 +72,7 @@ export async function describe(server: TestServer, paths: readonly string[]): Pr
     const [path, namespace] = line.split(" ").reverse();
     responses[line] = await new Api(server, namespace).get(path);
   }
-  return JSON.parse(JSON.stringify(responses, (name, value) => (transient.has(name) ? undefined : value)));
+  // Only the search index knows the step of an error group, and most servers of the tests have none.
+  for (const group of (responses.errors as { groups: { step?: string }[] }).groups) delete group.step;
+  return withoutTransient(responses);
 }

@@ -11,7 +11,7 @@ import type { State } from "../../packages/engine/src/core/state.js";
 import { cleanUpFromHere } from "../../server/test/clean-up.js";
 import { serve, type TestServer } from "../../server/test/harness.js";
 import { withoutSearch } from "../../server/test/small-files.js";
-import { Api, describe } from "./api.js";
+import { Api, describe, withoutTransient } from "./api.js";
 import { adminPassword, backupKey, folderOf, layouts, releases, unpack } from "./recordings.js";
 import type { Scenario } from "./scenario.js";
 import { hourMs, large, withWorker } from "./workflows.js";
@@ -30,7 +30,9 @@ for (const release of releases())
       const all = { ...recording.flags, "admin-password": adminPassword, ...flags };
       const server = await serve(all, dataDir, { clock: new ManualClock(recording.endMs) });
       // A later version may add fields.
-      expect(await describe(server, Object.keys(recording.responses))).toMatchObject(recording.responses);
+      expect(await describe(server, Object.keys(recording.responses))).toMatchObject(
+        withoutTransient(recording.responses),
+      );
       await finishJobs(server, recording);
       return server;
     }
