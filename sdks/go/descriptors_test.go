@@ -41,7 +41,7 @@ var notOffered = map[string][]string{
 		"FetchBatchRequest.stop_grace_ms", "AckRequest.result_error", "FailRequest.reason", "FailRequest.failed_steps",
 		"FetchBatchRequest.job_defaults",
 	},
-	"an error of Go has no class that says more":   {"FailRequest.error_type"},
+	"an error of Go has no class that says more":    {"FailRequest.error_type"},
 	"only Celery repeats a task in another job":     {"FailRequest.cancel"},
 	"the SDK waits only for finished jobs":          {"AwaitJobsRequest.states"},
 	"only the transport sets it":                    {"BulkGetJobsRequest.partial"},

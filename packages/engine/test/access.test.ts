@@ -26,7 +26,8 @@ test("only these queries ignore their tenant", () => {
       bulkBlock holdsAllow needsForce inheritsCostLimit previewRetry retryDeadlock sequencePosition stillWaits webhookDeliveries webhookDelivery`,
     "The server needs them for its own work, and shows the result to no tenant.": `allDocuments allFamilies authSecret
       auditedJobNotes quotedJobs awaitsContinuation callsToContinue keptChildren valuesToContinue
-      lookupsOfEnqueue lookupsOfUndelete offerAllJobs dependenciesOfRecord schedulesAwaitingSlots serverSettings signOuts takeAuthChanges webhookPending`,
+      lookupsOfEnqueue lookupsOfUndelete offerAllJobs dependenciesOfRecord schedulesAwaitingSlots serverSettings signOuts takeAuthChanges webhookPending
+      isNamespaceStopped`,
     "They read the tables of the whole server, whose services check access.": `apiKey apiKeys auditRecords memberRecords
       namespace namespaces previewPurge role roles rolesOfKey ssoSettings deletedNamespaces`,
     "The server selects the caller's queues or namespace.":

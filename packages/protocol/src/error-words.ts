@@ -10,11 +10,11 @@
 const headCharsMax = 1500;
 const tailCharsMax = 500;
 
-const anyOf = (words: string): string => `(?:${words.trim().split(/\s+/).join("|")})`;
+const anyOf = (words: string): string => `(?:${words.match(/[^ \n]+/g)!.join("|")})`;
 const pattern = (source: string, flags = "g"): RegExp => new RegExp(source, flags);
 
 /** Lines that say where an error has happened, or with which data. */
-const detailLine = /^(?:\s+at |\s+File "|\s*\^+$|DETAIL: |LINE \d|CONTEXT: |\[SQL: |\[parameters: )/;
+const detailLine = /^(?:[ \t]+at |[ \t]+File "|[ \t]*\^+$|DETAIL: |LINE \d|CONTEXT: |\[SQL: |\[parameters: )/;
 
 const letter = String.raw`\w\u00c0-\u1fff\u3040-\ud7ff`;
 const domainEnd = anyOf(`com net org io dev app co ai cloud edu gov biz eu de uk fr nl ch ca au jp br cn us
@@ -26,9 +26,9 @@ const hex = "[0-9a-fA-F]";
 /** Values that have a recognizable form, in the order in which they are replaced. */
 const forms: readonly RegExp[] = [
   // URLs, Amazon's resource names, paths and email addresses.
-  /(?<![\w+.-])[a-z][a-z0-9+.-]*:\/\/[^\s<>"'`]*[^\s<>"'`:,.;)]/gi,
-  /\barn:[^\s"']*[^\s"',.;)]/g,
-  /(?<=^|[\s(=:'"`])(?:\/|[A-Z]:\\)[^\s"'`<>]*[^\s"'`<>:,.;)]/g,
+  /(?<![\w+.-])[a-zA-Z][a-zA-Z0-9+.-]*:\/\/[^ \t-\r<>"'`]*[^ \t-\r<>"'`:,.;)]/g,
+  /\barn:[^ \t-\r"']*[^ \t-\r"',.;)]/g,
+  /(?<=^|[ \t-\r(=:'"`])(?:\/|[A-Z]:\\)[^ \t-\r"'`<>]*[^ \t-\r"'`<>:,.;)]/g,
   pattern(`(?<![${letter}.+-])[${letter}.+-]+(?:(?<=\\b[a-zA-Z])'[${letter}.+-]+)?@[${letter}.-]*[${letter}]`),
   // UUIDs and dates.
   pattern(`\\b${hex}{8}(?:-${hex}{4}){3}-${hex}{12}\\b`),

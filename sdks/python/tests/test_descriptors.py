@@ -31,6 +31,7 @@ NOT_OFFERED = {
     "exit_reason": "the server does not store it",
     "stream_delta": "an older form of `job.write`",
     "error_type": "only the worker reports it",
+    "unknown_history": "only the worker replays steps",
 }
 LATER: Any = {
     "priority": "high",
