@@ -5,7 +5,7 @@
 - name: "a producer and a worker work behind {what}"
   each:
     - { what: nginx with grpc_pass, proxy: { program: nginx, http2: true, http2Upstream: true } }
-    - { what: nginx with grpc_pass and TLS, proxy: { program: nginx, tls: true, http2: true, http2Upstream: true, forwardsHeaders: true } }
+    - { what: nginx with grpc_pass and TLS, proxy: { program: nginx, tls: true, http2: true, http2Upstream: true, forwardsHeaders: true, bodySizeMax: 16m } }
     - { what: nginx with proxy_pass, proxy: { program: nginx } }
     - { what: nginx with proxy_pass and TLS, proxy: { program: nginx, tls: true } }
     - { what: nginx with http2 and proxy_pass, proxy: { program: nginx, http2: true } }
