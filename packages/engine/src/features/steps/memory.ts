@@ -3,7 +3,8 @@
 //
 // Waiting alone could last for ever, because the workflows that fill the memory may all need more, or may wait for one that
 // has not started. One waiting job therefore has a pass, with which it goes on whatever the memory says. So does one of the
-// jobs that it waits for at a time, and so on downwards.
+// jobs that it waits for at a time, and so on downwards. A wait for a signal does not say who will send it, so each queue
+// also gets a pass for a workflow that has not started.
 
 import { StepKind } from "@corvo/gen/corvo/v1/step_pb.js";
 import { enterFirst, leave, resetParking } from "../../core/lists.js";
@@ -79,17 +80,30 @@ export function awaitMemory(s: State, row: number, need: number): void {
 export function wakeJobsWithRoom(s: State): void {
   if (passTable.count(s) > 0) for (const pass of passTable.rows(s)) if (visibleRow(s, pass.seq) === -1) pass.remove();
   if (s.memoryLines.isEmpty) return;
-  /** For each namespace, the first line that has no room. */
-  const stuck = new Map<number, MemoryLine>();
+  /** For each namespace, the lines that have no room. */
+  const stuck = new Map<number, MemoryLine[]>();
   let woken = 0;
   for (const line of s.memoryLines.inOrder()) {
     const { queue, need } = line;
     if (woken >= wokenJobsMax || firstOf(s, line) === -1) continue;
     const room = roomFor(s, queue, need);
     if (room > 0) woken += wakeLine(s, line, Math.min(Math.ceil(room / (2 * stepBytes)), wokenJobsMax));
-    else if (!queue.isPaused && !stuck.has(queue.namespace)) stuck.set(queue.namespace, line);
+    else if (!queue.isPaused) stuck.getOrInsert(queue.namespace, []).push(line);
   }
-  for (const line of stuck.values()) givePass(s, line);
+  for (const [namespace, lines] of stuck) {
+    givePass(s, lines[0]);
+    if (lines[0].need === Need.newWorkflow && hasRoomForData(s, namespace)) startOneOfEachQueue(s, namespace, lines);
+  }
+}
+
+/** Gives a pass to the first job of each line whose queue has no holder. */
+function startOneOfEachQueue(s: State, namespace: number, lines: readonly MemoryLine[]): void {
+  const served = new Set(passTable.findAll(s, namespace, "").map(({ seq }) => s.queueOfJob(liveJobRow(s, seq))));
+  for (const line of lines) {
+    if (served.has(line.queue)) continue;
+    served.add(line.queue);
+    wakeWithPass(s, firstOf(s, line));
+  }
 }
 
 function visibleRow(s: State, seq: number): number {
