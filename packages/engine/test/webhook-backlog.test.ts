@@ -5,6 +5,7 @@ import { DeleteWebhookRequestSchema, SetWebhookRequestSchema } from "@corvo/gen/
 import { EnqueueBatchRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
+import { textOf } from "../src/core/tables/bytes.js";
 import { Bench } from "./kit.js";
 
 const schemas = {
@@ -132,6 +133,17 @@ test("a dead letter that makes room for a newer one counts as dropped", () => {
   expect(bench.hook()).toMatchObject({ dead: 1000, dropped: 2, droppedMs: bench.nowMs });
   const dead = bench.engine.webhookDeliveries(bench.hook().serial, true, Infinity);
   expect(dead.map(({ serial }) => serial)).toEqual(serials.slice(2));
+});
+
+test("a receiver that has recovered hears of the dead letters that were removed", () => {
+  const bench = new WebhookBench();
+  bench.enqueue(1003);
+  const [first, second] = bench.waiting();
+  bench.deliver(1002, "http 503");
+  expect(bench.hook()).toMatchObject({ pending: 1 });
+  bench.deliver(1);
+  const gaps = bench.waiting().map(({ type, data }) => [type, JSON.parse(textOf(data))]);
+  expect(gaps).toEqual([["gap", { from: first.seq, to: second.seq }]]);
 });
 
 test("deleting a webhook removes a large backlog in several entries", () => {

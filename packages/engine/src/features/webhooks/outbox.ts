@@ -84,17 +84,20 @@ export function flushOutbox(s: State): void {
       if (hasRoomForEvent(s, webhook, pendingMax)) {
         closeGap(s, webhook, delivery.atMs);
         addDelivery(s, webhook, delivery);
-      } else {
-        webhook.dropped++;
-        webhook.gapFrom ||= delivery.seq;
-        webhook.gapTo = delivery.seq;
-      }
+      } else dropEvents(webhook, delivery.seq, delivery.seq);
     }
 }
 
+/** Counts a dropped delivery, and widens the webhook's next gap to the events that it stood for. */
+export function dropEvents(webhook: WebhookRow, from: number, to: number): void {
+  webhook.dropped++;
+  webhook.gapFrom = Math.min(webhook.gapFrom || from, from);
+  webhook.gapTo = Math.max(webhook.gapTo, to);
+}
+
 /**
- * Call it after the outcome of a delivery. A webhook drops events only while it has pending deliveries, and has room when
- * the last of them is gone, so its receiver hears of a gap even if no further event comes.
+ * Call it after a successful delivery. A webhook has room when its last pending delivery is gone, so its receiver hears of
+ * a gap even if no further event comes. After a failure, each gap could fail too, and displace another dead letter.
  */
 export function closeGapIfRoom(s: State, webhook: WebhookRow): void {
   if (webhook.gapFrom !== 0 && hasRoomForEvent(s, webhook)) closeGap(s, webhook, s.logTimeMs);

@@ -6,10 +6,17 @@ import { perEngine } from "../../core/feature.js";
 import type { State } from "../../core/state.js";
 import { replaceField, textOf } from "../../core/tables/bytes.js";
 import { endBackoff, noteDrop } from "./health.js";
-import { closeGapIfRoom, outbox } from "./outbox.js";
-import { type DeliveryRow, deliveriesOf, deliveryTable, type WebhookRow, webhookTable } from "./tables.js";
+import { closeGapIfRoom, dropEvents, outbox } from "./outbox.js";
+import {
+  type DeliveryRow,
+  deliveriesOf,
+  deliveryReader,
+  deliveryTable,
+  type WebhookRow,
+  webhookTable,
+} from "./tables.js";
 
-/** A webhook keeps this many dead letters. The oldest are removed. */
+/** A webhook keeps this many dead letters. The oldest are removed, and a gap reports them. */
 const deadLettersMax = 1000;
 const webhookReader = new WebhookTextReader();
 
@@ -30,13 +37,13 @@ export function recordOutcome(s: State, outcome: WebhookOutcome): void {
     delivery.remove();
     webhook.pending--;
     webhook.delivered++;
+    if (s.level >= 2) closeGapIfRoom(s, webhook);
   } else {
     delivery.attempts = outcome.attempts;
     delivery.lastStatus = outcome.statusCode;
     delivery.bytes = replaceField(delivery.bytes, WebhookDeliveryTextTag.lastError, error);
     if (outcome.dead) addDeadLetter(s, webhook, delivery, Number(outcome.atMs));
   }
-  if (s.level >= 2) closeGapIfRoom(s, webhook);
 }
 
 function addDeadLetter(s: State, webhook: WebhookRow, delivery: DeliveryRow, atMs: number): void {
@@ -46,9 +53,18 @@ function addDeadLetter(s: State, webhook: WebhookRow, delivery: DeliveryRow, atM
   webhook.pending--;
   serials.splice(serials.findLastIndex((serial) => serial < delivery.serial) + 1, 0, delivery.serial);
   if (webhook.dead < deadLettersMax) return void webhook.dead++;
-  deliveryTable.bySerial(s, serials.shift()!)!.remove();
-  if (s.level >= 2) webhook.dropped++;
+  const oldest = deliveryTable.bySerial(s, serials.shift()!)!;
+  if (s.level >= 2) countAsDropped(webhook, oldest);
+  oldest.remove();
   noteDrop(s, webhook);
+}
+
+/** Callbacks have no common receiver that a gap could go to. */
+function countAsDropped(webhook: WebhookRow, delivery: DeliveryRow): void {
+  const r = delivery.read(deliveryReader);
+  if (r.urlEnd > r.urlStart) return void webhook.dropped++;
+  const isGap = textOf(r.buf, r.typeStart, r.typeEnd) === "gap";
+  dropEvents(webhook, isGap ? JSON.parse(textOf(r.buf, r.dataJsonStart, r.dataJsonEnd)).from : r.seq, r.seq);
 }
 
 function serialsOfDead(s: State, webhook: WebhookRow): number[] {
