@@ -17,7 +17,7 @@ export interface Mark {
 
 /** Changing a mark requires a new engine level. Above all of them, `hasRoomForData` still has room up to 4/3. */
 export const marks = {
-  finishedFamily: { anyQueue: 0.5, smallQueue: 0.5 },
+  leftovers: { anyQueue: 0.5, smallQueue: 0.5 },
   newJob: { anyQueue: 0.9, smallQueue: 1 },
   newWorkflow: { anyQueue: 0.95, smallQueue: 1.0625 },
   scheduledRun: { anyQueue: 0.975, smallQueue: 1.0625 },

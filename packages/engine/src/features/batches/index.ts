@@ -46,6 +46,7 @@ import { noQueueOf, type Tenant, writtenNameFor } from "../../core/tenant.js";
 import { insertFollowUp, type OnCreated } from "../../lifecycle/enqueue.js";
 import { addJobs, checkJobs } from "../../lifecycle/enqueue-list.js";
 import { keyOfCause } from "../../lifecycle/stable-keys.js";
+import { forgetFinished, hasEndedAWhileAgo, type Leftovers } from "./forget.js";
 import {
   checkOutcomes,
   copyOutcomes,
@@ -74,6 +75,12 @@ const batchTable = defineTable({
   },
 });
 type Batch = RowIn<typeof batchTable>;
+
+const completedBatches: Leftovers<Batch> = {
+  table: batchTable,
+  cursorKey: "batches",
+  isFinished: (s, batch) => batch.completed && batch.pending === 0 && hasEndedAWhileAgo(s, batch.servingMs),
+};
 
 /** Marks the jobs that a batch counts. `JobTable.batch` has the batch's serial. */
 const inBatch = jobFlag(1);
@@ -169,6 +176,7 @@ export const batches = defineFeature({
       const batch = (job.jobFlags & inBatch) === 0 ? undefined : namedBatch(s, r);
       if (batch !== undefined && undoOutcome(batch, job.state)) attach(s, row, batch);
     },
+    afterEntry: (s) => forgetFinished(s, completedBatches),
     purged: (s, endedBeforeMs) =>
       purgeRows(s, batchTable, (batch) => batch.completed && batch.pending === 0 && batch.servingMs < endedBeforeMs),
     restored(s) {

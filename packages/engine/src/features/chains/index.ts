@@ -28,6 +28,7 @@ import { resultErrorOf } from "../../lifecycle/finish.js";
 import { isFinished } from "../../lifecycle/finished-jobs.js";
 import { addWithLineage } from "../../lifecycle/inheritance.js";
 import { keyOfCause, stableKeyOf } from "../../lifecycle/stable-keys.js";
+import { forgetFinished, hasEndedAWhileAgo, type Leftovers } from "../batches/forget.js";
 import { handOverBatch } from "../batches/index.js";
 import { purgeRows } from "../batches/outcomes.js";
 import { chainRefusal, namedChain } from "./admission.js";
@@ -51,6 +52,14 @@ const inChain = jobFlag(2);
 const request = new EnqueueRequestReader();
 const spec = new ChainReader();
 const step = new ChainStepReader();
+
+/** A chain that has failed or was cancelled stays, because a retry of its job continues it. */
+const completedChains: Leftovers<ChainRow> = {
+  table: chainTable,
+  cursorKey: "chains",
+  isFinished: (s, chain) => hasEndedWell(chain) && hasEndedAWhileAgo(s, chain.servingMs),
+  remove: removeChain,
+};
 
 export interface ChainStepRecord {
   queue: string;
@@ -113,10 +122,11 @@ export const chains = defineFeature({
       if (chain === undefined && !isFinished(job.state)) joinChain(s, row, r, queue, new Writer(64));
       if (chain === undefined) return;
       // The outdated copy of a deleted job must not reopen a chain that the job itself has completed.
-      if (!isFinished(job.state) && ["completed", "exited"].includes(chainStates[chain.state])) return;
+      if (!isFinished(job.state) && hasEndedWell(chain)) return;
       s.jobs.setFlag(row, inChain);
       if (r.chainStep === chain.step) setState(s, chain, "running");
     },
+    afterEntry: (s) => forgetFinished(s, completedChains),
     purged: (s, endedBeforeMs) =>
       purgeRows(
         s,
@@ -127,6 +137,10 @@ export const chains = defineFeature({
     check: checkChainJobs,
   },
 });
+
+function hasEndedWell(chain: ChainRow): boolean {
+  return ["completed", "exited"].includes(chainStates[chain.state]);
+}
 
 function stepStatus(ack: Acknowledgement): string {
   return textOf(ack.buf, ack.stepStatusStart ?? 0, ack.stepStatusEnd ?? 0);

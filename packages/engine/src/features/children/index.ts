@@ -2,10 +2,14 @@
 
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { parseJobId } from "@corvo/protocol";
 import { defineFeature, jobFlag } from "../../core/feature.js";
-import { findVisible } from "../../core/resolve.js";
+import { findJob, findVisible } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { defineTable } from "../../core/table.js";
+import { defineTable, type RowIn } from "../../core/table.js";
+import { encodeUtf8 } from "../../core/tables/bytes.js";
+import { serverTenant } from "../../core/tenant.js";
+import { forgetFinished, forgettingTable, type Leftovers } from "../batches/forget.js";
 import {
   checkOutcomes,
   copyOutcomes,
@@ -16,7 +20,6 @@ import {
   purgeRows,
   undoOutcome,
 } from "../batches/outcomes.js";
-import { forgetFinishedFamilies, forgettingTable } from "./forget.js";
 
 /**
  * The key is the `parent_id`. `firstSeq` is the sequence number of the first child that the row counts. Any older child
@@ -24,6 +27,11 @@ import { forgetFinishedFamilies, forgettingTable } from "./forget.js";
  */
 /** `lastEndedMs` is in serving time. */
 const families = defineTable({ kind: 19, owner: "namespace", numbers: [...outcomeColumns, "lastEndedMs", "firstSeq"] });
+const finishedFamilies: Leftovers<RowIn<typeof families>> = {
+  table: families,
+  cursorKey: "",
+  isFinished: (s, family) => family.pending === 0 && hasParentFinished(s, family.key),
+};
 const hasParent = jobFlag(3);
 const request = new EnqueueRequestReader();
 
@@ -67,7 +75,7 @@ export const children = defineFeature({
       if (family === undefined || job.seq < family.firstSeq) return;
       if (undoOutcome(family, job.state)) s.jobs.setFlag(row, hasParent);
     },
-    afterEntry: (s) => forgetFinishedFamilies(s, families),
+    afterEntry: (s) => forgetFinished(s, finishedFamilies),
     purged: (s, endedBeforeMs) =>
       purgeRows(s, families, (family) => family.pending === 0 && family.lastEndedMs < endedBeforeMs),
     check(s) {
@@ -89,4 +97,10 @@ function parentIdIn(r: EnqueueRequestReader): Uint8Array {
 
 function familyOfJob(s: State, row: number) {
   return families.find(s, s.queueOfJob(row).namespace, parentIdIn(s.readRequest(row, request)));
+}
+
+/** A parent that is only a label can get further children at any time, so it never counts as finished. */
+function hasParentFinished(s: State, parentId: string): boolean {
+  const id = encodeUtf8(parentId);
+  return parseJobId(parentId) !== undefined && findJob(s, id, 0, id.length, serverTenant) < 0;
 }
