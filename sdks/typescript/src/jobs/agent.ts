@@ -20,7 +20,7 @@ export interface Usage {
 /** What to store at the end of an agent job's iteration. */
 export interface IterationOptions {
   /**
-   * State for the next iteration, which reads it from `job.lastCheckpoint`. At most 256 KiB as JSON. By default, the
+   * State for the next iteration, which reads it from `job.lastCheckpoint`. At most 4 MB as JSON. By default, the
    * previous checkpoint is kept.
    */
   checkpoint?: unknown;
