@@ -1365,7 +1365,7 @@ func (g *Search) SetErrorGroup(ctx context.Context, id string, o SetErrorGroupOp
 }
 
 // Get returns a batch with its job counts by outcome. A finished batch remains available until the retention
-// period has passed.
+// period has passed, or for at least a minute if the server's memory is short.
 //
 // batchID: The ID of the batch.
 //
@@ -4266,9 +4266,8 @@ type WebhookInfo struct {
 	// Dead is the number of dead letters, which are events that failed on every delivery attempt.
 	Dead int64
 
-	// Dropped is the number of events that were dropped because the server's memory was full, which Corvo reports
-	// with an event of type `gap`. It includes the dead letters that were removed, because a webhook keeps only the
-	// latest 1,000.
+	// Dropped is the number of events that were dropped because the server's memory was full, or because a webhook
+	// keeps only the latest 1,000 dead letters. Corvo reports them with an event of type `gap`.
 	Dropped int64
 
 	// Namespace is the namespace whose events the webhook receives. If it is empty, the webhook receives the events

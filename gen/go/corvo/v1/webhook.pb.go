@@ -59,8 +59,8 @@ type Webhook struct {
 	Pending int64 `protobuf:"varint,13,opt,name=pending,proto3" json:"pending,omitempty"`
 	// The number of dead letters, which are events that failed on every delivery attempt.
 	Dead int64 `protobuf:"varint,14,opt,name=dead,proto3" json:"dead,omitempty"`
-	// The number of events that were dropped because the server's memory was full, which Corvo reports with an event of
-	// type `gap`. It includes the dead letters that were removed, because a webhook keeps only the latest 1,000.
+	// The number of events that were dropped because the server's memory was full, or because a webhook keeps only the
+	// latest 1,000 dead letters. Corvo reports them with an event of type `gap`.
 	Dropped int64 `protobuf:"varint,15,opt,name=dropped,proto3" json:"dropped,omitempty"`
 	// The namespace whose events the webhook receives. If it is empty, the webhook receives the events of all namespaces.
 	Namespace string `protobuf:"bytes,16,opt,name=namespace,proto3" json:"namespace,omitempty"`

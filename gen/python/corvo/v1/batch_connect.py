@@ -60,7 +60,7 @@ class BatchService(Protocol):
     async def get_batch(self, request: GetBatchRequest, ctx: RequestContext[GetBatchRequest, GetBatchResponse], /) -> GetBatchResponse:
         """
         Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
-        passed.
+        passed, or for at least a minute if the server's memory is short.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -336,7 +336,7 @@ class BatchServiceClient(ConnectClient, service=BatchService):
         ) -> GetBatchResponse:
             """
             Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
-            passed.
+            passed, or for at least a minute if the server's memory is short.
             """
             ...
 
@@ -415,7 +415,7 @@ class BatchServiceSync(Protocol):
     def get_batch(self, request: GetBatchRequest, ctx: RequestContext[GetBatchRequest, GetBatchResponse], /) -> GetBatchResponse:
         """
         Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
-        passed.
+        passed, or for at least a minute if the server's memory is short.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -685,7 +685,7 @@ class BatchServiceClientSync(ConnectClientSync, service=BatchServiceSync):
         ) -> GetBatchResponse:
             """
             Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
-            passed.
+            passed, or for at least a minute if the server's memory is short.
             """
             ...
 

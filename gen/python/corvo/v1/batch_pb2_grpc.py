@@ -96,7 +96,7 @@ class BatchServiceServicer:
 
     def GetBatch(self, request, context):
         """Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
-        passed.
+        passed, or for at least a minute if the server's memory is short.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

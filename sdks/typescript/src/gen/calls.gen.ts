@@ -646,7 +646,7 @@ export class BatchesBase {
 
   /**
    * Returns a batch with its job counts by outcome. A finished batch remains available until the retention
-   * period has passed.
+   * period has passed, or for at least a minute if the server's memory is short.
    *
    * @param batchId The ID of the batch.
    *

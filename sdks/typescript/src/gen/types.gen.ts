@@ -2706,9 +2706,8 @@ export interface WebhookInfo {
   /** The number of dead letters, which are events that failed on every delivery attempt. */
   dead: number;
   /**
-   * The number of events that were dropped because the server's memory was full, which Corvo reports with an
-   * event of type `gap`. It includes the dead letters that were removed, because a webhook keeps only the latest
-   * 1,000.
+   * The number of events that were dropped because the server's memory was full, or because a webhook keeps only
+   * the latest 1,000 dead letters. Corvo reports them with an event of type `gap`.
    */
   dropped: number;
   /**

@@ -64,7 +64,7 @@ type BatchServiceClient interface {
 	// finished, Corvo enqueues the callback job immediately. Sealing a batch again has no effect.
 	SealBatch(context.Context, *connect.Request[v1.SealBatchRequest]) (*connect.Response[v1.SealBatchResponse], error)
 	// Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
-	// passed.
+	// passed, or for at least a minute if the server's memory is short.
 	GetBatch(context.Context, *connect.Request[v1.GetBatchRequest]) (*connect.Response[v1.GetBatchResponse], error)
 	// Returns a page of batches, newest first.
 	ListBatches(context.Context, *connect.Request[v1.ListBatchesRequest]) (*connect.Response[v1.ListBatchesResponse], error)
@@ -193,7 +193,7 @@ type BatchServiceHandler interface {
 	// finished, Corvo enqueues the callback job immediately. Sealing a batch again has no effect.
 	SealBatch(context.Context, *connect.Request[v1.SealBatchRequest]) (*connect.Response[v1.SealBatchResponse], error)
 	// Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
-	// passed.
+	// passed, or for at least a minute if the server's memory is short.
 	GetBatch(context.Context, *connect.Request[v1.GetBatchRequest]) (*connect.Response[v1.GetBatchResponse], error)
 	// Returns a page of batches, newest first.
 	ListBatches(context.Context, *connect.Request[v1.ListBatchesRequest]) (*connect.Response[v1.ListBatchesResponse], error)

@@ -46,7 +46,7 @@ type BatchServiceClient interface {
 	// finished, Corvo enqueues the callback job immediately. Sealing a batch again has no effect.
 	SealBatch(ctx context.Context, in *SealBatchRequest, opts ...grpc.CallOption) (*SealBatchResponse, error)
 	// Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
-	// passed.
+	// passed, or for at least a minute if the server's memory is short.
 	GetBatch(ctx context.Context, in *GetBatchRequest, opts ...grpc.CallOption) (*GetBatchResponse, error)
 	// Returns a page of batches, newest first.
 	ListBatches(ctx context.Context, in *ListBatchesRequest, opts ...grpc.CallOption) (*ListBatchesResponse, error)
@@ -151,7 +151,7 @@ type BatchServiceServer interface {
 	// finished, Corvo enqueues the callback job immediately. Sealing a batch again has no effect.
 	SealBatch(context.Context, *SealBatchRequest) (*SealBatchResponse, error)
 	// Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
-	// passed.
+	// passed, or for at least a minute if the server's memory is short.
 	GetBatch(context.Context, *GetBatchRequest) (*GetBatchResponse, error)
 	// Returns a page of batches, newest first.
 	ListBatches(context.Context, *ListBatchesRequest) (*ListBatchesResponse, error)

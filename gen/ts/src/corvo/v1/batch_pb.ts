@@ -837,7 +837,7 @@ export const BatchService: GenService<{
   },
   /**
    * Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
-   * passed.
+   * passed, or for at least a minute if the server's memory is short.
    *
    * @generated from rpc corvo.v1.BatchService.GetBatch
    */

@@ -125,8 +125,8 @@ export type Webhook = Message<"corvo.v1.Webhook"> & {
   dead: bigint;
 
   /**
-   * The number of events that were dropped because the server's memory was full, which Corvo reports with an event of
-   * type `gap`. It includes the dead letters that were removed, because a webhook keeps only the latest 1,000.
+   * The number of events that were dropped because the server's memory was full, or because a webhook keeps only the
+   * latest 1,000 dead letters. Corvo reports them with an event of type `gap`.
    *
    * @generated from field: int64 dropped = 15;
    */

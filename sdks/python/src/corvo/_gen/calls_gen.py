@@ -934,7 +934,7 @@ class BatchesBase(Calls):
 
     async def get(self, batch_id: str) -> BatchInfo:
         """Returns a batch with its job counts by outcome. A finished batch remains available until the retention
-        period has passed.
+        period has passed, or for at least a minute if the server's memory is short.
 
         Args:
             batch_id: The ID of the batch.
@@ -2934,7 +2934,7 @@ class SyncBatchesBase(SyncCalls):
 
     def get(self, batch_id: str) -> BatchInfo:
         """Returns a batch with its job counts by outcome. A finished batch remains available until the retention
-        period has passed.
+        period has passed, or for at least a minute if the server's memory is short.
 
         Args:
             batch_id: The ID of the batch.

@@ -4128,9 +4128,8 @@ class WebhookInfo:
         delivered: The number of events that have been delivered.
         pending: The number of events that are waiting to be delivered.
         dead: The number of dead letters, which are events that failed on every delivery attempt.
-        dropped: The number of events that were dropped because the server's memory was full, which Corvo
-            reports with an event of type `gap`. It includes the dead letters that were removed, because a
-            webhook keeps only the latest 1,000.
+        dropped: The number of events that were dropped because the server's memory was full, or because a
+            webhook keeps only the latest 1,000 dead letters. Corvo reports them with an event of type `gap`.
         namespace: The namespace whose events the webhook receives. If it is empty, the webhook receives the
             events of all namespaces.
         gone: True if Corvo has disabled the webhook because its endpoint responded with status 410. Its
