@@ -85,7 +85,7 @@ const fixtures: Record<string, () => Promise<string>> = {
   job_18a3f7c2e41b9a000000000c77: () => create(`enqueue ${unique("q")}`),
   batch_18a3f7c2e41b9a000000000c41: () => create("batch create"),
   chn_18a3f7c2e41b9a000000000c42: () => create("enqueue a --chain b").then(() => create("chain list --limit 1")),
-  bulk_m3w_1: async () => create(`bulk hold --queue ${await createQueue()} --detach`),
+  bulk_m3w_1: async () => create(`bulk hold --queue ${await createQueue()} --state pending --detach`),
   "v2:0123456789abcdef": async () => create(`error list --queue ${await createQueue()}`),
   apol_18a3f7c2e41b9a000000000c41: () => create("approval-policy set policy --queue unused"),
   wh_18a3f7c2e41b9a000000000c41: () => create(`webhook set ${nowhere} --queue unused`),

@@ -99,9 +99,8 @@ export const queueRows: readonly JobsRow<Queue>[] = [
       if (found === undefined) return undefined;
       const { name, dead } = source.queue;
       const rest = dead < found.died ? ` (${dead} still dead)` : "";
-      const [example] = found.group.sample.trim().split(/[\r\n]/, 1);
       const message = `${plural(found.died, "job")} died in queue ${name} in the last hour${rest}`;
-      return { message, example, ...found.facts };
+      return { message, ...found.facts };
     },
     remedy: "see the causes with corvo error list",
     runbook: "docs/operations/troubleshooting-jobs.md#jobs-are-dying",
