@@ -222,13 +222,15 @@ export const more: readonly CliRow[] = [
     ],
   },
   {
-    command: "webhook set, test, deliveries, redeliver, delete",
+    command: "webhook set, disable, enable, test, deliveries, redeliver, delete",
     cases: [
       {
         line: "webhook set https://hooks.example.com/x --id {queue} --event completed",
         given: aQueue,
         out: "Webhook {queue} set\n",
       },
+      { line: "webhook disable {hook}", given: aWebhook, out: "Webhook {hook} disabled\n" },
+      { line: "webhook enable {hook}", given: aWebhook, out: "Webhook {hook} enabled\n" },
       { line: "webhook test {hook}", given: aWebhook, out: /^Test event evt_\S+ queued/ },
       { line: "webhook deliveries {hook} -o json", given: aWebhook, json: anything },
       { line: "webhook redeliver {hook}", given: aWebhook, out: /./ },
