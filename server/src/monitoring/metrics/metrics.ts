@@ -119,7 +119,7 @@ export class Metrics {
     );
     gauge(
       "corvo_state_bytes",
-      "Memory used by unfinished jobs, in bytes, without the large payloads that stay on disk. This counts against --max-memory.",
+      "Memory used by the server's state, in bytes, without the large payloads that stay on disk. It includes remembered requests and recent events, which do not count against --max-memory.",
       totalOf(source, ({ engine }) => engine.stateBytes),
     );
     conditionMetrics(this.registry, source.conditions);
