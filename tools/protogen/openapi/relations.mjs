@@ -130,13 +130,18 @@ const stepKinds = [
   oneOf({ kind: someText }),
   onlyForKinds(["run"], { ...every("max_attempts reserve_usd", zero), undo: absent, irreversible: notTrue }),
   onlyForKinds(["wait", "question", "sleep"], { wait: absent }),
-  onlyForKinds(["wait"], { wait: { properties: every("signals children", noItems) } }),
+  onlyForKinds(["wait"], {
+    wait: { properties: { ...every("signals children undo_steps keep_steps", noItems), skipped_step: noText } },
+  }),
   onlyForKinds(["question"], { wait: { properties: { question: noText } } }),
-  onlyForKinds(["call", "start"], { child: absent, detached: notTrue }),
+  onlyForKinds(["call", "start"], { child: absent, ...every("detached attached", notTrue) }),
+  when("attached", true, { properties: { detached: notTrue } }),
   onlyForKinds(["group"], { concurrency: zero }),
   when("kind", "question", oneOf({ wait: { type: "object", ...given("question") } })),
   implies(oneOf({ kind: { enum: ["call", "start"] } }), oneOf({ child: { type: "object" } })),
 ];
+const waitsOnlyFor = (field, others) =>
+  implies(oneOf({ [field]: someItems }), { properties: { ...every(others, noItems), skipped_step: noText } });
 
 const unprefixed = { not: { pattern: String.raw`${namespacePattern.source.slice(0, -1)}::[\s\S]` } };
 
@@ -160,7 +165,10 @@ export const relations = {
       properties: { retry_after_ms: { type: "null" }, final: { not: { const: true } }, reason: { type: "null" } },
     }),
   ],
-  ReleaseRequest: [when("cancel", true, { properties: undelayed })],
+  ReleaseRequest: [
+    when("cancel", true, { properties: undelayed }),
+    when("unknown_history", true, { properties: { ...undelayed, ...every("cancel count_attempt", notTrue) } }),
+  ],
   // The field has no format in its proto, because an age can be longer than the 366 days of other durations.
   PurgeJobsRequest: [{ properties: { older_than: durationOrEmpty } }],
   SetRetentionRequest: [oneOf(every("completed_ms dead_ms cancelled_ms max_bytes", { not: { type: "null" } }))],
@@ -220,7 +228,11 @@ export const relations = {
     implies(oneOf({ error: { type: "string" }, retry_after_ms: { not: absent } }), { not: { required: ["result"] } }),
     when("discard", true, { properties: { error: { type: "string" }, retry_after_ms: absent }, required: ["error"] }),
   ],
-  StepWait: [whenGiven("deadline", { properties: { timeout_ms: { type: "null" } } })],
+  StepWait: [
+    whenGiven("deadline", { properties: { timeout_ms: { type: "null" } } }),
+    waitsOnlyFor("undo_steps", "signals children keep_steps"),
+    waitsOnlyFor("keep_steps", "signals children"),
+  ],
   PutScheduleRequest: [{ properties: { job: { properties: ofSchedule } } }],
   DeclareSchedulesRequest: [
     oneOf({ schedules: { type: "array", minItems: 1 }, allow_empty: { const: true } }),
