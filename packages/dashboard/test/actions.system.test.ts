@@ -57,7 +57,7 @@ it("creates a namespace, looks into it, and deletes it", async () => {
   await page.waitForURL("**/ui/queues/theirs?ns=acme");
   await page.goto(`${server.url}/ui/namespaces`);
   await choose(page, "acme", "Delete");
-  await dialog.getByText("Its queues and jobs are kept").waitFor();
+  await dialog.getByText("Its queues, jobs and all other data are kept").waitFor();
   await dialog.getByRole("textbox").fill("acme");
   await confirm(page);
   await expect.poll(names).toEqual(["default"]);
