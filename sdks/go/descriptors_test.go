@@ -39,7 +39,7 @@ var notOffered = map[string][]string{
 	"only package client creates chains": {"EnqueueRequest.chain"},
 	"only a worker sets it": {
 		"FetchBatchRequest.stop_grace_ms", "AckRequest.result_error", "FailRequest.reason", "FailRequest.failed_steps",
-		"FetchBatchRequest.job_defaults",
+		"FetchBatchRequest.job_defaults", "ReleaseRequest.unknown_history",
 	},
 	"an error of Go has no class that says more":    {"FailRequest.error_type"},
 	"only Celery repeats a task in another job":     {"FailRequest.cancel"},
