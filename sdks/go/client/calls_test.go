@@ -88,7 +88,7 @@ func TestEachCall(t *testing.T) {
 		}
 	})
 	t.Run("Enqueue too much", func(t *testing.T) {
-		_, err := c.Enqueue("large", strings.Repeat("x", 300<<10))
+		_, err := c.Enqueue("large", strings.Repeat("x", 4<<20))
 		if _, ok := errors.AsType[*client.PayloadTooLargeError](err); !ok {
 			t.Fatal(err)
 		}

@@ -130,7 +130,7 @@ func TestCalls(t *testing.T) {
 	if err != nil || found.Total != 1 || found.Jobs[0].ID != job.JobID {
 		t.Fatal(found, err)
 	}
-	_, err = c.Enqueue("calls", strings.Repeat("x", 300<<10))
+	_, err = c.Enqueue("calls", strings.Repeat("x", 4<<20))
 	if _, ok := errors.AsType[*client.PayloadTooLargeError](err); !ok {
 		t.Fatal(err)
 	}
