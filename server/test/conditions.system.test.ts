@@ -33,5 +33,6 @@ it("a first start and a restart log no warning, and no line once for each shard"
     const messages = server.lines.filter((line) => !line.startsWith("debug")).map((line) => line.split(/ \w+=/)[0]);
     expect(messages).toContain(`info ${expected}`);
     expect(messages).toEqual([...new Set(messages)]);
+    expect(messages.join()).not.toContain("engine level");
   }
 });

@@ -116,6 +116,7 @@ const requests: Record<string, () => Init | Promise<Init>> = {
   },
   SetBudget: () => ({ scope: "queue", target: fresh(), dailyUsd: 1 }),
   SetThrottle: () => ({ name: fresh(), rate: 1, windowMs: 1 }),
+  ForgetKeys: () => ({ olderThan: "1h" }),
   SetRetention: () => ({ name: fresh(), deadMs: 60_000n }),
   PutLimit: () => ({ name: fresh(), queues: ["q"] }),
   SetLimitKey: async () => ({ ...(await limit()), concurrency: 1 }),

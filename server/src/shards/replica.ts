@@ -106,7 +106,8 @@ export async function startReplica(
       stores
         .noteEngineLevel(level)
         .then((hasRisen) => {
-          if (hasRisen)
+          // A new directory has not been upgraded, and the other shards follow the first.
+          if (hasRisen && stores.identity.shard === 0 && stores.found.log.lastIndex > 0)
             log.info("the engine level has risen; a version with a lower level can no longer use this data", {
               engine_level: level,
             });
