@@ -21,7 +21,6 @@ const listWebhooks = rpcCommand("listWebhooks", {
       { title: "QUEUES", value: (hook) => hook.queues?.join(",") ?? "*", wide: true },
       { title: "NAMESPACE", value: (hook) => hook.namespace ?? "*", wide: true },
       { title: "ENABLED", value: (hook) => enabledText(hook) },
-      { title: "NEXT TRY", value: (hook) => session.time(hook.backoff_until), wide: true },
       { title: "SIGNED", value: (hook) => (hook.has_secret ? "yes" : "no"), wide: true },
       { title: "DELIVERED", value: (hook) => hook.delivered },
       { title: "PENDING", value: (hook) => hook.pending },
@@ -33,6 +32,7 @@ const listWebhooks = rpcCommand("listWebhooks", {
       { title: "DROPPED", value: (hook) => hook.dropped, wide: true },
       { title: "LAST", value: (hook) => session.time(hook.last_delivery_at) },
       { title: "ERROR", value: (hook) => hook.last_error || "-", cut: true },
+      { title: "NEXT TRY", value: (hook) => session.time(hook.backoff_until), wide: true },
     ],
   }),
 });
