@@ -72,7 +72,5 @@ export async function describe(server: TestServer, paths: readonly string[]): Pr
     const [path, namespace] = line.split(" ").reverse();
     responses[line] = await new Api(server, namespace).get(path);
   }
-  // Only the search index knows the step of an error group, and most servers of the tests have none.
-  for (const group of (responses.errors as { groups: { step?: string }[] }).groups) delete group.step;
   return withoutTransient(responses);
 }

@@ -29,10 +29,11 @@ for (const release of releases())
     async function checkAndFinish(dataDir: string, flags: Record<string, string> = withoutSearch): Promise<TestServer> {
       const all = { ...recording.flags, "admin-password": adminPassword, ...flags };
       const server = await serve(all, dataDir, { clock: new ManualClock(recording.endMs) });
+      const expected = withoutTransient(recording.responses) as { errors: { groups: { step?: string }[] } };
+      // Only the search index knows the step of an error group.
+      if (flags === withoutSearch) for (const group of expected.errors.groups) delete group.step;
       // A later version may add fields.
-      expect(await describe(server, Object.keys(recording.responses))).toMatchObject(
-        withoutTransient(recording.responses),
-      );
+      expect(await describe(server, Object.keys(recording.responses))).toMatchObject(expected);
       await finishJobs(server, recording);
       return server;
     }
