@@ -95,6 +95,79 @@ func (LiveTopic) EnumDescriptor() ([]byte, []int) {
 	return file_corvo_v1_live_proto_rawDescGZIP(), []int{0}
 }
 
+// A feature that many applications never use.
+type OptionalFeature int32
+
+const (
+	// The default value, which the server never returns.
+	OptionalFeature_OPTIONAL_FEATURE_UNSPECIFIED OptionalFeature = 0
+	// It is in use while a job with durable steps is unfinished.
+	OptionalFeature_OPTIONAL_FEATURE_WORKFLOWS OptionalFeature = 1
+	// It is in use while a batch exists.
+	OptionalFeature_OPTIONAL_FEATURE_BATCHES OptionalFeature = 2
+	// It is in use while a schedule exists.
+	OptionalFeature_OPTIONAL_FEATURE_SCHEDULES OptionalFeature = 3
+	// It is in use while a limit exists.
+	OptionalFeature_OPTIONAL_FEATURE_LIMITS OptionalFeature = 4
+	// It is in use while a budget exists, or reported usage is stored.
+	OptionalFeature_OPTIONAL_FEATURE_COST OptionalFeature = 5
+	// It is in use while a webhook exists.
+	OptionalFeature_OPTIONAL_FEATURE_WEBHOOKS OptionalFeature = 6
+	// It is in use while a background task of a bulk action is stored.
+	OptionalFeature_OPTIONAL_FEATURE_BULK_TASKS OptionalFeature = 7
+)
+
+// Enum value maps for OptionalFeature.
+var (
+	OptionalFeature_name = map[int32]string{
+		0: "OPTIONAL_FEATURE_UNSPECIFIED",
+		1: "OPTIONAL_FEATURE_WORKFLOWS",
+		2: "OPTIONAL_FEATURE_BATCHES",
+		3: "OPTIONAL_FEATURE_SCHEDULES",
+		4: "OPTIONAL_FEATURE_LIMITS",
+		5: "OPTIONAL_FEATURE_COST",
+		6: "OPTIONAL_FEATURE_WEBHOOKS",
+		7: "OPTIONAL_FEATURE_BULK_TASKS",
+	}
+	OptionalFeature_value = map[string]int32{
+		"OPTIONAL_FEATURE_UNSPECIFIED": 0,
+		"OPTIONAL_FEATURE_WORKFLOWS":   1,
+		"OPTIONAL_FEATURE_BATCHES":     2,
+		"OPTIONAL_FEATURE_SCHEDULES":   3,
+		"OPTIONAL_FEATURE_LIMITS":      4,
+		"OPTIONAL_FEATURE_COST":        5,
+		"OPTIONAL_FEATURE_WEBHOOKS":    6,
+		"OPTIONAL_FEATURE_BULK_TASKS":  7,
+	}
+)
+
+func (x OptionalFeature) Enum() *OptionalFeature {
+	p := new(OptionalFeature)
+	*p = x
+	return p
+}
+
+func (x OptionalFeature) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (OptionalFeature) Descriptor() protoreflect.EnumDescriptor {
+	return file_corvo_v1_live_proto_enumTypes[1].Descriptor()
+}
+
+func (OptionalFeature) Type() protoreflect.EnumType {
+	return &file_corvo_v1_live_proto_enumTypes[1]
+}
+
+func (x OptionalFeature) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use OptionalFeature.Descriptor instead.
+func (OptionalFeature) EnumDescriptor() ([]byte, []int) {
+	return file_corvo_v1_live_proto_rawDescGZIP(), []int{1}
+}
+
 // Totals for all the queues that you can see.
 type LiveTotals struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -122,8 +195,11 @@ type LiveTotals struct {
 	Held int64 `protobuf:"varint,10,opt,name=held,proto3" json:"held,omitempty"`
 	// The number of recent error groups that have dead jobs, and are neither resolved nor muted.
 	OpenErrorGroups int64 `protobuf:"varint,11,opt,name=open_error_groups,json=openErrorGroups,proto3" json:"open_error_groups,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The features that are not in use in your namespace, among those whose data you may list. It is empty for an API key
+	// with a queue scope.
+	UnusedFeatures []OptionalFeature `protobuf:"varint,285,rep,packed,name=unused_features,json=unusedFeatures,proto3,enum=corvo.v1.OptionalFeature" json:"unused_features,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *LiveTotals) Reset() {
@@ -231,6 +307,13 @@ func (x *LiveTotals) GetOpenErrorGroups() int64 {
 		return x.OpenErrorGroups
 	}
 	return 0
+}
+
+func (x *LiveTotals) GetUnusedFeatures() []OptionalFeature {
+	if x != nil {
+		return x.UnusedFeatures
+	}
+	return nil
 }
 
 // The parameters of `Poll`.
@@ -467,7 +550,7 @@ var File_corvo_v1_live_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_live_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/live.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/cluster.proto\x1a\x18corvo/v1/condition.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/search.proto\x1a\x14corvo/v1/stats.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb1\x03\n" +
+	"\x13corvo/v1/live.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/cluster.proto\x1a\x18corvo/v1/condition.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/search.proto\x1a\x14corvo/v1/stats.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf6\x03\n" +
 	"\n" +
 	"LiveTotals\x12.\n" +
 	"\x13enqueued_per_second\x18\x01 \x01(\x01R\x11enqueuedPerSecond\x12,\n" +
@@ -481,7 +564,8 @@ const file_corvo_v1_live_proto_rawDesc = "" +
 	"\tspent_usd\x18\t \x01(\x01R\bspentUsd\x12\x12\n" +
 	"\x04held\x18\n" +
 	" \x01(\x03R\x04held\x12*\n" +
-	"\x11open_error_groups\x18\v \x01(\x03R\x0fopenErrorGroups\"\xa5\x01\n" +
+	"\x11open_error_groups\x18\v \x01(\x03R\x0fopenErrorGroups\x12C\n" +
+	"\x0funused_features\x18\x9d\x02 \x03(\x0e2\x19.corvo.v1.OptionalFeatureR\x0eunusedFeatures\"\xa5\x01\n" +
 	"\vPollRequest\x123\n" +
 	"\x06topics\x18\x01 \x03(\x0e2\x13.corvo.v1.LiveTopicB\x06\x8a\xb5\x18\x02h\x14R\x06topics\x12 \n" +
 	"\ajob_ids\x18\x02 \x03(\tB\a\x8a\xb5\x18\x03h\xc8\x01R\x06jobIds\x12!\n" +
@@ -511,7 +595,16 @@ const file_corvo_v1_live_proto_rawDesc = "" +
 	"\x12LIVE_TOPIC_WORKERS\x10\x03\x12\x16\n" +
 	"\x12LIVE_TOPIC_CLUSTER\x10\x04\x12\x14\n" +
 	"\x10LIVE_TOPIC_INBOX\x10\x05\x12\x15\n" +
-	"\x11LIVE_TOPIC_ERRORS\x10\x062\x8c\x01\n" +
+	"\x11LIVE_TOPIC_ERRORS\x10\x06*\x89\x02\n" +
+	"\x0fOptionalFeature\x12 \n" +
+	"\x1cOPTIONAL_FEATURE_UNSPECIFIED\x10\x00\x12\x1e\n" +
+	"\x1aOPTIONAL_FEATURE_WORKFLOWS\x10\x01\x12\x1c\n" +
+	"\x18OPTIONAL_FEATURE_BATCHES\x10\x02\x12\x1e\n" +
+	"\x1aOPTIONAL_FEATURE_SCHEDULES\x10\x03\x12\x1b\n" +
+	"\x17OPTIONAL_FEATURE_LIMITS\x10\x04\x12\x19\n" +
+	"\x15OPTIONAL_FEATURE_COST\x10\x05\x12\x1d\n" +
+	"\x19OPTIONAL_FEATURE_WEBHOOKS\x10\x06\x12\x1f\n" +
+	"\x1bOPTIONAL_FEATURE_BULK_TASKS\x10\a2\x8c\x01\n" +
 	"\vLiveService\x12}\n" +
 	"\x04Poll\x12\x15.corvo.v1.PollRequest\x1a\x16.corvo.v1.PollResponse\"F\x92\xb5\x18\x142\x10VALIDATION_ERROR@\x01\xa2\xb5\x18\x10\n" +
 	"\x04live\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x11:\x01*\"\f/api/v1/live\x90\x02\x01B)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
@@ -528,40 +621,42 @@ func file_corvo_v1_live_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_live_proto_rawDescData
 }
 
-var file_corvo_v1_live_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_corvo_v1_live_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
 var file_corvo_v1_live_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
 var file_corvo_v1_live_proto_goTypes = []any{
 	(LiveTopic)(0),                   // 0: corvo.v1.LiveTopic
-	(*LiveTotals)(nil),               // 1: corvo.v1.LiveTotals
-	(*PollRequest)(nil),              // 2: corvo.v1.PollRequest
-	(*PollResponse)(nil),             // 3: corvo.v1.PollResponse
-	(*timestamppb.Timestamp)(nil),    // 4: google.protobuf.Timestamp
-	(*Condition)(nil),                // 5: corvo.v1.Condition
-	(*Queue)(nil),                    // 6: corvo.v1.Queue
-	(*Worker)(nil),                   // 7: corvo.v1.Worker
-	(*GetClusterStatusResponse)(nil), // 8: corvo.v1.GetClusterStatusResponse
-	(*JobSummary)(nil),               // 9: corvo.v1.JobSummary
-	(*ErrorGroup)(nil),               // 10: corvo.v1.ErrorGroup
+	(OptionalFeature)(0),             // 1: corvo.v1.OptionalFeature
+	(*LiveTotals)(nil),               // 2: corvo.v1.LiveTotals
+	(*PollRequest)(nil),              // 3: corvo.v1.PollRequest
+	(*PollResponse)(nil),             // 4: corvo.v1.PollResponse
+	(*timestamppb.Timestamp)(nil),    // 5: google.protobuf.Timestamp
+	(*Condition)(nil),                // 6: corvo.v1.Condition
+	(*Queue)(nil),                    // 7: corvo.v1.Queue
+	(*Worker)(nil),                   // 8: corvo.v1.Worker
+	(*GetClusterStatusResponse)(nil), // 9: corvo.v1.GetClusterStatusResponse
+	(*JobSummary)(nil),               // 10: corvo.v1.JobSummary
+	(*ErrorGroup)(nil),               // 11: corvo.v1.ErrorGroup
 }
 var file_corvo_v1_live_proto_depIdxs = []int32{
-	0,  // 0: corvo.v1.PollRequest.topics:type_name -> corvo.v1.LiveTopic
-	4,  // 1: corvo.v1.PollResponse.now:type_name -> google.protobuf.Timestamp
-	1,  // 2: corvo.v1.PollResponse.totals:type_name -> corvo.v1.LiveTotals
-	5,  // 3: corvo.v1.PollResponse.conditions:type_name -> corvo.v1.Condition
-	5,  // 4: corvo.v1.PollResponse.server_conditions:type_name -> corvo.v1.Condition
-	6,  // 5: corvo.v1.PollResponse.queues:type_name -> corvo.v1.Queue
-	7,  // 6: corvo.v1.PollResponse.workers:type_name -> corvo.v1.Worker
-	8,  // 7: corvo.v1.PollResponse.cluster:type_name -> corvo.v1.GetClusterStatusResponse
-	9,  // 8: corvo.v1.PollResponse.held_jobs:type_name -> corvo.v1.JobSummary
-	10, // 9: corvo.v1.PollResponse.errors:type_name -> corvo.v1.ErrorGroup
-	9,  // 10: corvo.v1.PollResponse.jobs:type_name -> corvo.v1.JobSummary
-	2,  // 11: corvo.v1.LiveService.Poll:input_type -> corvo.v1.PollRequest
-	3,  // 12: corvo.v1.LiveService.Poll:output_type -> corvo.v1.PollResponse
-	12, // [12:13] is the sub-list for method output_type
-	11, // [11:12] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	1,  // 0: corvo.v1.LiveTotals.unused_features:type_name -> corvo.v1.OptionalFeature
+	0,  // 1: corvo.v1.PollRequest.topics:type_name -> corvo.v1.LiveTopic
+	5,  // 2: corvo.v1.PollResponse.now:type_name -> google.protobuf.Timestamp
+	2,  // 3: corvo.v1.PollResponse.totals:type_name -> corvo.v1.LiveTotals
+	6,  // 4: corvo.v1.PollResponse.conditions:type_name -> corvo.v1.Condition
+	6,  // 5: corvo.v1.PollResponse.server_conditions:type_name -> corvo.v1.Condition
+	7,  // 6: corvo.v1.PollResponse.queues:type_name -> corvo.v1.Queue
+	8,  // 7: corvo.v1.PollResponse.workers:type_name -> corvo.v1.Worker
+	9,  // 8: corvo.v1.PollResponse.cluster:type_name -> corvo.v1.GetClusterStatusResponse
+	10, // 9: corvo.v1.PollResponse.held_jobs:type_name -> corvo.v1.JobSummary
+	11, // 10: corvo.v1.PollResponse.errors:type_name -> corvo.v1.ErrorGroup
+	10, // 11: corvo.v1.PollResponse.jobs:type_name -> corvo.v1.JobSummary
+	3,  // 12: corvo.v1.LiveService.Poll:input_type -> corvo.v1.PollRequest
+	4,  // 13: corvo.v1.LiveService.Poll:output_type -> corvo.v1.PollResponse
+	13, // [13:14] is the sub-list for method output_type
+	12, // [12:13] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_live_proto_init() }
@@ -579,7 +674,7 @@ func file_corvo_v1_live_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_live_proto_rawDesc), len(file_corvo_v1_live_proto_rawDesc)),
-			NumEnums:      1,
+			NumEnums:      2,
 			NumMessages:   3,
 			NumExtensions: 0,
 			NumServices:   1,

@@ -45,7 +45,8 @@ type SearchFilter struct {
 	// escapes in the payload, such as `\u00f1`, match the characters that they stand for.
 	PayloadContains string `protobuf:"bytes,5,opt,name=payload_contains,json=payloadContains,proto3" json:"payload_contains,omitempty"`
 	// Matches jobs whose payload meets one jq-style condition, such as `.user.id == 42`. You can compare with `==`, `!=`,
-	// `<`, `<=`, `>` and `>=`, or use `.a | startswith("x")`, `.list | contains("x")` or `.list | length > 2`. Write
+	// `<`, `<=`, `>` and `>=`, or use `.a | startswith("x")`, `.list | contains("x")` or `.list | length > 2`. A number
+	// and a string are different values. To match both, write `.id | IN(42, "42")` or `.amount | tonumber > 100`. Write
 	// `.list[0]` for an array element, and quote unusual field names, as in `."user-id"`.
 	PayloadJq string `protobuf:"bytes,6,opt,name=payload_jq,json=payloadJq,proto3" json:"payload_jq,omitempty"`
 	// Matches jobs that were enqueued after this time.
@@ -453,7 +454,8 @@ type SearchJobsRequest struct {
 	// escapes in the payload, such as `\u00f1`, match the characters that they stand for.
 	PayloadContains string `protobuf:"bytes,5,opt,name=payload_contains,json=payloadContains,proto3" json:"payload_contains,omitempty"`
 	// Matches jobs whose payload meets one jq-style condition, such as `.user.id == 42`. You can compare with `==`, `!=`,
-	// `<`, `<=`, `>` and `>=`, or use `.a | startswith("x")`, `.list | contains("x")` or `.list | length > 2`. Write
+	// `<`, `<=`, `>` and `>=`, or use `.a | startswith("x")`, `.list | contains("x")` or `.list | length > 2`. A number
+	// and a string are different values. To match both, write `.id | IN(42, "42")` or `.amount | tonumber > 100`. Write
 	// `.list[0]` for an array element, and quote unusual field names, as in `."user-id"`.
 	PayloadJq string `protobuf:"bytes,6,opt,name=payload_jq,json=payloadJq,proto3" json:"payload_jq,omitempty"`
 	// Matches jobs that were enqueued after this time.

@@ -26,6 +26,17 @@ class LiveTopic(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     LIVE_TOPIC_CLUSTER: _ClassVar[LiveTopic]
     LIVE_TOPIC_INBOX: _ClassVar[LiveTopic]
     LIVE_TOPIC_ERRORS: _ClassVar[LiveTopic]
+
+class OptionalFeature(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    OPTIONAL_FEATURE_UNSPECIFIED: _ClassVar[OptionalFeature]
+    OPTIONAL_FEATURE_WORKFLOWS: _ClassVar[OptionalFeature]
+    OPTIONAL_FEATURE_BATCHES: _ClassVar[OptionalFeature]
+    OPTIONAL_FEATURE_SCHEDULES: _ClassVar[OptionalFeature]
+    OPTIONAL_FEATURE_LIMITS: _ClassVar[OptionalFeature]
+    OPTIONAL_FEATURE_COST: _ClassVar[OptionalFeature]
+    OPTIONAL_FEATURE_WEBHOOKS: _ClassVar[OptionalFeature]
+    OPTIONAL_FEATURE_BULK_TASKS: _ClassVar[OptionalFeature]
 LIVE_TOPIC_UNSPECIFIED: LiveTopic
 LIVE_TOPIC_OVERVIEW: LiveTopic
 LIVE_TOPIC_QUEUES: LiveTopic
@@ -33,9 +44,17 @@ LIVE_TOPIC_WORKERS: LiveTopic
 LIVE_TOPIC_CLUSTER: LiveTopic
 LIVE_TOPIC_INBOX: LiveTopic
 LIVE_TOPIC_ERRORS: LiveTopic
+OPTIONAL_FEATURE_UNSPECIFIED: OptionalFeature
+OPTIONAL_FEATURE_WORKFLOWS: OptionalFeature
+OPTIONAL_FEATURE_BATCHES: OptionalFeature
+OPTIONAL_FEATURE_SCHEDULES: OptionalFeature
+OPTIONAL_FEATURE_LIMITS: OptionalFeature
+OPTIONAL_FEATURE_COST: OptionalFeature
+OPTIONAL_FEATURE_WEBHOOKS: OptionalFeature
+OPTIONAL_FEATURE_BULK_TASKS: OptionalFeature
 
 class LiveTotals(_message.Message):
-    __slots__ = ("enqueued_per_second", "started_per_second", "completed_per_second", "failed_per_second", "pending", "active", "wait_median_ms", "wait_p95_ms", "spent_usd", "held", "open_error_groups")
+    __slots__ = ("enqueued_per_second", "started_per_second", "completed_per_second", "failed_per_second", "pending", "active", "wait_median_ms", "wait_p95_ms", "spent_usd", "held", "open_error_groups", "unused_features")
     ENQUEUED_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     STARTED_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     COMPLETED_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
@@ -47,6 +66,7 @@ class LiveTotals(_message.Message):
     SPENT_USD_FIELD_NUMBER: _ClassVar[int]
     HELD_FIELD_NUMBER: _ClassVar[int]
     OPEN_ERROR_GROUPS_FIELD_NUMBER: _ClassVar[int]
+    UNUSED_FEATURES_FIELD_NUMBER: _ClassVar[int]
     enqueued_per_second: float
     started_per_second: float
     completed_per_second: float
@@ -58,7 +78,8 @@ class LiveTotals(_message.Message):
     spent_usd: float
     held: int
     open_error_groups: int
-    def __init__(self, enqueued_per_second: _Optional[float] = ..., started_per_second: _Optional[float] = ..., completed_per_second: _Optional[float] = ..., failed_per_second: _Optional[float] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., wait_median_ms: _Optional[int] = ..., wait_p95_ms: _Optional[int] = ..., spent_usd: _Optional[float] = ..., held: _Optional[int] = ..., open_error_groups: _Optional[int] = ...) -> None: ...
+    unused_features: _containers.RepeatedScalarFieldContainer[OptionalFeature]
+    def __init__(self, enqueued_per_second: _Optional[float] = ..., started_per_second: _Optional[float] = ..., completed_per_second: _Optional[float] = ..., failed_per_second: _Optional[float] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., wait_median_ms: _Optional[int] = ..., wait_p95_ms: _Optional[int] = ..., spent_usd: _Optional[float] = ..., held: _Optional[int] = ..., open_error_groups: _Optional[int] = ..., unused_features: _Optional[_Iterable[_Union[OptionalFeature, str]]] = ...) -> None: ...
 
 class PollRequest(_message.Message):
     __slots__ = ("topics", "job_ids", "allow_cached", "min_index")

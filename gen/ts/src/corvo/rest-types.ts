@@ -1760,6 +1760,7 @@ export interface LiveTotals {
   spent_usd?: number;
   held?: number;
   open_error_groups?: number;
+  unused_features?: string[];
 }
 
 export interface RateLimit {

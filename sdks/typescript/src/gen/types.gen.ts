@@ -1573,7 +1573,9 @@ export interface JobFilter {
   /**
    * Matches jobs whose payload meets one jq-style condition, such as `.user.id == 42`. You can compare with
    * `==`, `!=`, `<`, `<=`, `>` and `>=`, or use `.a | startswith("x")`, `.list | contains("x")` or `.list |
-   * length > 2`. Write `.list[0]` for an array element, and quote unusual field names, as in `."user-id"`.
+   * length > 2`. A number and a string are different values. To match both, write `.id | IN(42, "42")` or
+   * `.amount | tonumber > 100`. Write `.list[0]` for an array element, and quote unusual field names, as in
+   * `."user-id"`.
    */
   payloadJq?: string;
   /** Matches jobs that were enqueued after this time. */

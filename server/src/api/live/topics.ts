@@ -19,6 +19,7 @@ import { errorGroupMessage } from "../services/stats.js";
 import { workerMessage, workerRows, workersByQueue } from "../services/worker-list.js";
 import type { LiveDeps } from "./deps.js";
 import { readOverview, recentErrorGroups } from "./overview.js";
+import { unusedFeatures } from "./unused-features.js";
 
 export interface Topic {
   /** The method that returns the same data. Its permission also protects the topic. */
@@ -42,7 +43,7 @@ export const topics: Partial<Record<LiveTopic, Topic>> = {
     method: StatsService.method.getStats,
     async *read({ deps, call, read, spentUsd }) {
       const { totals, conditions, serverConditions } = await readOverview(deps, call, read);
-      yield [field.totals, { ...totals, spentUsd: await spentUsd() }];
+      yield [field.totals, { ...totals, spentUsd: await spentUsd(), unusedFeatures: unusedFeatures(deps, call) }];
       for (const one of conditions) yield [field.conditions, one];
       for (const one of serverConditions) yield [field.serverConditions, one];
     },

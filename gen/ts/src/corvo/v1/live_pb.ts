@@ -26,7 +26,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/live.proto.
  */
 export const file_corvo_v1_live: GenFile = /*@__PURE__*/
-  fileDesc("ChNjb3J2by92MS9saXZlLnByb3RvEghjb3J2by52MSKcAgoKTGl2ZVRvdGFscxIbChNlbnF1ZXVlZF9wZXJfc2Vjb25kGAEgASgBEhoKEnN0YXJ0ZWRfcGVyX3NlY29uZBgCIAEoARIcChRjb21wbGV0ZWRfcGVyX3NlY29uZBgDIAEoARIZChFmYWlsZWRfcGVyX3NlY29uZBgEIAEoARIPCgdwZW5kaW5nGAUgASgDEg4KBmFjdGl2ZRgGIAEoAxIgCg53YWl0X21lZGlhbl9tcxgHIAEoA0IIirUYBDICbXMSHQoLd2FpdF9wOTVfbXMYCCABKANCCIq1GAQyAm1zEhEKCXNwZW50X3VzZBgJIAEoARIMCgRoZWxkGAogASgDEhkKEW9wZW5fZXJyb3JfZ3JvdXBzGAsgASgDIn4KC1BvbGxSZXF1ZXN0EisKBnRvcGljcxgBIAMoDjITLmNvcnZvLnYxLkxpdmVUb3BpY0IGirUYAmgUEhgKB2pvYl9pZHMYAiADKAlCB4q1GANoyAESFAoMYWxsb3dfY2FjaGVkGAMgASgIEhIKCW1pbl9pbmRleBi/ASABKAQi4QMKDFBvbGxSZXNwb25zZRInCgNub3cYASABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhYKDnNlcnZlcl92ZXJzaW9uGAIgASgJEhEKCWxlYWRlcl9pZBgDIAEoCRIkCgZ0b3RhbHMYBCABKAsyFC5jb3J2by52MS5MaXZlVG90YWxzEicKCmNvbmRpdGlvbnMYBSADKAsyEy5jb3J2by52MS5Db25kaXRpb24SLgoRc2VydmVyX2NvbmRpdGlvbnMYDCADKAsyEy5jb3J2by52MS5Db25kaXRpb24SHwoGcXVldWVzGAYgAygLMg8uY29ydm8udjEuUXVldWUSIQoHd29ya2VycxgHIAMoCzIQLmNvcnZvLnYxLldvcmtlchIzCgdjbHVzdGVyGAggASgLMiIuY29ydm8udjEuR2V0Q2x1c3RlclN0YXR1c1Jlc3BvbnNlEicKCWhlbGRfam9icxgJIAMoCzIULmNvcnZvLnYxLkpvYlN1bW1hcnkSJAoGZXJyb3JzGAogAygLMhQuY29ydm8udjEuRXJyb3JHcm91cBIiCgRqb2JzGAsgAygLMhQuY29ydm8udjEuSm9iU3VtbWFyeRISCglsb2dfaW5kZXgYwAEgASgEKrQBCglMaXZlVG9waWMSGgoWTElWRV9UT1BJQ19VTlNQRUNJRklFRBAAEhcKE0xJVkVfVE9QSUNfT1ZFUlZJRVcQARIVChFMSVZFX1RPUElDX1FVRVVFUxACEhYKEkxJVkVfVE9QSUNfV09SS0VSUxADEhYKEkxJVkVfVE9QSUNfQ0xVU1RFUhAEEhQKEExJVkVfVE9QSUNfSU5CT1gQBRIVChFMSVZFX1RPUElDX0VSUk9SUxAGMowBCgtMaXZlU2VydmljZRJ9CgRQb2xsEhUuY29ydm8udjEuUG9sbFJlcXVlc3QaFi5jb3J2by52MS5Qb2xsUmVzcG9uc2UiRpACAZK1GBQyEFZBTElEQVRJT05fRVJST1JAAaK1GBAKBGxpdmUSBHJlYWQYAyAEgtPkkwIROgEqIgwvYXBpL3YxL2xpdmVCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_cluster, file_corvo_v1_condition, file_corvo_v1_queue, file_corvo_v1_search, file_corvo_v1_stats, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChNjb3J2by92MS9saXZlLnByb3RvEghjb3J2by52MSLRAgoKTGl2ZVRvdGFscxIbChNlbnF1ZXVlZF9wZXJfc2Vjb25kGAEgASgBEhoKEnN0YXJ0ZWRfcGVyX3NlY29uZBgCIAEoARIcChRjb21wbGV0ZWRfcGVyX3NlY29uZBgDIAEoARIZChFmYWlsZWRfcGVyX3NlY29uZBgEIAEoARIPCgdwZW5kaW5nGAUgASgDEg4KBmFjdGl2ZRgGIAEoAxIgCg53YWl0X21lZGlhbl9tcxgHIAEoA0IIirUYBDICbXMSHQoLd2FpdF9wOTVfbXMYCCABKANCCIq1GAQyAm1zEhEKCXNwZW50X3VzZBgJIAEoARIMCgRoZWxkGAogASgDEhkKEW9wZW5fZXJyb3JfZ3JvdXBzGAsgASgDEjMKD3VudXNlZF9mZWF0dXJlcxidAiADKA4yGS5jb3J2by52MS5PcHRpb25hbEZlYXR1cmUifgoLUG9sbFJlcXVlc3QSKwoGdG9waWNzGAEgAygOMhMuY29ydm8udjEuTGl2ZVRvcGljQgaKtRgCaBQSGAoHam9iX2lkcxgCIAMoCUIHirUYA2jIARIUCgxhbGxvd19jYWNoZWQYAyABKAgSEgoJbWluX2luZGV4GL8BIAEoBCLhAwoMUG9sbFJlc3BvbnNlEicKA25vdxgBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFgoOc2VydmVyX3ZlcnNpb24YAiABKAkSEQoJbGVhZGVyX2lkGAMgASgJEiQKBnRvdGFscxgEIAEoCzIULmNvcnZvLnYxLkxpdmVUb3RhbHMSJwoKY29uZGl0aW9ucxgFIAMoCzITLmNvcnZvLnYxLkNvbmRpdGlvbhIuChFzZXJ2ZXJfY29uZGl0aW9ucxgMIAMoCzITLmNvcnZvLnYxLkNvbmRpdGlvbhIfCgZxdWV1ZXMYBiADKAsyDy5jb3J2by52MS5RdWV1ZRIhCgd3b3JrZXJzGAcgAygLMhAuY29ydm8udjEuV29ya2VyEjMKB2NsdXN0ZXIYCCABKAsyIi5jb3J2by52MS5HZXRDbHVzdGVyU3RhdHVzUmVzcG9uc2USJwoJaGVsZF9qb2JzGAkgAygLMhQuY29ydm8udjEuSm9iU3VtbWFyeRIkCgZlcnJvcnMYCiADKAsyFC5jb3J2by52MS5FcnJvckdyb3VwEiIKBGpvYnMYCyADKAsyFC5jb3J2by52MS5Kb2JTdW1tYXJ5EhIKCWxvZ19pbmRleBjAASABKAQqtAEKCUxpdmVUb3BpYxIaChZMSVZFX1RPUElDX1VOU1BFQ0lGSUVEEAASFwoTTElWRV9UT1BJQ19PVkVSVklFVxABEhUKEUxJVkVfVE9QSUNfUVVFVUVTEAISFgoSTElWRV9UT1BJQ19XT1JLRVJTEAMSFgoSTElWRV9UT1BJQ19DTFVTVEVSEAQSFAoQTElWRV9UT1BJQ19JTkJPWBAFEhUKEUxJVkVfVE9QSUNfRVJST1JTEAYqiQIKD09wdGlvbmFsRmVhdHVyZRIgChxPUFRJT05BTF9GRUFUVVJFX1VOU1BFQ0lGSUVEEAASHgoaT1BUSU9OQUxfRkVBVFVSRV9XT1JLRkxPV1MQARIcChhPUFRJT05BTF9GRUFUVVJFX0JBVENIRVMQAhIeChpPUFRJT05BTF9GRUFUVVJFX1NDSEVEVUxFUxADEhsKF09QVElPTkFMX0ZFQVRVUkVfTElNSVRTEAQSGQoVT1BUSU9OQUxfRkVBVFVSRV9DT1NUEAUSHQoZT1BUSU9OQUxfRkVBVFVSRV9XRUJIT09LUxAGEh8KG09QVElPTkFMX0ZFQVRVUkVfQlVMS19UQVNLUxAHMowBCgtMaXZlU2VydmljZRJ9CgRQb2xsEhUuY29ydm8udjEuUG9sbFJlcXVlc3QaFi5jb3J2by52MS5Qb2xsUmVzcG9uc2UiRpACAZK1GBQyEFZBTElEQVRJT05fRVJST1JAAaK1GBAKBGxpdmUSBHJlYWQYAyAEgtPkkwIROgEqIgwvYXBpL3YxL2xpdmVCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_cluster, file_corvo_v1_condition, file_corvo_v1_queue, file_corvo_v1_search, file_corvo_v1_stats, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * Totals for all the queues that you can see.
@@ -112,6 +112,14 @@ export type LiveTotals = Message<"corvo.v1.LiveTotals"> & {
    * @generated from field: int64 open_error_groups = 11;
    */
   openErrorGroups: bigint;
+
+  /**
+   * The features that are not in use in your namespace, among those whose data you may list. It is empty for an API key
+   * with a queue scope.
+   *
+   * @generated from field: repeated corvo.v1.OptionalFeature unused_features = 285;
+   */
+  unusedFeatures: OptionalFeature[];
 };
 
 /**
@@ -332,6 +340,75 @@ export enum LiveTopic {
  */
 export const LiveTopicSchema: GenEnum<LiveTopic> = /*@__PURE__*/
   enumDesc(file_corvo_v1_live, 0);
+
+/**
+ * A feature that many applications never use.
+ *
+ * @generated from enum corvo.v1.OptionalFeature
+ */
+export enum OptionalFeature {
+  /**
+   * The default value, which the server never returns.
+   *
+   * @generated from enum value: OPTIONAL_FEATURE_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED = 0,
+
+  /**
+   * It is in use while a job with durable steps is unfinished.
+   *
+   * @generated from enum value: OPTIONAL_FEATURE_WORKFLOWS = 1;
+   */
+  WORKFLOWS = 1,
+
+  /**
+   * It is in use while a batch exists.
+   *
+   * @generated from enum value: OPTIONAL_FEATURE_BATCHES = 2;
+   */
+  BATCHES = 2,
+
+  /**
+   * It is in use while a schedule exists.
+   *
+   * @generated from enum value: OPTIONAL_FEATURE_SCHEDULES = 3;
+   */
+  SCHEDULES = 3,
+
+  /**
+   * It is in use while a limit exists.
+   *
+   * @generated from enum value: OPTIONAL_FEATURE_LIMITS = 4;
+   */
+  LIMITS = 4,
+
+  /**
+   * It is in use while a budget exists, or reported usage is stored.
+   *
+   * @generated from enum value: OPTIONAL_FEATURE_COST = 5;
+   */
+  COST = 5,
+
+  /**
+   * It is in use while a webhook exists.
+   *
+   * @generated from enum value: OPTIONAL_FEATURE_WEBHOOKS = 6;
+   */
+  WEBHOOKS = 6,
+
+  /**
+   * It is in use while a background task of a bulk action is stored.
+   *
+   * @generated from enum value: OPTIONAL_FEATURE_BULK_TASKS = 7;
+   */
+  BULK_TASKS = 7,
+}
+
+/**
+ * Describes the enum corvo.v1.OptionalFeature.
+ */
+export const OptionalFeatureSchema: GenEnum<OptionalFeature> = /*@__PURE__*/
+  enumDesc(file_corvo_v1_live, 1);
 
 /**
  * Provides the current state of queues, workers, jobs and the cluster for user interfaces such as the dashboard.

@@ -78,7 +78,8 @@ export type SearchFilter = Message<"corvo.v1.SearchFilter"> & {
 
   /**
    * Matches jobs whose payload meets one jq-style condition, such as `.user.id == 42`. You can compare with `==`, `!=`,
-   * `<`, `<=`, `>` and `>=`, or use `.a | startswith("x")`, `.list | contains("x")` or `.list | length > 2`. Write
+   * `<`, `<=`, `>` and `>=`, or use `.a | startswith("x")`, `.list | contains("x")` or `.list | length > 2`. A number
+   * and a string are different values. To match both, write `.id | IN(42, "42")` or `.amount | tonumber > 100`. Write
    * `.list[0]` for an array element, and quote unusual field names, as in `."user-id"`.
    *
    * @generated from field: string payload_jq = 6;
@@ -383,7 +384,8 @@ export type SearchJobsRequest = Message<"corvo.v1.SearchJobsRequest"> & {
 
   /**
    * Matches jobs whose payload meets one jq-style condition, such as `.user.id == 42`. You can compare with `==`, `!=`,
-   * `<`, `<=`, `>` and `>=`, or use `.a | startswith("x")`, `.list | contains("x")` or `.list | length > 2`. Write
+   * `<`, `<=`, `>` and `>=`, or use `.a | startswith("x")`, `.list | contains("x")` or `.list | length > 2`. A number
+   * and a string are different values. To match both, write `.id | IN(42, "42")` or `.amount | tonumber > 100`. Write
    * `.list[0]` for an array element, and quote unusual field names, as in `."user-id"`.
    *
    * @generated from field: string payload_jq = 6;

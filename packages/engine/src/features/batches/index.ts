@@ -58,7 +58,7 @@ import {
 } from "./outcomes.js";
 
 /** The key is the batch's ID. */
-const batchTable = defineTable({
+export const batchTable = defineTable({
   kind: 1,
   owner: "namespace",
   value: BatchFactsSchema,

@@ -59,6 +59,12 @@ export function findBudget(s: State, { scope, target, namespace }: BudgetKey): B
   return byOwner(s).get(namespace)?.rows.get(`${scope} ${target}`);
 }
 
+/** Reports whether a namespace has budgets. An empty name stands for a caller who sees those of all namespaces. */
+export function hasBudgets(s: State, namespace: string): boolean {
+  if (namespace === "") return budgetTable.count(s) > 0;
+  return byOwner(s).has(namespace) || (namespace === defaultNamespace && byOwner(s).has(""));
+}
+
 export function addBudget(s: State, { scope, target, namespace }: BudgetKey): BudgetRow {
   const budget = budgetTable.add(s, noNamespace, JSON.stringify({ scope, target, namespace }));
   index(s, budgetKey(budget), budget);

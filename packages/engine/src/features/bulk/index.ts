@@ -138,7 +138,7 @@ function isAlreadyDeleted(s: State, c: Command): boolean {
 }
 
 /** The key is the task's ID. A task of an admin of all namespaces is stored in `default`, but does not belong to it. */
-const tasks = defineTable({
+export const tasks = defineTable({
   kind: 8,
   owner: "namespace",
   unmetered: true,

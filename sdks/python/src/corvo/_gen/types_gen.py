@@ -2279,8 +2279,9 @@ class JobFilter:
             they stand for.
         payload_jq: Matches jobs whose payload meets one jq-style condition, such as `.user.id == 42`. You
             can compare with `==`, `!=`, `<`, `<=`, `>` and `>=`, or use `.a | startswith("x")`, `.list |
-            contains("x")` or `.list | length > 2`. Write `.list[0]` for an array element, and quote unusual
-            field names, as in `."user-id"`.
+            contains("x")` or `.list | length > 2`. A number and a string are different values. To match both,
+            write `.id | IN(42, "42")` or `.amount | tonumber > 100`. Write `.list[0]` for an array element, and
+            quote unusual field names, as in `."user-id"`.
         created_after: Matches jobs that were enqueued after this time.
         created_before: Matches jobs that were enqueued before this time.
         scheduled_after: Matches jobs whose scheduled time or next retry is after this time.
