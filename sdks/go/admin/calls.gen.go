@@ -2149,11 +2149,14 @@ type WaitingStep struct {
 // ClearResult is the result of `ClearQueue`.
 type ClearResult struct {
 	// Kept is the number of pending and scheduled jobs that were kept, either because they belong to workflows that
-	// have started or because of `keep_delayed`.
+	// have started or because of `keep_delayed` or `token`.
 	Kept int
 
 	// WouldDelete is the number of jobs that the request would delete. Only a dry run sets it.
 	WouldDelete int
+
+	// Deleted is the number of jobs that were deleted, without their children in other queues.
+	Deleted int
 }
 
 // QueueTotals is the result of `CountQueues`.
@@ -2215,12 +2218,15 @@ type ClearQueuesResult struct {
 	// Matched is the number of existing queues that match the pattern.
 	Matched int
 
-	// Kept is the number of pending and scheduled jobs that were kept because of `keep_delayed`, or because their
-	// workflows have started.
+	// Kept is the number of pending and scheduled jobs that were kept because of `keep_delayed` or `token`, or
+	// because their workflows have started.
 	Kept int
 
 	// WouldDelete is the number of jobs that the request would delete. Only a dry run sets it.
 	WouldDelete int
+
+	// Deleted is the number of jobs that were deleted, without their children in other queues.
+	Deleted int
 }
 
 // ClusterStatus is the health of a cluster, as one of its nodes sees it.
@@ -4554,6 +4560,7 @@ func decodeClearResult(message *corvov1.ClearQueueResponse) (value ClearResult) 
 	}
 	value.Kept = int(message.GetKept())
 	value.WouldDelete = int(message.GetWouldDelete())
+	value.Deleted = int(message.GetDeleted())
 	return value
 }
 
@@ -4594,6 +4601,7 @@ func decodeClearQueuesResult(message *corvov1.ClearQueuesResponse) (value ClearQ
 	value.Matched = int(message.GetMatched())
 	value.Kept = int(message.GetKept())
 	value.WouldDelete = int(message.GetWouldDelete())
+	value.Deleted = int(message.GetDeleted())
 	return value
 }
 

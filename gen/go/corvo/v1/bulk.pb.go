@@ -53,7 +53,7 @@ type BulkRequest struct {
 	// The number of jobs that you expect to select. If the actual number differs, the request fails with `SCOPE_CHANGED`.
 	ExpectedCount *int64 `protobuf:"varint,101,opt,name=expected_count,json=expectedCount,proto3,oneof" json:"expected_count,omitempty"`
 	// Skips jobs that have changed state, started or finished since the preview, so that no job runs twice by accident.
-	// They are counted as `wrong_state`. This option requires `token`.
+	// They are counted as `wrong_state`. This option requires `token`. It is always on if the filter names states.
 	Unchanged bool `protobuf:"varint,102,opt,name=unchanged,proto3" json:"unchanged,omitempty"`
 	// Spreads the action evenly over this many milliseconds, as a background task. Use it to avoid a burst of retries. By
 	// default the action runs as fast as possible.
@@ -70,7 +70,12 @@ type BulkRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return. If it would succeed,
 	// `affected` and `skipped` count the jobs that it would change and skip, judging by their states and holds.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Skips the jobs of `job_ids` that are in none of these states. A retry skips completed jobs unless you list
+	// `completed` here, and always skips running jobs.
+	IfState []string `protobuf:"bytes,255,rep,name=if_state,json=ifState,proto3" json:"if_state,omitempty"`
+	// The jobs of `job_ids` as you saw them. A job that has changed since then is skipped, and counted as `wrong_state`.
+	Seen          []*SeenJob `protobuf:"bytes,256,rep,name=seen,proto3" json:"seen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -201,6 +206,20 @@ func (x *BulkRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *BulkRequest) GetIfState() []string {
+	if x != nil {
+		return x.IfState
+	}
+	return nil
+}
+
+func (x *BulkRequest) GetSeen() []*SeenJob {
+	if x != nil {
+		return x.Seen
+	}
+	return nil
 }
 
 // The result of a bulk action.
@@ -1506,7 +1525,7 @@ var File_corvo_v1_bulk_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/bulk.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/search.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xff\x04\n" +
+	"\x13corvo/v1/bulk.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x12corvo/v1/job.proto\x1a\x15corvo/v1/search.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc7\x06\n" +
 	"\vBulkRequest\x12!\n" +
 	"\x06action\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\x98\x01\tR\x06action\x12.\n" +
 	"\ajob_ids\x18\x02 \x03(\tB\x15\x8a\xb5\x18\x11\xfa\x01\x05token\xfa\x01\x06filterR\x06jobIds\x129\n" +
@@ -1522,7 +1541,9 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\x05force\x18\xa5\x01 \x01(\bR\x05force\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnlyB\x11\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x9d\x01\n" +
+	"\bif_state\x18\xff\x01 \x03(\tB\x80\x01\x8a\xb5\x18|h\x10\xa2\x01tX\x01\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\x8a\x01\awaiting\x8a\x01\frolling_back\x8a\x01\x06parked\xe8\x01\x01R\aifState\x12&\n" +
+	"\x04seen\x18\x80\x02 \x03(\v2\x11.corvo.v1.SeenJobR\x04seenB\x11\n" +
 	"\x0f_expected_count\"\x80\x04\n" +
 	"\fBulkResponse\x12\"\n" +
 	"\baffected\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\baffected\x12\x1e\n" +
@@ -1683,42 +1704,44 @@ var file_corvo_v1_bulk_proto_goTypes = []any{
 	nil,                            // 18: corvo.v1.BulkResponse.SkippedEntry
 	nil,                            // 19: corvo.v1.BulkTask.SkippedEntry
 	(*SearchFilter)(nil),           // 20: corvo.v1.SearchFilter
-	(*timestamppb.Timestamp)(nil),  // 21: google.protobuf.Timestamp
+	(*SeenJob)(nil),                // 21: corvo.v1.SeenJob
+	(*timestamppb.Timestamp)(nil),  // 22: google.protobuf.Timestamp
 }
 var file_corvo_v1_bulk_proto_depIdxs = []int32{
 	20, // 0: corvo.v1.BulkRequest.filter:type_name -> corvo.v1.SearchFilter
-	18, // 1: corvo.v1.BulkResponse.skipped:type_name -> corvo.v1.BulkResponse.SkippedEntry
-	20, // 2: corvo.v1.PreviewBulkRequest.filter:type_name -> corvo.v1.SearchFilter
-	21, // 3: corvo.v1.PreviewBulkResponse.expires_at:type_name -> google.protobuf.Timestamp
-	5,  // 4: corvo.v1.PreviewBulkResponse.groups:type_name -> corvo.v1.BulkGroup
-	4,  // 5: corvo.v1.PreviewBulkResponse.error_messages:type_name -> corvo.v1.BulkErrorMessage
-	8,  // 6: corvo.v1.GetBulkTaskResponse.task:type_name -> corvo.v1.BulkTask
-	21, // 7: corvo.v1.BulkTask.created_at:type_name -> google.protobuf.Timestamp
-	21, // 8: corvo.v1.BulkTask.updated_at:type_name -> google.protobuf.Timestamp
-	21, // 9: corvo.v1.BulkTask.finished_at:type_name -> google.protobuf.Timestamp
-	19, // 10: corvo.v1.BulkTask.skipped:type_name -> corvo.v1.BulkTask.SkippedEntry
-	8,  // 11: corvo.v1.ListBulkTasksResponse.tasks:type_name -> corvo.v1.BulkTask
-	13, // 12: corvo.v1.ListBulkItemsResponse.items:type_name -> corvo.v1.BulkItemOutcome
-	8,  // 13: corvo.v1.WatchBulkTaskResponse.task:type_name -> corvo.v1.BulkTask
-	0,  // 14: corvo.v1.BulkService.Bulk:input_type -> corvo.v1.BulkRequest
-	2,  // 15: corvo.v1.BulkService.PreviewBulk:input_type -> corvo.v1.PreviewBulkRequest
-	6,  // 16: corvo.v1.BulkService.GetBulkTask:input_type -> corvo.v1.GetBulkTaskRequest
-	9,  // 17: corvo.v1.BulkService.ListBulkTasks:input_type -> corvo.v1.ListBulkTasksRequest
-	11, // 18: corvo.v1.BulkService.ListBulkItems:input_type -> corvo.v1.ListBulkItemsRequest
-	14, // 19: corvo.v1.BulkService.CancelBulkTask:input_type -> corvo.v1.CancelBulkTaskRequest
-	16, // 20: corvo.v1.BulkService.WatchBulkTask:input_type -> corvo.v1.WatchBulkTaskRequest
-	1,  // 21: corvo.v1.BulkService.Bulk:output_type -> corvo.v1.BulkResponse
-	3,  // 22: corvo.v1.BulkService.PreviewBulk:output_type -> corvo.v1.PreviewBulkResponse
-	7,  // 23: corvo.v1.BulkService.GetBulkTask:output_type -> corvo.v1.GetBulkTaskResponse
-	10, // 24: corvo.v1.BulkService.ListBulkTasks:output_type -> corvo.v1.ListBulkTasksResponse
-	12, // 25: corvo.v1.BulkService.ListBulkItems:output_type -> corvo.v1.ListBulkItemsResponse
-	15, // 26: corvo.v1.BulkService.CancelBulkTask:output_type -> corvo.v1.CancelBulkTaskResponse
-	17, // 27: corvo.v1.BulkService.WatchBulkTask:output_type -> corvo.v1.WatchBulkTaskResponse
-	21, // [21:28] is the sub-list for method output_type
-	14, // [14:21] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	21, // 1: corvo.v1.BulkRequest.seen:type_name -> corvo.v1.SeenJob
+	18, // 2: corvo.v1.BulkResponse.skipped:type_name -> corvo.v1.BulkResponse.SkippedEntry
+	20, // 3: corvo.v1.PreviewBulkRequest.filter:type_name -> corvo.v1.SearchFilter
+	22, // 4: corvo.v1.PreviewBulkResponse.expires_at:type_name -> google.protobuf.Timestamp
+	5,  // 5: corvo.v1.PreviewBulkResponse.groups:type_name -> corvo.v1.BulkGroup
+	4,  // 6: corvo.v1.PreviewBulkResponse.error_messages:type_name -> corvo.v1.BulkErrorMessage
+	8,  // 7: corvo.v1.GetBulkTaskResponse.task:type_name -> corvo.v1.BulkTask
+	22, // 8: corvo.v1.BulkTask.created_at:type_name -> google.protobuf.Timestamp
+	22, // 9: corvo.v1.BulkTask.updated_at:type_name -> google.protobuf.Timestamp
+	22, // 10: corvo.v1.BulkTask.finished_at:type_name -> google.protobuf.Timestamp
+	19, // 11: corvo.v1.BulkTask.skipped:type_name -> corvo.v1.BulkTask.SkippedEntry
+	8,  // 12: corvo.v1.ListBulkTasksResponse.tasks:type_name -> corvo.v1.BulkTask
+	13, // 13: corvo.v1.ListBulkItemsResponse.items:type_name -> corvo.v1.BulkItemOutcome
+	8,  // 14: corvo.v1.WatchBulkTaskResponse.task:type_name -> corvo.v1.BulkTask
+	0,  // 15: corvo.v1.BulkService.Bulk:input_type -> corvo.v1.BulkRequest
+	2,  // 16: corvo.v1.BulkService.PreviewBulk:input_type -> corvo.v1.PreviewBulkRequest
+	6,  // 17: corvo.v1.BulkService.GetBulkTask:input_type -> corvo.v1.GetBulkTaskRequest
+	9,  // 18: corvo.v1.BulkService.ListBulkTasks:input_type -> corvo.v1.ListBulkTasksRequest
+	11, // 19: corvo.v1.BulkService.ListBulkItems:input_type -> corvo.v1.ListBulkItemsRequest
+	14, // 20: corvo.v1.BulkService.CancelBulkTask:input_type -> corvo.v1.CancelBulkTaskRequest
+	16, // 21: corvo.v1.BulkService.WatchBulkTask:input_type -> corvo.v1.WatchBulkTaskRequest
+	1,  // 22: corvo.v1.BulkService.Bulk:output_type -> corvo.v1.BulkResponse
+	3,  // 23: corvo.v1.BulkService.PreviewBulk:output_type -> corvo.v1.PreviewBulkResponse
+	7,  // 24: corvo.v1.BulkService.GetBulkTask:output_type -> corvo.v1.GetBulkTaskResponse
+	10, // 25: corvo.v1.BulkService.ListBulkTasks:output_type -> corvo.v1.ListBulkTasksResponse
+	12, // 26: corvo.v1.BulkService.ListBulkItems:output_type -> corvo.v1.ListBulkItemsResponse
+	15, // 27: corvo.v1.BulkService.CancelBulkTask:output_type -> corvo.v1.CancelBulkTaskResponse
+	17, // 28: corvo.v1.BulkService.WatchBulkTask:output_type -> corvo.v1.WatchBulkTaskResponse
+	22, // [22:29] is the sub-list for method output_type
+	15, // [15:22] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_bulk_proto_init() }
@@ -1726,6 +1749,7 @@ func file_corvo_v1_bulk_proto_init() {
 	if File_corvo_v1_bulk_proto != nil {
 		return
 	}
+	file_corvo_v1_job_proto_init()
 	file_corvo_v1_search_proto_init()
 	file_corvo_v1_bulk_proto_msgTypes[0].OneofWrappers = []any{}
 	type x struct{}

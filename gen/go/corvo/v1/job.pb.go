@@ -1699,7 +1699,9 @@ type RetryJobRequest struct {
 	// must name a step outside of groups, and is rejected if one of those earlier steps was undone.
 	FromStep string `protobuf:"bytes,120,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
 	// Gives up the undo that has parked the job, and lets the job go on. You need the permission `jobs:approve`.
-	SkipUndo      bool `protobuf:"varint,122,opt,name=skip_undo,json=skipUndo,proto3" json:"skip_undo,omitempty"`
+	SkipUndo bool `protobuf:"varint,122,opt,name=skip_undo,json=skipUndo,proto3" json:"skip_undo,omitempty"`
+	// Retries the job only if it is still as you saw it, and fails with `WRONG_STATE` otherwise.
+	Seen          *SeenJob `protobuf:"bytes,255,opt,name=seen,proto3" json:"seen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1781,6 +1783,13 @@ func (x *RetryJobRequest) GetSkipUndo() bool {
 		return x.SkipUndo
 	}
 	return false
+}
+
+func (x *RetryJobRequest) GetSeen() *SeenJob {
+	if x != nil {
+		return x.Seen
+	}
+	return nil
 }
 
 // The result of `RetryJob`.
@@ -2458,7 +2467,9 @@ type MoveJobRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Moves the job only if it is still as you saw it, and fails with `WRONG_STATE` otherwise.
+	Seen          *SeenJob `protobuf:"bytes,255,opt,name=seen,proto3" json:"seen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2519,6 +2530,13 @@ func (x *MoveJobRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *MoveJobRequest) GetSeen() *SeenJob {
+	if x != nil {
+		return x.Seen
+	}
+	return nil
 }
 
 // The result of `MoveJob`.
@@ -2582,7 +2600,9 @@ type DeleteJobRequest struct {
 	// unfinished children are deleted too, unless they are detached or have passed a point of no return.
 	Force bool `protobuf:"varint,159,opt,name=force,proto3" json:"force,omitempty"`
 	// Deletes the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise.
-	IfState       []string `protobuf:"bytes,125,rep,name=if_state,json=ifState,proto3" json:"if_state,omitempty"`
+	IfState []string `protobuf:"bytes,125,rep,name=if_state,json=ifState,proto3" json:"if_state,omitempty"`
+	// Deletes the job only if it is still as you saw it, and fails with `WRONG_STATE` otherwise.
+	Seen          *SeenJob `protobuf:"bytes,255,opt,name=seen,proto3" json:"seen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2648,6 +2668,13 @@ func (x *DeleteJobRequest) GetForce() bool {
 func (x *DeleteJobRequest) GetIfState() []string {
 	if x != nil {
 		return x.IfState
+	}
+	return nil
+}
+
+func (x *DeleteJobRequest) GetSeen() *SeenJob {
+	if x != nil {
+		return x.Seen
 	}
 	return nil
 }
@@ -2932,6 +2959,107 @@ func (x *ChangeJobPriorityResponse) GetStatus() string {
 	return ""
 }
 
+// A job as a person saw it before they decided on an action. Copy the fields from the job. Corvo compares those that
+// you set, so that it notices if someone else has acted first, even if the job is in the same state again.
+type SeenJob struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ID of the job. Only a bulk request needs it.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The job's state.
+	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
+	// The job's queue.
+	Queue string `protobuf:"bytes,3,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The number of attempts that the job had used.
+	Attempt *int32 `protobuf:"varint,4,opt,name=attempt,proto3,oneof" json:"attempt,omitempty"`
+	// When the job's latest attempt had started.
+	StartedAt *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
+	// The ID of the first of the job's `holds`.
+	HoldId string `protobuf:"bytes,6,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
+	// How many of the workflow's undos had completed or been skipped.
+	UndoneCount   *uint32 `protobuf:"varint,7,opt,name=undone_count,json=undoneCount,proto3,oneof" json:"undone_count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SeenJob) Reset() {
+	*x = SeenJob{}
+	mi := &file_corvo_v1_job_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SeenJob) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SeenJob) ProtoMessage() {}
+
+func (x *SeenJob) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_job_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SeenJob.ProtoReflect.Descriptor instead.
+func (*SeenJob) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *SeenJob) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *SeenJob) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *SeenJob) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *SeenJob) GetAttempt() int32 {
+	if x != nil && x.Attempt != nil {
+		return *x.Attempt
+	}
+	return 0
+}
+
+func (x *SeenJob) GetStartedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.StartedAt
+	}
+	return nil
+}
+
+func (x *SeenJob) GetHoldId() string {
+	if x != nil {
+		return x.HoldId
+	}
+	return ""
+}
+
+func (x *SeenJob) GetUndoneCount() uint32 {
+	if x != nil && x.UndoneCount != nil {
+		return *x.UndoneCount
+	}
+	return 0
+}
+
 var File_corvo_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_job_proto_rawDesc = "" +
@@ -3079,7 +3207,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\tR\x04code\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x18\n" +
-	"\amessage\x18\x04 \x01(\tR\amessage\"\x82\x03\n" +
+	"\amessage\x18\x04 \x01(\tR\amessage\"\xaa\x03\n" +
 	"\x0fRetryJobRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
@@ -3089,7 +3217,8 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x06as_new\x18y \x01(\bR\x05asNew\x12'\n" +
 	"\tfrom_step\x18x \x01(\tB\n" +
 	"\x8a\xb5\x18\x06`\xff\x01\xe8\x01\x01R\bfromStep\x12\x1b\n" +
-	"\tskip_undo\x18z \x01(\bR\bskipUndo:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x01\n" +
+	"\tskip_undo\x18z \x01(\bR\bskipUndo\x12&\n" +
+	"\x04seen\x18\xff\x01 \x01(\v2\x11.corvo.v1.SeenJobR\x04seen:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x01\n" +
 	"\x10RetryJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x1f\n" +
 	"\vhold_reason\x18\x02 \x01(\tR\n" +
@@ -3139,22 +3268,24 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\ahold_id\x18} \x01(\tB\v\x8a\xb5\x18\a@\x01`@\xe8\x01\x01R\x06holdId:\x06\x9a\xb5\x18\x02\b\x01\"W\n" +
 	"\x11RejectJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\"\n" +
-	"\bdecision\x18d \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\bdecision\"\xa6\x01\n" +
+	"\bdecision\x18d \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\bdecision\"\xce\x01\n" +
 	"\x0eMoveJobRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x1f\n" +
 	"\x05queue\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"1\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12&\n" +
+	"\x04seen\x18\xff\x01 \x01(\v2\x11.corvo.v1.SeenJobR\x04seen:\x06\x9a\xb5\x18\x02\b\x01\"1\n" +
 	"\x0fMoveJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xbd\x02\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xe5\x02\n" +
 	"\x10DeleteJobRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x15\n" +
 	"\x05force\x18\x9f\x01 \x01(\bR\x05force\x12\x9c\x01\n" +
-	"\bif_state\x18} \x03(\tB\x80\x01\x8a\xb5\x18|h\x10\xa2\x01tX\x01\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\x8a\x01\awaiting\x8a\x01\frolling_back\x8a\x01\x06parked\xe8\x01\x01R\aifState:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
+	"\bif_state\x18} \x03(\tB\x80\x01\x8a\xb5\x18|h\x10\xa2\x01tX\x01\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\x8a\x01\awaiting\x8a\x01\frolling_back\x8a\x01\x06parked\xe8\x01\x01R\aifState\x12&\n" +
+	"\x04seen\x18\xff\x01 \x01(\v2\x11.corvo.v1.SeenJobR\x04seen:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
 	"\x11DeleteJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x80\x01\n" +
 	"\x11RequeueJobRequest\x12\x1d\n" +
@@ -3171,7 +3302,19 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\";\n" +
 	"\x19ChangeJobPriorityResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status*\xa6\x02\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x8e\x03\n" +
+	"\aSeenJob\x12\x16\n" +
+	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\x02id\x12\x8c\x01\n" +
+	"\x05state\x18\x02 \x01(\tBv\x8a\xb5\x18r\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\x8a\x01\awaiting\x8a\x01\frolling_back\x8a\x01\x06parkedR\x05state\x12\x1c\n" +
+	"\x05queue\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x05queue\x12\x1d\n" +
+	"\aattempt\x18\x04 \x01(\x05H\x00R\aattempt\x88\x01\x01\x129\n" +
+	"\n" +
+	"started_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12\x1f\n" +
+	"\ahold_id\x18\x06 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x06holdId\x12&\n" +
+	"\fundone_count\x18\a \x01(\rH\x01R\vundoneCount\x88\x01\x01B\n" +
+	"\n" +
+	"\b_attemptB\x0f\n" +
+	"\r_undone_count*\xa6\x02\n" +
 	"\bJobState\x12\x19\n" +
 	"\x15JOB_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11JOB_STATE_PENDING\x10\x01\x12\x14\n" +
@@ -3254,7 +3397,7 @@ func file_corvo_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_corvo_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_corvo_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_corvo_v1_job_proto_goTypes = []any{
 	(JobState)(0),                     // 0: corvo.v1.JobState
 	(FailureKind)(0),                  // 1: corvo.v1.FailureKind
@@ -3289,77 +3432,82 @@ var file_corvo_v1_job_proto_goTypes = []any{
 	(*RequeueJobResponse)(nil),        // 30: corvo.v1.RequeueJobResponse
 	(*ChangeJobPriorityRequest)(nil),  // 31: corvo.v1.ChangeJobPriorityRequest
 	(*ChangeJobPriorityResponse)(nil), // 32: corvo.v1.ChangeJobPriorityResponse
-	(*timestamppb.Timestamp)(nil),     // 33: google.protobuf.Timestamp
-	(*AgentState)(nil),                // 34: corvo.v1.AgentState
-	(*JobArtifact)(nil),               // 35: corvo.v1.JobArtifact
-	(*Flow)(nil),                      // 36: corvo.v1.Flow
-	(*AwaitedStep)(nil),               // 37: corvo.v1.AwaitedStep
-	(*Hold)(nil),                      // 38: corvo.v1.Hold
-	(*JobBatch)(nil),                  // 39: corvo.v1.JobBatch
-	(*Undoing)(nil),                   // 40: corvo.v1.Undoing
+	(*SeenJob)(nil),                   // 33: corvo.v1.SeenJob
+	(*timestamppb.Timestamp)(nil),     // 34: google.protobuf.Timestamp
+	(*AgentState)(nil),                // 35: corvo.v1.AgentState
+	(*JobArtifact)(nil),               // 36: corvo.v1.JobArtifact
+	(*Flow)(nil),                      // 37: corvo.v1.Flow
+	(*AwaitedStep)(nil),               // 38: corvo.v1.AwaitedStep
+	(*Hold)(nil),                      // 39: corvo.v1.Hold
+	(*JobBatch)(nil),                  // 40: corvo.v1.JobBatch
+	(*Undoing)(nil),                   // 41: corvo.v1.Undoing
 }
 var file_corvo_v1_job_proto_depIdxs = []int32{
-	33, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
-	33, // 1: corvo.v1.JobError.started_at:type_name -> google.protobuf.Timestamp
+	34, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
+	34, // 1: corvo.v1.JobError.started_at:type_name -> google.protobuf.Timestamp
 	1,  // 2: corvo.v1.JobError.kind:type_name -> corvo.v1.FailureKind
 	0,  // 3: corvo.v1.Job.state:type_name -> corvo.v1.JobState
-	33, // 4: corvo.v1.Job.lease_expires_at:type_name -> google.protobuf.Timestamp
-	33, // 5: corvo.v1.Job.scheduled_at:type_name -> google.protobuf.Timestamp
-	33, // 6: corvo.v1.Job.expire_at:type_name -> google.protobuf.Timestamp
-	33, // 7: corvo.v1.Job.created_at:type_name -> google.protobuf.Timestamp
-	33, // 8: corvo.v1.Job.started_at:type_name -> google.protobuf.Timestamp
-	33, // 9: corvo.v1.Job.completed_at:type_name -> google.protobuf.Timestamp
-	33, // 10: corvo.v1.Job.failed_at:type_name -> google.protobuf.Timestamp
+	34, // 4: corvo.v1.Job.lease_expires_at:type_name -> google.protobuf.Timestamp
+	34, // 5: corvo.v1.Job.scheduled_at:type_name -> google.protobuf.Timestamp
+	34, // 6: corvo.v1.Job.expire_at:type_name -> google.protobuf.Timestamp
+	34, // 7: corvo.v1.Job.created_at:type_name -> google.protobuf.Timestamp
+	34, // 8: corvo.v1.Job.started_at:type_name -> google.protobuf.Timestamp
+	34, // 9: corvo.v1.Job.completed_at:type_name -> google.protobuf.Timestamp
+	34, // 10: corvo.v1.Job.failed_at:type_name -> google.protobuf.Timestamp
 	3,  // 11: corvo.v1.Job.errors:type_name -> corvo.v1.JobError
-	34, // 12: corvo.v1.Job.agent:type_name -> corvo.v1.AgentState
-	33, // 13: corvo.v1.Job.cancelled_at:type_name -> google.protobuf.Timestamp
+	35, // 12: corvo.v1.Job.agent:type_name -> corvo.v1.AgentState
+	34, // 13: corvo.v1.Job.cancelled_at:type_name -> google.protobuf.Timestamp
 	5,  // 14: corvo.v1.Job.waiting_for:type_name -> corvo.v1.JobDependency
-	33, // 15: corvo.v1.Job.schedule_slot_at:type_name -> google.protobuf.Timestamp
-	35, // 16: corvo.v1.Job.artifacts:type_name -> corvo.v1.JobArtifact
-	36, // 17: corvo.v1.Job.flow:type_name -> corvo.v1.Flow
-	37, // 18: corvo.v1.Job.awaited:type_name -> corvo.v1.AwaitedStep
-	38, // 19: corvo.v1.Job.holds:type_name -> corvo.v1.Hold
-	39, // 20: corvo.v1.Job.callback_of:type_name -> corvo.v1.JobBatch
+	34, // 15: corvo.v1.Job.schedule_slot_at:type_name -> google.protobuf.Timestamp
+	36, // 16: corvo.v1.Job.artifacts:type_name -> corvo.v1.JobArtifact
+	37, // 17: corvo.v1.Job.flow:type_name -> corvo.v1.Flow
+	38, // 18: corvo.v1.Job.awaited:type_name -> corvo.v1.AwaitedStep
+	39, // 19: corvo.v1.Job.holds:type_name -> corvo.v1.Hold
+	40, // 20: corvo.v1.Job.callback_of:type_name -> corvo.v1.JobBatch
 	2,  // 21: corvo.v1.Job.cancel_cause:type_name -> corvo.v1.CancelCause
 	0,  // 22: corvo.v1.Job.ending:type_name -> corvo.v1.JobState
-	40, // 23: corvo.v1.Job.undoing:type_name -> corvo.v1.Undoing
+	41, // 23: corvo.v1.Job.undoing:type_name -> corvo.v1.Undoing
 	4,  // 24: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
 	4,  // 25: corvo.v1.FindJobResponse.job:type_name -> corvo.v1.Job
 	4,  // 26: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
 	0,  // 27: corvo.v1.AwaitJobsRequest.states:type_name -> corvo.v1.JobState
 	4,  // 28: corvo.v1.AwaitJobsResponse.jobs:type_name -> corvo.v1.Job
 	14, // 29: corvo.v1.AwaitJobsResponse.errors:type_name -> corvo.v1.AwaitError
-	6,  // 30: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
-	8,  // 31: corvo.v1.JobService.FindJob:input_type -> corvo.v1.FindJobRequest
-	10, // 32: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
-	12, // 33: corvo.v1.JobService.AwaitJobs:input_type -> corvo.v1.AwaitJobsRequest
-	15, // 34: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
-	17, // 35: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
-	19, // 36: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
-	21, // 37: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
-	23, // 38: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
-	25, // 39: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
-	29, // 40: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
-	31, // 41: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
-	27, // 42: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
-	7,  // 43: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
-	9,  // 44: corvo.v1.JobService.FindJob:output_type -> corvo.v1.FindJobResponse
-	11, // 45: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
-	13, // 46: corvo.v1.JobService.AwaitJobs:output_type -> corvo.v1.AwaitJobsResponse
-	16, // 47: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
-	18, // 48: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
-	20, // 49: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
-	22, // 50: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
-	24, // 51: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
-	26, // 52: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
-	30, // 53: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
-	32, // 54: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
-	28, // 55: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
-	43, // [43:56] is the sub-list for method output_type
-	30, // [30:43] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	33, // 30: corvo.v1.RetryJobRequest.seen:type_name -> corvo.v1.SeenJob
+	33, // 31: corvo.v1.MoveJobRequest.seen:type_name -> corvo.v1.SeenJob
+	33, // 32: corvo.v1.DeleteJobRequest.seen:type_name -> corvo.v1.SeenJob
+	34, // 33: corvo.v1.SeenJob.started_at:type_name -> google.protobuf.Timestamp
+	6,  // 34: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
+	8,  // 35: corvo.v1.JobService.FindJob:input_type -> corvo.v1.FindJobRequest
+	10, // 36: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
+	12, // 37: corvo.v1.JobService.AwaitJobs:input_type -> corvo.v1.AwaitJobsRequest
+	15, // 38: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
+	17, // 39: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
+	19, // 40: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
+	21, // 41: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
+	23, // 42: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
+	25, // 43: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
+	29, // 44: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
+	31, // 45: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
+	27, // 46: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
+	7,  // 47: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
+	9,  // 48: corvo.v1.JobService.FindJob:output_type -> corvo.v1.FindJobResponse
+	11, // 49: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
+	13, // 50: corvo.v1.JobService.AwaitJobs:output_type -> corvo.v1.AwaitJobsResponse
+	16, // 51: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
+	18, // 52: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
+	20, // 53: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
+	22, // 54: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
+	24, // 55: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
+	26, // 56: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
+	30, // 57: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
+	32, // 58: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
+	28, // 59: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
+	47, // [47:60] is the sub-list for method output_type
+	34, // [34:47] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_job_proto_init() }
@@ -3373,13 +3521,14 @@ func file_corvo_v1_job_proto_init() {
 	file_corvo_v1_worker_proto_init()
 	file_corvo_v1_job_proto_msgTypes[1].OneofWrappers = []any{}
 	file_corvo_v1_job_proto_msgTypes[9].OneofWrappers = []any{}
+	file_corvo_v1_job_proto_msgTypes[30].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_job_proto_rawDesc), len(file_corvo_v1_job_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   30,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

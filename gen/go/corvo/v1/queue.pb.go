@@ -1399,7 +1399,10 @@ type ClearQueueRequest struct {
 	// their unfinished children in any queue.
 	IncludeWorkflows bool `protobuf:"varint,120,opt,name=include_workflows,json=includeWorkflows,proto3" json:"include_workflows,omitempty"`
 	// Keeps the jobs that are delayed until a later time, so that only the backlog is deleted.
-	KeepDelayed   bool `protobuf:"varint,125,opt,name=keep_delayed,json=keepDelayed,proto3" json:"keep_delayed,omitempty"`
+	KeepDelayed bool `protobuf:"varint,125,opt,name=keep_delayed,json=keepDelayed,proto3" json:"keep_delayed,omitempty"`
+	// The token from a dry run. Jobs that were enqueued after the dry run are kept. If the request would still delete more
+	// jobs than the dry run has counted, it fails with `SCOPE_CHANGED`.
+	Token         string `protobuf:"bytes,255,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1469,16 +1472,27 @@ func (x *ClearQueueRequest) GetKeepDelayed() bool {
 	return false
 }
 
+func (x *ClearQueueRequest) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
 // The result of `ClearQueue`.
 type ClearQueueResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// This field is always `cleared`.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	// The number of pending and scheduled jobs that were kept, either because they belong to workflows that have started
-	// or because of `keep_delayed`.
+	// or because of `keep_delayed` or `token`.
 	Kept int32 `protobuf:"varint,100,opt,name=kept,proto3" json:"kept,omitempty"`
 	// The number of jobs that the request would delete. Only a dry run sets it.
-	WouldDelete   *int32 `protobuf:"varint,101,opt,name=would_delete,json=wouldDelete,proto3,oneof" json:"would_delete,omitempty"`
+	WouldDelete *int32 `protobuf:"varint,101,opt,name=would_delete,json=wouldDelete,proto3,oneof" json:"would_delete,omitempty"`
+	// The number of jobs that were deleted, without their children in other queues.
+	Deleted *int32 `protobuf:"varint,255,opt,name=deleted,proto3,oneof" json:"deleted,omitempty"`
+	// Pass this as `token` to delete no more than the jobs that were counted. Only a dry run sets it.
+	Token         string `protobuf:"bytes,256,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1534,6 +1548,20 @@ func (x *ClearQueueResponse) GetWouldDelete() int32 {
 	return 0
 }
 
+func (x *ClearQueueResponse) GetDeleted() int32 {
+	if x != nil && x.Deleted != nil {
+		return *x.Deleted
+	}
+	return 0
+}
+
+func (x *ClearQueueResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
 // The parameters of `DestroyQueue`.
 type DestroyQueueRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1542,9 +1570,11 @@ type DestroyQueueRequest struct {
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Checks the request without executing it. You get the error that the real request would return, or an empty response
-	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Checks the request without executing it. You get the error that the real request would return, or else the number
+	// of jobs that it would delete.
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// The token from a dry run. The request fails with `SCOPE_CHANGED` if the queue has got more jobs since then.
+	Token         string `protobuf:"bytes,255,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1600,11 +1630,22 @@ func (x *DestroyQueueRequest) GetValidateOnly() bool {
 	return false
 }
 
+func (x *DestroyQueueRequest) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
 // The result of `DestroyQueue`.
 type DestroyQueueResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// This field is always `deleted`.
-	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	// The number of jobs that the request would delete. Only a dry run sets it.
+	WouldDelete *int32 `protobuf:"varint,255,opt,name=would_delete,json=wouldDelete,proto3,oneof" json:"would_delete,omitempty"`
+	// Pass this as `token` to delete no more than the jobs that were counted. Only a dry run sets it.
+	Token         string `protobuf:"bytes,256,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1642,6 +1683,20 @@ func (*DestroyQueueResponse) Descriptor() ([]byte, []int) {
 func (x *DestroyQueueResponse) GetStatus() string {
 	if x != nil {
 		return x.Status
+	}
+	return ""
+}
+
+func (x *DestroyQueueResponse) GetWouldDelete() int32 {
+	if x != nil && x.WouldDelete != nil {
+		return *x.WouldDelete
+	}
+	return 0
+}
+
+func (x *DestroyQueueResponse) GetToken() string {
+	if x != nil {
+		return x.Token
 	}
 	return ""
 }
@@ -2619,7 +2674,10 @@ type ClearQueuesRequest struct {
 	// their unfinished children in any queue.
 	IncludeWorkflows bool `protobuf:"varint,120,opt,name=include_workflows,json=includeWorkflows,proto3" json:"include_workflows,omitempty"`
 	// Keeps the jobs that are delayed until a later time, so that only the backlog is deleted.
-	KeepDelayed   bool `protobuf:"varint,125,opt,name=keep_delayed,json=keepDelayed,proto3" json:"keep_delayed,omitempty"`
+	KeepDelayed bool `protobuf:"varint,125,opt,name=keep_delayed,json=keepDelayed,proto3" json:"keep_delayed,omitempty"`
+	// The token from a dry run. Jobs that were enqueued after the dry run are kept. If the request would still delete more
+	// jobs than the dry run has counted, it fails with `SCOPE_CHANGED`.
+	Token         string `protobuf:"bytes,255,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2696,16 +2754,27 @@ func (x *ClearQueuesRequest) GetKeepDelayed() bool {
 	return false
 }
 
+func (x *ClearQueuesRequest) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
 // The result of `ClearQueues`.
 type ClearQueuesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of existing queues that match the pattern.
 	Matched int32 `protobuf:"varint,1,opt,name=matched,proto3" json:"matched,omitempty"`
-	// The number of pending and scheduled jobs that were kept because of `keep_delayed`, or because their workflows have
-	// started.
+	// The number of pending and scheduled jobs that were kept because of `keep_delayed` or `token`, or because their
+	// workflows have started.
 	Kept int32 `protobuf:"varint,2,opt,name=kept,proto3" json:"kept,omitempty"`
 	// The number of jobs that the request would delete. Only a dry run sets it.
-	WouldDelete   *int32 `protobuf:"varint,3,opt,name=would_delete,json=wouldDelete,proto3,oneof" json:"would_delete,omitempty"`
+	WouldDelete *int32 `protobuf:"varint,3,opt,name=would_delete,json=wouldDelete,proto3,oneof" json:"would_delete,omitempty"`
+	// The number of jobs that were deleted, without their children in other queues.
+	Deleted *int32 `protobuf:"varint,255,opt,name=deleted,proto3,oneof" json:"deleted,omitempty"`
+	// Pass this as `token` to delete no more than the jobs that were counted. Only a dry run sets it.
+	Token         string `protobuf:"bytes,256,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2759,6 +2828,20 @@ func (x *ClearQueuesResponse) GetWouldDelete() int32 {
 		return *x.WouldDelete
 	}
 	return 0
+}
+
+func (x *ClearQueuesResponse) GetDeleted() int32 {
+	if x != nil && x.Deleted != nil {
+		return *x.Deleted
+	}
+	return 0
+}
+
+func (x *ClearQueuesResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
 }
 
 // The parameters of `DestroyQueues`.
@@ -2992,26 +3075,35 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"4\n" +
 	"\x12DrainQueueResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xd2\x01\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xe7\x02\n" +
 	"\x11ClearQueueRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12+\n" +
 	"\x11include_workflows\x18x \x01(\bR\x10includeWorkflows\x12!\n" +
-	"\fkeep_delayed\x18} \x01(\bR\vkeepDelayed\"\x81\x01\n" +
+	"\fkeep_delayed\x18} \x01(\bR\vkeepDelayed\x12\x92\x01\n" +
+	"\x05token\x18\xff\x01 \x01(\tB{\x8a\xb5\x18w@\x01\x92\x01\x17[0-9]{1,15}-[0-9]{1,15}\xaa\x01RInvalid token %: pass the value from the response to a request with validate_only.\xe8\x01\x01\xf8\x02\x02R\x05token\"\xcc\x01\n" +
 	"\x12ClearQueueResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x12\n" +
 	"\x04kept\x18d \x01(\x05R\x04kept\x12&\n" +
-	"\fwould_delete\x18e \x01(\x05H\x00R\vwouldDelete\x88\x01\x01B\x0f\n" +
-	"\r_would_delete\"\x84\x01\n" +
+	"\fwould_delete\x18e \x01(\x05H\x00R\vwouldDelete\x88\x01\x01\x12\x1e\n" +
+	"\adeleted\x18\xff\x01 \x01(\x05H\x01R\adeleted\x88\x01\x01\x12\x1d\n" +
+	"\x05token\x18\x80\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x05tokenB\x0f\n" +
+	"\r_would_deleteB\n" +
+	"\n" +
+	"\b_deleted\"\x99\x02\n" +
 	"\x13DestroyQueueRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"6\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x92\x01\n" +
+	"\x05token\x18\xff\x01 \x01(\tB{\x8a\xb5\x18w@\x01\x92\x01\x17[0-9]{1,15}-[0-9]{1,15}\xaa\x01RInvalid token %: pass the value from the response to a request with validate_only.\xe8\x01\x01\xf8\x02\x02R\x05token\"\x8f\x01\n" +
 	"\x14DestroyQueueResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xaf\x01\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
+	"\fwould_delete\x18\xff\x01 \x01(\x05H\x00R\vwouldDelete\x88\x01\x01\x12\x1d\n" +
+	"\x05token\x18\x80\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x05tokenB\x0f\n" +
+	"\r_would_delete\"\xaf\x01\n" +
 	"\x15SetConcurrencyRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12\x1f\n" +
 	"\x03max\x18\x02 \x01(\x05B\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x80\x84.AR\x03max\x12&\n" +
@@ -3079,7 +3171,7 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"c\n" +
 	"\x14ResumeQueuesResponse\x12 \n" +
 	"\amatched\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\amatched\x12)\n" +
-	"\fstill_paused\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\vstillPaused\"\xf3\x02\n" +
+	"\fstill_paused\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\vstillPaused\"\x88\x04\n" +
 	"\x12ClearQueuesRequest\x12\x99\x01\n" +
 	"\apattern\x18\x01 \x01(\tB\x7f\x8a\xb5\x18{@\x02X\x01`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12#\n" +
 	"\aconfirm\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\aconfirm\x12&\n" +
@@ -3087,12 +3179,17 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12+\n" +
 	"\x11include_workflows\x18x \x01(\bR\x10includeWorkflows\x12!\n" +
-	"\fkeep_delayed\x18} \x01(\bR\vkeepDelayed\"\x8c\x01\n" +
+	"\fkeep_delayed\x18} \x01(\bR\vkeepDelayed\x12\x92\x01\n" +
+	"\x05token\x18\xff\x01 \x01(\tB{\x8a\xb5\x18w@\x01\x92\x01\x17[0-9]{1,15}-[0-9]{1,15}\xaa\x01RInvalid token %: pass the value from the response to a request with validate_only.\xe8\x01\x01\xf8\x02\x02R\x05token\"\xd7\x01\n" +
 	"\x13ClearQueuesResponse\x12 \n" +
 	"\amatched\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\amatched\x12\x1a\n" +
 	"\x04kept\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x04kept\x12&\n" +
-	"\fwould_delete\x18\x03 \x01(\x05H\x00R\vwouldDelete\x88\x01\x01B\x0f\n" +
-	"\r_would_delete\"\xa5\x02\n" +
+	"\fwould_delete\x18\x03 \x01(\x05H\x00R\vwouldDelete\x88\x01\x01\x12\x1e\n" +
+	"\adeleted\x18\xff\x01 \x01(\x05H\x01R\adeleted\x88\x01\x01\x12\x1d\n" +
+	"\x05token\x18\x80\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x05tokenB\x0f\n" +
+	"\r_would_deleteB\n" +
+	"\n" +
+	"\b_deleted\"\xa5\x02\n" +
 	"\x14DestroyQueuesRequest\x12\x99\x01\n" +
 	"\apattern\x18\x01 \x01(\tB\x7f\x8a\xb5\x18{@\x02X\x01`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12#\n" +
 	"\aconfirm\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\aconfirm\x12&\n" +
@@ -3265,6 +3362,7 @@ func file_corvo_v1_queue_proto_init() {
 	file_corvo_v1_explain_proto_init()
 	file_corvo_v1_queue_proto_msgTypes[5].OneofWrappers = []any{}
 	file_corvo_v1_queue_proto_msgTypes[17].OneofWrappers = []any{}
+	file_corvo_v1_queue_proto_msgTypes[19].OneofWrappers = []any{}
 	file_corvo_v1_queue_proto_msgTypes[35].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -2180,7 +2180,9 @@ type DeleteSignalsRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// The number of signals that you saw. The request fails with `SCOPE_CHANGED` if the job has more of this name.
+	MaxSignals    *uint32 `protobuf:"varint,255,opt,name=max_signals,json=maxSignals,proto3,oneof" json:"max_signals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2241,6 +2243,13 @@ func (x *DeleteSignalsRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *DeleteSignalsRequest) GetMaxSignals() uint32 {
+	if x != nil && x.MaxSignals != nil {
+		return *x.MaxSignals
+	}
+	return 0
 }
 
 // The result of `DeleteSignals`.
@@ -2474,13 +2483,16 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"F\n" +
 	"\x11SignalJobResponse\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x12\n" +
-	"\x04step\x18\x02 \x01(\tR\x04step\"\xa2\x01\n" +
+	"\x04step\x18\x02 \x01(\tR\x04step\"\xe2\x01\n" +
 	"\x14DeleteSignalsRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x1d\n" +
 	"\x04name\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"9\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12.\n" +
+	"\vmax_signals\x18\xff\x01 \x01(\rB\a\x8a\xb5\x18\x03\xf8\x02\x02H\x00R\n" +
+	"maxSignals\x88\x01\x01B\x0e\n" +
+	"\f_max_signals\"9\n" +
 	"\x15DeleteSignalsResponse\x12 \n" +
 	"\adeleted\x18\x01 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\adeleted*\xcc\x01\n" +
 	"\bStepKind\x12\x19\n" +
@@ -2632,6 +2644,7 @@ func file_corvo_v1_step_proto_init() {
 	file_corvo_v1_worker_proto_init()
 	file_corvo_v1_step_proto_msgTypes[3].OneofWrappers = []any{}
 	file_corvo_v1_step_proto_msgTypes[4].OneofWrappers = []any{}
+	file_corvo_v1_step_proto_msgTypes[18].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -1,6 +1,7 @@
 import datetime
 
 from corvo.options.v1 import options_pb2 as _options_pb2
+from corvo.v1 import job_pb2 as _job_pb2
 from corvo.v1 import search_pb2 as _search_pb2
 from google.api import annotations_pb2 as _annotations_pb2
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
@@ -13,7 +14,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class BulkRequest(_message.Message):
-    __slots__ = ("action", "job_ids", "filter", "move_to_queue", "priority", "token", "expected_count", "unchanged", "spread_ms", "note", "force", "request_id", "validate_only")
+    __slots__ = ("action", "job_ids", "filter", "move_to_queue", "priority", "token", "expected_count", "unchanged", "spread_ms", "note", "force", "request_id", "validate_only", "if_state", "seen")
     ACTION_FIELD_NUMBER: _ClassVar[int]
     JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     FILTER_FIELD_NUMBER: _ClassVar[int]
@@ -28,6 +29,8 @@ class BulkRequest(_message.Message):
     FORCE_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    IF_STATE_FIELD_NUMBER: _ClassVar[int]
+    SEEN_FIELD_NUMBER: _ClassVar[int]
     action: str
     job_ids: _containers.RepeatedScalarFieldContainer[str]
     filter: _search_pb2.SearchFilter
@@ -41,7 +44,9 @@ class BulkRequest(_message.Message):
     force: bool
     request_id: str
     validate_only: bool
-    def __init__(self, action: _Optional[str] = ..., job_ids: _Optional[_Iterable[str]] = ..., filter: _Optional[_Union[_search_pb2.SearchFilter, _Mapping]] = ..., move_to_queue: _Optional[str] = ..., priority: _Optional[str] = ..., token: _Optional[str] = ..., expected_count: _Optional[int] = ..., unchanged: _Optional[bool] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., force: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., **kwargs) -> None: ...
+    if_state: _containers.RepeatedScalarFieldContainer[str]
+    seen: _containers.RepeatedCompositeFieldContainer[_job_pb2.SeenJob]
+    def __init__(self, action: _Optional[str] = ..., job_ids: _Optional[_Iterable[str]] = ..., filter: _Optional[_Union[_search_pb2.SearchFilter, _Mapping]] = ..., move_to_queue: _Optional[str] = ..., priority: _Optional[str] = ..., token: _Optional[str] = ..., expected_count: _Optional[int] = ..., unchanged: _Optional[bool] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., force: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., if_state: _Optional[_Iterable[str]] = ..., seen: _Optional[_Iterable[_Union[_job_pb2.SeenJob, _Mapping]]] = ..., **kwargs) -> None: ...
 
 class BulkResponse(_message.Message):
     __slots__ = ("affected", "errors", "duration_ms", "bulk_operation_id", "status", "estimated_total", "progress_url", "queued", "skipped", "log_index", "damaged_job_ids")

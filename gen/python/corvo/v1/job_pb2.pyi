@@ -342,7 +342,7 @@ class AwaitError(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., code: _Optional[str] = ..., reason: _Optional[str] = ..., message: _Optional[str] = ...) -> None: ...
 
 class RetryJobRequest(_message.Message):
-    __slots__ = ("job_id", "request_id", "validate_only", "if_state", "as_new", "from_step", "skip_undo")
+    __slots__ = ("job_id", "request_id", "validate_only", "if_state", "as_new", "from_step", "skip_undo", "seen")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -350,6 +350,7 @@ class RetryJobRequest(_message.Message):
     AS_NEW_FIELD_NUMBER: _ClassVar[int]
     FROM_STEP_FIELD_NUMBER: _ClassVar[int]
     SKIP_UNDO_FIELD_NUMBER: _ClassVar[int]
+    SEEN_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     request_id: str
     validate_only: bool
@@ -357,7 +358,8 @@ class RetryJobRequest(_message.Message):
     as_new: bool
     from_step: str
     skip_undo: bool
-    def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., if_state: _Optional[_Iterable[str]] = ..., as_new: _Optional[bool] = ..., from_step: _Optional[str] = ..., skip_undo: _Optional[bool] = ...) -> None: ...
+    seen: SeenJob
+    def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., if_state: _Optional[_Iterable[str]] = ..., as_new: _Optional[bool] = ..., from_step: _Optional[str] = ..., skip_undo: _Optional[bool] = ..., seen: _Optional[_Union[SeenJob, _Mapping]] = ...) -> None: ...
 
 class RetryJobResponse(_message.Message):
     __slots__ = ("status", "hold_reason", "new_job_id")
@@ -464,16 +466,18 @@ class RejectJobResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ..., decision: _Optional[str] = ...) -> None: ...
 
 class MoveJobRequest(_message.Message):
-    __slots__ = ("job_id", "queue", "request_id", "validate_only")
+    __slots__ = ("job_id", "queue", "request_id", "validate_only", "seen")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    SEEN_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     queue: str
     request_id: str
     validate_only: bool
-    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    seen: SeenJob
+    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., seen: _Optional[_Union[SeenJob, _Mapping]] = ...) -> None: ...
 
 class MoveJobResponse(_message.Message):
     __slots__ = ("status",)
@@ -482,18 +486,20 @@ class MoveJobResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class DeleteJobRequest(_message.Message):
-    __slots__ = ("job_id", "request_id", "validate_only", "force", "if_state")
+    __slots__ = ("job_id", "request_id", "validate_only", "force", "if_state", "seen")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     FORCE_FIELD_NUMBER: _ClassVar[int]
     IF_STATE_FIELD_NUMBER: _ClassVar[int]
+    SEEN_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     request_id: str
     validate_only: bool
     force: bool
     if_state: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., force: _Optional[bool] = ..., if_state: _Optional[_Iterable[str]] = ...) -> None: ...
+    seen: SeenJob
+    def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., force: _Optional[bool] = ..., if_state: _Optional[_Iterable[str]] = ..., seen: _Optional[_Union[SeenJob, _Mapping]] = ...) -> None: ...
 
 class DeleteJobResponse(_message.Message):
     __slots__ = ("status",)
@@ -534,3 +540,21 @@ class ChangeJobPriorityResponse(_message.Message):
     STATUS_FIELD_NUMBER: _ClassVar[int]
     status: str
     def __init__(self, status: _Optional[str] = ...) -> None: ...
+
+class SeenJob(_message.Message):
+    __slots__ = ("id", "state", "queue", "attempt", "started_at", "hold_id", "undone_count")
+    ID_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    ATTEMPT_FIELD_NUMBER: _ClassVar[int]
+    STARTED_AT_FIELD_NUMBER: _ClassVar[int]
+    HOLD_ID_FIELD_NUMBER: _ClassVar[int]
+    UNDONE_COUNT_FIELD_NUMBER: _ClassVar[int]
+    id: str
+    state: str
+    queue: str
+    attempt: int
+    started_at: _timestamp_pb2.Timestamp
+    hold_id: str
+    undone_count: int
+    def __init__(self, id: _Optional[str] = ..., state: _Optional[str] = ..., queue: _Optional[str] = ..., attempt: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., hold_id: _Optional[str] = ..., undone_count: _Optional[int] = ...) -> None: ...

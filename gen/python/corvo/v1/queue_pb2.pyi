@@ -245,44 +245,56 @@ class DrainQueueResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class ClearQueueRequest(_message.Message):
-    __slots__ = ("name", "request_id", "validate_only", "include_workflows", "keep_delayed")
+    __slots__ = ("name", "request_id", "validate_only", "include_workflows", "keep_delayed", "token")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     INCLUDE_WORKFLOWS_FIELD_NUMBER: _ClassVar[int]
     KEEP_DELAYED_FIELD_NUMBER: _ClassVar[int]
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
     name: str
     request_id: str
     validate_only: bool
     include_workflows: bool
     keep_delayed: bool
-    def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., include_workflows: _Optional[bool] = ..., keep_delayed: _Optional[bool] = ...) -> None: ...
+    token: str
+    def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., include_workflows: _Optional[bool] = ..., keep_delayed: _Optional[bool] = ..., token: _Optional[str] = ...) -> None: ...
 
 class ClearQueueResponse(_message.Message):
-    __slots__ = ("status", "kept", "would_delete")
+    __slots__ = ("status", "kept", "would_delete", "deleted", "token")
     STATUS_FIELD_NUMBER: _ClassVar[int]
     KEPT_FIELD_NUMBER: _ClassVar[int]
     WOULD_DELETE_FIELD_NUMBER: _ClassVar[int]
+    DELETED_FIELD_NUMBER: _ClassVar[int]
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
     status: str
     kept: int
     would_delete: int
-    def __init__(self, status: _Optional[str] = ..., kept: _Optional[int] = ..., would_delete: _Optional[int] = ...) -> None: ...
+    deleted: int
+    token: str
+    def __init__(self, status: _Optional[str] = ..., kept: _Optional[int] = ..., would_delete: _Optional[int] = ..., deleted: _Optional[int] = ..., token: _Optional[str] = ...) -> None: ...
 
 class DestroyQueueRequest(_message.Message):
-    __slots__ = ("name", "request_id", "validate_only")
+    __slots__ = ("name", "request_id", "validate_only", "token")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
     name: str
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    token: str
+    def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., token: _Optional[str] = ...) -> None: ...
 
 class DestroyQueueResponse(_message.Message):
-    __slots__ = ("status",)
+    __slots__ = ("status", "would_delete", "token")
     STATUS_FIELD_NUMBER: _ClassVar[int]
+    WOULD_DELETE_FIELD_NUMBER: _ClassVar[int]
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
     status: str
-    def __init__(self, status: _Optional[str] = ...) -> None: ...
+    would_delete: int
+    token: str
+    def __init__(self, status: _Optional[str] = ..., would_delete: _Optional[int] = ..., token: _Optional[str] = ...) -> None: ...
 
 class SetConcurrencyRequest(_message.Message):
     __slots__ = ("name", "max", "request_id", "validate_only")
@@ -435,30 +447,36 @@ class ResumeQueuesResponse(_message.Message):
     def __init__(self, matched: _Optional[int] = ..., still_paused: _Optional[int] = ...) -> None: ...
 
 class ClearQueuesRequest(_message.Message):
-    __slots__ = ("pattern", "confirm", "request_id", "validate_only", "include_workflows", "keep_delayed")
+    __slots__ = ("pattern", "confirm", "request_id", "validate_only", "include_workflows", "keep_delayed", "token")
     PATTERN_FIELD_NUMBER: _ClassVar[int]
     CONFIRM_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     INCLUDE_WORKFLOWS_FIELD_NUMBER: _ClassVar[int]
     KEEP_DELAYED_FIELD_NUMBER: _ClassVar[int]
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
     pattern: str
     confirm: str
     request_id: str
     validate_only: bool
     include_workflows: bool
     keep_delayed: bool
-    def __init__(self, pattern: _Optional[str] = ..., confirm: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., include_workflows: _Optional[bool] = ..., keep_delayed: _Optional[bool] = ...) -> None: ...
+    token: str
+    def __init__(self, pattern: _Optional[str] = ..., confirm: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., include_workflows: _Optional[bool] = ..., keep_delayed: _Optional[bool] = ..., token: _Optional[str] = ...) -> None: ...
 
 class ClearQueuesResponse(_message.Message):
-    __slots__ = ("matched", "kept", "would_delete")
+    __slots__ = ("matched", "kept", "would_delete", "deleted", "token")
     MATCHED_FIELD_NUMBER: _ClassVar[int]
     KEPT_FIELD_NUMBER: _ClassVar[int]
     WOULD_DELETE_FIELD_NUMBER: _ClassVar[int]
+    DELETED_FIELD_NUMBER: _ClassVar[int]
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
     matched: int
     kept: int
     would_delete: int
-    def __init__(self, matched: _Optional[int] = ..., kept: _Optional[int] = ..., would_delete: _Optional[int] = ...) -> None: ...
+    deleted: int
+    token: str
+    def __init__(self, matched: _Optional[int] = ..., kept: _Optional[int] = ..., would_delete: _Optional[int] = ..., deleted: _Optional[int] = ..., token: _Optional[str] = ...) -> None: ...
 
 class DestroyQueuesRequest(_message.Message):
     __slots__ = ("pattern", "confirm", "request_id", "validate_only")

@@ -411,16 +411,18 @@ class SignalJobResponse(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., step: _Optional[str] = ...) -> None: ...
 
 class DeleteSignalsRequest(_message.Message):
-    __slots__ = ("job_id", "name", "request_id", "validate_only")
+    __slots__ = ("job_id", "name", "request_id", "validate_only", "max_signals")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    MAX_SIGNALS_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     name: str
     request_id: str
     validate_only: bool
-    def __init__(self, job_id: _Optional[str] = ..., name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    max_signals: int
+    def __init__(self, job_id: _Optional[str] = ..., name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., max_signals: _Optional[int] = ...) -> None: ...
 
 class DeleteSignalsResponse(_message.Message):
     __slots__ = ("deleted",)

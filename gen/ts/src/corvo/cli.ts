@@ -30,9 +30,11 @@ export const methods = {
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
     {"name":"include_workflows","kind":"bool","help":["Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps and their unfinished children in any queue."]},
     {"name":"keep_delayed","kind":"bool","help":["Keeps the jobs that are delayed until a later time, so that only the backlog is deleted."]},
+    {"name":"token","kind":"text","help":["The token from a dry run.","Jobs that were enqueued after the dry run are kept."]},
   ]},
   destroyQueue: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+    {"name":"token","kind":"text","help":["The token from a dry run."]},
   ]},
   setConcurrency: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/concurrency","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
@@ -65,6 +67,7 @@ export const methods = {
     {"name":"confirm","kind":"text","required":true,"help":["The same text as {pattern}.","It confirms that you mean to delete from every matching queue."]},
     {"name":"include_workflows","kind":"bool","help":["Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps and their unfinished children in any queue."]},
     {"name":"keep_delayed","kind":"bool","help":["Keeps the jobs that are delayed until a later time, so that only the backlog is deleted."]},
+    {"name":"token","kind":"text","help":["The token from a dry run.","Jobs that were enqueued after the dry run are kept."]},
   ]},
   destroyQueues: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/-/patterns/{pattern}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"pattern","kind":"text","required":true,"help":["A pattern of queue names in which * matches any text, for example thumbnails.*."]},
@@ -374,6 +377,7 @@ export const methods = {
     {"name":"as_new","kind":"bool","help":["Enqueues a finished job's payload and options as a new job, whose steps have new keys and therefore act again.","The old job then points to the new one, and cannot be retried any more.","You need the permission jobs:approve."]},
     {"name":"from_step","kind":"text","help":["Gives the new job the results, undos and points of no return of the steps before this one.","It requires {as_new}, must name a step outside of groups, and is rejected if one of those earlier steps was undone."]},
     {"name":"skip_undo","kind":"bool","help":["Gives up the undo that has parked the job, and lets the job go on.","You need the permission jobs:approve."]},
+    {"name":"seen","kind":"object","help":["Retries the job only if it is still as you saw it, and fails with WRONG_STATE otherwise."],"fields":[{"name":"id","kind":"text","help":["The ID of the job.","Only a bulk request needs it."]},{"name":"state","kind":"text","words":["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"],"help":["The job's state."]},{"name":"queue","kind":"text","help":["The job's queue."]},{"name":"attempt","kind":"integer","optional":true,"help":["The number of attempts that the job had used."]},{"name":"started_at","kind":"time","help":["When the job's latest attempt had started."]},{"name":"hold_id","kind":"text","help":["The ID of the first of the job's holds."]},{"name":"undone_count","kind":"integer","optional":true,"help":["How many of the workflow's undos had completed or been skipped."]}]},
   ]},
   cancelJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/cancel","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
@@ -403,6 +407,7 @@ export const methods = {
   moveJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/move","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
     {"name":"queue","kind":"text","required":true,"help":["The queue to move the job to.","Corvo creates the queue if it does not exist."]},
+    {"name":"seen","kind":"object","help":["Moves the job only if it is still as you saw it, and fails with WRONG_STATE otherwise."],"fields":[{"name":"id","kind":"text","help":["The ID of the job.","Only a bulk request needs it."]},{"name":"state","kind":"text","words":["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"],"help":["The job's state."]},{"name":"queue","kind":"text","help":["The job's queue."]},{"name":"attempt","kind":"integer","optional":true,"help":["The number of attempts that the job had used."]},{"name":"started_at","kind":"time","help":["When the job's latest attempt had started."]},{"name":"hold_id","kind":"text","help":["The ID of the first of the job's holds."]},{"name":"undone_count","kind":"integer","optional":true,"help":["How many of the workflow's undos had completed or been skipped."]}]},
   ]},
   requeueJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/requeue","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
@@ -415,6 +420,7 @@ export const methods = {
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
     {"name":"force","kind":"bool","help":["Deletes the job although it is an unfinished workflow, or a child job or undo job of one.","Its undos never run.","Its unfinished children are deleted too, unless they are detached or have passed a point of no return."]},
     {"name":"if_state","kind":"text","repeated":true,"words":["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"],"help":["Deletes the job only if it is in one of these states, and fails with WRONG_STATE otherwise."]},
+    {"name":"seen","kind":"object","help":["Deletes the job only if it is still as you saw it, and fails with WRONG_STATE otherwise."],"fields":[{"name":"id","kind":"text","help":["The ID of the job.","Only a bulk request needs it."]},{"name":"state","kind":"text","words":["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"],"help":["The job's state."]},{"name":"queue","kind":"text","help":["The job's queue."]},{"name":"attempt","kind":"integer","optional":true,"help":["The number of attempts that the job had used."]},{"name":"started_at","kind":"time","help":["When the job's latest attempt had started."]},{"name":"hold_id","kind":"text","help":["The ID of the first of the job's holds."]},{"name":"undone_count","kind":"integer","optional":true,"help":["How many of the workflow's undos had completed or been skipped."]}]},
   ]},
   searchJobs: {"routes":[{"verb":"POST","path":"/api/v1/jobs/search","hasBody":true}],"isRead":true,"rowsField":"jobs","paging":{"cursorField":"cursor","nextField":"cursor","pageDefault":50,"pageMax":1000},"fields":[
     {"name":"queue","kind":"text","help":["Matches jobs in this queue."]},
@@ -538,10 +544,12 @@ export const methods = {
     {"name":"async","kind":"bool","help":["Runs the action as a background task, even if it affects only a few jobs."]},
     {"name":"token","kind":"text","help":["A token from PreviewBulk, which selects the jobs that the preview found.","It takes precedence over {filter}.","It is valid only for the action that you have previewed."]},
     {"name":"expected_count","kind":"integer","optional":true,"help":["The number of jobs that you expect to select."]},
-    {"name":"unchanged","kind":"bool","help":["Skips jobs that have changed state, started or finished since the preview, so that no job runs twice by accident.","They are counted as wrong_state.","This option requires {token}."]},
+    {"name":"unchanged","kind":"bool","help":["Skips jobs that have changed state, started or finished since the preview, so that no job runs twice by accident.","They are counted as wrong_state.","This option requires {token}.","It is always on if the filter names states."]},
     {"name":"spread_ms","kind":"milliseconds","min":0,"max":86400000,"help":["Spreads the action evenly over this long, as a background task.","Use it to avoid a burst of retries.","By default the action runs as fast as possible."]},
     {"name":"note","kind":"text","help":["An explanation of why you are taking the action.","Its first 256 bytes appear as the reason in each job's event."]},
     {"name":"force","kind":"bool","help":["Leaves the work of workflows in place, without running their undos.","cancel then stops them and their children at once, even after a point of no return.","delete then also deletes the jobs of unfinished workflows, each with its unfinished children, and counts a selected job as affected if it has been deleted in the meantime."]},
+    {"name":"if_state","kind":"text","repeated":true,"words":["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"],"help":["Skips the jobs of {job_ids} that are in none of these states.","A retry skips completed jobs unless you list completed here, and always skips running jobs."]},
+    {"name":"seen","kind":"object","repeated":true,"help":["The jobs of {job_ids} as you saw them.","A job that has changed since then is skipped, and counted as wrong_state."]},
   ]},
   previewBulk: {"routes":[{"verb":"POST","path":"/api/v1/jobs/bulk/preview","hasBody":true}],"isRead":true,"rowsField":"groups","fields":[
     {"name":"action","kind":"text","required":true,"help":["The action to preview, such as retry or delete.","It determines which of the matching jobs are eligible."]},
@@ -755,6 +763,7 @@ export const methods = {
   deleteSignals: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/delete-signals","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
     {"name":"name","kind":"text","required":true,"help":["The name of the signals to delete."]},
+    {"name":"max_signals","kind":"integer","optional":true,"help":["The number of signals that you saw."]},
   ]},
   setRetention: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/retention","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},

@@ -37,11 +37,13 @@ export const DrainQueueRequestRules = /*@__PURE__*/ (() => ({
 export const ClearQueueRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   requestId: { ...noRules, maxLength: 128 },
+  token: { ...noRules, pattern: "[0-9]{1,15}-[0-9]{1,15}", refusal: "Invalid token %: pass the value from the response to a request with validate_only.", names: 1 },
 }))();
 
 export const DestroyQueueRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   requestId: { ...noRules, maxLength: 128 },
+  token: { ...noRules, pattern: "[0-9]{1,15}-[0-9]{1,15}", refusal: "Invalid token %: pass the value from the response to a request with validate_only.", names: 1 },
 }))();
 
 export const SetConcurrencyRequestRules = /*@__PURE__*/ (() => ({
@@ -87,6 +89,7 @@ export const ClearQueuesRequestRules = /*@__PURE__*/ (() => ({
   pattern: { ...noRules, required: true, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*", names: 2 },
   confirm: { ...noRules, required: true, maxLength: 255 },
   requestId: { ...noRules, maxLength: 128 },
+  token: { ...noRules, pattern: "[0-9]{1,15}-[0-9]{1,15}", refusal: "Invalid token %: pass the value from the response to a request with validate_only.", names: 1 },
 }))();
 
 export const DestroyQueuesRequestRules = /*@__PURE__*/ (() => ({
@@ -526,6 +529,7 @@ export const BulkRequestRules = /*@__PURE__*/ (() => ({
   spreadMs: { ...noRules, min: 0, max: 86400000 },
   note: { ...noRules, maxLength: 4096, names: 1 },
   requestId: { ...noRules, maxLength: 128 },
+  ifState: { ...noRules, maxItems: 16, items: { ...noRules, required: true, words: ["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"] } },
 }))();
 
 export const PreviewBulkRequestRules = /*@__PURE__*/ (() => ({
@@ -931,6 +935,13 @@ export const LifecycleEnqueueItemRules = /*@__PURE__*/ (() => ({
   chainConfigJson: { ...noRules, jsonObject: true, jsonText: true, names: 5 },
   dependsOn: { ...noRules, names: 8 },
   batchId: { ...noRules, names: 4 },
+}))();
+
+export const SeenJobRules = /*@__PURE__*/ (() => ({
+  id: { ...noRules, names: 3 },
+  state: { ...noRules, words: ["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"] },
+  queue: { ...noRules, names: 1 },
+  holdId: { ...noRules, names: 1 },
 }))();
 
 export const SearchFilterRules = /*@__PURE__*/ (() => ({

@@ -248,10 +248,14 @@ export interface ClearQueueResponse {
   status: string;
   kept?: number;
   would_delete?: number;
+  deleted?: number;
+  token?: string;
 }
 
 export interface DestroyQueueResponse {
   status: string;
+  would_delete?: number;
+  token?: string;
 }
 
 export interface SetConcurrencyResponse {
@@ -301,6 +305,8 @@ export interface ClearQueuesResponse {
   matched: number;
   kept: number;
   would_delete?: number;
+  deleted?: number;
+  token?: string;
 }
 
 export interface DestroyQueuesResponse {

@@ -152,6 +152,7 @@ export function decodeClearResult(message: queuePb.ClearQueueResponse): ClearRes
   return {
     kept: message.kept,
     wouldDelete: message.wouldDelete,
+    deleted: message.deleted,
   };
 }
 
@@ -186,6 +187,7 @@ export function decodeClearQueuesResult(message: queuePb.ClearQueuesResponse): C
     matched: message.matched,
     kept: message.kept,
     wouldDelete: message.wouldDelete,
+    deleted: message.deleted,
   };
 }
 

@@ -325,11 +325,13 @@ export interface WaitingStep {
 export interface ClearResult {
   /**
    * The number of pending and scheduled jobs that were kept, either because they belong to workflows that have
-   * started or because of `keep_delayed`.
+   * started or because of `keep_delayed` or `token`.
    */
   kept: number;
   /** The number of jobs that the request would delete. Only a dry run sets it. */
   wouldDelete: number | undefined;
+  /** The number of jobs that were deleted, without their children in other queues. */
+  deleted: number | undefined;
 }
 
 /** The result of `countQueues`. */
@@ -377,12 +379,14 @@ export interface ClearQueuesResult {
   /** The number of existing queues that match the pattern. */
   matched: number;
   /**
-   * The number of pending and scheduled jobs that were kept because of `keep_delayed`, or because their
-   * workflows have started.
+   * The number of pending and scheduled jobs that were kept because of `keep_delayed` or `token`, or because
+   * their workflows have started.
    */
   kept: number;
   /** The number of jobs that the request would delete. Only a dry run sets it. */
   wouldDelete: number | undefined;
+  /** The number of jobs that were deleted, without their children in other queues. */
+  deleted: number | undefined;
 }
 
 /** The health of a cluster, as one of its nodes sees it. */

@@ -5,7 +5,9 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { grown, putBool, putStringOrBytes, Reader, truncated } from "../fast/runtime.js";
+import { beginMessage, endMessage, grown, putBool, putInt32, putStringOrBytes, putUint32, Reader, truncated } from "../fast/runtime.js";
+import type { TimestampInit } from "../../google/protobuf/timestamp_fast.js";
+import { encodeTimestamp } from "../../google/protobuf/timestamp_fast.js";
 
 
 /** Reads corvo.v1.RetryJobRequest. */
@@ -22,6 +24,9 @@ export class RetryJobRequestReader extends Reader {
   fromStepStart = 0;
   fromStepEnd = 0;
   skipUndo = false;
+  seenStart = 0;
+  seenEnd = 0;
+  hasSeen = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -38,6 +43,9 @@ export class RetryJobRequestReader extends Reader {
     this.fromStepStart = 0;
     this.fromStepEnd = 0;
     this.skipUndo = false;
+    this.seenStart = 0;
+    this.seenEnd = 0;
+    this.hasSeen = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -184,6 +192,25 @@ export class RetryJobRequestReader extends Reader {
           }
           break;
         }
+        case 255: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.seenEnd !== 0) this.hasUnknown = true;
+          this.seenStart = pos;
+          this.seenEnd = pos += n;
+          this.hasSeen = true;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -202,6 +229,7 @@ export const RetryJobRequestTag = {
   asNew: 968,
   fromStep: 962,
   skipUndo: 976,
+  seen: 2042,
 } as const;
 
 /** What `encodeRetryJobRequest` writes. What is absent or zero is not written. */
@@ -213,8 +241,10 @@ export interface RetryJobRequestInit {
   asNew?: boolean;
   fromStep?: string | Uint8Array;
   skipUndo?: boolean;
+  seen?: SeenJobInit;
 }
 
+let seenOfRetryJobRequest = 0;
 /** Writes the fields of corvo.v1.RetryJobRequest, without a length before them. */
 export function encodeRetryJobRequest(w: Writer, init: RetryJobRequestInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
@@ -224,6 +254,11 @@ export function encodeRetryJobRequest(w: Writer, init: RetryJobRequestInit): voi
   if (init.skipUndo !== undefined && init.skipUndo) putBool(w, 976, init.skipUndo);
   if (init.ifState !== undefined) for (const one of init.ifState) putStringOrBytes(w, 1002, one);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+  if (init.seen !== undefined) {
+    const at = beginMessage(w, 2042, seenOfRetryJobRequest);
+    encodeSeenJob(w, init.seen);
+    seenOfRetryJobRequest = endMessage(w, at);
+  }
 }
 
 /** Reads corvo.v1.RetryJobResponse. */
@@ -986,6 +1021,9 @@ export class MoveJobRequestReader extends Reader {
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
+  seenStart = 0;
+  seenEnd = 0;
+  hasSeen = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -999,6 +1037,9 @@ export class MoveJobRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    this.seenStart = 0;
+    this.seenEnd = 0;
+    this.hasSeen = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1091,6 +1132,25 @@ export class MoveJobRequestReader extends Reader {
           }
           break;
         }
+        case 255: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.seenEnd !== 0) this.hasUnknown = true;
+          this.seenStart = pos;
+          this.seenEnd = pos += n;
+          this.hasSeen = true;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1106,6 +1166,7 @@ export const MoveJobRequestTag = {
   queue: 18,
   requestId: 882,
   validateOnly: 1520,
+  seen: 2042,
 } as const;
 
 /** What `encodeMoveJobRequest` writes. What is absent or zero is not written. */
@@ -1114,14 +1175,21 @@ export interface MoveJobRequestInit {
   queue?: string | Uint8Array;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
+  seen?: SeenJobInit;
 }
 
+let seenOfMoveJobRequest = 0;
 /** Writes the fields of corvo.v1.MoveJobRequest, without a length before them. */
 export function encodeMoveJobRequest(w: Writer, init: MoveJobRequestInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
   if (init.queue !== undefined && init.queue.length > 0) putStringOrBytes(w, 18, init.queue);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+  if (init.seen !== undefined) {
+    const at = beginMessage(w, 2042, seenOfMoveJobRequest);
+    encodeSeenJob(w, init.seen);
+    seenOfMoveJobRequest = endMessage(w, at);
+  }
 }
 
 /** Reads corvo.v1.DeleteJobRequest. */
@@ -1135,6 +1203,9 @@ export class DeleteJobRequestReader extends Reader {
   ifStateCount = 0;
   ifStateStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   ifStateEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  seenStart = 0;
+  seenEnd = 0;
+  hasSeen = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1148,6 +1219,9 @@ export class DeleteJobRequestReader extends Reader {
     this.validateOnly = false;
     this.force = false;
     this.ifStateCount = 0;
+    this.seenStart = 0;
+    this.seenEnd = 0;
+    this.hasSeen = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1260,6 +1334,25 @@ export class DeleteJobRequestReader extends Reader {
           }
           break;
         }
+        case 255: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.seenEnd !== 0) this.hasUnknown = true;
+          this.seenStart = pos;
+          this.seenEnd = pos += n;
+          this.hasSeen = true;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1276,6 +1369,7 @@ export const DeleteJobRequestTag = {
   validateOnly: 1520,
   force: 1272,
   ifState: 1002,
+  seen: 2042,
 } as const;
 
 /** What `encodeDeleteJobRequest` writes. What is absent or zero is not written. */
@@ -1285,8 +1379,10 @@ export interface DeleteJobRequestInit {
   validateOnly?: boolean;
   force?: boolean;
   ifState?: readonly (string | Uint8Array)[];
+  seen?: SeenJobInit;
 }
 
+let seenOfDeleteJobRequest = 0;
 /** Writes the fields of corvo.v1.DeleteJobRequest, without a length before them. */
 export function encodeDeleteJobRequest(w: Writer, init: DeleteJobRequestInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
@@ -1294,6 +1390,11 @@ export function encodeDeleteJobRequest(w: Writer, init: DeleteJobRequestInit): v
   if (init.ifState !== undefined) for (const one of init.ifState) putStringOrBytes(w, 1002, one);
   if (init.force !== undefined && init.force) putBool(w, 1272, init.force);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+  if (init.seen !== undefined) {
+    const at = beginMessage(w, 2042, seenOfDeleteJobRequest);
+    encodeSeenJob(w, init.seen);
+    seenOfDeleteJobRequest = endMessage(w, at);
+  }
 }
 
 /** Reads corvo.v1.ChangeJobPriorityRequest. */
@@ -1441,4 +1542,227 @@ export function encodeChangeJobPriorityRequest(w: Writer, init: ChangeJobPriorit
   if (init.priority !== undefined && init.priority.length > 0) putStringOrBytes(w, 18, init.priority);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+}
+
+/** Reads corvo.v1.SeenJob. */
+export class SeenJobReader extends Reader {
+  idStart = 0;
+  idEnd = 0;
+  stateStart = 0;
+  stateEnd = 0;
+  queueStart = 0;
+  queueEnd = 0;
+  attempt = 0;
+  hasAttempt = false;
+  startedAtStart = 0;
+  startedAtEnd = 0;
+  hasStartedAt = false;
+  holdIdStart = 0;
+  holdIdEnd = 0;
+  undoneCount = -0;
+  hasUndoneCount = false;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.idStart = 0;
+    this.idEnd = 0;
+    this.stateStart = 0;
+    this.stateEnd = 0;
+    this.queueStart = 0;
+    this.queueEnd = 0;
+    this.attempt = 0;
+    this.hasAttempt = false;
+    this.startedAtStart = 0;
+    this.startedAtEnd = 0;
+    this.hasStartedAt = false;
+    this.holdIdStart = 0;
+    this.holdIdEnd = 0;
+    this.undoneCount = 0;
+    this.hasUndoneCount = false;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.idEnd !== 0) this.hasUnknown = true;
+          this.idStart = pos;
+          this.idEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.stateEnd !== 0) this.hasUnknown = true;
+          this.stateStart = pos;
+          this.stateEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.queueEnd !== 0) this.hasUnknown = true;
+          this.queueStart = pos;
+          this.queueEnd = pos += n;
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.attempt = b;
+          } else {
+            this.pos = pos;
+            this.attempt = this.varint32() | 0;
+            pos = this.pos;
+          }
+          this.hasAttempt = true;
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.startedAtEnd !== 0) this.hasUnknown = true;
+          this.startedAtStart = pos;
+          this.startedAtEnd = pos += n;
+          this.hasStartedAt = true;
+          break;
+        }
+        case 6: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.holdIdEnd !== 0) this.hasUnknown = true;
+          this.holdIdStart = pos;
+          this.holdIdEnd = pos += n;
+          break;
+        }
+        case 7: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.undoneCount = b;
+          } else {
+            this.pos = pos;
+            this.undoneCount = this.varint32();
+            pos = this.pos;
+          }
+          this.hasUndoneCount = true;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.SeenJob for the put functions. */
+export const SeenJobTag = {
+  id: 10,
+  state: 18,
+  queue: 26,
+  attempt: 32,
+  startedAt: 42,
+  holdId: 50,
+  undoneCount: 56,
+} as const;
+
+/** What `encodeSeenJob` writes. What is absent or zero is not written. */
+export interface SeenJobInit {
+  id?: string | Uint8Array;
+  state?: string | Uint8Array;
+  queue?: string | Uint8Array;
+  attempt?: number;
+  startedAt?: TimestampInit;
+  holdId?: string | Uint8Array;
+  undoneCount?: number;
+}
+
+let startedAtOfSeenJob = 0;
+/** Writes the fields of corvo.v1.SeenJob, without a length before them. */
+export function encodeSeenJob(w: Writer, init: SeenJobInit): void {
+  if (init.id !== undefined && init.id.length > 0) putStringOrBytes(w, 10, init.id);
+  if (init.state !== undefined && init.state.length > 0) putStringOrBytes(w, 18, init.state);
+  if (init.queue !== undefined && init.queue.length > 0) putStringOrBytes(w, 26, init.queue);
+  if (init.attempt !== undefined) putInt32(w, 32, init.attempt);
+  if (init.startedAt !== undefined) {
+    const at = beginMessage(w, 42, startedAtOfSeenJob);
+    encodeTimestamp(w, init.startedAt);
+    startedAtOfSeenJob = endMessage(w, at);
+  }
+  if (init.holdId !== undefined && init.holdId.length > 0) putStringOrBytes(w, 50, init.holdId);
+  if (init.undoneCount !== undefined) putUint32(w, 56, init.undoneCount);
 }

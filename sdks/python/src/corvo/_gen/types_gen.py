@@ -435,18 +435,21 @@ class ClearResult:
 
     Attributes:
         kept: The number of pending and scheduled jobs that were kept, either because they belong to
-            workflows that have started or because of `keep_delayed`.
+            workflows that have started or because of `keep_delayed` or `token`.
         would_delete: The number of jobs that the request would delete. Only a dry run sets it.
+        deleted: The number of jobs that were deleted, without their children in other queues.
     """
 
     kept: int
     would_delete: int | None
+    deleted: int | None
 
 
 def decode_clear_result(message: queue_pb2.ClearQueueResponse) -> ClearResult:
     return ClearResult(
         kept=message.kept,
         would_delete=message.would_delete if message.HasField("would_delete") else None,
+        deleted=message.deleted if message.HasField("deleted") else None,
     )
 
 
@@ -533,14 +536,16 @@ class ClearQueuesResult:
 
     Attributes:
         matched: The number of existing queues that match the pattern.
-        kept: The number of pending and scheduled jobs that were kept because of `keep_delayed`, or because
-            their workflows have started.
+        kept: The number of pending and scheduled jobs that were kept because of `keep_delayed` or `token`,
+            or because their workflows have started.
         would_delete: The number of jobs that the request would delete. Only a dry run sets it.
+        deleted: The number of jobs that were deleted, without their children in other queues.
     """
 
     matched: int
     kept: int
     would_delete: int | None
+    deleted: int | None
 
 
 def decode_clear_queues_result(message: queue_pb2.ClearQueuesResponse) -> ClearQueuesResult:
@@ -548,6 +553,7 @@ def decode_clear_queues_result(message: queue_pb2.ClearQueuesResponse) -> ClearQ
         matched=message.matched,
         kept=message.kept,
         would_delete=message.would_delete if message.HasField("would_delete") else None,
+        deleted=message.deleted if message.HasField("deleted") else None,
     )
 
 
