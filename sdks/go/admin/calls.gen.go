@@ -506,9 +506,20 @@ type ListEventsOptions struct {
 	// Types returns only events of these types, such as `completed` or `dead`. By default you get all types. The
 	// list can have at most 100 items.
 	Types []string
+
+	// WorkerID returns only events about this worker's attempts, such as `started`, `completed`, `failed` and
+	// `reclaimed`.
+	WorkerID string
+
+	// NewestFirst returns the newest events first. To get the next page, pass the response's `next_before_seq` as
+	// `Before`.
+	NewestFirst bool
+
+	// Before returns only events with a sequence number below this value.
+	Before uint64
 }
 
-// Events returns a page of stored events, oldest first.
+// Events returns a page of stored events, oldest first unless you set `NewestFirst`.
 func (c *Client) Events(ctx context.Context, o ListEventsOptions) (EventPage, error) {
 	check, request := new(convert.Check), new(corvov1.ListEventsRequest)
 	request.AfterSeq = o.After
@@ -516,6 +527,9 @@ func (c *Client) Events(ctx context.Context, o ListEventsOptions) (EventPage, er
 	request.Queues = o.Queues
 	request.JobIds = o.JobIDs
 	request.Types = convert.CheckedWords(check, "types", o.Types, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "gap")
+	request.WorkerId = o.WorkerID
+	request.NewestFirst = o.NewestFirst
+	request.BeforeSeq = o.Before
 	response, err := checkedCall(ctx, c, check, c.rpc.event.ListEvents, request)
 	return decodeEventPage(response), err
 }
@@ -1297,6 +1311,9 @@ type GetStatsOptions struct {
 
 	// Until is the end of the period. The default is the current time.
 	Until time.Time
+
+	// Also returns the exact run times of the queue's latest completed jobs. You must set `Queue`.
+	RunTimes bool
 }
 
 // Stats returns the activity of one queue or all queues over time, including how long jobs waited and ran.
@@ -1305,6 +1322,7 @@ func (g *Search) Stats(ctx context.Context, o GetStatsOptions) (Stats, error) {
 	request.Queue = o.Queue
 	request.From = convert.TimestampOf(o.Since)
 	request.To = convert.TimestampOf(o.Until)
+	request.RunTimes = o.RunTimes
 	response, err := checkedCall(ctx, g.c, check, g.c.rpc.stats.GetStats, request)
 	return decodeStats(response), err
 }
@@ -1316,6 +1334,12 @@ type ListErrorGroupsOptions struct {
 
 	// Limit is the maximum number of groups to return, from 1 to 1,000. The default is 100.
 	Limit int
+
+	// Offset skips this many groups.
+	Offset int
+
+	// IDs returns only the groups with these IDs, of which you can give up to 100.
+	IDs []string
 }
 
 // Errors returns groups of similar errors, most recent first. A group is listed for as long as one of its jobs
@@ -1326,6 +1350,8 @@ func (g *Search) Errors(ctx context.Context, o ListErrorGroupsOptions) ([]ErrorG
 	check, request := new(convert.Check), new(corvov1.ListErrorGroupsRequest)
 	request.Queue = o.Queue
 	request.Limit = check.Limit("limit", o.Limit, 1000)
+	request.Offset = check.Int32("offset", o.Offset)
+	request.Ids = o.IDs
 	response, err := checkedCall(ctx, g.c, check, g.c.rpc.stats.ListErrorGroups, request)
 	return convert.MapList(response.GetGroups(), func(item *corvov1.ErrorGroup) ErrorGroup { return decodeErrorGroup(item) }), err
 }
@@ -1797,6 +1823,9 @@ type ListWebhookDeliveriesOptions struct {
 
 	// Limit is the maximum number of deliveries to return, from 1 to 1,000. The default is 100.
 	Limit int
+
+	// Offset skips this many deliveries, up to 10,000.
+	Offset int
 }
 
 // Deliveries returns a webhook's pending deliveries and its dead letters, oldest first. A dead letter is a
@@ -1810,6 +1839,7 @@ func (g *Webhooks) Deliveries(ctx context.Context, webhookID string, o ListWebho
 	request.Id = webhookID
 	request.State = o.State
 	request.Limit = check.Limit("limit", o.Limit, 1000)
+	request.Offset = check.Int32("offset", o.Offset)
 	response, err := checkedCall(ctx, g.c, check, g.c.rpc.webhook.ListWebhookDeliveries, request)
 	return convert.MapList(response.GetDeliveries(), func(item *corvov1.WebhookDelivery) WebhookDelivery { return decodeWebhookDelivery(item) }), err
 }
@@ -2391,11 +2421,12 @@ type NodeInfo struct {
 	// Version is the version of Corvo that the node runs, if known.
 	Version string
 
-	// Reachable is true if the node has been heard from within the last 2 seconds.
+	// Reachable is true if the node has been heard from within the last 2 seconds. Otherwise its lag, rate, round
+	// trip, sync times and clock offset are 0, and the other fields are from its last report.
 	Reachable bool
 
-	// Lag is how many log entries the node is behind the leader. Only the leader reports this number, and other
-	// nodes report 0.
+	// Lag is how many log entries the node is behind the leader, which reports this number every second. It is 0 if
+	// the node is not reachable, or if there is no leader.
 	Lag uint64
 
 	// AppliedIndex is the index of the last log entry that the node has applied. Nodes report it every second.
@@ -2732,6 +2763,10 @@ type WorkerInfo struct {
 	// Patterns lists the patterns that the worker fetches from. `Queues` includes the existing queues that match
 	// them.
 	Patterns []string
+
+	// Offline is true if the worker has made no request for a minute. It then no longer counts as a worker of its
+	// queues.
+	Offline bool
 }
 
 // IterationInfo is the record of one iteration of an agent job.
@@ -3774,8 +3809,8 @@ type BulkItemOutcome struct {
 
 // EventPage is a page of stored events.
 type EventPage struct {
-	// Events lists the events, oldest first. If some of the events that you asked for are no longer stored, the
-	// list starts with an event of type `gap`.
+	// Events lists the events. If they are listed oldest first, and some that you asked for are no longer stored,
+	// the list starts with an event of type `gap`.
 	Events []corvo.Event
 
 	// Next is the value to pass as `after` to get the next page.
@@ -3786,6 +3821,10 @@ type EventPage struct {
 
 	// Newest is the sequence number of the newest event.
 	Newest uint64
+
+	// NextBefore is the value of `before` for the next page, if the newest events come first. It is 0 on the last
+	// page.
+	NextBefore uint64
 }
 
 // LimitInfo is a limit with its current usage. The limit applies to each key separately.
@@ -3949,6 +3988,9 @@ type Stats struct {
 
 	// OldestPending is the age of the queue's oldest pending job, or 0 if no job is pending.
 	OldestPending time.Duration
+
+	// RunTimes is the run times, if you asked for them. They are not set while the search index is unavailable.
+	RunTimes *RunTimes
 }
 
 // StatsPoint is the activity during one interval.
@@ -4014,6 +4056,18 @@ type StatsPoint struct {
 	// Run lists a histogram of how long attempts ran. Each entry is the number of attempts in one bucket. The
 	// response's `bounds_ms` gives the buckets' upper bounds in milliseconds.
 	Run []int64
+}
+
+// RunTimes is how long the last attempts of a queue's latest completed jobs ran, whatever the requested period.
+type RunTimes struct {
+	// Jobs is the number of jobs that were measured, up to 1,000.
+	Jobs int
+
+	// Median is the median.
+	Median time.Duration
+
+	// P95 is the 95th percentile.
+	P95 time.Duration
 }
 
 // ErrorGroup is the errors of one queue that have the same step, kind and type, and messages that differ only in
@@ -4289,6 +4343,9 @@ type WebhookInfo struct {
 	// Set while the webhook is backing off, because its endpoint keeps failing or has sent `Retry-After`. Corvo
 	// sends nothing before this time, and then one event at a time until the endpoint accepts one.
 	BackoffUntil time.Time
+
+	// Failing is true while an event that has failed at least once is still waiting to be delivered.
+	Failing bool
 }
 
 // SavedWebhook is a webhook that was created or updated.
@@ -4828,6 +4885,7 @@ func decodeWorkerInfo(message *corvov1.Worker) (value WorkerInfo) {
 	value.Version = message.GetVersion()
 	value.JobIDs = message.GetJobIds()
 	value.Patterns = message.GetPatterns()
+	value.Offline = message.GetOffline()
 	return value
 }
 
@@ -5444,6 +5502,7 @@ func decodeEventPage(message *corvov1.ListEventsResponse) (value EventPage) {
 	value.Next = message.GetNextAfterSeq()
 	value.Oldest = message.GetFirstSeq()
 	value.Newest = message.GetLastSeq()
+	value.NextBefore = message.GetNextBeforeSeq()
 	return value
 }
 
@@ -5554,6 +5613,7 @@ func decodeStats(message *corvov1.GetStatsResponse) (value Stats) {
 	value.Points = convert.MapList(message.GetPoints(), func(item *corvov1.StatsPoint) StatsPoint { return decodeStatsPoint(item) })
 	value.Bounds = convert.MapList(message.GetBoundsMs(), func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
 	value.OldestPending = time.Duration(message.GetOldestPendingMs()) * time.Millisecond
+	value.RunTimes = convert.DecodeIfSet(message.GetRunTimes(), decodeRunTimes)
 	return value
 }
 
@@ -5579,6 +5639,16 @@ func decodeStatsPoint(message *corvov1.StatsPoint) (value StatsPoint) {
 	value.Parked = message.GetParked()
 	value.Wait = message.GetWait()
 	value.Run = message.GetRun()
+	return value
+}
+
+func decodeRunTimes(message *corvov1.RunTimes) (value RunTimes) {
+	if message == nil {
+		return value
+	}
+	value.Jobs = int(message.GetJobs())
+	value.Median = time.Duration(message.GetMedianMs()) * time.Millisecond
+	value.P95 = time.Duration(message.GetP95Ms()) * time.Millisecond
 	return value
 }
 
@@ -5734,6 +5804,7 @@ func decodeWebhookInfo(message *corvov1.Webhook) (value WebhookInfo) {
 	value.Namespace = message.GetNamespace()
 	value.Gone = message.GetGone()
 	value.BackoffUntil = convert.TimeOf(message.GetBackoffUntil())
+	value.Failing = message.GetFailing()
 	return value
 }
 

@@ -1012,9 +1012,11 @@ type ClusterNode struct {
 	ClientUrl string `protobuf:"bytes,6,opt,name=client_url,json=clientUrl,proto3" json:"client_url,omitempty"`
 	// The version of Corvo that the node runs, if known.
 	Version string `protobuf:"bytes,7,opt,name=version,proto3" json:"version,omitempty"`
-	// True if the node has been heard from within the last 2 seconds.
+	// True if the node has been heard from within the last 2 seconds. Otherwise its lag, rate, round trip, sync times and
+	// clock offset are 0, and the other fields are from its last report.
 	Reachable bool `protobuf:"varint,8,opt,name=reachable,proto3" json:"reachable,omitempty"`
-	// How many log entries the node is behind the leader. Only the leader reports this number, and other nodes report 0.
+	// How many log entries the node is behind the leader, which reports this number every second. It is 0 if the node is
+	// not reachable, or if there is no leader.
 	Lag uint64 `protobuf:"varint,9,opt,name=lag,proto3" json:"lag,omitempty"`
 	// The index of the last log entry that the node has applied. Nodes report it every second.
 	AppliedIndex uint64 `protobuf:"varint,10,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
@@ -2282,7 +2284,9 @@ type Worker struct {
 	// The IDs of up to 100 jobs that are currently leased to the worker.
 	JobIds []string `protobuf:"bytes,13,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
 	// The patterns that the worker fetches from. `queues` includes the existing queues that match them.
-	Patterns      []string `protobuf:"bytes,14,rep,name=patterns,proto3" json:"patterns,omitempty"`
+	Patterns []string `protobuf:"bytes,14,rep,name=patterns,proto3" json:"patterns,omitempty"`
+	// True if the worker has made no request for a minute. It then no longer counts as a worker of its queues.
+	Offline       bool `protobuf:"varint,15,opt,name=offline,proto3" json:"offline,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2413,6 +2417,13 @@ func (x *Worker) GetPatterns() []string {
 		return x.Patterns
 	}
 	return nil
+}
+
+func (x *Worker) GetOffline() bool {
+	if x != nil {
+		return x.Offline
+	}
+	return false
 }
 
 // The parameters of `QuietWorker`.
@@ -2959,7 +2970,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"o\n" +
 	"\x13ListWorkersResponse\x122\n" +
 	"\aworkers\x18\x01 \x03(\v2\x10.corvo.v1.WorkerB\x06\x8a\xb5\x18\x02\x18\x01R\aworkers\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xb0\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xca\x03\n" +
 	"\x06Worker\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12$\n" +
 	"\bhostname\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\tR\bhostname\x12 \n" +
@@ -2977,7 +2988,8 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\fcapabilities\x18\v \x03(\tR\fcapabilities\x12\x18\n" +
 	"\aversion\x18\f \x01(\tR\aversion\x12\x17\n" +
 	"\ajob_ids\x18\r \x03(\tR\x06jobIds\x12\x1a\n" +
-	"\bpatterns\x18\x0e \x03(\tR\bpatterns\"\x87\x01\n" +
+	"\bpatterns\x18\x0e \x03(\tR\bpatterns\x12\x18\n" +
+	"\aoffline\x18\x0f \x01(\bR\aoffline\"\x87\x01\n" +
 	"\x12QuietWorkerRequest\x12\x1b\n" +
 	"\x02id\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x01X\x01`\xff\x01R\x02id\x12&\n" +
 	"\n" +

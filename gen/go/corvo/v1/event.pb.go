@@ -253,6 +253,12 @@ type ListEventsRequest struct {
 	JobIds []string `protobuf:"bytes,4,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
 	// Returns only events of these types, such as `completed` or `dead`. By default you get all types.
 	Types []string `protobuf:"bytes,5,rep,name=types,proto3" json:"types,omitempty"`
+	// Returns only events about this worker's attempts, such as `started`, `completed`, `failed` and `reclaimed`.
+	WorkerId string `protobuf:"bytes,6,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
+	// Returns the newest events first. To get the next page, pass the response's `next_before_seq` as `before_seq`.
+	NewestFirst bool `protobuf:"varint,7,opt,name=newest_first,json=newestFirst,proto3" json:"newest_first,omitempty"`
+	// Returns only events with a sequence number below this value.
+	BeforeSeq uint64 `protobuf:"varint,8,opt,name=before_seq,json=beforeSeq,proto3" json:"before_seq,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
 	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
 	// with `BEHIND`.
@@ -326,6 +332,27 @@ func (x *ListEventsRequest) GetTypes() []string {
 	return nil
 }
 
+func (x *ListEventsRequest) GetWorkerId() string {
+	if x != nil {
+		return x.WorkerId
+	}
+	return ""
+}
+
+func (x *ListEventsRequest) GetNewestFirst() bool {
+	if x != nil {
+		return x.NewestFirst
+	}
+	return false
+}
+
+func (x *ListEventsRequest) GetBeforeSeq() uint64 {
+	if x != nil {
+		return x.BeforeSeq
+	}
+	return 0
+}
+
 func (x *ListEventsRequest) GetMinIndex() uint64 {
 	if x != nil {
 		return x.MinIndex
@@ -336,8 +363,8 @@ func (x *ListEventsRequest) GetMinIndex() uint64 {
 // A page of stored events.
 type ListEventsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The events, oldest first. If some of the events that you asked for are no longer stored, the list starts with an
-	// event of type `gap`.
+	// The events. If they are listed oldest first, and some that you asked for are no longer stored, the list starts with
+	// an event of type `gap`.
 	Events []*SubscribeEvent `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
 	// Pass this value as `after_seq` to get the next page.
 	NextAfterSeq uint64 `protobuf:"varint,2,opt,name=next_after_seq,json=nextAfterSeq,proto3" json:"next_after_seq,omitempty"`
@@ -345,6 +372,8 @@ type ListEventsResponse struct {
 	FirstSeq uint64 `protobuf:"varint,3,opt,name=first_seq,json=firstSeq,proto3" json:"first_seq,omitempty"`
 	// The sequence number of the newest event.
 	LastSeq uint64 `protobuf:"varint,4,opt,name=last_seq,json=lastSeq,proto3" json:"last_seq,omitempty"`
+	// With `newest_first`, pass this value as `before_seq` to get the next page. It is 0 if no older event is left.
+	NextBeforeSeq uint64 `protobuf:"varint,5,opt,name=next_before_seq,json=nextBeforeSeq,proto3" json:"next_before_seq,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -409,6 +438,13 @@ func (x *ListEventsResponse) GetLastSeq() uint64 {
 	return 0
 }
 
+func (x *ListEventsResponse) GetNextBeforeSeq() uint64 {
+	if x != nil {
+		return x.NextBeforeSeq
+	}
+	return 0
+}
+
 func (x *ListEventsResponse) GetLogIndex() uint64 {
 	if x != nil {
 		return x.LogIndex
@@ -420,19 +456,24 @@ var File_corvo_v1_event_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_event_proto_rawDesc = "" +
 	"\n" +
-	"\x14corvo/v1/event.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\"\xc3\x01\n" +
+	"\x14corvo/v1/event.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\"\xaa\x02\n" +
 	"\x11ListEventsRequest\x12\x1b\n" +
 	"\tafter_seq\x18\x01 \x01(\x04R\bafterSeq\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\x05R\x05limit\x12\x1e\n" +
 	"\x06queues\x18\x03 \x03(\tB\x06\x8a\xb5\x18\x02hdR\x06queues\x12\x1f\n" +
 	"\ajob_ids\x18\x04 \x03(\tB\x06\x8a\xb5\x18\x02hdR\x06jobIds\x12\x1c\n" +
-	"\x05types\x18\x05 \x03(\tB\x06\x8a\xb5\x18\x02hdR\x05types\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xea\x01\n" +
+	"\x05types\x18\x05 \x03(\tB\x06\x8a\xb5\x18\x02hdR\x05types\x12#\n" +
+	"\tworker_id\x18\x06 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\bworkerId\x12!\n" +
+	"\fnewest_first\x18\a \x01(\bR\vnewestFirst\x12\x1d\n" +
+	"\n" +
+	"before_seq\x18\b \x01(\x04R\tbeforeSeq\x12\x1c\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x92\x02\n" +
 	"\x12ListEventsResponse\x128\n" +
 	"\x06events\x18\x01 \x03(\v2\x18.corvo.v1.SubscribeEventB\x06\x8a\xb5\x18\x02\x18\x01R\x06events\x12,\n" +
 	"\x0enext_after_seq\x18\x02 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\fnextAfterSeq\x12#\n" +
 	"\tfirst_seq\x18\x03 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\bfirstSeq\x12!\n" +
-	"\blast_seq\x18\x04 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\alastSeq\x12$\n" +
+	"\blast_seq\x18\x04 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\alastSeq\x12&\n" +
+	"\x0fnext_before_seq\x18\x05 \x01(\x04R\rnextBeforeSeq\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex*\xe7\b\n" +
 	"\tEventType\x12\x1a\n" +
 	"\x16EVENT_TYPE_UNSPECIFIED\x10\x00\x12\x17\n" +

@@ -40,7 +40,7 @@ const (
 	LiveTopic_LIVE_TOPIC_WORKERS LiveTopic = 3
 	// The cluster's status.
 	LiveTopic_LIVE_TOPIC_CLUSTER LiveTopic = 4
-	// The 500 held jobs that have been waiting longest for approval.
+	// Up to 500 held jobs, those that have been waiting longest first, and the number of held jobs in each queue.
 	LiveTopic_LIVE_TOPIC_INBOX LiveTopic = 5
 	// The 500 most recent error groups.
 	LiveTopic_LIVE_TOPIC_ERRORS LiveTopic = 6
@@ -198,6 +198,14 @@ type LiveTotals struct {
 	// The features that are not in use in your namespace, among those whose data you may list. It is empty for an API key
 	// with a queue scope.
 	UnusedFeatures []OptionalFeature `protobuf:"varint,285,rep,packed,name=unused_features,json=unusedFeatures,proto3,enum=corvo.v1.OptionalFeature" json:"unused_features,omitempty"`
+	// True if the median wait is longer than `wait_median_ms`, which is then the longest wait that Corvo tells apart.
+	WaitMedianIsLonger bool `protobuf:"varint,12,opt,name=wait_median_is_longer,json=waitMedianIsLonger,proto3" json:"wait_median_is_longer,omitempty"`
+	// True if the 95th percentile is longer than `wait_p95_ms`, which is then the longest wait that Corvo tells apart.
+	WaitP95IsLonger bool `protobuf:"varint,13,opt,name=wait_p95_is_longer,json=waitP95IsLonger,proto3" json:"wait_p95_is_longer,omitempty"`
+	// The number of conditions that `conditions` leaves out, because there are more than 100 of their kind.
+	OmittedConditions int32 `protobuf:"varint,14,opt,name=omitted_conditions,json=omittedConditions,proto3" json:"omitted_conditions,omitempty"`
+	// True if there are more error groups than the topic `errors` covers. `ListErrorGroups` returns all of them.
+	HasOlderErrors bool `protobuf:"varint,15,opt,name=has_older_errors,json=hasOlderErrors,proto3" json:"has_older_errors,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -316,6 +324,89 @@ func (x *LiveTotals) GetUnusedFeatures() []OptionalFeature {
 	return nil
 }
 
+func (x *LiveTotals) GetWaitMedianIsLonger() bool {
+	if x != nil {
+		return x.WaitMedianIsLonger
+	}
+	return false
+}
+
+func (x *LiveTotals) GetWaitP95IsLonger() bool {
+	if x != nil {
+		return x.WaitP95IsLonger
+	}
+	return false
+}
+
+func (x *LiveTotals) GetOmittedConditions() int32 {
+	if x != nil {
+		return x.OmittedConditions
+	}
+	return 0
+}
+
+func (x *LiveTotals) GetHasOlderErrors() bool {
+	if x != nil {
+		return x.HasOlderErrors
+	}
+	return false
+}
+
+// A queue that has held jobs.
+type HeldQueue struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the queue.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The number of its jobs that are held.
+	Jobs          int64 `protobuf:"varint,2,opt,name=jobs,proto3" json:"jobs,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HeldQueue) Reset() {
+	*x = HeldQueue{}
+	mi := &file_corvo_v1_live_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HeldQueue) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HeldQueue) ProtoMessage() {}
+
+func (x *HeldQueue) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_live_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HeldQueue.ProtoReflect.Descriptor instead.
+func (*HeldQueue) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_live_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *HeldQueue) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *HeldQueue) GetJobs() int64 {
+	if x != nil {
+		return x.Jobs
+	}
+	return 0
+}
+
 // The parameters of `Poll`.
 type PollRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -326,6 +417,10 @@ type PollRequest struct {
 	// Accepts topics that were read up to a second ago, and a cost that was added up in the last 10 seconds, even if you
 	// set `min_index`. Set it when you poll regularly, so that all open dashboards share the work.
 	AllowCached bool `protobuf:"varint,3,opt,name=allow_cached,json=allowCached,proto3" json:"allow_cached,omitempty"`
+	// Limits the held jobs of the topic `inbox` to this queue.
+	HeldQueue string `protobuf:"bytes,4,opt,name=held_queue,json=heldQueue,proto3" json:"held_queue,omitempty"`
+	// Skips this many held jobs in the topic `inbox`, up to 10,000.
+	HeldOffset int32 `protobuf:"varint,5,opt,name=held_offset,json=heldOffset,proto3" json:"held_offset,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
 	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
 	// with `BEHIND`.
@@ -336,7 +431,7 @@ type PollRequest struct {
 
 func (x *PollRequest) Reset() {
 	*x = PollRequest{}
-	mi := &file_corvo_v1_live_proto_msgTypes[1]
+	mi := &file_corvo_v1_live_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -348,7 +443,7 @@ func (x *PollRequest) String() string {
 func (*PollRequest) ProtoMessage() {}
 
 func (x *PollRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_live_proto_msgTypes[1]
+	mi := &file_corvo_v1_live_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -361,7 +456,7 @@ func (x *PollRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PollRequest.ProtoReflect.Descriptor instead.
 func (*PollRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_live_proto_rawDescGZIP(), []int{1}
+	return file_corvo_v1_live_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *PollRequest) GetTopics() []LiveTopic {
@@ -383,6 +478,20 @@ func (x *PollRequest) GetAllowCached() bool {
 		return x.AllowCached
 	}
 	return false
+}
+
+func (x *PollRequest) GetHeldQueue() string {
+	if x != nil {
+		return x.HeldQueue
+	}
+	return ""
+}
+
+func (x *PollRequest) GetHeldOffset() int32 {
+	if x != nil {
+		return x.HeldOffset
+	}
+	return 0
 }
 
 func (x *PollRequest) GetMinIndex() uint64 {
@@ -413,8 +522,10 @@ type PollResponse struct {
 	Workers []*Worker `protobuf:"bytes,7,rep,name=workers,proto3" json:"workers,omitempty"`
 	// The cluster's status, for the topic `cluster`.
 	Cluster *GetClusterStatusResponse `protobuf:"bytes,8,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	// The held jobs, for the topic `inbox`.
+	// The held jobs, for the topic `inbox`. A job that is waiting for the answer to a question has `why`.
 	HeldJobs []*JobSummary `protobuf:"bytes,9,rep,name=held_jobs,json=heldJobs,proto3" json:"held_jobs,omitempty"`
+	// All queues that have held jobs, for the topic `inbox`.
+	HeldQueues []*HeldQueue `protobuf:"bytes,13,rep,name=held_queues,json=heldQueues,proto3" json:"held_queues,omitempty"`
 	// The error groups, for the topic `errors`.
 	Errors []*ErrorGroup `protobuf:"bytes,10,rep,name=errors,proto3" json:"errors,omitempty"`
 	// The jobs in `job_ids` that exist.
@@ -427,7 +538,7 @@ type PollResponse struct {
 
 func (x *PollResponse) Reset() {
 	*x = PollResponse{}
-	mi := &file_corvo_v1_live_proto_msgTypes[2]
+	mi := &file_corvo_v1_live_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -439,7 +550,7 @@ func (x *PollResponse) String() string {
 func (*PollResponse) ProtoMessage() {}
 
 func (x *PollResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_live_proto_msgTypes[2]
+	mi := &file_corvo_v1_live_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -452,7 +563,7 @@ func (x *PollResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PollResponse.ProtoReflect.Descriptor instead.
 func (*PollResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_live_proto_rawDescGZIP(), []int{2}
+	return file_corvo_v1_live_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *PollResponse) GetNow() *timestamppb.Timestamp {
@@ -525,6 +636,13 @@ func (x *PollResponse) GetHeldJobs() []*JobSummary {
 	return nil
 }
 
+func (x *PollResponse) GetHeldQueues() []*HeldQueue {
+	if x != nil {
+		return x.HeldQueues
+	}
+	return nil
+}
+
 func (x *PollResponse) GetErrors() []*ErrorGroup {
 	if x != nil {
 		return x.Errors
@@ -550,7 +668,7 @@ var File_corvo_v1_live_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_live_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/live.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/cluster.proto\x1a\x18corvo/v1/condition.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/search.proto\x1a\x14corvo/v1/stats.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf6\x03\n" +
+	"\x13corvo/v1/live.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/cluster.proto\x1a\x18corvo/v1/condition.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/search.proto\x1a\x14corvo/v1/stats.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xaf\x05\n" +
 	"\n" +
 	"LiveTotals\x12.\n" +
 	"\x13enqueued_per_second\x18\x01 \x01(\x01R\x11enqueuedPerSecond\x12,\n" +
@@ -565,12 +683,23 @@ const file_corvo_v1_live_proto_rawDesc = "" +
 	"\x04held\x18\n" +
 	" \x01(\x03R\x04held\x12*\n" +
 	"\x11open_error_groups\x18\v \x01(\x03R\x0fopenErrorGroups\x12C\n" +
-	"\x0funused_features\x18\x9d\x02 \x03(\x0e2\x19.corvo.v1.OptionalFeatureR\x0eunusedFeatures\"\xa5\x01\n" +
+	"\x0funused_features\x18\x9d\x02 \x03(\x0e2\x19.corvo.v1.OptionalFeatureR\x0eunusedFeatures\x121\n" +
+	"\x15wait_median_is_longer\x18\f \x01(\bR\x12waitMedianIsLonger\x12+\n" +
+	"\x12wait_p95_is_longer\x18\r \x01(\bR\x0fwaitP95IsLonger\x12-\n" +
+	"\x12omitted_conditions\x18\x0e \x01(\x05R\x11omittedConditions\x12(\n" +
+	"\x10has_older_errors\x18\x0f \x01(\bR\x0ehasOlderErrors\"5\n" +
+	"\tHeldQueue\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
+	"\x04jobs\x18\x02 \x01(\x03R\x04jobs\"\x88\x02\n" +
 	"\vPollRequest\x123\n" +
 	"\x06topics\x18\x01 \x03(\x0e2\x13.corvo.v1.LiveTopicB\x06\x8a\xb5\x18\x02h\x14R\x06topics\x12 \n" +
 	"\ajob_ids\x18\x02 \x03(\tB\a\x8a\xb5\x18\x03h\xc8\x01R\x06jobIds\x12!\n" +
-	"\fallow_cached\x18\x03 \x01(\bR\vallowCached\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xe1\x04\n" +
+	"\fallow_cached\x18\x03 \x01(\bR\vallowCached\x12(\n" +
+	"\n" +
+	"held_queue\x18\x04 \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80\x04R\theldQueue\x127\n" +
+	"\vheld_offset\x18\x05 \x01(\x05B\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x00\x88\xc3@R\n" +
+	"heldOffset\x12\x1c\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x97\x05\n" +
 	"\fPollResponse\x12,\n" +
 	"\x03now\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x03now\x12%\n" +
 	"\x0eserver_version\x18\x02 \x01(\tR\rserverVersion\x12\x1b\n" +
@@ -583,7 +712,9 @@ const file_corvo_v1_live_proto_rawDesc = "" +
 	"\x06queues\x18\x06 \x03(\v2\x0f.corvo.v1.QueueR\x06queues\x12*\n" +
 	"\aworkers\x18\a \x03(\v2\x10.corvo.v1.WorkerR\aworkers\x12<\n" +
 	"\acluster\x18\b \x01(\v2\".corvo.v1.GetClusterStatusResponseR\acluster\x121\n" +
-	"\theld_jobs\x18\t \x03(\v2\x14.corvo.v1.JobSummaryR\bheldJobs\x12,\n" +
+	"\theld_jobs\x18\t \x03(\v2\x14.corvo.v1.JobSummaryR\bheldJobs\x124\n" +
+	"\vheld_queues\x18\r \x03(\v2\x13.corvo.v1.HeldQueueR\n" +
+	"heldQueues\x12,\n" +
 	"\x06errors\x18\n" +
 	" \x03(\v2\x14.corvo.v1.ErrorGroupR\x06errors\x12(\n" +
 	"\x04jobs\x18\v \x03(\v2\x14.corvo.v1.JobSummaryR\x04jobs\x12\x1c\n" +
@@ -622,41 +753,43 @@ func file_corvo_v1_live_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_live_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_corvo_v1_live_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_corvo_v1_live_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
 var file_corvo_v1_live_proto_goTypes = []any{
 	(LiveTopic)(0),                   // 0: corvo.v1.LiveTopic
 	(OptionalFeature)(0),             // 1: corvo.v1.OptionalFeature
 	(*LiveTotals)(nil),               // 2: corvo.v1.LiveTotals
-	(*PollRequest)(nil),              // 3: corvo.v1.PollRequest
-	(*PollResponse)(nil),             // 4: corvo.v1.PollResponse
-	(*timestamppb.Timestamp)(nil),    // 5: google.protobuf.Timestamp
-	(*Condition)(nil),                // 6: corvo.v1.Condition
-	(*Queue)(nil),                    // 7: corvo.v1.Queue
-	(*Worker)(nil),                   // 8: corvo.v1.Worker
-	(*GetClusterStatusResponse)(nil), // 9: corvo.v1.GetClusterStatusResponse
-	(*JobSummary)(nil),               // 10: corvo.v1.JobSummary
-	(*ErrorGroup)(nil),               // 11: corvo.v1.ErrorGroup
+	(*HeldQueue)(nil),                // 3: corvo.v1.HeldQueue
+	(*PollRequest)(nil),              // 4: corvo.v1.PollRequest
+	(*PollResponse)(nil),             // 5: corvo.v1.PollResponse
+	(*timestamppb.Timestamp)(nil),    // 6: google.protobuf.Timestamp
+	(*Condition)(nil),                // 7: corvo.v1.Condition
+	(*Queue)(nil),                    // 8: corvo.v1.Queue
+	(*Worker)(nil),                   // 9: corvo.v1.Worker
+	(*GetClusterStatusResponse)(nil), // 10: corvo.v1.GetClusterStatusResponse
+	(*JobSummary)(nil),               // 11: corvo.v1.JobSummary
+	(*ErrorGroup)(nil),               // 12: corvo.v1.ErrorGroup
 }
 var file_corvo_v1_live_proto_depIdxs = []int32{
 	1,  // 0: corvo.v1.LiveTotals.unused_features:type_name -> corvo.v1.OptionalFeature
 	0,  // 1: corvo.v1.PollRequest.topics:type_name -> corvo.v1.LiveTopic
-	5,  // 2: corvo.v1.PollResponse.now:type_name -> google.protobuf.Timestamp
+	6,  // 2: corvo.v1.PollResponse.now:type_name -> google.protobuf.Timestamp
 	2,  // 3: corvo.v1.PollResponse.totals:type_name -> corvo.v1.LiveTotals
-	6,  // 4: corvo.v1.PollResponse.conditions:type_name -> corvo.v1.Condition
-	6,  // 5: corvo.v1.PollResponse.server_conditions:type_name -> corvo.v1.Condition
-	7,  // 6: corvo.v1.PollResponse.queues:type_name -> corvo.v1.Queue
-	8,  // 7: corvo.v1.PollResponse.workers:type_name -> corvo.v1.Worker
-	9,  // 8: corvo.v1.PollResponse.cluster:type_name -> corvo.v1.GetClusterStatusResponse
-	10, // 9: corvo.v1.PollResponse.held_jobs:type_name -> corvo.v1.JobSummary
-	11, // 10: corvo.v1.PollResponse.errors:type_name -> corvo.v1.ErrorGroup
-	10, // 11: corvo.v1.PollResponse.jobs:type_name -> corvo.v1.JobSummary
-	3,  // 12: corvo.v1.LiveService.Poll:input_type -> corvo.v1.PollRequest
-	4,  // 13: corvo.v1.LiveService.Poll:output_type -> corvo.v1.PollResponse
-	13, // [13:14] is the sub-list for method output_type
-	12, // [12:13] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	7,  // 4: corvo.v1.PollResponse.conditions:type_name -> corvo.v1.Condition
+	7,  // 5: corvo.v1.PollResponse.server_conditions:type_name -> corvo.v1.Condition
+	8,  // 6: corvo.v1.PollResponse.queues:type_name -> corvo.v1.Queue
+	9,  // 7: corvo.v1.PollResponse.workers:type_name -> corvo.v1.Worker
+	10, // 8: corvo.v1.PollResponse.cluster:type_name -> corvo.v1.GetClusterStatusResponse
+	11, // 9: corvo.v1.PollResponse.held_jobs:type_name -> corvo.v1.JobSummary
+	3,  // 10: corvo.v1.PollResponse.held_queues:type_name -> corvo.v1.HeldQueue
+	12, // 11: corvo.v1.PollResponse.errors:type_name -> corvo.v1.ErrorGroup
+	11, // 12: corvo.v1.PollResponse.jobs:type_name -> corvo.v1.JobSummary
+	4,  // 13: corvo.v1.LiveService.Poll:input_type -> corvo.v1.PollRequest
+	5,  // 14: corvo.v1.LiveService.Poll:output_type -> corvo.v1.PollResponse
+	14, // [14:15] is the sub-list for method output_type
+	13, // [13:14] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_live_proto_init() }
@@ -675,7 +808,7 @@ func file_corvo_v1_live_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_live_proto_rawDesc), len(file_corvo_v1_live_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   3,
+			NumMessages:   4,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -211,6 +211,8 @@ type GetStatsRequest struct {
 	From *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
 	// The end of the period. The default is the current time.
 	To *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
+	// Also returns the exact run times of the queue's latest completed jobs. You must set `queue`.
+	RunTimes bool `protobuf:"varint,4,opt,name=run_times,json=runTimes,proto3" json:"run_times,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
 	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
 	// with `BEHIND`.
@@ -270,6 +272,13 @@ func (x *GetStatsRequest) GetTo() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *GetStatsRequest) GetRunTimes() bool {
+	if x != nil {
+		return x.RunTimes
+	}
+	return false
+}
+
 func (x *GetStatsRequest) GetMinIndex() uint64 {
 	if x != nil {
 		return x.MinIndex
@@ -288,6 +297,8 @@ type GetStatsResponse struct {
 	BoundsMs []int64 `protobuf:"varint,2,rep,packed,name=bounds_ms,json=boundsMs,proto3" json:"bounds_ms,omitempty"`
 	// The age of the queue's oldest pending job in milliseconds, or 0 if no job is pending.
 	OldestPendingMs int64 `protobuf:"varint,3,opt,name=oldest_pending_ms,json=oldestPendingMs,proto3" json:"oldest_pending_ms,omitempty"`
+	// The run times, if you asked for them. They are not set while the search index is unavailable.
+	RunTimes *RunTimes `protobuf:"bytes,4,opt,name=run_times,json=runTimes,proto3" json:"run_times,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -345,9 +356,80 @@ func (x *GetStatsResponse) GetOldestPendingMs() int64 {
 	return 0
 }
 
+func (x *GetStatsResponse) GetRunTimes() *RunTimes {
+	if x != nil {
+		return x.RunTimes
+	}
+	return nil
+}
+
 func (x *GetStatsResponse) GetLogIndex() uint64 {
 	if x != nil {
 		return x.LogIndex
+	}
+	return 0
+}
+
+// How long the last attempts of a queue's latest completed jobs ran, whatever the requested period.
+type RunTimes struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of jobs that were measured, up to 1,000.
+	Jobs int32 `protobuf:"varint,1,opt,name=jobs,proto3" json:"jobs,omitempty"`
+	// The median, in milliseconds.
+	MedianMs int64 `protobuf:"varint,2,opt,name=median_ms,json=medianMs,proto3" json:"median_ms,omitempty"`
+	// The 95th percentile, in milliseconds.
+	P95Ms         int64 `protobuf:"varint,3,opt,name=p95_ms,json=p95Ms,proto3" json:"p95_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RunTimes) Reset() {
+	*x = RunTimes{}
+	mi := &file_corvo_v1_stats_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RunTimes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RunTimes) ProtoMessage() {}
+
+func (x *RunTimes) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_stats_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RunTimes.ProtoReflect.Descriptor instead.
+func (*RunTimes) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *RunTimes) GetJobs() int32 {
+	if x != nil {
+		return x.Jobs
+	}
+	return 0
+}
+
+func (x *RunTimes) GetMedianMs() int64 {
+	if x != nil {
+		return x.MedianMs
+	}
+	return 0
+}
+
+func (x *RunTimes) GetP95Ms() int64 {
+	if x != nil {
+		return x.P95Ms
 	}
 	return 0
 }
@@ -399,7 +481,7 @@ type StatsPoint struct {
 
 func (x *StatsPoint) Reset() {
 	*x = StatsPoint{}
-	mi := &file_corvo_v1_stats_proto_msgTypes[5]
+	mi := &file_corvo_v1_stats_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -411,7 +493,7 @@ func (x *StatsPoint) String() string {
 func (*StatsPoint) ProtoMessage() {}
 
 func (x *StatsPoint) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_stats_proto_msgTypes[5]
+	mi := &file_corvo_v1_stats_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -424,7 +506,7 @@ func (x *StatsPoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsPoint.ProtoReflect.Descriptor instead.
 func (*StatsPoint) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{5}
+	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *StatsPoint) GetAt() *timestamppb.Timestamp {
@@ -560,6 +642,10 @@ type ListErrorGroupsRequest struct {
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The maximum number of groups to return, from 1 to 1,000. The default is 100.
 	Limit int32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Skips this many groups.
+	Offset int32 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
+	// Returns only the groups with these IDs, of which you can give up to 100.
+	Ids []string `protobuf:"bytes,4,rep,name=ids,proto3" json:"ids,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
 	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
 	// with `BEHIND`.
@@ -570,7 +656,7 @@ type ListErrorGroupsRequest struct {
 
 func (x *ListErrorGroupsRequest) Reset() {
 	*x = ListErrorGroupsRequest{}
-	mi := &file_corvo_v1_stats_proto_msgTypes[6]
+	mi := &file_corvo_v1_stats_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -582,7 +668,7 @@ func (x *ListErrorGroupsRequest) String() string {
 func (*ListErrorGroupsRequest) ProtoMessage() {}
 
 func (x *ListErrorGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_stats_proto_msgTypes[6]
+	mi := &file_corvo_v1_stats_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -595,7 +681,7 @@ func (x *ListErrorGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErrorGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListErrorGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{6}
+	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListErrorGroupsRequest) GetQueue() string {
@@ -610,6 +696,20 @@ func (x *ListErrorGroupsRequest) GetLimit() int32 {
 		return x.Limit
 	}
 	return 0
+}
+
+func (x *ListErrorGroupsRequest) GetOffset() int32 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *ListErrorGroupsRequest) GetIds() []string {
+	if x != nil {
+		return x.Ids
+	}
+	return nil
 }
 
 func (x *ListErrorGroupsRequest) GetMinIndex() uint64 {
@@ -634,7 +734,7 @@ type ListErrorGroupsResponse struct {
 
 func (x *ListErrorGroupsResponse) Reset() {
 	*x = ListErrorGroupsResponse{}
-	mi := &file_corvo_v1_stats_proto_msgTypes[7]
+	mi := &file_corvo_v1_stats_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -646,7 +746,7 @@ func (x *ListErrorGroupsResponse) String() string {
 func (*ListErrorGroupsResponse) ProtoMessage() {}
 
 func (x *ListErrorGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_stats_proto_msgTypes[7]
+	mi := &file_corvo_v1_stats_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -659,7 +759,7 @@ func (x *ListErrorGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErrorGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListErrorGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListErrorGroupsResponse) GetGroups() []*ErrorGroup {
@@ -726,7 +826,7 @@ type ErrorGroup struct {
 
 func (x *ErrorGroup) Reset() {
 	*x = ErrorGroup{}
-	mi := &file_corvo_v1_stats_proto_msgTypes[8]
+	mi := &file_corvo_v1_stats_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -738,7 +838,7 @@ func (x *ErrorGroup) String() string {
 func (*ErrorGroup) ProtoMessage() {}
 
 func (x *ErrorGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_stats_proto_msgTypes[8]
+	mi := &file_corvo_v1_stats_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -751,7 +851,7 @@ func (x *ErrorGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorGroup.ProtoReflect.Descriptor instead.
 func (*ErrorGroup) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ErrorGroup) GetId() string {
@@ -874,7 +974,7 @@ type CompareErrorGroupRequest struct {
 
 func (x *CompareErrorGroupRequest) Reset() {
 	*x = CompareErrorGroupRequest{}
-	mi := &file_corvo_v1_stats_proto_msgTypes[9]
+	mi := &file_corvo_v1_stats_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -886,7 +986,7 @@ func (x *CompareErrorGroupRequest) String() string {
 func (*CompareErrorGroupRequest) ProtoMessage() {}
 
 func (x *CompareErrorGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_stats_proto_msgTypes[9]
+	mi := &file_corvo_v1_stats_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -899,7 +999,7 @@ func (x *CompareErrorGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareErrorGroupRequest.ProtoReflect.Descriptor instead.
 func (*CompareErrorGroupRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CompareErrorGroupRequest) GetId() string {
@@ -934,7 +1034,7 @@ type CompareErrorGroupResponse struct {
 
 func (x *CompareErrorGroupResponse) Reset() {
 	*x = CompareErrorGroupResponse{}
-	mi := &file_corvo_v1_stats_proto_msgTypes[10]
+	mi := &file_corvo_v1_stats_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -946,7 +1046,7 @@ func (x *CompareErrorGroupResponse) String() string {
 func (*CompareErrorGroupResponse) ProtoMessage() {}
 
 func (x *CompareErrorGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_stats_proto_msgTypes[10]
+	mi := &file_corvo_v1_stats_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -959,7 +1059,7 @@ func (x *CompareErrorGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareErrorGroupResponse.ProtoReflect.Descriptor instead.
 func (*CompareErrorGroupResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CompareErrorGroupResponse) GetFacts() []*ErrorFact {
@@ -1007,7 +1107,7 @@ type ErrorFact struct {
 
 func (x *ErrorFact) Reset() {
 	*x = ErrorFact{}
-	mi := &file_corvo_v1_stats_proto_msgTypes[11]
+	mi := &file_corvo_v1_stats_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1019,7 +1119,7 @@ func (x *ErrorFact) String() string {
 func (*ErrorFact) ProtoMessage() {}
 
 func (x *ErrorFact) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_stats_proto_msgTypes[11]
+	mi := &file_corvo_v1_stats_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1032,7 +1132,7 @@ func (x *ErrorFact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorFact.ProtoReflect.Descriptor instead.
 func (*ErrorFact) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ErrorFact) GetName() string {
@@ -1084,7 +1184,7 @@ type SetErrorGroupRequest struct {
 
 func (x *SetErrorGroupRequest) Reset() {
 	*x = SetErrorGroupRequest{}
-	mi := &file_corvo_v1_stats_proto_msgTypes[12]
+	mi := &file_corvo_v1_stats_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1096,7 +1196,7 @@ func (x *SetErrorGroupRequest) String() string {
 func (*SetErrorGroupRequest) ProtoMessage() {}
 
 func (x *SetErrorGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_stats_proto_msgTypes[12]
+	mi := &file_corvo_v1_stats_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1109,7 +1209,7 @@ func (x *SetErrorGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetErrorGroupRequest.ProtoReflect.Descriptor instead.
 func (*SetErrorGroupRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SetErrorGroupRequest) GetId() string {
@@ -1158,7 +1258,7 @@ type SetErrorGroupResponse struct {
 
 func (x *SetErrorGroupResponse) Reset() {
 	*x = SetErrorGroupResponse{}
-	mi := &file_corvo_v1_stats_proto_msgTypes[13]
+	mi := &file_corvo_v1_stats_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1170,7 +1270,7 @@ func (x *SetErrorGroupResponse) String() string {
 func (*SetErrorGroupResponse) ProtoMessage() {}
 
 func (x *SetErrorGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_stats_proto_msgTypes[13]
+	mi := &file_corvo_v1_stats_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1183,7 +1283,7 @@ func (x *SetErrorGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetErrorGroupResponse.ProtoReflect.Descriptor instead.
 func (*SetErrorGroupResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SetErrorGroupResponse) GetStatus() string {
@@ -1207,19 +1307,27 @@ const file_corvo_v1_stats_proto_rawDesc = "" +
 	"\x06minute\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06minute\x12\"\n" +
 	"\benqueued\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\benqueued\x12$\n" +
 	"\tcompleted\x18\x03 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\tcompleted\x12\x1e\n" +
-	"\x06failed\x18\x04 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x06failed\"\xa9\x01\n" +
+	"\x06failed\x18\x04 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x06failed\"\xc6\x01\n" +
 	"\x0fGetStatsRequest\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12.\n" +
 	"\x04from\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
-	"\x02to\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xc7\x01\n" +
+	"\x02to\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12\x1b\n" +
+	"\trun_times\x18\x04 \x01(\bR\brunTimes\x12\x1c\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xf8\x01\n" +
 	"\x10GetStatsResponse\x124\n" +
 	"\x06points\x18\x01 \x03(\v2\x14.corvo.v1.StatsPointB\x06\x8a\xb5\x18\x02\x18\x01R\x06points\x12'\n" +
 	"\tbounds_ms\x18\x02 \x03(\x03B\n" +
 	"\x8a\xb5\x18\x06\x18\x012\x02msR\bboundsMs\x126\n" +
 	"\x11oldest_pending_ms\x18\x03 \x01(\x03B\n" +
-	"\x8a\xb5\x18\x06\x18\x012\x02msR\x0foldestPendingMs\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xae\x04\n" +
+	"\x8a\xb5\x18\x06\x18\x012\x02msR\x0foldestPendingMs\x12/\n" +
+	"\trun_times\x18\x04 \x01(\v2\x12.corvo.v1.RunTimesR\brunTimes\x12\x1c\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"r\n" +
+	"\bRunTimes\x12\x1a\n" +
+	"\x04jobs\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12'\n" +
+	"\tmedian_ms\x18\x02 \x01(\x03B\n" +
+	"\x8a\xb5\x18\x06\x18\x012\x02msR\bmedianMs\x12!\n" +
+	"\x06p95_ms\x18\x03 \x01(\x03B\n" +
+	"\x8a\xb5\x18\x06\x18\x012\x02msR\x05p95Ms\"\xae\x04\n" +
 	"\n" +
 	"StatsPoint\x122\n" +
 	"\x02at\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\x18\x01R\x02at\x12#\n" +
@@ -1240,10 +1348,12 @@ const file_corvo_v1_stats_proto_rawDesc = "" +
 	"\frolling_back\x18\x11 \x01(\x03R\vrollingBack\x12\x16\n" +
 	"\x06parked\x18\x12 \x01(\x03R\x06parked\x12\x12\n" +
 	"\x04wait\x18\x0e \x03(\x03R\x04wait\x12\x10\n" +
-	"\x03run\x18\x0f \x03(\x03R\x03run\"j\n" +
+	"\x03run\x18\x0f \x03(\x03R\x03run\"\xad\x01\n" +
 	"\x16ListErrorGroupsRequest\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
-	"\x05limit\x18\x02 \x01(\x05R\x05limit\x12\x1c\n" +
+	"\x05limit\x18\x02 \x01(\x05R\x05limit\x12%\n" +
+	"\x06offset\x18\x03 \x01(\x05B\r\x8a\xb5\x18\tq\x00\x00\x00\x00\x00\x00\x00\x00R\x06offset\x12\x1a\n" +
+	"\x03ids\x18\x04 \x03(\tB\b\x8a\xb5\x18\x04@\x01hdR\x03ids\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x8b\x01\n" +
 	"\x17ListErrorGroupsResponse\x124\n" +
 	"\x06groups\x18\x01 \x03(\v2\x14.corvo.v1.ErrorGroupB\x06\x8a\xb5\x18\x02\x18\x01R\x06groups\x12\x1c\n" +
@@ -1315,51 +1425,53 @@ func file_corvo_v1_stats_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_stats_proto_rawDescData
 }
 
-var file_corvo_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_corvo_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_corvo_v1_stats_proto_goTypes = []any{
 	(*GetThroughputRequest)(nil),      // 0: corvo.v1.GetThroughputRequest
 	(*GetThroughputResponse)(nil),     // 1: corvo.v1.GetThroughputResponse
 	(*ThroughputMinute)(nil),          // 2: corvo.v1.ThroughputMinute
 	(*GetStatsRequest)(nil),           // 3: corvo.v1.GetStatsRequest
 	(*GetStatsResponse)(nil),          // 4: corvo.v1.GetStatsResponse
-	(*StatsPoint)(nil),                // 5: corvo.v1.StatsPoint
-	(*ListErrorGroupsRequest)(nil),    // 6: corvo.v1.ListErrorGroupsRequest
-	(*ListErrorGroupsResponse)(nil),   // 7: corvo.v1.ListErrorGroupsResponse
-	(*ErrorGroup)(nil),                // 8: corvo.v1.ErrorGroup
-	(*CompareErrorGroupRequest)(nil),  // 9: corvo.v1.CompareErrorGroupRequest
-	(*CompareErrorGroupResponse)(nil), // 10: corvo.v1.CompareErrorGroupResponse
-	(*ErrorFact)(nil),                 // 11: corvo.v1.ErrorFact
-	(*SetErrorGroupRequest)(nil),      // 12: corvo.v1.SetErrorGroupRequest
-	(*SetErrorGroupResponse)(nil),     // 13: corvo.v1.SetErrorGroupResponse
-	(*timestamppb.Timestamp)(nil),     // 14: google.protobuf.Timestamp
-	(FailureKind)(0),                  // 15: corvo.v1.FailureKind
+	(*RunTimes)(nil),                  // 5: corvo.v1.RunTimes
+	(*StatsPoint)(nil),                // 6: corvo.v1.StatsPoint
+	(*ListErrorGroupsRequest)(nil),    // 7: corvo.v1.ListErrorGroupsRequest
+	(*ListErrorGroupsResponse)(nil),   // 8: corvo.v1.ListErrorGroupsResponse
+	(*ErrorGroup)(nil),                // 9: corvo.v1.ErrorGroup
+	(*CompareErrorGroupRequest)(nil),  // 10: corvo.v1.CompareErrorGroupRequest
+	(*CompareErrorGroupResponse)(nil), // 11: corvo.v1.CompareErrorGroupResponse
+	(*ErrorFact)(nil),                 // 12: corvo.v1.ErrorFact
+	(*SetErrorGroupRequest)(nil),      // 13: corvo.v1.SetErrorGroupRequest
+	(*SetErrorGroupResponse)(nil),     // 14: corvo.v1.SetErrorGroupResponse
+	(*timestamppb.Timestamp)(nil),     // 15: google.protobuf.Timestamp
+	(FailureKind)(0),                  // 16: corvo.v1.FailureKind
 }
 var file_corvo_v1_stats_proto_depIdxs = []int32{
 	2,  // 0: corvo.v1.GetThroughputResponse.minutes:type_name -> corvo.v1.ThroughputMinute
-	14, // 1: corvo.v1.GetStatsRequest.from:type_name -> google.protobuf.Timestamp
-	14, // 2: corvo.v1.GetStatsRequest.to:type_name -> google.protobuf.Timestamp
-	5,  // 3: corvo.v1.GetStatsResponse.points:type_name -> corvo.v1.StatsPoint
-	14, // 4: corvo.v1.StatsPoint.at:type_name -> google.protobuf.Timestamp
-	8,  // 5: corvo.v1.ListErrorGroupsResponse.groups:type_name -> corvo.v1.ErrorGroup
-	14, // 6: corvo.v1.ErrorGroup.first_at:type_name -> google.protobuf.Timestamp
-	14, // 7: corvo.v1.ErrorGroup.last_at:type_name -> google.protobuf.Timestamp
-	15, // 8: corvo.v1.ErrorGroup.kind:type_name -> corvo.v1.FailureKind
-	11, // 9: corvo.v1.CompareErrorGroupResponse.facts:type_name -> corvo.v1.ErrorFact
-	0,  // 10: corvo.v1.StatsService.GetThroughput:input_type -> corvo.v1.GetThroughputRequest
-	3,  // 11: corvo.v1.StatsService.GetStats:input_type -> corvo.v1.GetStatsRequest
-	6,  // 12: corvo.v1.StatsService.ListErrorGroups:input_type -> corvo.v1.ListErrorGroupsRequest
-	9,  // 13: corvo.v1.StatsService.CompareErrorGroup:input_type -> corvo.v1.CompareErrorGroupRequest
-	12, // 14: corvo.v1.StatsService.SetErrorGroup:input_type -> corvo.v1.SetErrorGroupRequest
-	1,  // 15: corvo.v1.StatsService.GetThroughput:output_type -> corvo.v1.GetThroughputResponse
-	4,  // 16: corvo.v1.StatsService.GetStats:output_type -> corvo.v1.GetStatsResponse
-	7,  // 17: corvo.v1.StatsService.ListErrorGroups:output_type -> corvo.v1.ListErrorGroupsResponse
-	10, // 18: corvo.v1.StatsService.CompareErrorGroup:output_type -> corvo.v1.CompareErrorGroupResponse
-	13, // 19: corvo.v1.StatsService.SetErrorGroup:output_type -> corvo.v1.SetErrorGroupResponse
-	15, // [15:20] is the sub-list for method output_type
-	10, // [10:15] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	15, // 1: corvo.v1.GetStatsRequest.from:type_name -> google.protobuf.Timestamp
+	15, // 2: corvo.v1.GetStatsRequest.to:type_name -> google.protobuf.Timestamp
+	6,  // 3: corvo.v1.GetStatsResponse.points:type_name -> corvo.v1.StatsPoint
+	5,  // 4: corvo.v1.GetStatsResponse.run_times:type_name -> corvo.v1.RunTimes
+	15, // 5: corvo.v1.StatsPoint.at:type_name -> google.protobuf.Timestamp
+	9,  // 6: corvo.v1.ListErrorGroupsResponse.groups:type_name -> corvo.v1.ErrorGroup
+	15, // 7: corvo.v1.ErrorGroup.first_at:type_name -> google.protobuf.Timestamp
+	15, // 8: corvo.v1.ErrorGroup.last_at:type_name -> google.protobuf.Timestamp
+	16, // 9: corvo.v1.ErrorGroup.kind:type_name -> corvo.v1.FailureKind
+	12, // 10: corvo.v1.CompareErrorGroupResponse.facts:type_name -> corvo.v1.ErrorFact
+	0,  // 11: corvo.v1.StatsService.GetThroughput:input_type -> corvo.v1.GetThroughputRequest
+	3,  // 12: corvo.v1.StatsService.GetStats:input_type -> corvo.v1.GetStatsRequest
+	7,  // 13: corvo.v1.StatsService.ListErrorGroups:input_type -> corvo.v1.ListErrorGroupsRequest
+	10, // 14: corvo.v1.StatsService.CompareErrorGroup:input_type -> corvo.v1.CompareErrorGroupRequest
+	13, // 15: corvo.v1.StatsService.SetErrorGroup:input_type -> corvo.v1.SetErrorGroupRequest
+	1,  // 16: corvo.v1.StatsService.GetThroughput:output_type -> corvo.v1.GetThroughputResponse
+	4,  // 17: corvo.v1.StatsService.GetStats:output_type -> corvo.v1.GetStatsResponse
+	8,  // 18: corvo.v1.StatsService.ListErrorGroups:output_type -> corvo.v1.ListErrorGroupsResponse
+	11, // 19: corvo.v1.StatsService.CompareErrorGroup:output_type -> corvo.v1.CompareErrorGroupResponse
+	14, // 20: corvo.v1.StatsService.SetErrorGroup:output_type -> corvo.v1.SetErrorGroupResponse
+	16, // [16:21] is the sub-list for method output_type
+	11, // [11:16] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_stats_proto_init() }
@@ -1368,14 +1480,14 @@ func file_corvo_v1_stats_proto_init() {
 		return
 	}
 	file_corvo_v1_job_proto_init()
-	file_corvo_v1_stats_proto_msgTypes[12].OneofWrappers = []any{}
+	file_corvo_v1_stats_proto_msgTypes[13].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_stats_proto_rawDesc), len(file_corvo_v1_stats_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   14,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

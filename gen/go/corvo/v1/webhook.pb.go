@@ -69,7 +69,9 @@ type Webhook struct {
 	Gone bool `protobuf:"varint,17,opt,name=gone,proto3" json:"gone,omitempty"`
 	// Set while the webhook is backing off, because its endpoint keeps failing or has sent `Retry-After`. Corvo sends
 	// nothing before this time, and then one event at a time until the endpoint accepts one.
-	BackoffUntil  *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=backoff_until,json=backoffUntil,proto3" json:"backoff_until,omitempty"`
+	BackoffUntil *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=backoff_until,json=backoffUntil,proto3" json:"backoff_until,omitempty"`
+	// True while an event that has failed at least once is still waiting to be delivered.
+	Failing       bool `protobuf:"varint,265,opt,name=failing,proto3" json:"failing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -228,6 +230,13 @@ func (x *Webhook) GetBackoffUntil() *timestamppb.Timestamp {
 		return x.BackoffUntil
 	}
 	return nil
+}
+
+func (x *Webhook) GetFailing() bool {
+	if x != nil {
+		return x.Failing
+	}
+	return false
 }
 
 // The parameters of `ListWebhooks`.
@@ -701,6 +710,8 @@ type ListWebhookDeliveriesRequest struct {
 	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
 	// The maximum number of deliveries to return, from 1 to 1,000. The default is 100.
 	Limit int32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Skips this many deliveries, up to 10,000.
+	Offset int32 `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
 	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
 	// with `BEHIND`.
@@ -756,6 +767,13 @@ func (x *ListWebhookDeliveriesRequest) GetState() string {
 func (x *ListWebhookDeliveriesRequest) GetLimit() int32 {
 	if x != nil {
 		return x.Limit
+	}
+	return 0
+}
+
+func (x *ListWebhookDeliveriesRequest) GetOffset() int32 {
+	if x != nil {
+		return x.Offset
 	}
 	return 0
 }
@@ -1448,7 +1466,7 @@ var File_corvo_v1_webhook_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\n" +
-	"\x16corvo/v1/webhook.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb8\x05\n" +
+	"\x16corvo/v1/webhook.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd3\x05\n" +
 	"\aWebhook\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x18\n" +
 	"\x03url\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x03url\x12\x1e\n" +
@@ -1472,7 +1490,8 @@ const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\adropped\x18\x0f \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\adropped\x12$\n" +
 	"\tnamespace\x18\x10 \x01(\tB\x06\x8a\xb5\x18\x02@\x06R\tnamespace\x12\x12\n" +
 	"\x04gone\x18\x11 \x01(\bR\x04gone\x12?\n" +
-	"\rbackoff_until\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\fbackoffUntil\"3\n" +
+	"\rbackoff_until\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\fbackoffUntil\x12\x19\n" +
+	"\afailing\x18\x89\x02 \x01(\bR\afailing\"3\n" +
 	"\x13ListWebhooksRequest\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"s\n" +
 	"\x14ListWebhooksResponse\x125\n" +
@@ -1512,11 +1531,12 @@ const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
 	"\x15DeleteWebhookResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x18\n" +
-	"\x02id\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x04R\x02id\"\x97\x01\n" +
+	"\x02id\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x04R\x02id\"\xc7\x01\n" +
 	"\x1cListWebhookDeliveriesRequest\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x04R\x02id\x12+\n" +
 	"\x05state\x18\x02 \x01(\tB\x15\x8a\xb5\x18\x11\x8a\x01\apending\x8a\x01\x04deadR\x05state\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\x05R\x05limit\x12\x1c\n" +
+	"\x05limit\x18\x03 \x01(\x05R\x05limit\x12.\n" +
+	"\x06offset\x18\x04 \x01(\x05B\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x00\x88\xc3@R\x06offset\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x83\x03\n" +
 	"\x0fWebhookDelivery\x12!\n" +
 	"\bevent_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\aeventId\x12\x18\n" +

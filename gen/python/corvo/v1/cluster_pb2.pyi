@@ -402,7 +402,7 @@ class ListWorkersResponse(_message.Message):
     def __init__(self, workers: _Optional[_Iterable[_Union[Worker, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class Worker(_message.Message):
-    __slots__ = ("id", "hostname", "queues", "last_heartbeat", "started_at", "active", "sdk", "sdk_version", "slots", "order", "capabilities", "version", "job_ids", "patterns")
+    __slots__ = ("id", "hostname", "queues", "last_heartbeat", "started_at", "active", "sdk", "sdk_version", "slots", "order", "capabilities", "version", "job_ids", "patterns", "offline")
     ID_FIELD_NUMBER: _ClassVar[int]
     HOSTNAME_FIELD_NUMBER: _ClassVar[int]
     QUEUES_FIELD_NUMBER: _ClassVar[int]
@@ -417,6 +417,7 @@ class Worker(_message.Message):
     VERSION_FIELD_NUMBER: _ClassVar[int]
     JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     PATTERNS_FIELD_NUMBER: _ClassVar[int]
+    OFFLINE_FIELD_NUMBER: _ClassVar[int]
     id: str
     hostname: str
     queues: str
@@ -431,7 +432,8 @@ class Worker(_message.Message):
     version: str
     job_ids: _containers.RepeatedScalarFieldContainer[str]
     patterns: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, id: _Optional[str] = ..., hostname: _Optional[str] = ..., queues: _Optional[str] = ..., last_heartbeat: _Optional[str] = ..., started_at: _Optional[str] = ..., active: _Optional[int] = ..., sdk: _Optional[str] = ..., sdk_version: _Optional[str] = ..., slots: _Optional[int] = ..., order: _Optional[str] = ..., capabilities: _Optional[_Iterable[str]] = ..., version: _Optional[str] = ..., job_ids: _Optional[_Iterable[str]] = ..., patterns: _Optional[_Iterable[str]] = ...) -> None: ...
+    offline: bool
+    def __init__(self, id: _Optional[str] = ..., hostname: _Optional[str] = ..., queues: _Optional[str] = ..., last_heartbeat: _Optional[str] = ..., started_at: _Optional[str] = ..., active: _Optional[int] = ..., sdk: _Optional[str] = ..., sdk_version: _Optional[str] = ..., slots: _Optional[int] = ..., order: _Optional[str] = ..., capabilities: _Optional[_Iterable[str]] = ..., version: _Optional[str] = ..., job_ids: _Optional[_Iterable[str]] = ..., patterns: _Optional[_Iterable[str]] = ..., offline: _Optional[bool] = ...) -> None: ...
 
 class QuietWorkerRequest(_message.Message):
     __slots__ = ("id", "request_id", "validate_only")

@@ -46,7 +46,7 @@ class EventService(Protocol):
     """
     async def list_events(self, request: ListEventsRequest, ctx: RequestContext[ListEventsRequest, ListEventsResponse], /) -> ListEventsResponse:
         """
-        Returns a page of stored events, oldest first.
+        Returns a page of stored events, oldest first unless you set `newest_first`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -157,7 +157,7 @@ class EventServiceClient(ConnectClient, service=EventService):
             use_get: bool = False,
         ) -> ListEventsResponse:
             """
-            Returns a page of stored events, oldest first.
+            Returns a page of stored events, oldest first unless you set `newest_first`.
             """
             ...
 
@@ -169,7 +169,7 @@ class EventServiceSync(Protocol):
     """
     def list_events(self, request: ListEventsRequest, ctx: RequestContext[ListEventsRequest, ListEventsResponse], /) -> ListEventsResponse:
         """
-        Returns a page of stored events, oldest first.
+        Returns a page of stored events, oldest first unless you set `newest_first`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -274,6 +274,6 @@ class EventServiceClientSync(ConnectClientSync, service=EventServiceSync):
             use_get: bool = False,
         ) -> ListEventsResponse:
             """
-            Returns a page of stored events, oldest first.
+            Returns a page of stored events, oldest first unless you set `newest_first`.
             """
             ...

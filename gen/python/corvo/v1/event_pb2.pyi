@@ -98,31 +98,39 @@ EVENT_TYPE_ROLLING_BACK: EventType
 EVENT_TYPE_PARKED: EventType
 
 class ListEventsRequest(_message.Message):
-    __slots__ = ("after_seq", "limit", "queues", "job_ids", "types", "min_index")
+    __slots__ = ("after_seq", "limit", "queues", "job_ids", "types", "worker_id", "newest_first", "before_seq", "min_index")
     AFTER_SEQ_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     TYPES_FIELD_NUMBER: _ClassVar[int]
+    WORKER_ID_FIELD_NUMBER: _ClassVar[int]
+    NEWEST_FIRST_FIELD_NUMBER: _ClassVar[int]
+    BEFORE_SEQ_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     after_seq: int
     limit: int
     queues: _containers.RepeatedScalarFieldContainer[str]
     job_ids: _containers.RepeatedScalarFieldContainer[str]
     types: _containers.RepeatedScalarFieldContainer[str]
+    worker_id: str
+    newest_first: bool
+    before_seq: int
     min_index: int
-    def __init__(self, after_seq: _Optional[int] = ..., limit: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., job_ids: _Optional[_Iterable[str]] = ..., types: _Optional[_Iterable[str]] = ..., min_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, after_seq: _Optional[int] = ..., limit: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., job_ids: _Optional[_Iterable[str]] = ..., types: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., newest_first: _Optional[bool] = ..., before_seq: _Optional[int] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class ListEventsResponse(_message.Message):
-    __slots__ = ("events", "next_after_seq", "first_seq", "last_seq", "log_index")
+    __slots__ = ("events", "next_after_seq", "first_seq", "last_seq", "next_before_seq", "log_index")
     EVENTS_FIELD_NUMBER: _ClassVar[int]
     NEXT_AFTER_SEQ_FIELD_NUMBER: _ClassVar[int]
     FIRST_SEQ_FIELD_NUMBER: _ClassVar[int]
     LAST_SEQ_FIELD_NUMBER: _ClassVar[int]
+    NEXT_BEFORE_SEQ_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     events: _containers.RepeatedCompositeFieldContainer[_worker_pb2.SubscribeEvent]
     next_after_seq: int
     first_seq: int
     last_seq: int
+    next_before_seq: int
     log_index: int
-    def __init__(self, events: _Optional[_Iterable[_Union[_worker_pb2.SubscribeEvent, _Mapping]]] = ..., next_after_seq: _Optional[int] = ..., first_seq: _Optional[int] = ..., last_seq: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, events: _Optional[_Iterable[_Union[_worker_pb2.SubscribeEvent, _Mapping]]] = ..., next_after_seq: _Optional[int] = ..., first_seq: _Optional[int] = ..., last_seq: _Optional[int] = ..., next_before_seq: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...

@@ -51,7 +51,7 @@ class EventServiceServicer:
     """
 
     def ListEvents(self, request, context):
-        """Returns a page of stored events, oldest first.
+        """Returns a page of stored events, oldest first unless you set `newest_first`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -54,7 +54,7 @@ OPTIONAL_FEATURE_WEBHOOKS: OptionalFeature
 OPTIONAL_FEATURE_BULK_TASKS: OptionalFeature
 
 class LiveTotals(_message.Message):
-    __slots__ = ("enqueued_per_second", "started_per_second", "completed_per_second", "failed_per_second", "pending", "active", "wait_median_ms", "wait_p95_ms", "spent_usd", "held", "open_error_groups", "unused_features")
+    __slots__ = ("enqueued_per_second", "started_per_second", "completed_per_second", "failed_per_second", "pending", "active", "wait_median_ms", "wait_p95_ms", "spent_usd", "held", "open_error_groups", "unused_features", "wait_median_is_longer", "wait_p95_is_longer", "omitted_conditions", "has_older_errors")
     ENQUEUED_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     STARTED_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     COMPLETED_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
@@ -67,6 +67,10 @@ class LiveTotals(_message.Message):
     HELD_FIELD_NUMBER: _ClassVar[int]
     OPEN_ERROR_GROUPS_FIELD_NUMBER: _ClassVar[int]
     UNUSED_FEATURES_FIELD_NUMBER: _ClassVar[int]
+    WAIT_MEDIAN_IS_LONGER_FIELD_NUMBER: _ClassVar[int]
+    WAIT_P95_IS_LONGER_FIELD_NUMBER: _ClassVar[int]
+    OMITTED_CONDITIONS_FIELD_NUMBER: _ClassVar[int]
+    HAS_OLDER_ERRORS_FIELD_NUMBER: _ClassVar[int]
     enqueued_per_second: float
     started_per_second: float
     completed_per_second: float
@@ -79,22 +83,38 @@ class LiveTotals(_message.Message):
     held: int
     open_error_groups: int
     unused_features: _containers.RepeatedScalarFieldContainer[OptionalFeature]
-    def __init__(self, enqueued_per_second: _Optional[float] = ..., started_per_second: _Optional[float] = ..., completed_per_second: _Optional[float] = ..., failed_per_second: _Optional[float] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., wait_median_ms: _Optional[int] = ..., wait_p95_ms: _Optional[int] = ..., spent_usd: _Optional[float] = ..., held: _Optional[int] = ..., open_error_groups: _Optional[int] = ..., unused_features: _Optional[_Iterable[_Union[OptionalFeature, str]]] = ...) -> None: ...
+    wait_median_is_longer: bool
+    wait_p95_is_longer: bool
+    omitted_conditions: int
+    has_older_errors: bool
+    def __init__(self, enqueued_per_second: _Optional[float] = ..., started_per_second: _Optional[float] = ..., completed_per_second: _Optional[float] = ..., failed_per_second: _Optional[float] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., wait_median_ms: _Optional[int] = ..., wait_p95_ms: _Optional[int] = ..., spent_usd: _Optional[float] = ..., held: _Optional[int] = ..., open_error_groups: _Optional[int] = ..., unused_features: _Optional[_Iterable[_Union[OptionalFeature, str]]] = ..., wait_median_is_longer: _Optional[bool] = ..., wait_p95_is_longer: _Optional[bool] = ..., omitted_conditions: _Optional[int] = ..., has_older_errors: _Optional[bool] = ...) -> None: ...
+
+class HeldQueue(_message.Message):
+    __slots__ = ("queue", "jobs")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    JOBS_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    jobs: int
+    def __init__(self, queue: _Optional[str] = ..., jobs: _Optional[int] = ...) -> None: ...
 
 class PollRequest(_message.Message):
-    __slots__ = ("topics", "job_ids", "allow_cached", "min_index")
+    __slots__ = ("topics", "job_ids", "allow_cached", "held_queue", "held_offset", "min_index")
     TOPICS_FIELD_NUMBER: _ClassVar[int]
     JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     ALLOW_CACHED_FIELD_NUMBER: _ClassVar[int]
+    HELD_QUEUE_FIELD_NUMBER: _ClassVar[int]
+    HELD_OFFSET_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     topics: _containers.RepeatedScalarFieldContainer[LiveTopic]
     job_ids: _containers.RepeatedScalarFieldContainer[str]
     allow_cached: bool
+    held_queue: str
+    held_offset: int
     min_index: int
-    def __init__(self, topics: _Optional[_Iterable[_Union[LiveTopic, str]]] = ..., job_ids: _Optional[_Iterable[str]] = ..., allow_cached: _Optional[bool] = ..., min_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, topics: _Optional[_Iterable[_Union[LiveTopic, str]]] = ..., job_ids: _Optional[_Iterable[str]] = ..., allow_cached: _Optional[bool] = ..., held_queue: _Optional[str] = ..., held_offset: _Optional[int] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class PollResponse(_message.Message):
-    __slots__ = ("now", "server_version", "leader_id", "totals", "conditions", "server_conditions", "queues", "workers", "cluster", "held_jobs", "errors", "jobs", "log_index")
+    __slots__ = ("now", "server_version", "leader_id", "totals", "conditions", "server_conditions", "queues", "workers", "cluster", "held_jobs", "held_queues", "errors", "jobs", "log_index")
     NOW_FIELD_NUMBER: _ClassVar[int]
     SERVER_VERSION_FIELD_NUMBER: _ClassVar[int]
     LEADER_ID_FIELD_NUMBER: _ClassVar[int]
@@ -105,6 +125,7 @@ class PollResponse(_message.Message):
     WORKERS_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_FIELD_NUMBER: _ClassVar[int]
     HELD_JOBS_FIELD_NUMBER: _ClassVar[int]
+    HELD_QUEUES_FIELD_NUMBER: _ClassVar[int]
     ERRORS_FIELD_NUMBER: _ClassVar[int]
     JOBS_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -118,7 +139,8 @@ class PollResponse(_message.Message):
     workers: _containers.RepeatedCompositeFieldContainer[_cluster_pb2.Worker]
     cluster: _cluster_pb2.GetClusterStatusResponse
     held_jobs: _containers.RepeatedCompositeFieldContainer[_search_pb2.JobSummary]
+    held_queues: _containers.RepeatedCompositeFieldContainer[HeldQueue]
     errors: _containers.RepeatedCompositeFieldContainer[_stats_pb2.ErrorGroup]
     jobs: _containers.RepeatedCompositeFieldContainer[_search_pb2.JobSummary]
     log_index: int
-    def __init__(self, now: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., server_version: _Optional[str] = ..., leader_id: _Optional[str] = ..., totals: _Optional[_Union[LiveTotals, _Mapping]] = ..., conditions: _Optional[_Iterable[_Union[_condition_pb2.Condition, _Mapping]]] = ..., server_conditions: _Optional[_Iterable[_Union[_condition_pb2.Condition, _Mapping]]] = ..., queues: _Optional[_Iterable[_Union[_queue_pb2.Queue, _Mapping]]] = ..., workers: _Optional[_Iterable[_Union[_cluster_pb2.Worker, _Mapping]]] = ..., cluster: _Optional[_Union[_cluster_pb2.GetClusterStatusResponse, _Mapping]] = ..., held_jobs: _Optional[_Iterable[_Union[_search_pb2.JobSummary, _Mapping]]] = ..., errors: _Optional[_Iterable[_Union[_stats_pb2.ErrorGroup, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[_search_pb2.JobSummary, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, now: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., server_version: _Optional[str] = ..., leader_id: _Optional[str] = ..., totals: _Optional[_Union[LiveTotals, _Mapping]] = ..., conditions: _Optional[_Iterable[_Union[_condition_pb2.Condition, _Mapping]]] = ..., server_conditions: _Optional[_Iterable[_Union[_condition_pb2.Condition, _Mapping]]] = ..., queues: _Optional[_Iterable[_Union[_queue_pb2.Queue, _Mapping]]] = ..., workers: _Optional[_Iterable[_Union[_cluster_pb2.Worker, _Mapping]]] = ..., cluster: _Optional[_Union[_cluster_pb2.GetClusterStatusResponse, _Mapping]] = ..., held_jobs: _Optional[_Iterable[_Union[_search_pb2.JobSummary, _Mapping]]] = ..., held_queues: _Optional[_Iterable[_Union[HeldQueue, _Mapping]]] = ..., errors: _Optional[_Iterable[_Union[_stats_pb2.ErrorGroup, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[_search_pb2.JobSummary, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...

@@ -39,27 +39,41 @@ class ThroughputMinute(_message.Message):
     def __init__(self, minute: _Optional[str] = ..., enqueued: _Optional[int] = ..., completed: _Optional[int] = ..., failed: _Optional[int] = ...) -> None: ...
 
 class GetStatsRequest(_message.Message):
-    __slots__ = ("queue", "to", "min_index")
+    __slots__ = ("queue", "to", "run_times", "min_index")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     FROM_FIELD_NUMBER: _ClassVar[int]
     TO_FIELD_NUMBER: _ClassVar[int]
+    RUN_TIMES_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     queue: str
     to: _timestamp_pb2.Timestamp
+    run_times: bool
     min_index: int
-    def __init__(self, queue: _Optional[str] = ..., to: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., min_index: _Optional[int] = ..., **kwargs) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., to: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., run_times: _Optional[bool] = ..., min_index: _Optional[int] = ..., **kwargs) -> None: ...
 
 class GetStatsResponse(_message.Message):
-    __slots__ = ("points", "bounds_ms", "oldest_pending_ms", "log_index")
+    __slots__ = ("points", "bounds_ms", "oldest_pending_ms", "run_times", "log_index")
     POINTS_FIELD_NUMBER: _ClassVar[int]
     BOUNDS_MS_FIELD_NUMBER: _ClassVar[int]
     OLDEST_PENDING_MS_FIELD_NUMBER: _ClassVar[int]
+    RUN_TIMES_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     points: _containers.RepeatedCompositeFieldContainer[StatsPoint]
     bounds_ms: _containers.RepeatedScalarFieldContainer[int]
     oldest_pending_ms: int
+    run_times: RunTimes
     log_index: int
-    def __init__(self, points: _Optional[_Iterable[_Union[StatsPoint, _Mapping]]] = ..., bounds_ms: _Optional[_Iterable[int]] = ..., oldest_pending_ms: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, points: _Optional[_Iterable[_Union[StatsPoint, _Mapping]]] = ..., bounds_ms: _Optional[_Iterable[int]] = ..., oldest_pending_ms: _Optional[int] = ..., run_times: _Optional[_Union[RunTimes, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
+
+class RunTimes(_message.Message):
+    __slots__ = ("jobs", "median_ms", "p95_ms")
+    JOBS_FIELD_NUMBER: _ClassVar[int]
+    MEDIAN_MS_FIELD_NUMBER: _ClassVar[int]
+    P95_MS_FIELD_NUMBER: _ClassVar[int]
+    jobs: int
+    median_ms: int
+    p95_ms: int
+    def __init__(self, jobs: _Optional[int] = ..., median_ms: _Optional[int] = ..., p95_ms: _Optional[int] = ...) -> None: ...
 
 class StatsPoint(_message.Message):
     __slots__ = ("at", "seconds", "enqueued", "started", "completed", "failed", "dead", "cancelled", "pending", "active", "held", "retrying", "scheduled", "waiting", "rolling_back", "parked", "wait", "run")
@@ -102,14 +116,18 @@ class StatsPoint(_message.Message):
     def __init__(self, at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., seconds: _Optional[int] = ..., enqueued: _Optional[int] = ..., started: _Optional[int] = ..., completed: _Optional[int] = ..., failed: _Optional[int] = ..., dead: _Optional[int] = ..., cancelled: _Optional[int] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., retrying: _Optional[int] = ..., scheduled: _Optional[int] = ..., waiting: _Optional[int] = ..., rolling_back: _Optional[int] = ..., parked: _Optional[int] = ..., wait: _Optional[_Iterable[int]] = ..., run: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class ListErrorGroupsRequest(_message.Message):
-    __slots__ = ("queue", "limit", "min_index")
+    __slots__ = ("queue", "limit", "offset", "ids", "min_index")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
+    OFFSET_FIELD_NUMBER: _ClassVar[int]
+    IDS_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     queue: str
     limit: int
+    offset: int
+    ids: _containers.RepeatedScalarFieldContainer[str]
     min_index: int
-    def __init__(self, queue: _Optional[str] = ..., limit: _Optional[int] = ..., min_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., limit: _Optional[int] = ..., offset: _Optional[int] = ..., ids: _Optional[_Iterable[str]] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class ListErrorGroupsResponse(_message.Message):
     __slots__ = ("groups", "total", "log_index")

@@ -580,6 +580,9 @@ export const methods = {
     {"name":"queues","kind":"text","repeated":true,"help":["Shows only events from these queues.","By default you get events from all queues."]},
     {"name":"job_ids","kind":"text","repeated":true,"help":["Shows only events about these jobs.","By default you get events about all jobs."]},
     {"name":"types","kind":"text","repeated":true,"help":["Shows only events of these types, such as completed or dead.","By default you get all types."]},
+    {"name":"worker_id","kind":"text","help":["Shows only events about this worker's attempts, such as started, completed, failed and reclaimed."]},
+    {"name":"newest_first","kind":"bool","help":["Returns the newest events first."]},
+    {"name":"before_seq","kind":"integer","help":["Shows only events with a sequence number below this value."]},
   ]},
   putLimit: {"routes":[{"verb":"PUT","path":"/api/v1/limits/{name}","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the limit, which can contain up to 64 letters, digits, dots, dashes and underscores."]},
@@ -626,10 +629,13 @@ export const methods = {
     {"name":"queue","kind":"text","help":["The queue to report on.","By default you get the totals for all queues."]},
     {"name":"from","kind":"time","help":["The start of the period.","The default is one hour ago."]},
     {"name":"to","kind":"time","help":["The end of the period.","The default is the current time."]},
+    {"name":"run_times","kind":"bool","help":["Also returns the exact run times of the queue's latest completed jobs.","You must set {queue}."]},
   ]},
   listErrorGroups: {"routes":[{"verb":"GET","path":"/api/v1/errors","hasBody":false}],"isRead":true,"rowsField":"groups","fields":[
     {"name":"queue","kind":"text","help":["Shows only the error groups of this queue.","By default you get the groups of all queues."]},
     {"name":"limit","kind":"integer","help":["The maximum number of groups to return, from 1 to 1,000.","The default is 100."]},
+    {"name":"offset","kind":"integer","min":0,"help":["Skips this many groups."]},
+    {"name":"ids","kind":"text","repeated":true,"help":["Shows only the groups with these IDs, of which you can give up to 100."]},
   ]},
   compareErrorGroup: {"routes":[{"verb":"GET","path":"/api/v1/errors/{id}/compare","hasBody":false}],"isRead":true,"rowsField":"facts","fields":[
     {"name":"id","kind":"text","required":true,"help":["The ID of the error group."]},
@@ -643,6 +649,8 @@ export const methods = {
     {"name":"topics","kind":"text","repeated":true,"words":["overview","queues","workers","cluster","inbox","errors"],"help":["The kinds of data to return."]},
     {"name":"job_ids","kind":"text","repeated":true,"help":["The IDs of up to 200 individual jobs to return."]},
     {"name":"allow_cached","kind":"bool","help":["Accepts topics that were read up to a second ago, and a cost that was added up in the last 10 seconds, even if you set {min_index}.","Set it when you poll regularly, so that all open dashboards share the work."]},
+    {"name":"held_queue","kind":"text","help":["Limits the held jobs of the topic inbox to this queue."]},
+    {"name":"held_offset","kind":"integer","min":0,"max":10000,"help":["Skips this many held jobs in the topic inbox, up to 10,000."]},
   ]},
   listNamespaces: {"routes":[{"verb":"GET","path":"/api/v1/namespaces","hasBody":false}],"isRead":true,"fields":[
   ]},
@@ -807,6 +815,7 @@ export const methods = {
     {"name":"id","kind":"text","help":["The ID of the webhook."]},
     {"name":"state","kind":"text","words":["pending","dead"],"help":["Shows only deliveries in this state.","By default you get both pending and dead deliveries."]},
     {"name":"limit","kind":"integer","help":["The maximum number of deliveries to return, from 1 to 1,000.","The default is 100."]},
+    {"name":"offset","kind":"integer","min":0,"max":10000,"help":["Skips this many deliveries, up to 10,000."]},
   ]},
   redeliverWebhook: {"routes":[{"verb":"POST","path":"/api/v1/webhooks/{id}/redeliver","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"id","kind":"text","required":true,"help":["The ID of the webhook."]},

@@ -563,6 +563,7 @@ export const ListEventsRequestRules = /*@__PURE__*/ (() => ({
   queues: { ...noRules, maxItems: 100 },
   jobIds: { ...noRules, maxItems: 100 },
   types: { ...noRules, maxItems: 100 },
+  workerId: { ...noRules, names: 1 },
 }))();
 
 export const PutLimitRequestRules = /*@__PURE__*/ (() => ({
@@ -620,6 +621,8 @@ export const GetStatsRequestRules = /*@__PURE__*/ (() => ({
 
 export const ListErrorGroupsRequestRules = /*@__PURE__*/ (() => ({
   queue: { ...noRules, names: 2 },
+  offset: { ...noRules, min: 0 },
+  ids: { ...noRules, maxItems: 100, names: 1 },
 }))();
 
 export const CompareErrorGroupRequestRules = /*@__PURE__*/ (() => ({
@@ -636,6 +639,8 @@ export const SetErrorGroupRequestRules = /*@__PURE__*/ (() => ({
 export const PollRequestRules = /*@__PURE__*/ (() => ({
   topics: { ...noRules, maxItems: 20 },
   jobIds: { ...noRules, maxItems: 200 },
+  heldQueue: { ...noRules, maxLength: 512, names: 1 },
+  heldOffset: { ...noRules, min: 0, max: 10000 },
 }))();
 
 export const CreateNamespaceRequestRules = /*@__PURE__*/ (() => ({
@@ -827,6 +832,7 @@ export const DeleteWebhookRequestRules = /*@__PURE__*/ (() => ({
 export const ListWebhookDeliveriesRequestRules = /*@__PURE__*/ (() => ({
   id: { ...noRules, names: 4 },
   state: { ...noRules, words: ["pending","dead"] },
+  offset: { ...noRules, min: 0, max: 10000 },
 }))();
 
 export const RedeliverWebhookRequestRules = /*@__PURE__*/ (() => ({

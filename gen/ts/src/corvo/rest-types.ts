@@ -394,6 +394,7 @@ export interface Worker {
   version?: string;
   job_ids?: string[];
   patterns?: string[];
+  offline?: boolean;
 }
 
 export interface QuietWorkerResponse {
@@ -951,6 +952,7 @@ export interface ListEventsResponse {
   next_after_seq: number;
   first_seq: number;
   last_seq: number;
+  next_before_seq?: number;
 }
 
 export interface Limit {
@@ -1008,6 +1010,7 @@ export interface GetStatsResponse {
   points: StatsPoint[];
   bounds_ms: number[];
   oldest_pending_ms: number;
+  run_times?: RunTimes;
   log_index?: number;
 }
 
@@ -1039,6 +1042,7 @@ export interface PollResponse {
   workers?: Worker[];
   cluster?: GetClusterStatusResponse;
   held_jobs?: JobSummary[];
+  held_queues?: HeldQueue[];
   errors?: ErrorGroup[];
   jobs?: JobSummary[];
   log_index?: number;
@@ -1241,6 +1245,7 @@ export interface Webhook {
   namespace?: string;
   gone?: boolean;
   backoff_until?: string;
+  failing?: boolean;
 }
 
 export interface SetWebhookResponse {
@@ -1729,6 +1734,12 @@ export interface StatsPoint {
   run?: number[];
 }
 
+export interface RunTimes {
+  jobs: number;
+  median_ms: number;
+  p95_ms: number;
+}
+
 export interface ErrorGroup {
   id: string;
   queue: string;
@@ -1767,6 +1778,15 @@ export interface LiveTotals {
   held?: number;
   open_error_groups?: number;
   unused_features?: string[];
+  wait_median_is_longer?: boolean;
+  wait_p95_is_longer?: boolean;
+  omitted_conditions?: number;
+  has_older_errors?: boolean;
+}
+
+export interface HeldQueue {
+  queue?: string;
+  jobs?: number;
 }
 
 export interface RateLimit {

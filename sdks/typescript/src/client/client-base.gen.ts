@@ -573,15 +573,18 @@ export class ClientBase extends WorkCalls {
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).deleteJob({ ...request, requestId }, call));
   }
 
-  /** Returns a page of stored events, oldest first. */
+  /** Returns a page of stored events, oldest first unless you set `newestFirst`. */
   async events(options: ListEventsOptions = {}): Promise<EventPage> {
-    checkOptions("events", options, { ...callOptionNames, after: true, limit: true, queues: true, jobIds: true, types: true });
+    checkOptions("events", options, { ...callOptionNames, after: true, limit: true, queues: true, jobIds: true, types: true, workerId: true, newestFirst: true, before: true });
     const request = {
       afterSeq: options.after === undefined ? undefined : BigInt(convert.checkedInteger("after", options.after, 0, 9007199254740991)),
       limit: options.limit === undefined ? undefined : convert.checkedLimit("limit", options.limit, 1000),
       queues: options.queues === undefined ? undefined : convert.checkedList("queues", options.queues).map((item) => convert.checkedType("queues", item, "string")),
       jobIds: options.jobIds === undefined ? undefined : convert.checkedList("jobIds", options.jobIds).map((item) => convert.checkedType("jobIds", item, "string")),
       types: options.types === undefined ? undefined : convert.checkedList("types", options.types).map((item) => convert.checkedWord("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "gap"])),
+      workerId: options.workerId === undefined ? undefined : convert.checkedType("workerId", options.workerId, "string"),
+      newestFirst: options.newestFirst === undefined ? undefined : convert.checkedType("newestFirst", options.newestFirst, "boolean"),
+      beforeSeq: options.before === undefined ? undefined : BigInt(convert.checkedInteger("before", options.before, 0, 9007199254740991)),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(eventPb.EventService).listEvents(request, call));
     return decodeEventPage(response);

@@ -103,6 +103,7 @@ export type {
   Retention,
   Role,
   RootCause,
+  RunTimes,
   SavedWebhook,
   SearchIndexStatus,
   ServerInfo,

@@ -565,11 +565,12 @@ export class SearchBase {
 
   /** Returns the activity of one queue or all queues over time, including how long jobs waited and ran. */
   async stats(options: GetStatsOptions = {}): Promise<Stats> {
-    checkOptions("search.stats", options, { ...callOptionNames, queue: true, since: true, until: true });
+    checkOptions("search.stats", options, { ...callOptionNames, queue: true, since: true, until: true, runTimes: true });
     const request = {
       queue: options.queue === undefined ? undefined : convert.checkedType("queue", options.queue, "string"),
       from: options.since === undefined ? undefined : timestampFromDate(convert.validDate("since", options.since)),
       to: options.until === undefined ? undefined : timestampFromDate(convert.validDate("until", options.until)),
+      runTimes: options.runTimes === undefined ? undefined : convert.checkedType("runTimes", options.runTimes, "boolean"),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(statsPb.StatsService).getStats(request, call));
     return decodeStats(response);
@@ -582,10 +583,12 @@ export class SearchBase {
    * @returns The error groups, most recent first.
    */
   async errors(options: ListErrorGroupsOptions = {}): Promise<ErrorGroup[]> {
-    checkOptions("search.errors", options, { ...callOptionNames, queue: true, limit: true });
+    checkOptions("search.errors", options, { ...callOptionNames, queue: true, limit: true, offset: true, ids: true });
     const request = {
       queue: options.queue === undefined ? undefined : convert.checkedType("queue", options.queue, "string"),
       limit: options.limit === undefined ? undefined : convert.checkedLimit("limit", options.limit, 1000),
+      offset: options.offset === undefined ? undefined : convert.checkedInteger("offset", options.offset, 0, 2147483647),
+      ids: options.ids === undefined ? undefined : convert.checkedList("ids", options.ids).map((item) => convert.checkedType("ids", item, "string")),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(statsPb.StatsService).listErrorGroups(request, call));
     return response.groups.map((item) => decodeErrorGroup(item));
@@ -1140,11 +1143,12 @@ export class Webhooks {
    * @returns The deliveries, oldest first.
    */
   async deliveries(webhookId: string, options: ListWebhookDeliveriesOptions = {}): Promise<WebhookDelivery[]> {
-    checkOptions("webhooks.deliveries", options, { ...callOptionNames, state: true, limit: true });
+    checkOptions("webhooks.deliveries", options, { ...callOptionNames, state: true, limit: true, offset: true });
     const request = {
       id: convert.checkedType("webhookId", webhookId, "string"),
       state: options.state,
       limit: options.limit === undefined ? undefined : convert.checkedLimit("limit", options.limit, 1000),
+      offset: options.offset === undefined ? undefined : convert.checkedInteger("offset", options.offset, 0, 10000),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(webhookPb.WebhookService).listWebhookDeliveries(request, call));
     return response.deliveries.map((item) => decodeWebhookDelivery(item));

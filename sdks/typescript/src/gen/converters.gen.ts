@@ -28,7 +28,7 @@ import * as convert from "../gen/conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "../core/option-names.js";
-import type { WaitCode, RemedyAction, WaitKind, ConditionKind, ConditionSeverity, JobState, FailureKind, SequenceMode, HoldKind, CancelCause, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, Explanation, WaitReason, Remedy, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, Condition, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, JobInfo, JobError, AgentPosition, Dependency, Artifact, Flow, LimitUse, Sequence, AwaitedStep, HoldInfo, JobBatch, BatchCounts, Undoing, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Children, FoundJob, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkErrorMessage, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, FoundJobs, BulkResult } from "../gen/types.gen.js";
+import type { WaitCode, RemedyAction, WaitKind, ConditionKind, ConditionSeverity, JobState, FailureKind, SequenceMode, HoldKind, CancelCause, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, Explanation, WaitReason, Remedy, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, Condition, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, JobInfo, JobError, AgentPosition, Dependency, Artifact, Flow, LimitUse, Sequence, AwaitedStep, HoldInfo, JobBatch, BatchCounts, Undoing, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Children, FoundJob, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkErrorMessage, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, RunTimes, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, FoundJobs, BulkResult } from "../gen/types.gen.js";
 
 export function decodeExplanation(message: explainPb.ExplainJobResponse): Explanation {
   return {
@@ -388,6 +388,7 @@ export function decodeWorkerInfo(message: clusterPb.Worker): WorkerInfo {
     version: message.version,
     jobIds: message.jobIds.map((item) => item),
     patterns: message.patterns.map((item) => item),
+    offline: message.offline,
   };
 }
 
@@ -1059,6 +1060,7 @@ export function decodeEventPage(message: eventPb.ListEventsResponse): EventPage 
     next: Number(message.nextAfterSeq),
     oldest: Number(message.firstSeq),
     newest: Number(message.lastSeq),
+    nextBefore: Number(message.nextBeforeSeq),
   };
 }
 
@@ -1154,6 +1156,7 @@ export function decodeStats(message: statsPb.GetStatsResponse): Stats {
     points: message.points.map((item) => decodeStatsPoint(item)),
     boundsMs: message.boundsMs.map((item) => Number(item)),
     oldestPendingMs: Number(message.oldestPendingMs),
+    runTimes: message.runTimes === undefined ? undefined : decodeRunTimes(message.runTimes),
   };
 }
 
@@ -1177,6 +1180,14 @@ export function decodeStatsPoint(message: statsPb.StatsPoint): StatsPoint {
     parked: Number(message.parked),
     wait: message.wait.map((item) => Number(item)),
     run: message.run.map((item) => Number(item)),
+  };
+}
+
+export function decodeRunTimes(message: statsPb.RunTimes): RunTimes {
+  return {
+    jobs: message.jobs,
+    medianMs: Number(message.medianMs),
+    p95Ms: Number(message.p95Ms),
   };
 }
 
@@ -1353,6 +1364,7 @@ export function decodeWebhookInfo(message: webhookPb.Webhook): WebhookInfo {
     namespace: message.namespace,
     gone: message.gone,
     backoffUntil: message.backoffUntil === undefined ? undefined : timestampDate(message.backoffUntil),
+    failing: message.failing,
   };
 }
 

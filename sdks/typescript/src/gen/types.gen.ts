@@ -528,11 +528,14 @@ export interface NodeInfo {
   url: string;
   /** The version of Corvo that the node runs, if known. */
   version: string;
-  /** True if the node has been heard from within the last 2 seconds. */
+  /**
+   * True if the node has been heard from within the last 2 seconds. Otherwise its lag, rate, round trip, sync
+   * times and clock offset are 0, and the other fields are from its last report.
+   */
   reachable: boolean;
   /**
-   * How many log entries the node is behind the leader. Only the leader reports this number, and other nodes
-   * report 0.
+   * How many log entries the node is behind the leader, which reports this number every second. It is 0 if the
+   * node is not reachable, or if there is no leader.
    */
   lag: number;
   /** The index of the last log entry that the node has applied. Nodes report it every second. */
@@ -847,6 +850,8 @@ export interface WorkerInfo {
   jobIds: string[];
   /** The patterns that the worker fetches from. `queues` includes the existing queues that match them. */
   patterns: string[];
+  /** True if the worker has made no request for a minute. It then no longer counts as a worker of its queues. */
+  offline: boolean;
 }
 
 /** The record of one iteration of an agent job. */
@@ -2140,8 +2145,8 @@ export interface BulkItemOutcome {
 /** A page of stored events. */
 export interface EventPage {
   /**
-   * The events, oldest first. If some of the events that you asked for are no longer stored, the list starts
-   * with an event of type `gap`.
+   * The events. If they are listed oldest first, and some that you asked for are no longer stored, the list
+   * starts with an event of type `gap`.
    */
   events: JobEvent[];
   /** Pass this value as `after` to get the next page. */
@@ -2150,6 +2155,8 @@ export interface EventPage {
   oldest: number;
   /** The sequence number of the newest event. */
   newest: number;
+  /** The value of `before` for the next page, if the newest events come first. It is 0 on the last page. */
+  nextBefore: number;
 }
 
 /**
@@ -2343,6 +2350,8 @@ export interface Stats {
   boundsMs: number[];
   /** The age of the queue's oldest pending job in milliseconds, or 0 if no job is pending. */
   oldestPendingMs: number;
+  /** The run times, if you asked for them. They are not set while the search index is unavailable. */
+  runTimes: RunTimes | undefined;
 }
 
 /** The activity during one interval. */
@@ -2389,6 +2398,16 @@ export interface StatsPoint {
    * `bounds_ms` gives the buckets' upper bounds in milliseconds.
    */
   run: number[];
+}
+
+/** How long the last attempts of a queue's latest completed jobs ran, whatever the requested period. */
+export interface RunTimes {
+  /** The number of jobs that were measured, up to 1,000. */
+  jobs: number;
+  /** The median, in milliseconds. */
+  medianMs: number;
+  /** The 95th percentile, in milliseconds. */
+  p95Ms: number;
 }
 
 /** The errors of one queue that have the same step, kind and type, and messages that differ only in their values. */
@@ -2731,6 +2750,8 @@ export interface WebhookInfo {
    * sends nothing before this time, and then one event at a time until the endpoint accepts one.
    */
   backoffUntil: Date | undefined;
+  /** True while an event that has failed at least once is still waiting to be delivered. */
+  failing: boolean;
 }
 
 /** A webhook that was created or updated. */
@@ -3049,6 +3070,12 @@ export interface ListEventsOptions extends CallOptions {
    * can have at most 100 items.
    */
   types?: readonly string[];
+  /** Returns only events about this worker's attempts, such as `started`, `completed`, `failed` and `reclaimed`. */
+  workerId?: string;
+  /** Returns the newest events first. To get the next page, pass the response's `next_before_seq` as `before`. */
+  newestFirst?: boolean;
+  /** Returns only events with a sequence number below this value. */
+  before?: number;
 }
 
 /** The options of `client.createJobToken`. */
@@ -3319,6 +3346,8 @@ export interface GetStatsOptions extends CallOptions {
   since?: Date;
   /** The end of the period. The default is the current time. */
   until?: Date;
+  /** Also returns the exact run times of the queue's latest completed jobs. You must set `queue`. */
+  runTimes?: boolean;
 }
 
 /** The options of `client.search.errors`. */
@@ -3327,6 +3356,10 @@ export interface ListErrorGroupsOptions extends CallOptions {
   queue?: string;
   /** The maximum number of groups to return, from 1 to 1,000. The default is 100. */
   limit?: number;
+  /** Skips this many groups. */
+  offset?: number;
+  /** Returns only the groups with these IDs, of which you can give up to 100. */
+  ids?: readonly string[];
 }
 
 /** The options of `client.search.setErrorGroup`. */
@@ -3531,6 +3564,8 @@ export interface ListWebhookDeliveriesOptions extends CallOptions {
   state?: "pending" | "dead";
   /** The maximum number of deliveries to return, from 1 to 1,000. The default is 100. */
   limit?: number;
+  /** Skips this many deliveries, up to 10,000. */
+  offset?: number;
 }
 
 /** The options of `client.webhooks.redeliver`. */

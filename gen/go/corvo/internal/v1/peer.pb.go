@@ -587,7 +587,9 @@ type PeerReport struct {
 	// See ClusterNode.continuous_backup.
 	ContinuousBackup *v1.ContinuousBackupStatus `protobuf:"bytes,35,opt,name=continuous_backup,json=continuousBackup,proto3" json:"continuous_backup,omitempty"`
 	// The conditions that only this node can see. Only the reports of shard 0 have them.
-	Conditions    []*v1.Condition `protobuf:"bytes,36,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	Conditions []*v1.Condition `protobuf:"bytes,36,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	// How many entries of this shard's log each other node lacks, by its name. Only the shard's leader reports them.
+	Lags          map[string]uint64 `protobuf:"bytes,37,rep,name=lags,proto3" json:"lags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -804,6 +806,13 @@ func (x *PeerReport) GetConditions() []*v1.Condition {
 	return nil
 }
 
+func (x *PeerReport) GetLags() map[string]uint64 {
+	if x != nil {
+		return x.Lags
+	}
+	return nil
+}
+
 // A report that has arrived.
 type PeerEcho struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -970,7 +979,8 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\x0eREASON_REMOVED\x10\x04\x12\x14\n" +
 	"\x10REASON_DUPLICATE\x10\x05\x12\x12\n" +
 	"\x0eREASON_TOO_OLD\x10\x06\x12\x13\n" +
-	"\x0fREASON_STOPPING\x10\a\"\xbd\t\n" +
+	"\x0fREASON_STOPPING\x10\a\"\xb3\n" +
+	"\n" +
 	"\n" +
 	"PeerReport\x12*\n" +
 	"\fwall_time_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\n" +
@@ -1004,7 +1014,11 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\x11continuous_backup\x18# \x01(\v2 .corvo.v1.ContinuousBackupStatusR\x10continuousBackup\x123\n" +
 	"\n" +
 	"conditions\x18$ \x03(\v2\x13.corvo.v1.ConditionR\n" +
-	"conditions\"h\n" +
+	"conditions\x12;\n" +
+	"\x04lags\x18% \x03(\v2'.corvo.internal.v1.PeerReport.LagsEntryR\x04lags\x1a7\n" +
+	"\tLagsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"h\n" +
 	"\bPeerEcho\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\x04R\x06member\x12!\n" +
 	"\asent_us\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02usR\x06sentUs\x12!\n" +
@@ -1036,7 +1050,7 @@ func file_corvo_internal_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_internal_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_corvo_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_corvo_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_corvo_internal_v1_peer_proto_goTypes = []any{
 	(PeerFrame)(0),                    // 0: corvo.internal.v1.PeerFrame
 	(PeerLane)(0),                     // 1: corvo.internal.v1.PeerLane
@@ -1048,10 +1062,11 @@ var file_corvo_internal_v1_peer_proto_goTypes = []any{
 	(*PeerEcho)(nil),                  // 7: corvo.internal.v1.PeerEcho
 	(*PeerStateHash)(nil),             // 8: corvo.internal.v1.PeerStateHash
 	nil,                               // 9: corvo.internal.v1.PeerHello.SettingsEntry
-	(*v1.ArchiveStatus)(nil),          // 10: corvo.v1.ArchiveStatus
-	(*v1.DiskForecast)(nil),           // 11: corvo.v1.DiskForecast
-	(*v1.ContinuousBackupStatus)(nil), // 12: corvo.v1.ContinuousBackupStatus
-	(*v1.Condition)(nil),              // 13: corvo.v1.Condition
+	nil,                               // 10: corvo.internal.v1.PeerReport.LagsEntry
+	(*v1.ArchiveStatus)(nil),          // 11: corvo.v1.ArchiveStatus
+	(*v1.DiskForecast)(nil),           // 12: corvo.v1.DiskForecast
+	(*v1.ContinuousBackupStatus)(nil), // 13: corvo.v1.ContinuousBackupStatus
+	(*v1.Condition)(nil),              // 14: corvo.v1.Condition
 }
 var file_corvo_internal_v1_peer_proto_depIdxs = []int32{
 	1,  // 0: corvo.internal.v1.PeerHello.lane:type_name -> corvo.internal.v1.PeerLane
@@ -1061,15 +1076,16 @@ var file_corvo_internal_v1_peer_proto_depIdxs = []int32{
 	8,  // 4: corvo.internal.v1.PeerReport.state_hashes:type_name -> corvo.internal.v1.PeerStateHash
 	4,  // 5: corvo.internal.v1.PeerReport.acknowledged:type_name -> corvo.internal.v1.PeerAcknowledged
 	7,  // 6: corvo.internal.v1.PeerReport.echoes:type_name -> corvo.internal.v1.PeerEcho
-	10, // 7: corvo.internal.v1.PeerReport.archive:type_name -> corvo.v1.ArchiveStatus
-	11, // 8: corvo.internal.v1.PeerReport.disk_forecast:type_name -> corvo.v1.DiskForecast
-	12, // 9: corvo.internal.v1.PeerReport.continuous_backup:type_name -> corvo.v1.ContinuousBackupStatus
-	13, // 10: corvo.internal.v1.PeerReport.conditions:type_name -> corvo.v1.Condition
-	11, // [11:11] is the sub-list for method output_type
-	11, // [11:11] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	11, // 7: corvo.internal.v1.PeerReport.archive:type_name -> corvo.v1.ArchiveStatus
+	12, // 8: corvo.internal.v1.PeerReport.disk_forecast:type_name -> corvo.v1.DiskForecast
+	13, // 9: corvo.internal.v1.PeerReport.continuous_backup:type_name -> corvo.v1.ContinuousBackupStatus
+	14, // 10: corvo.internal.v1.PeerReport.conditions:type_name -> corvo.v1.Condition
+	10, // 11: corvo.internal.v1.PeerReport.lags:type_name -> corvo.internal.v1.PeerReport.LagsEntry
+	12, // [12:12] is the sub-list for method output_type
+	12, // [12:12] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_peer_proto_init() }
@@ -1083,7 +1099,7 @@ func file_corvo_internal_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_peer_proto_rawDesc), len(file_corvo_internal_v1_peer_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   7,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

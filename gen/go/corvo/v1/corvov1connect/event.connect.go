@@ -41,7 +41,7 @@ const (
 
 // EventServiceClient is a client for the corvo.v1.EventService service.
 type EventServiceClient interface {
-	// Returns a page of stored events, oldest first.
+	// Returns a page of stored events, oldest first unless you set `newest_first`.
 	ListEvents(context.Context, *connect.Request[v1.ListEventsRequest]) (*connect.Response[v1.ListEventsResponse], error)
 }
 
@@ -78,7 +78,7 @@ func (c *eventServiceClient) ListEvents(ctx context.Context, req *connect.Reques
 
 // EventServiceHandler is an implementation of the corvo.v1.EventService service.
 type EventServiceHandler interface {
-	// Returns a page of stored events, oldest first.
+	// Returns a page of stored events, oldest first unless you set `newest_first`.
 	ListEvents(context.Context, *connect.Request[v1.ListEventsRequest]) (*connect.Response[v1.ListEventsResponse], error)
 }
 

@@ -34,7 +34,7 @@ const (
 // them survive a restart. To receive events as they happen, use `WorkerService.Subscribe`, or `GET /api/v1/events` for
 // server-sent events.
 type EventServiceClient interface {
-	// Returns a page of stored events, oldest first.
+	// Returns a page of stored events, oldest first unless you set `newest_first`.
 	ListEvents(ctx context.Context, in *ListEventsRequest, opts ...grpc.CallOption) (*ListEventsResponse, error)
 }
 
@@ -64,7 +64,7 @@ func (c *eventServiceClient) ListEvents(ctx context.Context, in *ListEventsReque
 // them survive a restart. To receive events as they happen, use `WorkerService.Subscribe`, or `GET /api/v1/events` for
 // server-sent events.
 type EventServiceServer interface {
-	// Returns a page of stored events, oldest first.
+	// Returns a page of stored events, oldest first unless you set `newest_first`.
 	ListEvents(context.Context, *ListEventsRequest) (*ListEventsResponse, error)
 	mustEmbedUnimplementedEventServiceServer()
 }

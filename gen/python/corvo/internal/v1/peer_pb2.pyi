@@ -116,7 +116,14 @@ class PeerGoodbye(_message.Message):
     def __init__(self, reason: _Optional[_Union[PeerGoodbye.Reason, str]] = ..., message: _Optional[str] = ...) -> None: ...
 
 class PeerReport(_message.Message):
-    __slots__ = ("wall_time_ms", "applied_index", "state_hashes", "engine_level", "engine_level_max", "disk_full", "slowest_sync_us", "acknowledged", "disk_free_bytes", "disk_bytes", "sent_us", "echoes", "snapshot_at_ms", "backup_at_ms", "sync_p99_us", "resigned", "behind", "certificate_expires_ms", "typical_sync_us", "sync_p50_us", "copied_bytes", "copy_total_bytes", "archive", "disk_forecast", "continuous_backup", "conditions")
+    __slots__ = ("wall_time_ms", "applied_index", "state_hashes", "engine_level", "engine_level_max", "disk_full", "slowest_sync_us", "acknowledged", "disk_free_bytes", "disk_bytes", "sent_us", "echoes", "snapshot_at_ms", "backup_at_ms", "sync_p99_us", "resigned", "behind", "certificate_expires_ms", "typical_sync_us", "sync_p50_us", "copied_bytes", "copy_total_bytes", "archive", "disk_forecast", "continuous_backup", "conditions", "lags")
+    class LagsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: int
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
     WALL_TIME_MS_FIELD_NUMBER: _ClassVar[int]
     APPLIED_INDEX_FIELD_NUMBER: _ClassVar[int]
     STATE_HASHES_FIELD_NUMBER: _ClassVar[int]
@@ -143,6 +150,7 @@ class PeerReport(_message.Message):
     DISK_FORECAST_FIELD_NUMBER: _ClassVar[int]
     CONTINUOUS_BACKUP_FIELD_NUMBER: _ClassVar[int]
     CONDITIONS_FIELD_NUMBER: _ClassVar[int]
+    LAGS_FIELD_NUMBER: _ClassVar[int]
     wall_time_ms: int
     applied_index: int
     state_hashes: _containers.RepeatedCompositeFieldContainer[PeerStateHash]
@@ -169,7 +177,8 @@ class PeerReport(_message.Message):
     disk_forecast: _cluster_pb2.DiskForecast
     continuous_backup: _cluster_pb2.ContinuousBackupStatus
     conditions: _containers.RepeatedCompositeFieldContainer[_condition_pb2.Condition]
-    def __init__(self, wall_time_ms: _Optional[int] = ..., applied_index: _Optional[int] = ..., state_hashes: _Optional[_Iterable[_Union[PeerStateHash, _Mapping]]] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., disk_full: _Optional[bool] = ..., slowest_sync_us: _Optional[int] = ..., acknowledged: _Optional[_Iterable[_Union[PeerAcknowledged, _Mapping]]] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., sent_us: _Optional[int] = ..., echoes: _Optional[_Iterable[_Union[PeerEcho, _Mapping]]] = ..., snapshot_at_ms: _Optional[int] = ..., backup_at_ms: _Optional[int] = ..., sync_p99_us: _Optional[int] = ..., resigned: _Optional[bool] = ..., behind: _Optional[bool] = ..., certificate_expires_ms: _Optional[int] = ..., typical_sync_us: _Optional[int] = ..., sync_p50_us: _Optional[int] = ..., copied_bytes: _Optional[int] = ..., copy_total_bytes: _Optional[int] = ..., archive: _Optional[_Union[_cluster_pb2.ArchiveStatus, _Mapping]] = ..., disk_forecast: _Optional[_Union[_cluster_pb2.DiskForecast, _Mapping]] = ..., continuous_backup: _Optional[_Union[_cluster_pb2.ContinuousBackupStatus, _Mapping]] = ..., conditions: _Optional[_Iterable[_Union[_condition_pb2.Condition, _Mapping]]] = ...) -> None: ...
+    lags: _containers.ScalarMap[str, int]
+    def __init__(self, wall_time_ms: _Optional[int] = ..., applied_index: _Optional[int] = ..., state_hashes: _Optional[_Iterable[_Union[PeerStateHash, _Mapping]]] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., disk_full: _Optional[bool] = ..., slowest_sync_us: _Optional[int] = ..., acknowledged: _Optional[_Iterable[_Union[PeerAcknowledged, _Mapping]]] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., sent_us: _Optional[int] = ..., echoes: _Optional[_Iterable[_Union[PeerEcho, _Mapping]]] = ..., snapshot_at_ms: _Optional[int] = ..., backup_at_ms: _Optional[int] = ..., sync_p99_us: _Optional[int] = ..., resigned: _Optional[bool] = ..., behind: _Optional[bool] = ..., certificate_expires_ms: _Optional[int] = ..., typical_sync_us: _Optional[int] = ..., sync_p50_us: _Optional[int] = ..., copied_bytes: _Optional[int] = ..., copy_total_bytes: _Optional[int] = ..., archive: _Optional[_Union[_cluster_pb2.ArchiveStatus, _Mapping]] = ..., disk_forecast: _Optional[_Union[_cluster_pb2.DiskForecast, _Mapping]] = ..., continuous_backup: _Optional[_Union[_cluster_pb2.ContinuousBackupStatus, _Mapping]] = ..., conditions: _Optional[_Iterable[_Union[_condition_pb2.Condition, _Mapping]]] = ..., lags: _Optional[_Mapping[str, int]] = ...) -> None: ...
 
 class PeerEcho(_message.Message):
     __slots__ = ("member", "sent_us", "held_us")

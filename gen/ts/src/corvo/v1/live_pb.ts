@@ -26,7 +26,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/live.proto.
  */
 export const file_corvo_v1_live: GenFile = /*@__PURE__*/
-  fileDesc("ChNjb3J2by92MS9saXZlLnByb3RvEghjb3J2by52MSLRAgoKTGl2ZVRvdGFscxIbChNlbnF1ZXVlZF9wZXJfc2Vjb25kGAEgASgBEhoKEnN0YXJ0ZWRfcGVyX3NlY29uZBgCIAEoARIcChRjb21wbGV0ZWRfcGVyX3NlY29uZBgDIAEoARIZChFmYWlsZWRfcGVyX3NlY29uZBgEIAEoARIPCgdwZW5kaW5nGAUgASgDEg4KBmFjdGl2ZRgGIAEoAxIgCg53YWl0X21lZGlhbl9tcxgHIAEoA0IIirUYBDICbXMSHQoLd2FpdF9wOTVfbXMYCCABKANCCIq1GAQyAm1zEhEKCXNwZW50X3VzZBgJIAEoARIMCgRoZWxkGAogASgDEhkKEW9wZW5fZXJyb3JfZ3JvdXBzGAsgASgDEjMKD3VudXNlZF9mZWF0dXJlcxidAiADKA4yGS5jb3J2by52MS5PcHRpb25hbEZlYXR1cmUifgoLUG9sbFJlcXVlc3QSKwoGdG9waWNzGAEgAygOMhMuY29ydm8udjEuTGl2ZVRvcGljQgaKtRgCaBQSGAoHam9iX2lkcxgCIAMoCUIHirUYA2jIARIUCgxhbGxvd19jYWNoZWQYAyABKAgSEgoJbWluX2luZGV4GL8BIAEoBCLhAwoMUG9sbFJlc3BvbnNlEicKA25vdxgBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFgoOc2VydmVyX3ZlcnNpb24YAiABKAkSEQoJbGVhZGVyX2lkGAMgASgJEiQKBnRvdGFscxgEIAEoCzIULmNvcnZvLnYxLkxpdmVUb3RhbHMSJwoKY29uZGl0aW9ucxgFIAMoCzITLmNvcnZvLnYxLkNvbmRpdGlvbhIuChFzZXJ2ZXJfY29uZGl0aW9ucxgMIAMoCzITLmNvcnZvLnYxLkNvbmRpdGlvbhIfCgZxdWV1ZXMYBiADKAsyDy5jb3J2by52MS5RdWV1ZRIhCgd3b3JrZXJzGAcgAygLMhAuY29ydm8udjEuV29ya2VyEjMKB2NsdXN0ZXIYCCABKAsyIi5jb3J2by52MS5HZXRDbHVzdGVyU3RhdHVzUmVzcG9uc2USJwoJaGVsZF9qb2JzGAkgAygLMhQuY29ydm8udjEuSm9iU3VtbWFyeRIkCgZlcnJvcnMYCiADKAsyFC5jb3J2by52MS5FcnJvckdyb3VwEiIKBGpvYnMYCyADKAsyFC5jb3J2by52MS5Kb2JTdW1tYXJ5EhIKCWxvZ19pbmRleBjAASABKAQqtAEKCUxpdmVUb3BpYxIaChZMSVZFX1RPUElDX1VOU1BFQ0lGSUVEEAASFwoTTElWRV9UT1BJQ19PVkVSVklFVxABEhUKEUxJVkVfVE9QSUNfUVVFVUVTEAISFgoSTElWRV9UT1BJQ19XT1JLRVJTEAMSFgoSTElWRV9UT1BJQ19DTFVTVEVSEAQSFAoQTElWRV9UT1BJQ19JTkJPWBAFEhUKEUxJVkVfVE9QSUNfRVJST1JTEAYqiQIKD09wdGlvbmFsRmVhdHVyZRIgChxPUFRJT05BTF9GRUFUVVJFX1VOU1BFQ0lGSUVEEAASHgoaT1BUSU9OQUxfRkVBVFVSRV9XT1JLRkxPV1MQARIcChhPUFRJT05BTF9GRUFUVVJFX0JBVENIRVMQAhIeChpPUFRJT05BTF9GRUFUVVJFX1NDSEVEVUxFUxADEhsKF09QVElPTkFMX0ZFQVRVUkVfTElNSVRTEAQSGQoVT1BUSU9OQUxfRkVBVFVSRV9DT1NUEAUSHQoZT1BUSU9OQUxfRkVBVFVSRV9XRUJIT09LUxAGEh8KG09QVElPTkFMX0ZFQVRVUkVfQlVMS19UQVNLUxAHMowBCgtMaXZlU2VydmljZRJ9CgRQb2xsEhUuY29ydm8udjEuUG9sbFJlcXVlc3QaFi5jb3J2by52MS5Qb2xsUmVzcG9uc2UiRpACAZK1GBQyEFZBTElEQVRJT05fRVJST1JAAaK1GBAKBGxpdmUSBHJlYWQYAyAEgtPkkwIROgEqIgwvYXBpL3YxL2xpdmVCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_cluster, file_corvo_v1_condition, file_corvo_v1_queue, file_corvo_v1_search, file_corvo_v1_stats, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChNjb3J2by92MS9saXZlLnByb3RvEghjb3J2by52MSLCAwoKTGl2ZVRvdGFscxIbChNlbnF1ZXVlZF9wZXJfc2Vjb25kGAEgASgBEhoKEnN0YXJ0ZWRfcGVyX3NlY29uZBgCIAEoARIcChRjb21wbGV0ZWRfcGVyX3NlY29uZBgDIAEoARIZChFmYWlsZWRfcGVyX3NlY29uZBgEIAEoARIPCgdwZW5kaW5nGAUgASgDEg4KBmFjdGl2ZRgGIAEoAxIgCg53YWl0X21lZGlhbl9tcxgHIAEoA0IIirUYBDICbXMSHQoLd2FpdF9wOTVfbXMYCCABKANCCIq1GAQyAm1zEhEKCXNwZW50X3VzZBgJIAEoARIMCgRoZWxkGAogASgDEhkKEW9wZW5fZXJyb3JfZ3JvdXBzGAsgASgDEjMKD3VudXNlZF9mZWF0dXJlcxidAiADKA4yGS5jb3J2by52MS5PcHRpb25hbEZlYXR1cmUSHQoVd2FpdF9tZWRpYW5faXNfbG9uZ2VyGAwgASgIEhoKEndhaXRfcDk1X2lzX2xvbmdlchgNIAEoCBIaChJvbWl0dGVkX2NvbmRpdGlvbnMYDiABKAUSGAoQaGFzX29sZGVyX2Vycm9ycxgPIAEoCCIoCglIZWxkUXVldWUSDQoFcXVldWUYASABKAkSDAoEam9icxgCIAEoAyLKAQoLUG9sbFJlcXVlc3QSKwoGdG9waWNzGAEgAygOMhMuY29ydm8udjEuTGl2ZVRvcGljQgaKtRgCaBQSGAoHam9iX2lkcxgCIAMoCUIHirUYA2jIARIUCgxhbGxvd19jYWNoZWQYAyABKAgSHQoKaGVsZF9xdWV1ZRgEIAEoCUIJirUYBUABYIAEEisKC2hlbGRfb2Zmc2V0GAUgASgFQhaKtRgScQAAAAAAAAAAeQAAAAAAiMNAEhIKCW1pbl9pbmRleBi/ASABKAQiiwQKDFBvbGxSZXNwb25zZRInCgNub3cYASABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhYKDnNlcnZlcl92ZXJzaW9uGAIgASgJEhEKCWxlYWRlcl9pZBgDIAEoCRIkCgZ0b3RhbHMYBCABKAsyFC5jb3J2by52MS5MaXZlVG90YWxzEicKCmNvbmRpdGlvbnMYBSADKAsyEy5jb3J2by52MS5Db25kaXRpb24SLgoRc2VydmVyX2NvbmRpdGlvbnMYDCADKAsyEy5jb3J2by52MS5Db25kaXRpb24SHwoGcXVldWVzGAYgAygLMg8uY29ydm8udjEuUXVldWUSIQoHd29ya2VycxgHIAMoCzIQLmNvcnZvLnYxLldvcmtlchIzCgdjbHVzdGVyGAggASgLMiIuY29ydm8udjEuR2V0Q2x1c3RlclN0YXR1c1Jlc3BvbnNlEicKCWhlbGRfam9icxgJIAMoCzIULmNvcnZvLnYxLkpvYlN1bW1hcnkSKAoLaGVsZF9xdWV1ZXMYDSADKAsyEy5jb3J2by52MS5IZWxkUXVldWUSJAoGZXJyb3JzGAogAygLMhQuY29ydm8udjEuRXJyb3JHcm91cBIiCgRqb2JzGAsgAygLMhQuY29ydm8udjEuSm9iU3VtbWFyeRISCglsb2dfaW5kZXgYwAEgASgEKrQBCglMaXZlVG9waWMSGgoWTElWRV9UT1BJQ19VTlNQRUNJRklFRBAAEhcKE0xJVkVfVE9QSUNfT1ZFUlZJRVcQARIVChFMSVZFX1RPUElDX1FVRVVFUxACEhYKEkxJVkVfVE9QSUNfV09SS0VSUxADEhYKEkxJVkVfVE9QSUNfQ0xVU1RFUhAEEhQKEExJVkVfVE9QSUNfSU5CT1gQBRIVChFMSVZFX1RPUElDX0VSUk9SUxAGKokCCg9PcHRpb25hbEZlYXR1cmUSIAocT1BUSU9OQUxfRkVBVFVSRV9VTlNQRUNJRklFRBAAEh4KGk9QVElPTkFMX0ZFQVRVUkVfV09SS0ZMT1dTEAESHAoYT1BUSU9OQUxfRkVBVFVSRV9CQVRDSEVTEAISHgoaT1BUSU9OQUxfRkVBVFVSRV9TQ0hFRFVMRVMQAxIbChdPUFRJT05BTF9GRUFUVVJFX0xJTUlUUxAEEhkKFU9QVElPTkFMX0ZFQVRVUkVfQ09TVBAFEh0KGU9QVElPTkFMX0ZFQVRVUkVfV0VCSE9PS1MQBhIfChtPUFRJT05BTF9GRUFUVVJFX0JVTEtfVEFTS1MQBzKMAQoLTGl2ZVNlcnZpY2USfQoEUG9sbBIVLmNvcnZvLnYxLlBvbGxSZXF1ZXN0GhYuY29ydm8udjEuUG9sbFJlc3BvbnNlIkaQAgGStRgUMhBWQUxJREFUSU9OX0VSUk9SQAGitRgQCgRsaXZlEgRyZWFkGAMgBILT5JMCEToBKiIML2FwaS92MS9saXZlQilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_cluster, file_corvo_v1_condition, file_corvo_v1_queue, file_corvo_v1_search, file_corvo_v1_stats, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * Totals for all the queues that you can see.
@@ -120,6 +120,34 @@ export type LiveTotals = Message<"corvo.v1.LiveTotals"> & {
    * @generated from field: repeated corvo.v1.OptionalFeature unused_features = 285;
    */
   unusedFeatures: OptionalFeature[];
+
+  /**
+   * True if the median wait is longer than `wait_median_ms`, which is then the longest wait that Corvo tells apart.
+   *
+   * @generated from field: bool wait_median_is_longer = 12;
+   */
+  waitMedianIsLonger: boolean;
+
+  /**
+   * True if the 95th percentile is longer than `wait_p95_ms`, which is then the longest wait that Corvo tells apart.
+   *
+   * @generated from field: bool wait_p95_is_longer = 13;
+   */
+  waitP95IsLonger: boolean;
+
+  /**
+   * The number of conditions that `conditions` leaves out, because there are more than 100 of their kind.
+   *
+   * @generated from field: int32 omitted_conditions = 14;
+   */
+  omittedConditions: number;
+
+  /**
+   * True if there are more error groups than the topic `errors` covers. `ListErrorGroups` returns all of them.
+   *
+   * @generated from field: bool has_older_errors = 15;
+   */
+  hasOlderErrors: boolean;
 };
 
 /**
@@ -128,6 +156,34 @@ export type LiveTotals = Message<"corvo.v1.LiveTotals"> & {
  */
 export const LiveTotalsSchema: GenMessage<LiveTotals> = /*@__PURE__*/
   messageDesc(file_corvo_v1_live, 0);
+
+/**
+ * A queue that has held jobs.
+ *
+ * @generated from message corvo.v1.HeldQueue
+ */
+export type HeldQueue = Message<"corvo.v1.HeldQueue"> & {
+  /**
+   * The name of the queue.
+   *
+   * @generated from field: string queue = 1;
+   */
+  queue: string;
+
+  /**
+   * The number of its jobs that are held.
+   *
+   * @generated from field: int64 jobs = 2;
+   */
+  jobs: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.HeldQueue.
+ * Use `create(HeldQueueSchema)` to create a new message.
+ */
+export const HeldQueueSchema: GenMessage<HeldQueue> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_live, 1);
 
 /**
  * The parameters of `Poll`.
@@ -158,6 +214,20 @@ export type PollRequest = Message<"corvo.v1.PollRequest"> & {
   allowCached: boolean;
 
   /**
+   * Limits the held jobs of the topic `inbox` to this queue.
+   *
+   * @generated from field: string held_queue = 4;
+   */
+  heldQueue: string;
+
+  /**
+   * Skips this many held jobs in the topic `inbox`, up to 10,000.
+   *
+   * @generated from field: int32 held_offset = 5;
+   */
+  heldOffset: number;
+
+  /**
    * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
    * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
    * with `BEHIND`.
@@ -172,7 +242,7 @@ export type PollRequest = Message<"corvo.v1.PollRequest"> & {
  * Use `create(PollRequestSchema)` to create a new message.
  */
 export const PollRequestSchema: GenMessage<PollRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_live, 1);
+  messageDesc(file_corvo_v1_live, 2);
 
 /**
  * The result of `Poll`.
@@ -244,11 +314,18 @@ export type PollResponse = Message<"corvo.v1.PollResponse"> & {
   cluster?: GetClusterStatusResponse | undefined;
 
   /**
-   * The held jobs, for the topic `inbox`.
+   * The held jobs, for the topic `inbox`. A job that is waiting for the answer to a question has `why`.
    *
    * @generated from field: repeated corvo.v1.JobSummary held_jobs = 9;
    */
   heldJobs: JobSummary[];
+
+  /**
+   * All queues that have held jobs, for the topic `inbox`.
+   *
+   * @generated from field: repeated corvo.v1.HeldQueue held_queues = 13;
+   */
+  heldQueues: HeldQueue[];
 
   /**
    * The error groups, for the topic `errors`.
@@ -277,7 +354,7 @@ export type PollResponse = Message<"corvo.v1.PollResponse"> & {
  * Use `create(PollResponseSchema)` to create a new message.
  */
 export const PollResponseSchema: GenMessage<PollResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_live, 2);
+  messageDesc(file_corvo_v1_live, 3);
 
 /**
  * A kind of data that you can poll.
@@ -321,7 +398,7 @@ export enum LiveTopic {
   CLUSTER = 4,
 
   /**
-   * The 500 held jobs that have been waiting longest for approval.
+   * Up to 500 held jobs, those that have been waiting longest first, and the number of held jobs in each queue.
    *
    * @generated from enum value: LIVE_TOPIC_INBOX = 5;
    */

@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/stats.proto.
  */
 export const file_corvo_v1_stats: GenFile = /*@__PURE__*/
-  fileDesc("ChRjb3J2by92MS9zdGF0cy5wcm90bxIIY29ydm8udjEiKgoUR2V0VGhyb3VnaHB1dFJlcXVlc3QSEgoJbWluX2luZGV4GL8BIAEoBCJgChVHZXRUaHJvdWdocHV0UmVzcG9uc2USMwoHbWludXRlcxgBIAMoCzIaLmNvcnZvLnYxLlRocm91Z2hwdXRNaW51dGVCBoq1GAIYARISCglsb2dfaW5kZXgYwAEgASgEIncKEFRocm91Z2hwdXRNaW51dGUSFgoGbWludXRlGAEgASgJQgaKtRgCGAESGAoIZW5xdWV1ZWQYAiABKANCBoq1GAIYARIZCgljb21wbGV0ZWQYAyABKANCBoq1GAIYARIWCgZmYWlsZWQYBCABKANCBoq1GAIYASKOAQoPR2V0U3RhdHNSZXF1ZXN0EhUKBXF1ZXVlGAEgASgJQgaKtRgCQAISKAoEZnJvbRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASJgoCdG8YAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhIKCW1pbl9pbmRleBi/ASABKAQimgEKEEdldFN0YXRzUmVzcG9uc2USLAoGcG9pbnRzGAEgAygLMhQuY29ydm8udjEuU3RhdHNQb2ludEIGirUYAhgBEh0KCWJvdW5kc19tcxgCIAMoA0IKirUYBhgBMgJtcxIlChFvbGRlc3RfcGVuZGluZ19tcxgDIAEoA0IKirUYBhgBMgJtcxISCglsb2dfaW5kZXgYwAEgASgEIpUDCgpTdGF0c1BvaW50Ei4KAmF0GAEgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEIGirUYAhgBEhoKB3NlY29uZHMYAiABKAVCCYq1GAUYATIBcxIYCghlbnF1ZXVlZBgDIAEoA0IGirUYAhgBEhcKB3N0YXJ0ZWQYBCABKANCBoq1GAIYARIZCgljb21wbGV0ZWQYBSABKANCBoq1GAIYARIWCgZmYWlsZWQYBiABKANCBoq1GAIYARIUCgRkZWFkGAcgASgDQgaKtRgCGAESGQoJY2FuY2VsbGVkGAggASgDQgaKtRgCGAESDwoHcGVuZGluZxgJIAEoAxIOCgZhY3RpdmUYCiABKAMSDAoEaGVsZBgLIAEoAxIQCghyZXRyeWluZxgMIAEoAxIRCglzY2hlZHVsZWQYDSABKAMSDwoHd2FpdGluZxgQIAEoAxIUCgxyb2xsaW5nX2JhY2sYESABKAMSDgoGcGFya2VkGBIgASgDEgwKBHdhaXQYDiADKAMSCwoDcnVuGA8gAygDIlIKFkxpc3RFcnJvckdyb3Vwc1JlcXVlc3QSFQoFcXVldWUYASABKAlCBoq1GAJAAhINCgVsaW1pdBgCIAEoBRISCgltaW5faW5kZXgYvwEgASgEInIKF0xpc3RFcnJvckdyb3Vwc1Jlc3BvbnNlEiwKBmdyb3VwcxgBIAMoCzIULmNvcnZvLnYxLkVycm9yR3JvdXBCBoq1GAIYARIVCgV0b3RhbBgCIAEoA0IGirUYAhgBEhIKCWxvZ19pbmRleBjAASABKAQigwMKCkVycm9yR3JvdXASFAoCaWQYASABKAlCCIq1GAQYAUABEhUKBXF1ZXVlGAIgASgJQgaKtRgCGAESFQoFd29yZHMYAyABKAlCBoq1GAIYARIWCgZzYW1wbGUYBCABKAlCBoq1GAIYARIYCghmYWlsdXJlcxgFIAEoA0IGirUYAhgBEhQKBGRlYWQYBiABKANCBoq1GAIYARIsCghmaXJzdF9hdBgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASKwoHbGFzdF9hdBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEwoLbGFzdF9qb2JfaWQYCSABKAkSDQoFdHJlbmQYZCADKAUSFQoFc3RhdGUYZSABKAlCBoq1GAIYARIMCgRub3RlGGYgASgJEiMKBGtpbmQYZyABKA4yFS5jb3J2by52MS5GYWlsdXJlS2luZBIMCgRzdGVwGGggASgJEhIKCmVycm9yX3R5cGUYaSABKAkiRAoYQ29tcGFyZUVycm9yR3JvdXBSZXF1ZXN0EhQKAmlkGAEgASgJQgiKtRgEQARYARISCgltaW5faW5kZXgYvwEgASgEIo4BChlDb21wYXJlRXJyb3JHcm91cFJlc3BvbnNlEioKBWZhY3RzGAEgAygLMhMuY29ydm8udjEuRXJyb3JGYWN0QgaKtRgCGAESFgoGZmFpbGVkGAIgASgFQgaKtRgCGAESGQoJY29tcGxldGVkGAMgASgFQgaKtRgCGAESEgoJbG9nX2luZGV4GMABIAEoBCJrCglFcnJvckZhY3QSFAoEbmFtZRgBIAEoCUIGirUYAhgBEhUKBXZhbHVlGAIgASgJQgaKtRgCGAESFgoGZmFpbGVkGAMgASgBQgaKtRgCGAESGQoJY29tcGxldGVkGAQgASgBQgaKtRgCGAEiuQEKFFNldEVycm9yR3JvdXBSZXF1ZXN0EhYKAmlkGAEgASgJQgqKtRgGQARYAWBAEi0KBXN0YXRlGAIgASgJQh6KtRgaigEEb3BlbooBBW11dGVkigEIcmVzb2x2ZWQSHAoEbm90ZRgDIAEoCUIJirUYBUABYIAgSACIAQESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCEIHCgVfbm90ZSIvChVTZXRFcnJvckdyb3VwUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEy/wUKDFN0YXRzU2VydmljZRKXAQoNR2V0VGhyb3VnaHB1dBIeLmNvcnZvLnYxLkdldFRocm91Z2hwdXRSZXF1ZXN0Gh8uY29ydm8udjEuR2V0VGhyb3VnaHB1dFJlc3BvbnNlIkWQAgGitRgTCgdtZXRyaWNzEgRyZWFkGAMgBILT5JMCJWIHbWludXRlcxIaL2FwaS92MS9tZXRyaWNzL3Rocm91Z2hwdXQScgoIR2V0U3RhdHMSGS5jb3J2by52MS5HZXRTdGF0c1JlcXVlc3QaGi5jb3J2by52MS5HZXRTdGF0c1Jlc3BvbnNlIi+QAgGitRgTCgVzdGF0cxIEcmVhZBgDIAJAAYLT5JMCDxINL2FwaS92MS9zdGF0cxKHAQoPTGlzdEVycm9yR3JvdXBzEiAuY29ydm8udjEuTGlzdEVycm9yR3JvdXBzUmVxdWVzdBohLmNvcnZvLnYxLkxpc3RFcnJvckdyb3Vwc1Jlc3BvbnNlIi+QAgGitRgSCgZlcnJvcnMSBHJlYWQYAyAEgtPkkwIQEg4vYXBpL3YxL2Vycm9ycxKwAQoRQ29tcGFyZUVycm9yR3JvdXASIi5jb3J2by52MS5Db21wYXJlRXJyb3JHcm91cFJlcXVlc3QaIy5jb3J2by52MS5Db21wYXJlRXJyb3JHcm91cFJlc3BvbnNlIlKQAgGStRgSMhBWQUxJREFUSU9OX0VSUk9SorUYEgoGZXJyb3JzEgRyZWFkGAMgBILT5JMCHRIbL2FwaS92MS9lcnJvcnMve2lkfS9jb21wYXJlEqMBCg1TZXRFcnJvckdyb3VwEh4uY29ydm8udjEuU2V0RXJyb3JHcm91cFJlcXVlc3QaHy5jb3J2by52MS5TZXRFcnJvckdyb3VwUmVzcG9uc2UiUZK1GBIyEFZBTElEQVRJT05fRVJST1KitRgTCgZlcnJvcnMSBXdyaXRlGAYgBKq1GAIIIYLT5JMCGDoBKiITL2FwaS92MS9lcnJvcnMve2lkfUIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_job, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChRjb3J2by92MS9zdGF0cy5wcm90bxIIY29ydm8udjEiKgoUR2V0VGhyb3VnaHB1dFJlcXVlc3QSEgoJbWluX2luZGV4GL8BIAEoBCJgChVHZXRUaHJvdWdocHV0UmVzcG9uc2USMwoHbWludXRlcxgBIAMoCzIaLmNvcnZvLnYxLlRocm91Z2hwdXRNaW51dGVCBoq1GAIYARISCglsb2dfaW5kZXgYwAEgASgEIncKEFRocm91Z2hwdXRNaW51dGUSFgoGbWludXRlGAEgASgJQgaKtRgCGAESGAoIZW5xdWV1ZWQYAiABKANCBoq1GAIYARIZCgljb21wbGV0ZWQYAyABKANCBoq1GAIYARIWCgZmYWlsZWQYBCABKANCBoq1GAIYASKhAQoPR2V0U3RhdHNSZXF1ZXN0EhUKBXF1ZXVlGAEgASgJQgaKtRgCQAISKAoEZnJvbRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASJgoCdG8YAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhEKCXJ1bl90aW1lcxgEIAEoCBISCgltaW5faW5kZXgYvwEgASgEIsEBChBHZXRTdGF0c1Jlc3BvbnNlEiwKBnBvaW50cxgBIAMoCzIULmNvcnZvLnYxLlN0YXRzUG9pbnRCBoq1GAIYARIdCglib3VuZHNfbXMYAiADKANCCoq1GAYYATICbXMSJQoRb2xkZXN0X3BlbmRpbmdfbXMYAyABKANCCoq1GAYYATICbXMSJQoJcnVuX3RpbWVzGAQgASgLMhIuY29ydm8udjEuUnVuVGltZXMSEgoJbG9nX2luZGV4GMABIAEoBCJbCghSdW5UaW1lcxIUCgRqb2JzGAEgASgFQgaKtRgCGAESHQoJbWVkaWFuX21zGAIgASgDQgqKtRgGGAEyAm1zEhoKBnA5NV9tcxgDIAEoA0IKirUYBhgBMgJtcyKVAwoKU3RhdHNQb2ludBIuCgJhdBgBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCBoq1GAIYARIaCgdzZWNvbmRzGAIgASgFQgmKtRgFGAEyAXMSGAoIZW5xdWV1ZWQYAyABKANCBoq1GAIYARIXCgdzdGFydGVkGAQgASgDQgaKtRgCGAESGQoJY29tcGxldGVkGAUgASgDQgaKtRgCGAESFgoGZmFpbGVkGAYgASgDQgaKtRgCGAESFAoEZGVhZBgHIAEoA0IGirUYAhgBEhkKCWNhbmNlbGxlZBgIIAEoA0IGirUYAhgBEg8KB3BlbmRpbmcYCSABKAMSDgoGYWN0aXZlGAogASgDEgwKBGhlbGQYCyABKAMSEAoIcmV0cnlpbmcYDCABKAMSEQoJc2NoZWR1bGVkGA0gASgDEg8KB3dhaXRpbmcYECABKAMSFAoMcm9sbGluZ19iYWNrGBEgASgDEg4KBnBhcmtlZBgSIAEoAxIMCgR3YWl0GA4gAygDEgsKA3J1bhgPIAMoAyKIAQoWTGlzdEVycm9yR3JvdXBzUmVxdWVzdBIVCgVxdWV1ZRgBIAEoCUIGirUYAkACEg0KBWxpbWl0GAIgASgFEh0KBm9mZnNldBgDIAEoBUINirUYCXEAAAAAAAAAABIVCgNpZHMYBCADKAlCCIq1GARAAWhkEhIKCW1pbl9pbmRleBi/ASABKAQicgoXTGlzdEVycm9yR3JvdXBzUmVzcG9uc2USLAoGZ3JvdXBzGAEgAygLMhQuY29ydm8udjEuRXJyb3JHcm91cEIGirUYAhgBEhUKBXRvdGFsGAIgASgDQgaKtRgCGAESEgoJbG9nX2luZGV4GMABIAEoBCKDAwoKRXJyb3JHcm91cBIUCgJpZBgBIAEoCUIIirUYBBgBQAESFQoFcXVldWUYAiABKAlCBoq1GAIYARIVCgV3b3JkcxgDIAEoCUIGirUYAhgBEhYKBnNhbXBsZRgEIAEoCUIGirUYAhgBEhgKCGZhaWx1cmVzGAUgASgDQgaKtRgCGAESFAoEZGVhZBgGIAEoA0IGirUYAhgBEiwKCGZpcnN0X2F0GAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIrCgdsYXN0X2F0GAggASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBITCgtsYXN0X2pvYl9pZBgJIAEoCRINCgV0cmVuZBhkIAMoBRIVCgVzdGF0ZRhlIAEoCUIGirUYAhgBEgwKBG5vdGUYZiABKAkSIwoEa2luZBhnIAEoDjIVLmNvcnZvLnYxLkZhaWx1cmVLaW5kEgwKBHN0ZXAYaCABKAkSEgoKZXJyb3JfdHlwZRhpIAEoCSJEChhDb21wYXJlRXJyb3JHcm91cFJlcXVlc3QSFAoCaWQYASABKAlCCIq1GARABFgBEhIKCW1pbl9pbmRleBi/ASABKAQijgEKGUNvbXBhcmVFcnJvckdyb3VwUmVzcG9uc2USKgoFZmFjdHMYASADKAsyEy5jb3J2by52MS5FcnJvckZhY3RCBoq1GAIYARIWCgZmYWlsZWQYAiABKAVCBoq1GAIYARIZCgljb21wbGV0ZWQYAyABKAVCBoq1GAIYARISCglsb2dfaW5kZXgYwAEgASgEImsKCUVycm9yRmFjdBIUCgRuYW1lGAEgASgJQgaKtRgCGAESFQoFdmFsdWUYAiABKAlCBoq1GAIYARIWCgZmYWlsZWQYAyABKAFCBoq1GAIYARIZCgljb21wbGV0ZWQYBCABKAFCBoq1GAIYASK5AQoUU2V0RXJyb3JHcm91cFJlcXVlc3QSFgoCaWQYASABKAlCCoq1GAZABFgBYEASLQoFc3RhdGUYAiABKAlCHoq1GBqKAQRvcGVuigEFbXV0ZWSKAQhyZXNvbHZlZBIcCgRub3RlGAMgASgJQgmKtRgFQAFggCBIAIgBARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIQgcKBV9ub3RlIi8KFVNldEVycm9yR3JvdXBSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYATL/BQoMU3RhdHNTZXJ2aWNlEpcBCg1HZXRUaHJvdWdocHV0Eh4uY29ydm8udjEuR2V0VGhyb3VnaHB1dFJlcXVlc3QaHy5jb3J2by52MS5HZXRUaHJvdWdocHV0UmVzcG9uc2UiRZACAaK1GBMKB21ldHJpY3MSBHJlYWQYAyAEgtPkkwIlYgdtaW51dGVzEhovYXBpL3YxL21ldHJpY3MvdGhyb3VnaHB1dBJyCghHZXRTdGF0cxIZLmNvcnZvLnYxLkdldFN0YXRzUmVxdWVzdBoaLmNvcnZvLnYxLkdldFN0YXRzUmVzcG9uc2UiL5ACAaK1GBMKBXN0YXRzEgRyZWFkGAMgAkABgtPkkwIPEg0vYXBpL3YxL3N0YXRzEocBCg9MaXN0RXJyb3JHcm91cHMSIC5jb3J2by52MS5MaXN0RXJyb3JHcm91cHNSZXF1ZXN0GiEuY29ydm8udjEuTGlzdEVycm9yR3JvdXBzUmVzcG9uc2UiL5ACAaK1GBIKBmVycm9ycxIEcmVhZBgDIASC0+STAhASDi9hcGkvdjEvZXJyb3JzErABChFDb21wYXJlRXJyb3JHcm91cBIiLmNvcnZvLnYxLkNvbXBhcmVFcnJvckdyb3VwUmVxdWVzdBojLmNvcnZvLnYxLkNvbXBhcmVFcnJvckdyb3VwUmVzcG9uc2UiUpACAZK1GBIyEFZBTElEQVRJT05fRVJST1KitRgSCgZlcnJvcnMSBHJlYWQYAyAEgtPkkwIdEhsvYXBpL3YxL2Vycm9ycy97aWR9L2NvbXBhcmUSowEKDVNldEVycm9yR3JvdXASHi5jb3J2by52MS5TZXRFcnJvckdyb3VwUmVxdWVzdBofLmNvcnZvLnYxLlNldEVycm9yR3JvdXBSZXNwb25zZSJRkrUYEjIQVkFMSURBVElPTl9FUlJPUqK1GBMKBmVycm9ycxIFd3JpdGUYBiAEqrUYAgghgtPkkwIYOgEqIhMvYXBpL3YxL2Vycm9ycy97aWR9QilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_job, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * The parameters of `GetThroughput`.
@@ -141,6 +141,13 @@ export type GetStatsRequest = Message<"corvo.v1.GetStatsRequest"> & {
   to?: Timestamp | undefined;
 
   /**
+   * Also returns the exact run times of the queue's latest completed jobs. You must set `queue`.
+   *
+   * @generated from field: bool run_times = 4;
+   */
+  runTimes: boolean;
+
+  /**
    * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
    * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
    * with `BEHIND`.
@@ -187,6 +194,13 @@ export type GetStatsResponse = Message<"corvo.v1.GetStatsResponse"> & {
   oldestPendingMs: bigint;
 
   /**
+   * The run times, if you asked for them. They are not set while the search index is unavailable.
+   *
+   * @generated from field: corvo.v1.RunTimes run_times = 4;
+   */
+  runTimes?: RunTimes | undefined;
+
+  /**
    * The position in the replicated log that this response reflects.
    *
    * @generated from field: uint64 log_index = 192;
@@ -200,6 +214,41 @@ export type GetStatsResponse = Message<"corvo.v1.GetStatsResponse"> & {
  */
 export const GetStatsResponseSchema: GenMessage<GetStatsResponse> = /*@__PURE__*/
   messageDesc(file_corvo_v1_stats, 4);
+
+/**
+ * How long the last attempts of a queue's latest completed jobs ran, whatever the requested period.
+ *
+ * @generated from message corvo.v1.RunTimes
+ */
+export type RunTimes = Message<"corvo.v1.RunTimes"> & {
+  /**
+   * The number of jobs that were measured, up to 1,000.
+   *
+   * @generated from field: int32 jobs = 1;
+   */
+  jobs: number;
+
+  /**
+   * The median, in milliseconds.
+   *
+   * @generated from field: int64 median_ms = 2;
+   */
+  medianMs: bigint;
+
+  /**
+   * The 95th percentile, in milliseconds.
+   *
+   * @generated from field: int64 p95_ms = 3;
+   */
+  p95Ms: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.RunTimes.
+ * Use `create(RunTimesSchema)` to create a new message.
+ */
+export const RunTimesSchema: GenMessage<RunTimes> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_stats, 5);
 
 /**
  * The activity during one interval.
@@ -341,7 +390,7 @@ export type StatsPoint = Message<"corvo.v1.StatsPoint"> & {
  * Use `create(StatsPointSchema)` to create a new message.
  */
 export const StatsPointSchema: GenMessage<StatsPoint> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_stats, 5);
+  messageDesc(file_corvo_v1_stats, 6);
 
 /**
  * The parameters of `ListErrorGroups`.
@@ -364,6 +413,20 @@ export type ListErrorGroupsRequest = Message<"corvo.v1.ListErrorGroupsRequest"> 
   limit: number;
 
   /**
+   * Skips this many groups.
+   *
+   * @generated from field: int32 offset = 3;
+   */
+  offset: number;
+
+  /**
+   * Returns only the groups with these IDs, of which you can give up to 100.
+   *
+   * @generated from field: repeated string ids = 4;
+   */
+  ids: string[];
+
+  /**
    * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
    * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
    * with `BEHIND`.
@@ -378,7 +441,7 @@ export type ListErrorGroupsRequest = Message<"corvo.v1.ListErrorGroupsRequest"> 
  * Use `create(ListErrorGroupsRequestSchema)` to create a new message.
  */
 export const ListErrorGroupsRequestSchema: GenMessage<ListErrorGroupsRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_stats, 6);
+  messageDesc(file_corvo_v1_stats, 7);
 
 /**
  * The result of `ListErrorGroups`.
@@ -413,7 +476,7 @@ export type ListErrorGroupsResponse = Message<"corvo.v1.ListErrorGroupsResponse"
  * Use `create(ListErrorGroupsResponseSchema)` to create a new message.
  */
 export const ListErrorGroupsResponseSchema: GenMessage<ListErrorGroupsResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_stats, 7);
+  messageDesc(file_corvo_v1_stats, 8);
 
 /**
  * The errors of one queue that have the same step, kind and type, and messages that differ only in their values.
@@ -536,7 +599,7 @@ export type ErrorGroup = Message<"corvo.v1.ErrorGroup"> & {
  * Use `create(ErrorGroupSchema)` to create a new message.
  */
 export const ErrorGroupSchema: GenMessage<ErrorGroup> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_stats, 8);
+  messageDesc(file_corvo_v1_stats, 9);
 
 /**
  * The parameters of `CompareErrorGroup`.
@@ -566,7 +629,7 @@ export type CompareErrorGroupRequest = Message<"corvo.v1.CompareErrorGroupReques
  * Use `create(CompareErrorGroupRequestSchema)` to create a new message.
  */
 export const CompareErrorGroupRequestSchema: GenMessage<CompareErrorGroupRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_stats, 9);
+  messageDesc(file_corvo_v1_stats, 10);
 
 /**
  * What distinguishes the jobs of an error group from completed jobs.
@@ -609,7 +672,7 @@ export type CompareErrorGroupResponse = Message<"corvo.v1.CompareErrorGroupRespo
  * Use `create(CompareErrorGroupResponseSchema)` to create a new message.
  */
 export const CompareErrorGroupResponseSchema: GenMessage<CompareErrorGroupResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_stats, 10);
+  messageDesc(file_corvo_v1_stats, 11);
 
 /**
  * A tag value, payload value or priority that is more common among failed jobs than among completed jobs.
@@ -651,7 +714,7 @@ export type ErrorFact = Message<"corvo.v1.ErrorFact"> & {
  * Use `create(ErrorFactSchema)` to create a new message.
  */
 export const ErrorFactSchema: GenMessage<ErrorFact> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_stats, 11);
+  messageDesc(file_corvo_v1_stats, 12);
 
 /**
  * The changes to make to an error group. Fields that you omit stay as they are.
@@ -702,7 +765,7 @@ export type SetErrorGroupRequest = Message<"corvo.v1.SetErrorGroupRequest"> & {
  * Use `create(SetErrorGroupRequestSchema)` to create a new message.
  */
 export const SetErrorGroupRequestSchema: GenMessage<SetErrorGroupRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_stats, 12);
+  messageDesc(file_corvo_v1_stats, 13);
 
 /**
  * The result of `SetErrorGroup`.
@@ -723,7 +786,7 @@ export type SetErrorGroupResponse = Message<"corvo.v1.SetErrorGroupResponse"> & 
  * Use `create(SetErrorGroupResponseSchema)` to create a new message.
  */
 export const SetErrorGroupResponseSchema: GenMessage<SetErrorGroupResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_stats, 13);
+  messageDesc(file_corvo_v1_stats, 14);
 
 /**
  * Provides statistics on queue activity, and groups similar errors. The statistics are the same on every node and

@@ -121,6 +121,7 @@ from .types_gen import (
     ThroughputMinute,
     Stats,
     StatsPoint,
+    RunTimes,
     ErrorGroup,
     ErrorComparison,
     ErrorFact,
@@ -223,6 +224,7 @@ from .types_gen import (
     decode_throughput_minute,
     decode_stats,
     decode_stats_point,
+    decode_run_times,
     decode_error_group,
     decode_error_comparison,
     decode_error_fact,
@@ -840,30 +842,35 @@ class SearchBase(Calls):
         result: builtins.list[ThroughputMinute] = [decode_throughput_minute(item) for item in response.minutes]
         return result
 
-    async def stats(self, *, queue: str | None = None, since: datetime | None = None, until: datetime | None = None) -> Stats:
+    async def stats(self, *, queue: str | None = None, since: datetime | None = None, until: datetime | None = None, run_times: bool | None = None) -> Stats:
         """Returns the activity of one queue or all queues over time, including how long jobs waited and ran.
 
         Args:
             queue: The queue to report on. By default you get the totals for all queues.
             since: The start of the period. The default is one hour ago.
             until: The end of the period. The default is the current time.
+            run_times: Also returns the exact run times of the queue's latest completed jobs. You must set
+                `queue`.
         """
         request = stats_pb2.GetStatsRequest(
             queue=queue,
             **convert.keyword("from", None if since is None else convert.timestamp("since", since)),
             to=None if until is None else convert.timestamp("until", until),
+            run_times=run_times,
         )
         response = await self._connection.call(request, stats_pb2.GetStatsResponse)
         result: Stats = decode_stats(response)
         return result
 
-    async def errors(self, queue: str | None = None, *, limit: int | None = None) -> builtins.list[ErrorGroup]:
+    async def errors(self, queue: str | None = None, *, limit: int | None = None, offset: int | None = None, ids: Sequence[str] | None = None) -> builtins.list[ErrorGroup]:
         """Returns groups of similar errors, most recent first. A group is listed for as long as one of its jobs
         exists. To see the different messages of a group, count its jobs by `error_message`.
 
         Args:
             queue: Returns only the error groups of this queue. By default you get the groups of all queues.
             limit: The maximum number of groups to return, from 1 to 1,000. The default is 100.
+            offset: Skips this many groups.
+            ids: Returns only the groups with these IDs, of which you can give up to 100.
 
         Returns:
             The error groups, most recent first.
@@ -871,6 +878,8 @@ class SearchBase(Calls):
         request = stats_pb2.ListErrorGroupsRequest(
             queue=queue,
             limit=None if limit is None else convert.whole("limit", limit, 1, 1000),
+            offset=None if offset is None else convert.whole("offset", offset, 0, 2147483647),
+            ids=None if ids is None else [item for item in convert.items("ids", ids)],
         )
         response = await self._connection.call(request, stats_pb2.ListErrorGroupsResponse)
         result: builtins.list[ErrorGroup] = [decode_error_group(item) for item in response.groups]
@@ -1475,7 +1484,7 @@ class Webhooks(Calls):
         )
         await self._change(request, webhook_pb2.DeleteWebhookResponse, request_id)
 
-    async def deliveries(self, webhook_id: str, state: Literal["pending", "dead"] | None = None, *, limit: int | None = None) -> builtins.list[WebhookDelivery]:
+    async def deliveries(self, webhook_id: str, state: Literal["pending", "dead"] | None = None, *, limit: int | None = None, offset: int | None = None) -> builtins.list[WebhookDelivery]:
         """Returns a webhook's pending deliveries and its dead letters, oldest first. A dead letter is a delivery
         that failed on every attempt.
 
@@ -1484,6 +1493,7 @@ class Webhooks(Calls):
             state: Returns only deliveries in this state. By default you get both pending and dead
                 deliveries.
             limit: The maximum number of deliveries to return, from 1 to 1,000. The default is 100.
+            offset: Skips this many deliveries, up to 10,000.
 
         Returns:
             The deliveries, oldest first.
@@ -1492,6 +1502,7 @@ class Webhooks(Calls):
             id=webhook_id,
             state=state,
             limit=None if limit is None else convert.whole("limit", limit, 1, 1000),
+            offset=None if offset is None else convert.whole("offset", offset, 0, 10000),
         )
         response = await self._connection.call(request, webhook_pb2.ListWebhookDeliveriesResponse)
         result: builtins.list[WebhookDelivery] = [decode_webhook_delivery(item) for item in response.deliveries]
@@ -2188,8 +2199,8 @@ class ClientBase(Calls):
         )
         await self._change(request, job_pb2.DeleteJobResponse, request_id)
 
-    async def events(self, *, after: int | None = None, limit: int | None = None, queues: Sequence[str] | None = None, job_ids: Sequence[str] | None = None, types: Sequence[str] | None = None) -> EventPage:
-        """Returns a page of stored events, oldest first.
+    async def events(self, *, after: int | None = None, limit: int | None = None, queues: Sequence[str] | None = None, job_ids: Sequence[str] | None = None, types: Sequence[str] | None = None, worker_id: str | None = None, newest_first: bool | None = None, before: int | None = None) -> EventPage:
+        """Returns a page of stored events, oldest first unless you set `newest_first`.
 
         Args:
             after: Returns only events with a sequence number above this value. Use it to resume where you
@@ -2201,6 +2212,11 @@ class ClientBase(Calls):
                 can have at most 100 items.
             types: Returns only events of these types, such as `completed` or `dead`. By default you get all
                 types. The list can have at most 100 items.
+            worker_id: Returns only events about this worker's attempts, such as `started`, `completed`,
+                `failed` and `reclaimed`.
+            newest_first: Returns the newest events first. To get the next page, pass the response's
+                `next_before_seq` as `before`.
+            before: Returns only events with a sequence number below this value.
         """
         request = event_pb2.ListEventsRequest(
             after_seq=None if after is None else convert.whole("after", after, 0, 9007199254740991),
@@ -2208,6 +2224,9 @@ class ClientBase(Calls):
             queues=None if queues is None else [item for item in convert.items("queues", queues)],
             job_ids=None if job_ids is None else [item for item in convert.items("job_ids", job_ids)],
             types=None if types is None else [convert.one_of("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "gap"]) for item in convert.items("types", types)],
+            worker_id=worker_id,
+            newest_first=newest_first,
+            before_seq=None if before is None else convert.whole("before", before, 0, 9007199254740991),
         )
         response = await self._connection.call(request, event_pb2.ListEventsResponse)
         result: EventPage = decode_event_page(response)
@@ -2866,28 +2885,32 @@ class SyncSearchBase(SyncCalls):
         """
         return run(self._calls.throughput())
 
-    def stats(self, *, queue: str | None = None, since: datetime | None = None, until: datetime | None = None) -> Stats:
+    def stats(self, *, queue: str | None = None, since: datetime | None = None, until: datetime | None = None, run_times: bool | None = None) -> Stats:
         """Returns the activity of one queue or all queues over time, including how long jobs waited and ran.
 
         Args:
             queue: The queue to report on. By default you get the totals for all queues.
             since: The start of the period. The default is one hour ago.
             until: The end of the period. The default is the current time.
+            run_times: Also returns the exact run times of the queue's latest completed jobs. You must set
+                `queue`.
         """
-        return run(self._calls.stats(queue=queue, since=since, until=until))
+        return run(self._calls.stats(queue=queue, since=since, until=until, run_times=run_times))
 
-    def errors(self, queue: str | None = None, *, limit: int | None = None) -> builtins.list[ErrorGroup]:
+    def errors(self, queue: str | None = None, *, limit: int | None = None, offset: int | None = None, ids: Sequence[str] | None = None) -> builtins.list[ErrorGroup]:
         """Returns groups of similar errors, most recent first. A group is listed for as long as one of its jobs
         exists. To see the different messages of a group, count its jobs by `error_message`.
 
         Args:
             queue: Returns only the error groups of this queue. By default you get the groups of all queues.
             limit: The maximum number of groups to return, from 1 to 1,000. The default is 100.
+            offset: Skips this many groups.
+            ids: Returns only the groups with these IDs, of which you can give up to 100.
 
         Returns:
             The error groups, most recent first.
         """
-        return run(self._calls.errors(queue=queue, limit=limit))
+        return run(self._calls.errors(queue=queue, limit=limit, offset=offset, ids=ids))
 
     def compare_error_group(self, id: str) -> ErrorComparison:
         """Helps you find the cause of an error by comparing the failed jobs with completed jobs from the same
@@ -3320,7 +3343,7 @@ class SyncWebhooks(SyncCalls):
         """
         return run(self._calls.delete(webhook_id, request_id=request_id))
 
-    def deliveries(self, webhook_id: str, state: Literal["pending", "dead"] | None = None, *, limit: int | None = None) -> builtins.list[WebhookDelivery]:
+    def deliveries(self, webhook_id: str, state: Literal["pending", "dead"] | None = None, *, limit: int | None = None, offset: int | None = None) -> builtins.list[WebhookDelivery]:
         """Returns a webhook's pending deliveries and its dead letters, oldest first. A dead letter is a delivery
         that failed on every attempt.
 
@@ -3329,11 +3352,12 @@ class SyncWebhooks(SyncCalls):
             state: Returns only deliveries in this state. By default you get both pending and dead
                 deliveries.
             limit: The maximum number of deliveries to return, from 1 to 1,000. The default is 100.
+            offset: Skips this many deliveries, up to 10,000.
 
         Returns:
             The deliveries, oldest first.
         """
-        return run(self._calls.deliveries(webhook_id, state=state, limit=limit))
+        return run(self._calls.deliveries(webhook_id, state=state, limit=limit, offset=offset))
 
     def redeliver(self, webhook_id: str, event_ids: Sequence[str] | None = None, *, request_id: str | None = None) -> int:
         """Retries a webhook's dead letters, which are the deliveries that failed on every attempt.
@@ -3847,8 +3871,8 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.delete(job_id, force=force, if_state=if_state, request_id=request_id))
 
-    def events(self, *, after: int | None = None, limit: int | None = None, queues: Sequence[str] | None = None, job_ids: Sequence[str] | None = None, types: Sequence[str] | None = None) -> EventPage:
-        """Returns a page of stored events, oldest first.
+    def events(self, *, after: int | None = None, limit: int | None = None, queues: Sequence[str] | None = None, job_ids: Sequence[str] | None = None, types: Sequence[str] | None = None, worker_id: str | None = None, newest_first: bool | None = None, before: int | None = None) -> EventPage:
+        """Returns a page of stored events, oldest first unless you set `newest_first`.
 
         Args:
             after: Returns only events with a sequence number above this value. Use it to resume where you
@@ -3860,8 +3884,13 @@ class SyncClientBase(SyncCalls):
                 can have at most 100 items.
             types: Returns only events of these types, such as `completed` or `dead`. By default you get all
                 types. The list can have at most 100 items.
+            worker_id: Returns only events about this worker's attempts, such as `started`, `completed`,
+                `failed` and `reclaimed`.
+            newest_first: Returns the newest events first. To get the next page, pass the response's
+                `next_before_seq` as `before`.
+            before: Returns only events with a sequence number below this value.
         """
-        return run(self._calls.events(after=after, limit=limit, queues=queues, job_ids=job_ids, types=types))
+        return run(self._calls.events(after=after, limit=limit, queues=queues, job_ids=job_ids, types=types, worker_id=worker_id, newest_first=newest_first, before=before))
 
     def create_job_token(self, job_id: str, *, ttl: Duration | None = None, logs: bool | None = None, questions: bool | None = None, signals: Sequence[str] | None = None) -> JobToken:
         """Creates a short-lived token with which a browser can follow one job's output. The token never allows more

@@ -734,9 +734,10 @@ class NodeInfo:
         self: True for the node that answered this request.
         url: The URL at which clients reach the node, if known.
         version: The version of Corvo that the node runs, if known.
-        reachable: True if the node has been heard from within the last 2 seconds.
-        lag: How many log entries the node is behind the leader. Only the leader reports this number, and
-            other nodes report 0.
+        reachable: True if the node has been heard from within the last 2 seconds. Otherwise its lag, rate,
+            round trip, sync times and clock offset are 0, and the other fields are from its last report.
+        lag: How many log entries the node is behind the leader, which reports this number every second. It
+            is 0 if the node is not reachable, or if there is no leader.
         applied_index: The index of the last log entry that the node has applied. Nodes report it every
             second.
         entries_per_second: How many log entries the node has applied per second, over about the last 10
@@ -1179,6 +1180,8 @@ class WorkerInfo:
         job_ids: The IDs of up to 100 jobs that are currently leased to the worker.
         patterns: The patterns that the worker fetches from. `queues` includes the existing queues that match
             them.
+        offline: True if the worker has made no request for a minute. It then no longer counts as a worker of
+            its queues.
     """
 
     id: str
@@ -1195,6 +1198,7 @@ class WorkerInfo:
     version: str | None
     job_ids: list[str]
     patterns: list[str]
+    offline: bool
 
 
 def decode_worker_info(message: cluster_pb2.Worker) -> WorkerInfo:
@@ -1213,6 +1217,7 @@ def decode_worker_info(message: cluster_pb2.Worker) -> WorkerInfo:
         version=message.version or None,
         job_ids=[item for item in message.job_ids],
         patterns=[item for item in message.patterns],
+        offline=message.offline,
     )
 
 
@@ -3229,17 +3234,20 @@ class EventPage:
     """A page of stored events.
 
     Attributes:
-        events: The events, oldest first. If some of the events that you asked for are no longer stored, the
-            list starts with an event of type `gap`.
+        events: The events. If they are listed oldest first, and some that you asked for are no longer
+            stored, the list starts with an event of type `gap`.
         next: Pass this value as `after` to get the next page.
         oldest: The sequence number of the oldest stored event.
         newest: The sequence number of the newest event.
+        next_before: The value of `before` for the next page, if the newest events come first. It is 0 on the
+            last page.
     """
 
     events: list[Event]
     next: int
     oldest: int
     newest: int
+    next_before: int
 
 
 def decode_event_page(message: event_pb2.ListEventsResponse) -> EventPage:
@@ -3248,6 +3256,7 @@ def decode_event_page(message: event_pb2.ListEventsResponse) -> EventPage:
         next=message.next_after_seq,
         oldest=message.first_seq,
         newest=message.last_seq,
+        next_before=message.next_before_seq,
     )
 
 
@@ -3539,11 +3548,14 @@ class Stats:
         bounds: The upper bounds of the buckets in the `wait` and `run` histograms in seconds. Each histogram
             has one extra bucket for larger values.
         oldest_pending: The age of the queue's oldest pending job in seconds, or 0 if no job is pending.
+        run_times: The run times, if you asked for them. They are not set while the search index is
+            unavailable.
     """
 
     points: list[StatsPoint]
     bounds: list[float]
     oldest_pending: float
+    run_times: RunTimes | None
 
 
 def decode_stats(message: stats_pb2.GetStatsResponse) -> Stats:
@@ -3551,6 +3563,7 @@ def decode_stats(message: stats_pb2.GetStatsResponse) -> Stats:
         points=[decode_stats_point(item) for item in message.points],
         bounds=[item / 1000 for item in message.bounds_ms],
         oldest_pending=message.oldest_pending_ms / 1000,
+        run_times=decode_run_times(message.run_times) if message.HasField("run_times") else None,
     )
 
 
@@ -3628,6 +3641,29 @@ def decode_stats_point(message: stats_pb2.StatsPoint) -> StatsPoint:
         parked=message.parked,
         wait=[item for item in message.wait],
         run=[item for item in message.run],
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class RunTimes:
+    """How long the last attempts of a queue's latest completed jobs ran, whatever the requested period.
+
+    Attributes:
+        jobs: The number of jobs that were measured, up to 1,000.
+        median: The median in seconds.
+        p95: The 95th percentile in seconds.
+    """
+
+    jobs: int
+    median: float
+    p95: float
+
+
+def decode_run_times(message: stats_pb2.RunTimes) -> RunTimes:
+    return RunTimes(
+        jobs=message.jobs,
+        median=message.median_ms / 1000,
+        p95=message.p95_ms / 1000,
     )
 
 
@@ -4144,6 +4180,7 @@ class WebhookInfo:
         backoff_until: Set while the webhook is backing off, because its endpoint keeps failing or has sent
             `Retry-After`. Corvo sends nothing before this time, and then one event at a time until the endpoint
             accepts one.
+        failing: True while an event that has failed at least once is still waiting to be delivered.
     """
 
     id: str
@@ -4164,6 +4201,7 @@ class WebhookInfo:
     namespace: str | None
     gone: bool
     backoff_until: datetime | None
+    failing: bool
 
 
 def decode_webhook_info(message: webhook_pb2.Webhook) -> WebhookInfo:
@@ -4186,6 +4224,7 @@ def decode_webhook_info(message: webhook_pb2.Webhook) -> WebhookInfo:
         namespace=message.namespace or None,
         gone=message.gone,
         backoff_until=message.backoff_until.ToDatetime(UTC) if message.HasField("backoff_until") else None,
+        failing=message.failing,
     )
 
 
