@@ -87,7 +87,7 @@ export const generatedCalls = {
   "access.unassignRole": { method: auth.AuthService.method.unassignRole, ...{"args":["keyHash","role"],"fields":{"keyHash":"key_hash","role":"role"}} },
   "access.ssoSettings": { method: auth.AuthService.method.getSsoSettings, ...{"args":[],"fields":{}} },
   "access.setSsoSettings": { method: auth.AuthService.method.setSsoSettings, ...{"args":[],"fields":{"provider":"provider","oidcIssuerUrl":"oidc_issuer_url","oidcClientId":"oidc_client_id","samlEnabled":"saml_enabled","oidcGroupClaim":"oidc_group_claim","groupRoleMappings":"group_role_mappings_json"}} },
-  "access.auditLog": { method: auth.AuthService.method.listAuditLogs, ...{"args":[],"fields":{"limit":"limit","offset":"offset","principal":"principal","method":"method","pathPrefix":"path_prefix","namespace":"namespace","since":"since","until":"until","subject":"subject"}} },
+  "access.auditLog": { method: auth.AuthService.method.listAuditLogs, ...{"args":[],"fields":{"limit":"limit","offset":"offset","principal":"principal","method":"method","pathPrefix":"path_prefix","namespace":"namespace","since":"since","until":"until","subject":"subject","id":"id"}} },
   "access.namespaces": { method: namespace.NamespaceService.method.listNamespaces, ...{"args":[],"fields":{},"result":"namespaces"} },
   "access.createNamespace": { method: namespace.NamespaceService.method.createNamespace, ...{"args":["name"],"fields":{"name":"name","shard":"shard","restore":"restore"}} },
   "access.deleteNamespace": { method: namespace.NamespaceService.method.deleteNamespace, ...{"args":["name"],"fields":{"name":"name"}} },

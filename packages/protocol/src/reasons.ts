@@ -107,6 +107,11 @@ const table = {
    */
   SCOPE_CHANGED: { code: "failed_precondition", status: 409, restCode: "SCOPE_CHANGED" },
   /**
+   * Someone has changed or deleted the setting since you read its `version`, so your change was not saved. Read the
+   * setting again.
+   */
+  SETTING_CHANGED: { code: "failed_precondition", status: 409, restCode: "SETTING_CHANGED" },
+  /**
    * A node tried to join a cluster that has a different number of shards. Start the node with the cluster's
    * `--raft-shards` value.
    */

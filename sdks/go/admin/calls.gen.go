@@ -858,7 +858,8 @@ type KeyOptions struct {
 
 	// Role is the key's main role: `readonly` (the default), `worker`, `app`, `operator`, `admin`, or the name of a
 	// custom role. An unknown role grants no permissions until you create it. The server's first enabled key must
-	// be an `admin` key for all queues in the `default` namespace, so that you can create more keys with it.
+	// be an `admin` key for all queues in the `default` namespace that never expires, so that you can create more
+	// keys with it.
 	Role string
 
 	// QueueScope limits the key to the queues that match these comma-separated patterns. A `*` matches any text, as
@@ -892,7 +893,8 @@ func (g *Access) CreateKey(ctx context.Context, name string, o KeyOptions, optio
 }
 
 // RevokeKey revokes an API key. Later requests with the key fail, and its open streams are closed. The request
-// succeeds even if the key does not exist.
+// succeeds even if the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an
+// admin.
 //
 // keyHash: The hash of the key to revoke, or the secret key itself.
 func (g *Access) RevokeKey(ctx context.Context, keyHash string, options ...corvo.CallOption) error {
@@ -1040,7 +1042,7 @@ type AuditFilter struct {
 	// PathPrefix returns only requests whose path starts with this text.
 	PathPrefix string
 
-	// Namespace returns only requests made in this namespace.
+	// Namespace returns only the changes in this namespace.
 	Namespace string
 
 	// Since returns only requests made at or after this time.
@@ -1049,8 +1051,12 @@ type AuditFilter struct {
 	// Until returns only requests made at or before this time.
 	Until time.Time
 
-	// Subject returns only requests that changed the queue, job, API key or other object with this name or ID.
+	// Subject returns only requests that changed the queue, job, API key or other object with this name or ID. For
+	// a job, this includes the bulk actions that list it.
 	Subject string
+
+	// ID returns only the entry with this number, with all of its `job_ids`.
+	ID int64
 }
 
 // AuditLog returns the audit log, which records who changed what, newest first. Corvo keeps the most recent
@@ -1066,6 +1072,7 @@ func (g *Access) AuditLog(ctx context.Context, o AuditFilter) (AuditPage, error)
 	request.Since = convert.TimeText(o.Since)
 	request.Until = convert.TimeText(o.Until)
 	request.Subject = o.Subject
+	request.Id = o.ID
 	response, err := checkedCall(ctx, g.c, check, g.c.rpc.auth.ListAuditLogs, request)
 	return decodeAuditPage(response), err
 }
@@ -2963,6 +2970,12 @@ type KeyInfo struct {
 
 	// ExpiresAt is when the key expires. It is not set if the key never expires.
 	ExpiresAt time.Time
+
+	// Roles lists the custom roles that the key has in addition to `Role`, in alphabetical order.
+	Roles []string
+
+	// CallerID is the `CallerID` that `Access.WhoAmI` returns for this key.
+	CallerID string
 }
 
 // NewKey is an API key that was created or updated.
@@ -3046,7 +3059,8 @@ type AuditEntry struct {
 	// ID is the entry's number. Later entries have higher numbers.
 	ID int64
 
-	// Namespace is the caller's namespace.
+	// Namespace is the namespace of the setting or API key that was changed. For other requests, it is the caller's
+	// namespace.
 	Namespace string
 
 	// Principal is the name of the user or API key that made the request. It is `admin` for the admin password, and
@@ -3079,10 +3093,30 @@ type AuditEntry struct {
 	Note string
 
 	// Decision is the decision, if the request was an approval, a rejection or a revision, for example `approved
-	// hold_mjx3k2a1_2f5_1 (kind reservation, step "draft", $6)`. It does not include the text of a question,
-	// because that text is erased with its job. For a bulk action, this field has the action, the filter and the
+	// hold_mjx3k2a1_2f5_1 (kind reservation, $6)`. It includes neither the question nor the name of its step,
+	// because those are erased with their job. For a bulk action, this field has the action, the filter and the
 	// number of jobs.
 	Decision string
+
+	// Changes lists the settings that the request changed.
+	Changes []AuditChange
+
+	// OmittedChanges is the number of further changes that did not fit into the entry.
+	OmittedChanges int
+
+	// SubjectName is a name for the API key, budget or approval policy in `Subject`.
+	SubjectName string
+
+	// KeyHashPrefix is the first 8 digits of the hash of the API key that made the request, which tell keys with
+	// the same name apart.
+	KeyHashPrefix string
+
+	// JobIDs lists the jobs that a bulk action changed, or that it selected if it ran in the background. An entry
+	// keeps the oldest 1,000 jobs. You get the first 10 unless you ask for this entry by its `ID`.
+	JobIDs []string
+
+	// JobCount is the number of those jobs, including the ones that `JobIDs` leaves out.
+	JobCount int64
 }
 
 // AuditMetadata holds further details of a request in the audit log.
@@ -3092,6 +3126,23 @@ type AuditMetadata struct {
 
 	// Query is the query string of the request's URL.
 	Query string
+}
+
+// AuditChange is one setting's old and new value. Secrets and a job's data appear as `(hidden)`, and a URL ends
+// after its host.
+type AuditChange struct {
+	// Field is the name of the setting, for example `daily_usd` or `job.queue`.
+	Field string
+
+	// Before is the old value, truncated to 500 characters. It is empty if the setting had no value.
+	Before string
+
+	// After is the new value, truncated to 500 characters. It is empty if the setting was removed.
+	After string
+
+	// Part is the part of the entry's subject that has the setting: a limit's key, a queue's group, or a schedule
+	// of a set.
+	Part string
 }
 
 // ServerInfo is a server's version and limits.
@@ -4981,6 +5032,8 @@ func decodeKeyInfo(message *corvov1.ApiKey) (value KeyInfo) {
 	value.CreatedAt = convert.TimeOf(message.GetCreatedAt())
 	value.LastUsedAt = convert.TimeOf(message.GetLastUsedAt())
 	value.ExpiresAt = convert.TimeOf(message.GetExpiresAt())
+	value.Roles = message.GetRoles()
+	value.CallerID = message.GetCallerId()
 	return value
 }
 
@@ -5060,6 +5113,12 @@ func decodeAuditEntry(message *corvov1.AuditLog) (value AuditEntry) {
 	value.Subject = message.GetSubject()
 	value.Note = message.GetNote()
 	value.Decision = message.GetDecision()
+	value.Changes = convert.MapList(message.GetChanges(), func(item *corvov1.AuditChange) AuditChange { return decodeAuditChange(item) })
+	value.OmittedChanges = int(message.GetOmittedChanges())
+	value.SubjectName = message.GetSubjectName()
+	value.KeyHashPrefix = message.GetKeyHashPrefix()
+	value.JobIDs = message.GetJobIds()
+	value.JobCount = message.GetJobCount()
 	return value
 }
 
@@ -5069,6 +5128,17 @@ func decodeAuditMetadata(message *corvov1.AuditMetadata) (value AuditMetadata) {
 	}
 	value.Duration = time.Duration(message.GetDurationMs()) * time.Millisecond
 	value.Query = message.GetQuery()
+	return value
+}
+
+func decodeAuditChange(message *corvov1.AuditChange) (value AuditChange) {
+	if message == nil {
+		return value
+	}
+	value.Field = message.GetField()
+	value.Before = message.GetBefore()
+	value.After = message.GetAfter()
+	value.Part = message.GetPart()
 	return value
 }
 

@@ -237,6 +237,7 @@ export const relations = {
   DeclareSchedulesRequest: [
     oneOf({ schedules: { type: "array", minItems: 1 }, allow_empty: { const: true } }),
     { properties: { schedules: { items: { properties: { ...whole, ...withoutRequestId, name: unprefixed } } } } },
+    { properties: { schedules: { items: { properties: { expected_version: noText } } } } },
   ],
 };
 

@@ -439,7 +439,11 @@ type ApiKey struct {
 	// When the key was last used, to the nearest minute. It is not set if the key has never been used.
 	LastUsedAt *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=last_used_at,json=lastUsedAt,proto3" json:"last_used_at,omitempty"`
 	// When the key expires. It is not set if the key never expires.
-	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
+	ExpiresAt *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
+	// The custom roles that the key has in addition to `role`, in alphabetical order.
+	Roles []string `protobuf:"bytes,10,rep,name=roles,proto3" json:"roles,omitempty"`
+	// The `caller_id` that `WhoAmI` returns for this key.
+	CallerId      string `protobuf:"bytes,11,opt,name=caller_id,json=callerId,proto3" json:"caller_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -535,6 +539,20 @@ func (x *ApiKey) GetExpiresAt() *timestamppb.Timestamp {
 		return x.ExpiresAt
 	}
 	return nil
+}
+
+func (x *ApiKey) GetRoles() []string {
+	if x != nil {
+		return x.Roles
+	}
+	return nil
+}
+
+func (x *ApiKey) GetCallerId() string {
+	if x != nil {
+		return x.CallerId
+	}
+	return ""
 }
 
 // The parameters of `ListApiKeys`.
@@ -652,7 +670,7 @@ type SetApiKeyRequest struct {
 	Namespace string `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// The key's main role: `readonly` (the default), `worker`, `app`, `operator`, `admin`, or the name of a custom role.
 	// An unknown role grants no permissions until you create it. The server's first enabled key must be an `admin` key
-	// for all queues in the `default` namespace, so that you can create more keys with it.
+	// for all queues in the `default` namespace that never expires, so that you can create more keys with it.
 	Role string `protobuf:"bytes,4,opt,name=role,proto3" json:"role,omitempty"`
 	// Limits the key to the queues that match these comma-separated patterns. A `*` matches any text, as in
 	// `emails.*,reports`. By default the key may access all queues.
@@ -1022,7 +1040,9 @@ type Role struct {
 	UpdatedAt *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
 	// True if you can manage other roles but not this role, because keys or groups in other namespaces use it. Only an
 	// admin of the `default` namespace can change or delete such a role.
-	Locked        bool `protobuf:"varint,5,opt,name=locked,proto3" json:"locked,omitempty"`
+	Locked bool `protobuf:"varint,5,opt,name=locked,proto3" json:"locked,omitempty"`
+	// Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change.
+	Version       string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1090,6 +1110,13 @@ func (x *Role) GetLocked() bool {
 		return x.Locked
 	}
 	return false
+}
+
+func (x *Role) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
 }
 
 // The parameters of `ListRoles`.
@@ -1208,9 +1235,12 @@ type SetRoleRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Saves the change only if the role still has this `version`, and otherwise fails with `SETTING_CHANGED`. Use `none`
+	// to require that it does not exist yet.
+	ExpectedVersion string `protobuf:"bytes,275,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *SetRoleRequest) Reset() {
@@ -1269,6 +1299,13 @@ func (x *SetRoleRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *SetRoleRequest) GetExpectedVersion() string {
+	if x != nil {
+		return x.ExpectedVersion
+	}
+	return ""
 }
 
 // The result of `SetRole`.
@@ -2125,18 +2162,21 @@ type ListAuditLogsRequest struct {
 	Method string `protobuf:"bytes,4,opt,name=method,proto3" json:"method,omitempty"`
 	// Returns only requests whose path starts with this text.
 	PathPrefix string `protobuf:"bytes,5,opt,name=path_prefix,json=pathPrefix,proto3" json:"path_prefix,omitempty"`
-	// Returns only requests made in this namespace.
+	// Returns only the changes in this namespace.
 	Namespace string `protobuf:"bytes,6,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// Returns only requests made at or after this time. Use a date such as `2026-01-31`, or an RFC 3339 timestamp.
 	Since string `protobuf:"bytes,7,opt,name=since,proto3" json:"since,omitempty"`
 	// Returns only requests made at or before this time. Use a date such as `2026-01-31`, or an RFC 3339 timestamp.
 	Until string `protobuf:"bytes,8,opt,name=until,proto3" json:"until,omitempty"`
-	// Returns only requests that changed the queue, job, API key or other object with this name or ID.
+	// Returns only requests that changed the queue, job, API key or other object with this name or ID. For a job, this
+	// includes the bulk actions that list it.
 	Subject string `protobuf:"bytes,9,opt,name=subject,proto3" json:"subject,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
 	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
 	// with `BEHIND`.
-	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
+	MinIndex uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
+	// Returns only the entry with this number, with all of its `job_ids`.
+	Id            int64 `protobuf:"varint,10,opt,name=id,proto3" json:"id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2241,6 +2281,13 @@ func (x *ListAuditLogsRequest) GetMinIndex() uint64 {
 	return 0
 }
 
+func (x *ListAuditLogsRequest) GetId() int64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
 // A page of the audit log.
 type ListAuditLogsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2328,7 +2375,7 @@ type AuditLog struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The entry's number. Later entries have higher numbers.
 	Id int64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	// The caller's namespace.
+	// The namespace of the setting or API key that was changed. For other requests, it is the caller's namespace.
 	Namespace string `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// The name of the user or API key that made the request. It is `admin` for the admin password, and `anonymous` if
 	// authentication was off.
@@ -2350,10 +2397,23 @@ type AuditLog struct {
 	// The note in which the caller explained the change, if any, truncated to 1,024 characters.
 	Note string `protobuf:"bytes,11,opt,name=note,proto3" json:"note,omitempty"`
 	// The decision, if the request was an approval, a rejection or a revision, for example
-	// `approved hold_mjx3k2a1_2f5_1 (kind reservation, step "draft", $6)`. It does not include the text of a question,
-	// because that text is erased with its job. For a bulk action, this field has the action, the filter and the number
-	// of jobs.
-	Decision      string `protobuf:"bytes,120,opt,name=decision,proto3" json:"decision,omitempty"`
+	// `approved hold_mjx3k2a1_2f5_1 (kind reservation, $6)`. It includes neither the question nor the name of its step,
+	// because those are erased with their job. For a bulk action, this field has the action, the filter and the number of
+	// jobs.
+	Decision string `protobuf:"bytes,120,opt,name=decision,proto3" json:"decision,omitempty"`
+	// The settings that the request changed.
+	Changes []*AuditChange `protobuf:"bytes,12,rep,name=changes,proto3" json:"changes,omitempty"`
+	// The number of further changes that did not fit into the entry.
+	OmittedChanges int32 `protobuf:"varint,13,opt,name=omitted_changes,json=omittedChanges,proto3" json:"omitted_changes,omitempty"`
+	// A name for the API key, budget or approval policy in `subject`.
+	SubjectName string `protobuf:"bytes,14,opt,name=subject_name,json=subjectName,proto3" json:"subject_name,omitempty"`
+	// The first 8 digits of the hash of the API key that made the request, which tell keys with the same name apart.
+	KeyHashPrefix string `protobuf:"bytes,15,opt,name=key_hash_prefix,json=keyHashPrefix,proto3" json:"key_hash_prefix,omitempty"`
+	// The jobs that a bulk action changed, or that it selected if it ran in the background. An entry keeps the oldest
+	// 1,000 jobs. You get the first 10 unless you ask for this entry by its `id`.
+	JobIds []string `protobuf:"bytes,16,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
+	// The number of those jobs, including the ones that `job_ids` leaves out.
+	JobCount      int64 `protobuf:"varint,17,opt,name=job_count,json=jobCount,proto3" json:"job_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2472,6 +2532,121 @@ func (x *AuditLog) GetDecision() string {
 	return ""
 }
 
+func (x *AuditLog) GetChanges() []*AuditChange {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *AuditLog) GetOmittedChanges() int32 {
+	if x != nil {
+		return x.OmittedChanges
+	}
+	return 0
+}
+
+func (x *AuditLog) GetSubjectName() string {
+	if x != nil {
+		return x.SubjectName
+	}
+	return ""
+}
+
+func (x *AuditLog) GetKeyHashPrefix() string {
+	if x != nil {
+		return x.KeyHashPrefix
+	}
+	return ""
+}
+
+func (x *AuditLog) GetJobIds() []string {
+	if x != nil {
+		return x.JobIds
+	}
+	return nil
+}
+
+func (x *AuditLog) GetJobCount() int64 {
+	if x != nil {
+		return x.JobCount
+	}
+	return 0
+}
+
+// One setting's old and new value. Secrets and a job's data appear as `(hidden)`, and a URL ends after its host.
+type AuditChange struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the setting, for example `daily_usd` or `job.queue`.
+	Field string `protobuf:"bytes,1,opt,name=field,proto3" json:"field,omitempty"`
+	// The old value, truncated to 500 characters. It is empty if the setting had no value.
+	Before string `protobuf:"bytes,2,opt,name=before,proto3" json:"before,omitempty"`
+	// The new value, truncated to 500 characters. It is empty if the setting was removed.
+	After string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	// The part of the entry's subject that has the setting: a limit's key, a queue's group, or a schedule of a set.
+	Part          string `protobuf:"bytes,4,opt,name=part,proto3" json:"part,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuditChange) Reset() {
+	*x = AuditChange{}
+	mi := &file_corvo_v1_auth_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuditChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuditChange) ProtoMessage() {}
+
+func (x *AuditChange) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_auth_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuditChange.ProtoReflect.Descriptor instead.
+func (*AuditChange) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *AuditChange) GetField() string {
+	if x != nil {
+		return x.Field
+	}
+	return ""
+}
+
+func (x *AuditChange) GetBefore() string {
+	if x != nil {
+		return x.Before
+	}
+	return ""
+}
+
+func (x *AuditChange) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *AuditChange) GetPart() string {
+	if x != nil {
+		return x.Part
+	}
+	return ""
+}
+
 // Further details of a request in the audit log.
 type AuditMetadata struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2485,7 +2660,7 @@ type AuditMetadata struct {
 
 func (x *AuditMetadata) Reset() {
 	*x = AuditMetadata{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[33]
+	mi := &file_corvo_v1_auth_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2497,7 +2672,7 @@ func (x *AuditMetadata) String() string {
 func (*AuditMetadata) ProtoMessage() {}
 
 func (x *AuditMetadata) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[33]
+	mi := &file_corvo_v1_auth_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2510,7 +2685,7 @@ func (x *AuditMetadata) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditMetadata.ProtoReflect.Descriptor instead.
 func (*AuditMetadata) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{33}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AuditMetadata) GetDurationMs() int64 {
@@ -2538,7 +2713,7 @@ type SignInRequest struct {
 
 func (x *SignInRequest) Reset() {
 	*x = SignInRequest{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[34]
+	mi := &file_corvo_v1_auth_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2550,7 +2725,7 @@ func (x *SignInRequest) String() string {
 func (*SignInRequest) ProtoMessage() {}
 
 func (x *SignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[34]
+	mi := &file_corvo_v1_auth_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2563,7 +2738,7 @@ func (x *SignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
 func (*SignInRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{34}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SignInRequest) GetKey() string {
@@ -2586,7 +2761,7 @@ type SignInResponse struct {
 
 func (x *SignInResponse) Reset() {
 	*x = SignInResponse{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[35]
+	mi := &file_corvo_v1_auth_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2598,7 +2773,7 @@ func (x *SignInResponse) String() string {
 func (*SignInResponse) ProtoMessage() {}
 
 func (x *SignInResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[35]
+	mi := &file_corvo_v1_auth_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2611,7 +2786,7 @@ func (x *SignInResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInResponse.ProtoReflect.Descriptor instead.
 func (*SignInResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{35}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SignInResponse) GetPrincipal() string {
@@ -2637,7 +2812,7 @@ type SignOutRequest struct {
 
 func (x *SignOutRequest) Reset() {
 	*x = SignOutRequest{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[36]
+	mi := &file_corvo_v1_auth_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2649,7 +2824,7 @@ func (x *SignOutRequest) String() string {
 func (*SignOutRequest) ProtoMessage() {}
 
 func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[36]
+	mi := &file_corvo_v1_auth_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2662,7 +2837,7 @@ func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
 func (*SignOutRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{36}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{37}
 }
 
 // The result of `SignOut`.
@@ -2676,7 +2851,7 @@ type SignOutResponse struct {
 
 func (x *SignOutResponse) Reset() {
 	*x = SignOutResponse{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[37]
+	mi := &file_corvo_v1_auth_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2688,7 +2863,7 @@ func (x *SignOutResponse) String() string {
 func (*SignOutResponse) ProtoMessage() {}
 
 func (x *SignOutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[37]
+	mi := &file_corvo_v1_auth_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2701,7 +2876,7 @@ func (x *SignOutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutResponse.ProtoReflect.Descriptor instead.
 func (*SignOutResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{37}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SignOutResponse) GetStatus() string {
@@ -2724,7 +2899,7 @@ type GetIdentityProviderRequest struct {
 
 func (x *GetIdentityProviderRequest) Reset() {
 	*x = GetIdentityProviderRequest{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[38]
+	mi := &file_corvo_v1_auth_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2736,7 +2911,7 @@ func (x *GetIdentityProviderRequest) String() string {
 func (*GetIdentityProviderRequest) ProtoMessage() {}
 
 func (x *GetIdentityProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[38]
+	mi := &file_corvo_v1_auth_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2749,7 +2924,7 @@ func (x *GetIdentityProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetIdentityProviderRequest.ProtoReflect.Descriptor instead.
 func (*GetIdentityProviderRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{38}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *GetIdentityProviderRequest) GetMinIndex() uint64 {
@@ -2779,7 +2954,7 @@ type GetIdentityProviderResponse struct {
 
 func (x *GetIdentityProviderResponse) Reset() {
 	*x = GetIdentityProviderResponse{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[39]
+	mi := &file_corvo_v1_auth_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2791,7 +2966,7 @@ func (x *GetIdentityProviderResponse) String() string {
 func (*GetIdentityProviderResponse) ProtoMessage() {}
 
 func (x *GetIdentityProviderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[39]
+	mi := &file_corvo_v1_auth_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2804,7 +2979,7 @@ func (x *GetIdentityProviderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetIdentityProviderResponse.ProtoReflect.Descriptor instead.
 func (*GetIdentityProviderResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{39}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *GetIdentityProviderResponse) GetIssuerUrl() string {
@@ -2854,7 +3029,7 @@ type BeginProviderSignInRequest struct {
 
 func (x *BeginProviderSignInRequest) Reset() {
 	*x = BeginProviderSignInRequest{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[40]
+	mi := &file_corvo_v1_auth_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2866,7 +3041,7 @@ func (x *BeginProviderSignInRequest) String() string {
 func (*BeginProviderSignInRequest) ProtoMessage() {}
 
 func (x *BeginProviderSignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[40]
+	mi := &file_corvo_v1_auth_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2879,7 +3054,7 @@ func (x *BeginProviderSignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginProviderSignInRequest.ProtoReflect.Descriptor instead.
 func (*BeginProviderSignInRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{40}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *BeginProviderSignInRequest) GetPageUrl() string {
@@ -2900,7 +3075,7 @@ type BeginProviderSignInResponse struct {
 
 func (x *BeginProviderSignInResponse) Reset() {
 	*x = BeginProviderSignInResponse{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[41]
+	mi := &file_corvo_v1_auth_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2912,7 +3087,7 @@ func (x *BeginProviderSignInResponse) String() string {
 func (*BeginProviderSignInResponse) ProtoMessage() {}
 
 func (x *BeginProviderSignInResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[41]
+	mi := &file_corvo_v1_auth_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2925,7 +3100,7 @@ func (x *BeginProviderSignInResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginProviderSignInResponse.ProtoReflect.Descriptor instead.
 func (*BeginProviderSignInResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{41}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *BeginProviderSignInResponse) GetProviderUrl() string {
@@ -2946,7 +3121,7 @@ type FinishProviderSignInRequest struct {
 
 func (x *FinishProviderSignInRequest) Reset() {
 	*x = FinishProviderSignInRequest{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[42]
+	mi := &file_corvo_v1_auth_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2958,7 +3133,7 @@ func (x *FinishProviderSignInRequest) String() string {
 func (*FinishProviderSignInRequest) ProtoMessage() {}
 
 func (x *FinishProviderSignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[42]
+	mi := &file_corvo_v1_auth_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2971,7 +3146,7 @@ func (x *FinishProviderSignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishProviderSignInRequest.ProtoReflect.Descriptor instead.
 func (*FinishProviderSignInRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{42}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *FinishProviderSignInRequest) GetPageUrl() string {
@@ -2994,7 +3169,7 @@ type FinishProviderSignInResponse struct {
 
 func (x *FinishProviderSignInResponse) Reset() {
 	*x = FinishProviderSignInResponse{}
-	mi := &file_corvo_v1_auth_proto_msgTypes[43]
+	mi := &file_corvo_v1_auth_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3006,7 +3181,7 @@ func (x *FinishProviderSignInResponse) String() string {
 func (*FinishProviderSignInResponse) ProtoMessage() {}
 
 func (x *FinishProviderSignInResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_auth_proto_msgTypes[43]
+	mi := &file_corvo_v1_auth_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3019,7 +3194,7 @@ func (x *FinishProviderSignInResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishProviderSignInResponse.ProtoReflect.Descriptor instead.
 func (*FinishProviderSignInResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{43}
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *FinishProviderSignInResponse) GetPrincipal() string {
@@ -3075,7 +3250,7 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\n" +
 	"permission\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\n" +
 	"permission\x12 \n" +
-	"\aallowed\x18\x04 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\aallowed\"\x8a\x03\n" +
+	"\aallowed\x18\x04 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\aallowed\"\xc5\x03\n" +
 	"\x06ApiKey\x12!\n" +
 	"\bkey_hash\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\akeyHash\x12\x1a\n" +
 	"\x04name\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12&\n" +
@@ -3089,7 +3264,10 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\flast_used_at\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"lastUsedAt\x129\n" +
 	"\n" +
-	"expires_at\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"2\n" +
+	"expires_at\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x12\x14\n" +
+	"\x05roles\x18\n" +
+	" \x03(\tR\x05roles\x12#\n" +
+	"\tcaller_id\x18\v \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\bcallerId\"2\n" +
 	"\x12ListApiKeysRequest\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"i\n" +
 	"\x13ListApiKeysResponse\x12,\n" +
@@ -3126,7 +3304,7 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\n" +
 	"Permission\x12$\n" +
 	"\bresource\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04X\x01`@R\bresource\x12)\n" +
-	"\aactions\x18\x02 \x03(\tB\x0f\x8a\xb5\x18\vX\x01hd\xa2\x01\x04X\x01`@R\aactions\"\xf8\x01\n" +
+	"\aactions\x18\x02 \x03(\tB\x0f\x8a\xb5\x18\vX\x01hd\xa2\x01\x04X\x01`@R\aactions\"\x93\x02\n" +
 	"\x04Role\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12>\n" +
 	"\vpermissions\x18\x02 \x03(\v2\x14.corvo.v1.PermissionB\x06\x8a\xb5\x18\x02\x18\x01R\vpermissions\x12A\n" +
@@ -3134,18 +3312,20 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"created_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\x18\x01R\tcreatedAt\x129\n" +
 	"\n" +
 	"updated_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\tupdatedAt\x12\x16\n" +
-	"\x06locked\x18\x05 \x01(\bR\x06locked\"0\n" +
+	"\x06locked\x18\x05 \x01(\bR\x06locked\x12\x19\n" +
+	"\aversion\x18\x93\x02 \x01(\tR\aversion\"0\n" +
 	"\x10ListRolesRequest\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"g\n" +
 	"\x11ListRolesResponse\x12,\n" +
 	"\x05roles\x18\x01 \x03(\v2\x0e.corvo.v1.RoleB\x06\x8a\xb5\x18\x02\x18\x01R\x05roles\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xcc\x02\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x83\x03\n" +
 	"\x0eSetRoleRequest\x12\xa1\x01\n" +
 	"\x04name\x18\x01 \x01(\tB\x8c\x01\x8a\xb5\x18\x87\x01X\x01`@\x92\x01\x1a[A-Za-z0-9][A-Za-z0-9._-]*\xaa\x01cInvalid name %: use letters, digits, dots, dashes or underscores, and start with a letter or digit.R\x04name\x12@\n" +
 	"\vpermissions\x18\x02 \x03(\v2\x14.corvo.v1.PermissionB\b\x8a\xb5\x18\x04X\x01hdR\vpermissions\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"1\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x125\n" +
+	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersion:\x06\x9a\xb5\x18\x02\b\x01\"1\n" +
 	"\x0fSetRoleResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x87\x01\n" +
 	"\x11DeleteRoleRequest\x12\x1c\n" +
@@ -3202,7 +3382,7 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"8\n" +
 	"\x16SetSsoSettingsResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xbf\x02\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xcf\x02\n" +
 	"\x14ListAuditLogsRequest\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x05R\x05limit\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x05R\x06offset\x12\x1c\n" +
@@ -3214,14 +3394,16 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\x05since\x18\a \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x0eR\x05since\x12\x1d\n" +
 	"\x05until\x18\b \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x0eR\x05until\x12 \n" +
 	"\asubject\x18\t \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\asubject\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xd4\x01\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\x12\x0e\n" +
+	"\x02id\x18\n" +
+	" \x01(\x03R\x02id\"\xd4\x01\n" +
 	"\x15ListAuditLogsResponse\x129\n" +
 	"\n" +
 	"audit_logs\x18\x01 \x03(\v2\x12.corvo.v1.AuditLogB\x06\x8a\xb5\x18\x02\x18\x01R\tauditLogs\x12\x1c\n" +
 	"\x05total\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05total\x12\x1c\n" +
 	"\x05limit\x18\x03 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05limit\x12\x1e\n" +
 	"\x06offset\x18\x04 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x06offset\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xa7\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x92\x05\n" +
 	"\bAuditLog\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12&\n" +
 	"\tnamespace\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x06R\tnamespace\x12$\n" +
@@ -3237,7 +3419,18 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\asubject\x18\n" +
 	" \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\asubject\x12\x1a\n" +
 	"\x04note\x18\v \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x04note\x12\x1a\n" +
-	"\bdecision\x18x \x01(\tR\bdecision\"Z\n" +
+	"\bdecision\x18x \x01(\tR\bdecision\x12/\n" +
+	"\achanges\x18\f \x03(\v2\x15.corvo.v1.AuditChangeR\achanges\x12'\n" +
+	"\x0fomitted_changes\x18\r \x01(\x05R\x0eomittedChanges\x12)\n" +
+	"\fsubject_name\x18\x0e \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\vsubjectName\x12&\n" +
+	"\x0fkey_hash_prefix\x18\x0f \x01(\tR\rkeyHashPrefix\x12\x1f\n" +
+	"\ajob_ids\x18\x10 \x03(\tB\x06\x8a\xb5\x18\x02@\x01R\x06jobIds\x12\x1b\n" +
+	"\tjob_count\x18\x11 \x01(\x03R\bjobCount\"}\n" +
+	"\vAuditChange\x12\x1c\n" +
+	"\x05field\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05field\x12\x1e\n" +
+	"\x06before\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06before\x12\x1c\n" +
+	"\x05after\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05after\x12\x12\n" +
+	"\x04part\x18\x04 \x01(\tR\x04part\"Z\n" +
 	"\rAuditMetadata\x12+\n" +
 	"\vduration_ms\x18\x01 \x01(\x03B\n" +
 	"\x8a\xb5\x18\x06\x18\x012\x02msR\n" +
@@ -3343,7 +3536,7 @@ func file_corvo_v1_auth_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_auth_proto_rawDescData
 }
 
-var file_corvo_v1_auth_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
+var file_corvo_v1_auth_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
 var file_corvo_v1_auth_proto_goTypes = []any{
 	(*GetAuthStatusRequest)(nil),         // 0: corvo.v1.GetAuthStatusRequest
 	(*GetAuthStatusResponse)(nil),        // 1: corvo.v1.GetAuthStatusResponse
@@ -3378,79 +3571,81 @@ var file_corvo_v1_auth_proto_goTypes = []any{
 	(*ListAuditLogsRequest)(nil),         // 30: corvo.v1.ListAuditLogsRequest
 	(*ListAuditLogsResponse)(nil),        // 31: corvo.v1.ListAuditLogsResponse
 	(*AuditLog)(nil),                     // 32: corvo.v1.AuditLog
-	(*AuditMetadata)(nil),                // 33: corvo.v1.AuditMetadata
-	(*SignInRequest)(nil),                // 34: corvo.v1.SignInRequest
-	(*SignInResponse)(nil),               // 35: corvo.v1.SignInResponse
-	(*SignOutRequest)(nil),               // 36: corvo.v1.SignOutRequest
-	(*SignOutResponse)(nil),              // 37: corvo.v1.SignOutResponse
-	(*GetIdentityProviderRequest)(nil),   // 38: corvo.v1.GetIdentityProviderRequest
-	(*GetIdentityProviderResponse)(nil),  // 39: corvo.v1.GetIdentityProviderResponse
-	(*BeginProviderSignInRequest)(nil),   // 40: corvo.v1.BeginProviderSignInRequest
-	(*BeginProviderSignInResponse)(nil),  // 41: corvo.v1.BeginProviderSignInResponse
-	(*FinishProviderSignInRequest)(nil),  // 42: corvo.v1.FinishProviderSignInRequest
-	(*FinishProviderSignInResponse)(nil), // 43: corvo.v1.FinishProviderSignInResponse
-	(*timestamppb.Timestamp)(nil),        // 44: google.protobuf.Timestamp
+	(*AuditChange)(nil),                  // 33: corvo.v1.AuditChange
+	(*AuditMetadata)(nil),                // 34: corvo.v1.AuditMetadata
+	(*SignInRequest)(nil),                // 35: corvo.v1.SignInRequest
+	(*SignInResponse)(nil),               // 36: corvo.v1.SignInResponse
+	(*SignOutRequest)(nil),               // 37: corvo.v1.SignOutRequest
+	(*SignOutResponse)(nil),              // 38: corvo.v1.SignOutResponse
+	(*GetIdentityProviderRequest)(nil),   // 39: corvo.v1.GetIdentityProviderRequest
+	(*GetIdentityProviderResponse)(nil),  // 40: corvo.v1.GetIdentityProviderResponse
+	(*BeginProviderSignInRequest)(nil),   // 41: corvo.v1.BeginProviderSignInRequest
+	(*BeginProviderSignInResponse)(nil),  // 42: corvo.v1.BeginProviderSignInResponse
+	(*FinishProviderSignInRequest)(nil),  // 43: corvo.v1.FinishProviderSignInRequest
+	(*FinishProviderSignInResponse)(nil), // 44: corvo.v1.FinishProviderSignInResponse
+	(*timestamppb.Timestamp)(nil),        // 45: google.protobuf.Timestamp
 }
 var file_corvo_v1_auth_proto_depIdxs = []int32{
-	44, // 0: corvo.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
+	45, // 0: corvo.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
 	4,  // 1: corvo.v1.WhoAmIResponse.capabilities:type_name -> corvo.v1.Capability
-	44, // 2: corvo.v1.ApiKey.created_at:type_name -> google.protobuf.Timestamp
-	44, // 3: corvo.v1.ApiKey.last_used_at:type_name -> google.protobuf.Timestamp
-	44, // 4: corvo.v1.ApiKey.expires_at:type_name -> google.protobuf.Timestamp
+	45, // 2: corvo.v1.ApiKey.created_at:type_name -> google.protobuf.Timestamp
+	45, // 3: corvo.v1.ApiKey.last_used_at:type_name -> google.protobuf.Timestamp
+	45, // 4: corvo.v1.ApiKey.expires_at:type_name -> google.protobuf.Timestamp
 	5,  // 5: corvo.v1.ListApiKeysResponse.keys:type_name -> corvo.v1.ApiKey
 	12, // 6: corvo.v1.Role.permissions:type_name -> corvo.v1.Permission
-	44, // 7: corvo.v1.Role.created_at:type_name -> google.protobuf.Timestamp
-	44, // 8: corvo.v1.Role.updated_at:type_name -> google.protobuf.Timestamp
+	45, // 7: corvo.v1.Role.created_at:type_name -> google.protobuf.Timestamp
+	45, // 8: corvo.v1.Role.updated_at:type_name -> google.protobuf.Timestamp
 	13, // 9: corvo.v1.ListRolesResponse.roles:type_name -> corvo.v1.Role
 	12, // 10: corvo.v1.SetRoleRequest.permissions:type_name -> corvo.v1.Permission
-	44, // 11: corvo.v1.GetSsoSettingsResponse.updated_at:type_name -> google.protobuf.Timestamp
+	45, // 11: corvo.v1.GetSsoSettingsResponse.updated_at:type_name -> google.protobuf.Timestamp
 	32, // 12: corvo.v1.ListAuditLogsResponse.audit_logs:type_name -> corvo.v1.AuditLog
-	33, // 13: corvo.v1.AuditLog.metadata:type_name -> corvo.v1.AuditMetadata
-	44, // 14: corvo.v1.SignInResponse.expires_at:type_name -> google.protobuf.Timestamp
-	44, // 15: corvo.v1.FinishProviderSignInResponse.expires_at:type_name -> google.protobuf.Timestamp
-	0,  // 16: corvo.v1.AuthService.GetAuthStatus:input_type -> corvo.v1.GetAuthStatusRequest
-	2,  // 17: corvo.v1.AuthService.WhoAmI:input_type -> corvo.v1.WhoAmIRequest
-	6,  // 18: corvo.v1.AuthService.ListApiKeys:input_type -> corvo.v1.ListApiKeysRequest
-	8,  // 19: corvo.v1.AuthService.SetApiKey:input_type -> corvo.v1.SetApiKeyRequest
-	10, // 20: corvo.v1.AuthService.DeleteApiKey:input_type -> corvo.v1.DeleteApiKeyRequest
-	14, // 21: corvo.v1.AuthService.ListRoles:input_type -> corvo.v1.ListRolesRequest
-	16, // 22: corvo.v1.AuthService.SetRole:input_type -> corvo.v1.SetRoleRequest
-	18, // 23: corvo.v1.AuthService.DeleteRole:input_type -> corvo.v1.DeleteRoleRequest
-	20, // 24: corvo.v1.AuthService.ListKeyRoles:input_type -> corvo.v1.ListKeyRolesRequest
-	22, // 25: corvo.v1.AuthService.AssignRole:input_type -> corvo.v1.AssignRoleRequest
-	24, // 26: corvo.v1.AuthService.UnassignRole:input_type -> corvo.v1.UnassignRoleRequest
-	26, // 27: corvo.v1.AuthService.GetSsoSettings:input_type -> corvo.v1.GetSsoSettingsRequest
-	28, // 28: corvo.v1.AuthService.SetSsoSettings:input_type -> corvo.v1.SetSsoSettingsRequest
-	38, // 29: corvo.v1.AuthService.GetIdentityProvider:input_type -> corvo.v1.GetIdentityProviderRequest
-	40, // 30: corvo.v1.AuthService.BeginProviderSignIn:input_type -> corvo.v1.BeginProviderSignInRequest
-	42, // 31: corvo.v1.AuthService.FinishProviderSignIn:input_type -> corvo.v1.FinishProviderSignInRequest
-	30, // 32: corvo.v1.AuthService.ListAuditLogs:input_type -> corvo.v1.ListAuditLogsRequest
-	34, // 33: corvo.v1.AuthService.SignIn:input_type -> corvo.v1.SignInRequest
-	36, // 34: corvo.v1.AuthService.SignOut:input_type -> corvo.v1.SignOutRequest
-	1,  // 35: corvo.v1.AuthService.GetAuthStatus:output_type -> corvo.v1.GetAuthStatusResponse
-	3,  // 36: corvo.v1.AuthService.WhoAmI:output_type -> corvo.v1.WhoAmIResponse
-	7,  // 37: corvo.v1.AuthService.ListApiKeys:output_type -> corvo.v1.ListApiKeysResponse
-	9,  // 38: corvo.v1.AuthService.SetApiKey:output_type -> corvo.v1.SetApiKeyResponse
-	11, // 39: corvo.v1.AuthService.DeleteApiKey:output_type -> corvo.v1.DeleteApiKeyResponse
-	15, // 40: corvo.v1.AuthService.ListRoles:output_type -> corvo.v1.ListRolesResponse
-	17, // 41: corvo.v1.AuthService.SetRole:output_type -> corvo.v1.SetRoleResponse
-	19, // 42: corvo.v1.AuthService.DeleteRole:output_type -> corvo.v1.DeleteRoleResponse
-	21, // 43: corvo.v1.AuthService.ListKeyRoles:output_type -> corvo.v1.ListKeyRolesResponse
-	23, // 44: corvo.v1.AuthService.AssignRole:output_type -> corvo.v1.AssignRoleResponse
-	25, // 45: corvo.v1.AuthService.UnassignRole:output_type -> corvo.v1.UnassignRoleResponse
-	27, // 46: corvo.v1.AuthService.GetSsoSettings:output_type -> corvo.v1.GetSsoSettingsResponse
-	29, // 47: corvo.v1.AuthService.SetSsoSettings:output_type -> corvo.v1.SetSsoSettingsResponse
-	39, // 48: corvo.v1.AuthService.GetIdentityProvider:output_type -> corvo.v1.GetIdentityProviderResponse
-	41, // 49: corvo.v1.AuthService.BeginProviderSignIn:output_type -> corvo.v1.BeginProviderSignInResponse
-	43, // 50: corvo.v1.AuthService.FinishProviderSignIn:output_type -> corvo.v1.FinishProviderSignInResponse
-	31, // 51: corvo.v1.AuthService.ListAuditLogs:output_type -> corvo.v1.ListAuditLogsResponse
-	35, // 52: corvo.v1.AuthService.SignIn:output_type -> corvo.v1.SignInResponse
-	37, // 53: corvo.v1.AuthService.SignOut:output_type -> corvo.v1.SignOutResponse
-	35, // [35:54] is the sub-list for method output_type
-	16, // [16:35] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	34, // 13: corvo.v1.AuditLog.metadata:type_name -> corvo.v1.AuditMetadata
+	33, // 14: corvo.v1.AuditLog.changes:type_name -> corvo.v1.AuditChange
+	45, // 15: corvo.v1.SignInResponse.expires_at:type_name -> google.protobuf.Timestamp
+	45, // 16: corvo.v1.FinishProviderSignInResponse.expires_at:type_name -> google.protobuf.Timestamp
+	0,  // 17: corvo.v1.AuthService.GetAuthStatus:input_type -> corvo.v1.GetAuthStatusRequest
+	2,  // 18: corvo.v1.AuthService.WhoAmI:input_type -> corvo.v1.WhoAmIRequest
+	6,  // 19: corvo.v1.AuthService.ListApiKeys:input_type -> corvo.v1.ListApiKeysRequest
+	8,  // 20: corvo.v1.AuthService.SetApiKey:input_type -> corvo.v1.SetApiKeyRequest
+	10, // 21: corvo.v1.AuthService.DeleteApiKey:input_type -> corvo.v1.DeleteApiKeyRequest
+	14, // 22: corvo.v1.AuthService.ListRoles:input_type -> corvo.v1.ListRolesRequest
+	16, // 23: corvo.v1.AuthService.SetRole:input_type -> corvo.v1.SetRoleRequest
+	18, // 24: corvo.v1.AuthService.DeleteRole:input_type -> corvo.v1.DeleteRoleRequest
+	20, // 25: corvo.v1.AuthService.ListKeyRoles:input_type -> corvo.v1.ListKeyRolesRequest
+	22, // 26: corvo.v1.AuthService.AssignRole:input_type -> corvo.v1.AssignRoleRequest
+	24, // 27: corvo.v1.AuthService.UnassignRole:input_type -> corvo.v1.UnassignRoleRequest
+	26, // 28: corvo.v1.AuthService.GetSsoSettings:input_type -> corvo.v1.GetSsoSettingsRequest
+	28, // 29: corvo.v1.AuthService.SetSsoSettings:input_type -> corvo.v1.SetSsoSettingsRequest
+	39, // 30: corvo.v1.AuthService.GetIdentityProvider:input_type -> corvo.v1.GetIdentityProviderRequest
+	41, // 31: corvo.v1.AuthService.BeginProviderSignIn:input_type -> corvo.v1.BeginProviderSignInRequest
+	43, // 32: corvo.v1.AuthService.FinishProviderSignIn:input_type -> corvo.v1.FinishProviderSignInRequest
+	30, // 33: corvo.v1.AuthService.ListAuditLogs:input_type -> corvo.v1.ListAuditLogsRequest
+	35, // 34: corvo.v1.AuthService.SignIn:input_type -> corvo.v1.SignInRequest
+	37, // 35: corvo.v1.AuthService.SignOut:input_type -> corvo.v1.SignOutRequest
+	1,  // 36: corvo.v1.AuthService.GetAuthStatus:output_type -> corvo.v1.GetAuthStatusResponse
+	3,  // 37: corvo.v1.AuthService.WhoAmI:output_type -> corvo.v1.WhoAmIResponse
+	7,  // 38: corvo.v1.AuthService.ListApiKeys:output_type -> corvo.v1.ListApiKeysResponse
+	9,  // 39: corvo.v1.AuthService.SetApiKey:output_type -> corvo.v1.SetApiKeyResponse
+	11, // 40: corvo.v1.AuthService.DeleteApiKey:output_type -> corvo.v1.DeleteApiKeyResponse
+	15, // 41: corvo.v1.AuthService.ListRoles:output_type -> corvo.v1.ListRolesResponse
+	17, // 42: corvo.v1.AuthService.SetRole:output_type -> corvo.v1.SetRoleResponse
+	19, // 43: corvo.v1.AuthService.DeleteRole:output_type -> corvo.v1.DeleteRoleResponse
+	21, // 44: corvo.v1.AuthService.ListKeyRoles:output_type -> corvo.v1.ListKeyRolesResponse
+	23, // 45: corvo.v1.AuthService.AssignRole:output_type -> corvo.v1.AssignRoleResponse
+	25, // 46: corvo.v1.AuthService.UnassignRole:output_type -> corvo.v1.UnassignRoleResponse
+	27, // 47: corvo.v1.AuthService.GetSsoSettings:output_type -> corvo.v1.GetSsoSettingsResponse
+	29, // 48: corvo.v1.AuthService.SetSsoSettings:output_type -> corvo.v1.SetSsoSettingsResponse
+	40, // 49: corvo.v1.AuthService.GetIdentityProvider:output_type -> corvo.v1.GetIdentityProviderResponse
+	42, // 50: corvo.v1.AuthService.BeginProviderSignIn:output_type -> corvo.v1.BeginProviderSignInResponse
+	44, // 51: corvo.v1.AuthService.FinishProviderSignIn:output_type -> corvo.v1.FinishProviderSignInResponse
+	31, // 52: corvo.v1.AuthService.ListAuditLogs:output_type -> corvo.v1.ListAuditLogsResponse
+	36, // 53: corvo.v1.AuthService.SignIn:output_type -> corvo.v1.SignInResponse
+	38, // 54: corvo.v1.AuthService.SignOut:output_type -> corvo.v1.SignOutResponse
+	36, // [36:55] is the sub-list for method output_type
+	17, // [17:36] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_auth_proto_init() }
@@ -3465,7 +3660,7 @@ func file_corvo_v1_auth_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_auth_proto_rawDesc), len(file_corvo_v1_auth_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   44,
+			NumMessages:   45,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -66,7 +66,9 @@ type Budget struct {
 	// The namespace whose jobs the budget covers. It is empty for a server-wide budget.
 	Namespace string `protobuf:"bytes,103,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// The amount in US dollars that running steps have reserved and not yet spent.
-	ReservedUsd   float64 `protobuf:"fixed64,104,opt,name=reserved_usd,json=reservedUsd,proto3" json:"reserved_usd,omitempty"`
+	ReservedUsd float64 `protobuf:"fixed64,104,opt,name=reserved_usd,json=reservedUsd,proto3" json:"reserved_usd,omitempty"`
+	// Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change.
+	Version       string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -183,6 +185,13 @@ func (x *Budget) GetReservedUsd() float64 {
 		return x.ReservedUsd
 	}
 	return 0
+}
+
+func (x *Budget) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
 }
 
 // The parameters of `ListBudgets`.
@@ -329,9 +338,12 @@ type SetBudgetRequest struct {
 	AllNamespaces bool `protobuf:"varint,113,opt,name=all_namespaces,json=allNamespaces,proto3" json:"all_namespaces,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Saves the change only if the budget still has this `version`, and otherwise fails with `SETTING_CHANGED`. Use
+	// `none` to require that it does not exist yet.
+	ExpectedVersion string `protobuf:"bytes,275,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *SetBudgetRequest) Reset() {
@@ -439,6 +451,13 @@ func (x *SetBudgetRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *SetBudgetRequest) GetExpectedVersion() string {
+	if x != nil {
+		return x.ExpectedVersion
+	}
+	return ""
 }
 
 // The result of `SetBudget`.
@@ -1208,7 +1227,7 @@ var File_corvo_v1_budget_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_budget_proto_rawDesc = "" +
 	"\n" +
-	"\x15corvo/v1/budget.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfe\x03\n" +
+	"\x15corvo/v1/budget.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x99\x04\n" +
 	"\x06Budget\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x1c\n" +
 	"\x05scope\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05scope\x12\x1e\n" +
@@ -1222,7 +1241,8 @@ const file_corvo_v1_budget_proto_rawDesc = "" +
 	"\bexceeded\x18e \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\bexceeded\x127\n" +
 	"\tresets_at\x18f \x01(\v2\x1a.google.protobuf.TimestampR\bresetsAt\x12$\n" +
 	"\tnamespace\x18g \x01(\tB\x06\x8a\xb5\x18\x02@\x06R\tnamespace\x12!\n" +
-	"\freserved_usd\x18h \x01(\x01R\vreservedUsd:\x06\x9a\xb5\x18\x02\b\x01B\f\n" +
+	"\freserved_usd\x18h \x01(\x01R\vreservedUsd\x12\x19\n" +
+	"\aversion\x18\x93\x02 \x01(\tR\aversion:\x06\x9a\xb5\x18\x02\b\x01B\f\n" +
 	"\n" +
 	"_daily_usdB\x0e\n" +
 	"\f_per_job_usd\"2\n" +
@@ -1231,7 +1251,7 @@ const file_corvo_v1_budget_proto_rawDesc = "" +
 	"\x13ListBudgetsResponse\x122\n" +
 	"\abudgets\x18\x01 \x03(\v2\x10.corvo.v1.BudgetB\x06\x8a\xb5\x18\x02\x18\x01R\abudgets\x12\x12\n" +
 	"\x04held\x18d \x01(\x04R\x04held\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x84\x05\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xbb\x05\n" +
 	"\x10SetBudgetRequest\x12M\n" +
 	"\x05scope\x18\x01 \x01(\tB7\x8a\xb5\x183X\x01\x8a\x01\x05queue\x8a\x01\x03tag\x8a\x01\x06global\xaa\x01\x17invalid budget scope: %R\x05scope\x12\x1f\n" +
 	"\x06target\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x04R\x06target\x12Q\n" +
@@ -1245,7 +1265,8 @@ const file_corvo_v1_budget_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12'\n" +
 	"\tnamespace\x18p \x01(\tB\t\x8a\xb5\x18\x05@\x06\xe8\x01\x01R\tnamespace\x12%\n" +
 	"\x0eall_namespaces\x18q \x01(\bR\rallNamespaces\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01B\f\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x125\n" +
+	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersion:\x06\x9a\xb5\x18\x02\b\x01B\f\n" +
 	"\n" +
 	"_daily_usdB\x0e\n" +
 	"\f_per_job_usd\"=\n" +

@@ -122,7 +122,9 @@ type Limit struct {
 	// True if `burst` was set explicitly, and false if it was computed from `rate`.
 	BurstIsSet bool `protobuf:"varint,13,opt,name=burst_is_set,json=burstIsSet,proto3" json:"burst_is_set,omitempty"`
 	// Queue name patterns. The limit applies to every job in a matching queue.
-	Patterns      []string `protobuf:"bytes,14,rep,name=patterns,proto3" json:"patterns,omitempty"`
+	Patterns []string `protobuf:"bytes,14,rep,name=patterns,proto3" json:"patterns,omitempty"`
+	// Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change.
+	Version       string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -255,6 +257,13 @@ func (x *Limit) GetPatterns() []string {
 	return nil
 }
 
+func (x *Limit) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
 // The state of one key of a limit.
 type LimitKey struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -283,7 +292,9 @@ type LimitKey struct {
 	// Up to 10 of the running jobs that use the key.
 	Holders []*LimitHolder `protobuf:"bytes,11,rep,name=holders,proto3" json:"holders,omitempty"`
 	// The concurrency and rate settings that you gave this key with `SetLimitKey`, if any.
-	Own           *LimitOverride `protobuf:"bytes,12,opt,name=own,proto3" json:"own,omitempty"`
+	Own *LimitOverride `protobuf:"bytes,12,opt,name=own,proto3" json:"own,omitempty"`
+	// Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change.
+	Version       string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -400,6 +411,13 @@ func (x *LimitKey) GetOwn() *LimitOverride {
 		return x.Own
 	}
 	return nil
+}
+
+func (x *LimitKey) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
 }
 
 // The concurrency and rate settings that `SetLimitKey` has given to one key of a limit. The key takes all other values
@@ -579,9 +597,12 @@ type PutLimitRequest struct {
 	// that are already waiting or running, and queues that are created later. Jobs that do not list the limit in
 	// `flow.limits` all share one key, the empty string, and each has a cost of 1. To create or change a limit with
 	// patterns, you also need the permission `queues:configure`.
-	Patterns      []string `protobuf:"bytes,7,rep,name=patterns,proto3" json:"patterns,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Patterns []string `protobuf:"bytes,7,rep,name=patterns,proto3" json:"patterns,omitempty"`
+	// Saves the change only if the limit still has this `version`, and otherwise fails with `SETTING_CHANGED`. Use `none`
+	// to require that it does not exist yet.
+	ExpectedVersion string `protobuf:"bytes,275,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *PutLimitRequest) Reset() {
@@ -675,6 +696,13 @@ func (x *PutLimitRequest) GetPatterns() []string {
 		return x.Patterns
 	}
 	return nil
+}
+
+func (x *PutLimitRequest) GetExpectedVersion() string {
+	if x != nil {
+		return x.ExpectedVersion
+	}
+	return ""
 }
 
 // The result of `PutLimit`.
@@ -1062,9 +1090,11 @@ type SetLimitKeyRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Saves the change only if the key still has this `version`, and otherwise fails with `SETTING_CHANGED`.
+	ExpectedVersion string `protobuf:"bytes,275,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *SetLimitKeyRequest) Reset() {
@@ -1151,6 +1181,13 @@ func (x *SetLimitKeyRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *SetLimitKeyRequest) GetExpectedVersion() string {
+	if x != nil {
+		return x.ExpectedVersion
+	}
+	return ""
 }
 
 // The result of `SetLimitKey`.
@@ -1595,7 +1632,7 @@ var File_corvo_v1_limit_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\n" +
-	"\x14corvo/v1/limit.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd0\x03\n" +
+	"\x14corvo/v1/limit.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xeb\x03\n" +
 	"\x05Limit\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12\x1e\n" +
 	"\x06queues\x18\x02 \x03(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06queues\x12 \n" +
@@ -1614,7 +1651,8 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\x06starts\x18\f \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x06starts\x12 \n" +
 	"\fburst_is_set\x18\r \x01(\bR\n" +
 	"burstIsSet\x12\x1a\n" +
-	"\bpatterns\x18\x0e \x03(\tR\bpatterns\"\xca\x03\n" +
+	"\bpatterns\x18\x0e \x03(\tR\bpatterns\x12\x19\n" +
+	"\aversion\x18\x93\x02 \x01(\tR\aversion\"\xe5\x03\n" +
 	"\bLimitKey\x12\x18\n" +
 	"\x03key\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x03key\x125\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x17.corvo.v1.LimitKeyStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12 \n" +
@@ -1631,7 +1669,8 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\bopens_at\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\aopensAt\x12/\n" +
 	"\aholders\x18\v \x03(\v2\x15.corvo.v1.LimitHolderR\aholders\x12)\n" +
-	"\x03own\x18\f \x01(\v2\x17.corvo.v1.LimitOverrideR\x03own\"\xa5\x01\n" +
+	"\x03own\x18\f \x01(\v2\x17.corvo.v1.LimitOverrideR\x03own\x12\x19\n" +
+	"\aversion\x18\x93\x02 \x01(\tR\aversion\"\xa5\x01\n" +
 	"\rLimitOverride\x12%\n" +
 	"\vconcurrency\x18\x01 \x01(\rH\x00R\vconcurrency\x88\x01\x01\x12\x17\n" +
 	"\x04rate\x18\x02 \x01(\rH\x01R\x04rate\x88\x01\x01\x12%\n" +
@@ -1643,7 +1682,7 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12\x1b\n" +
 	"\tworker_id\x18\x03 \x01(\tR\bworkerId\x12\x1a\n" +
-	"\x04cost\x18\x04 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x04cost\"\x96\x04\n" +
+	"\x04cost\x18\x04 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x04cost\"\xcd\x04\n" +
 	"\x0fPutLimitRequest\x129\n" +
 	"\x04name\x18\x01 \x01(\tB%\x8a\xb5\x18!X\x01`@\x92\x01\x1a[A-Za-z0-9][A-Za-z0-9._-]*R\x04name\x12&\n" +
 	"\x06queues\x18\x02 \x03(\tB\x0e\x8a\xb5\x18\n" +
@@ -1655,7 +1694,8 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x9f\x01\n" +
-	"\bpatterns\x18\a \x03(\tB\x82\x01\x8a\xb5\x18~h\x19\xa2\x01yX\x01`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\bpatterns\"9\n" +
+	"\bpatterns\x18\a \x03(\tB\x82\x01\x8a\xb5\x18~h\x19\xa2\x01yX\x01`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\bpatterns\x125\n" +
+	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersion\"9\n" +
 	"\x10PutLimitResponse\x12%\n" +
 	"\x05limit\x18\x01 \x01(\v2\x0f.corvo.v1.LimitR\x05limit\"j\n" +
 	"\x0fGetLimitRequest\x129\n" +
@@ -1674,7 +1714,7 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\x15\n" +
-	"\x13DeleteLimitResponse\"\x8f\x03\n" +
+	"\x13DeleteLimitResponse\"\xc6\x03\n" +
 	"\x12SetLimitKeyRequest\x12;\n" +
 	"\x04name\x18\x01 \x01(\tB'\x8a\xb5\x18#@\x04X\x01`@\x92\x01\x1a[A-Za-z0-9][A-Za-z0-9._-]*R\x04name\x12\x19\n" +
 	"\x03key\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x03key\x124\n" +
@@ -1684,7 +1724,8 @@ const file_corvo_v1_limit_proto_rawDesc = "" +
 	"\x05burst\x18\x06 \x01(\rB\r\x8a\xb5\x18\ty\x00\x00\x00\x00e\xcd\xcdAR\x05burst\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnlyB\x0e\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x125\n" +
+	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersionB\x0e\n" +
 	"\f_concurrencyB\a\n" +
 	"\x05_rate\";\n" +
 	"\x13SetLimitKeyResponse\x12$\n" +

@@ -169,8 +169,11 @@ type Queue struct {
 	Parked int64 `protobuf:"varint,185,opt,name=parked,proto3" json:"parked,omitempty"`
 	// The paused pattern that matches the queue, if there is one. The queue stays paused until you resume that pattern.
 	PausedByPattern string `protobuf:"bytes,182,opt,name=paused_by_pattern,json=pausedByPattern,proto3" json:"paused_by_pattern,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change. Only
+	// `GetQueue` returns it.
+	Version       string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Queue) Reset() {
@@ -430,6 +433,13 @@ func (x *Queue) GetParked() int64 {
 func (x *Queue) GetPausedByPattern() string {
 	if x != nil {
 		return x.PausedByPattern
+	}
+	return ""
+}
+
+func (x *Queue) GetVersion() string {
+	if x != nil {
+		return x.Version
 	}
 	return ""
 }
@@ -1713,9 +1723,11 @@ type SetConcurrencyRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Saves the change only if the queue still has this `version`, and otherwise fails with `SETTING_CHANGED`.
+	ExpectedVersion string `protobuf:"bytes,275,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *SetConcurrencyRequest) Reset() {
@@ -1776,6 +1788,13 @@ func (x *SetConcurrencyRequest) GetValidateOnly() bool {
 	return false
 }
 
+func (x *SetConcurrencyRequest) GetExpectedVersion() string {
+	if x != nil {
+		return x.ExpectedVersion
+	}
+	return ""
+}
+
 // The result of `SetConcurrency`.
 type SetConcurrencyResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1834,9 +1853,11 @@ type SetDepthLimitRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Saves the change only if the queue still has this `version`, and otherwise fails with `SETTING_CHANGED`.
+	ExpectedVersion string `protobuf:"bytes,275,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *SetDepthLimitRequest) Reset() {
@@ -1895,6 +1916,13 @@ func (x *SetDepthLimitRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *SetDepthLimitRequest) GetExpectedVersion() string {
+	if x != nil {
+		return x.ExpectedVersion
+	}
+	return ""
 }
 
 // The result of `SetDepthLimit`.
@@ -1957,9 +1985,11 @@ type SetThrottleRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Saves the change only if the queue still has this `version`, and otherwise fails with `SETTING_CHANGED`.
+	ExpectedVersion string `protobuf:"bytes,275,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *SetThrottleRequest) Reset() {
@@ -2027,6 +2057,13 @@ func (x *SetThrottleRequest) GetValidateOnly() bool {
 	return false
 }
 
+func (x *SetThrottleRequest) GetExpectedVersion() string {
+	if x != nil {
+		return x.ExpectedVersion
+	}
+	return ""
+}
+
 // The result of `SetThrottle`.
 type SetThrottleResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2083,9 +2120,11 @@ type RemoveThrottleRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Saves the change only if the queue still has this `version`, and otherwise fails with `SETTING_CHANGED`.
+	ExpectedVersion string `protobuf:"bytes,275,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *RemoveThrottleRequest) Reset() {
@@ -2137,6 +2176,13 @@ func (x *RemoveThrottleRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *RemoveThrottleRequest) GetExpectedVersion() string {
+	if x != nil {
+		return x.ExpectedVersion
+	}
+	return ""
 }
 
 // The result of `RemoveThrottle`.
@@ -2969,7 +3015,8 @@ var File_corvo_v1_queue_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\n" +
-	"\x14corvo/v1/queue.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf2\t\n" +
+	"\x14corvo/v1/queue.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8d\n" +
+	"\n" +
 	"\x05Queue\x12\x1c\n" +
 	"\x04name\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x04name\x12\x1e\n" +
 	"\x06paused\x18\x02 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x06paused\x12'\n" +
@@ -3007,7 +3054,8 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\awaiting\x18\xb7\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\awaiting\x12*\n" +
 	"\frolling_back\x18\xb8\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\vrollingBack\x12\x1f\n" +
 	"\x06parked\x18\xb9\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x06parked\x12+\n" +
-	"\x11paused_by_pattern\x18\xb6\x01 \x01(\tR\x0fpausedByPattern\"f\n" +
+	"\x11paused_by_pattern\x18\xb6\x01 \x01(\tR\x0fpausedByPattern\x12\x19\n" +
+	"\aversion\x18\x93\x02 \x01(\tR\aversion\"f\n" +
 	"\vAwaitedStep\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12;\n" +
 	"\vwaiting_for\x18\x02 \x01(\x0e2\x12.corvo.v1.WaitKindB\x06\x8a\xb5\x18\x02\x18\x01R\n" +
@@ -3103,37 +3151,41 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
 	"\fwould_delete\x18\xff\x01 \x01(\x05H\x00R\vwouldDelete\x88\x01\x01\x12\x1d\n" +
 	"\x05token\x18\x80\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x05tokenB\x0f\n" +
-	"\r_would_delete\"\xaf\x01\n" +
+	"\r_would_delete\"\xe6\x01\n" +
 	"\x15SetConcurrencyRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12\x1f\n" +
 	"\x03max\x18\x02 \x01(\x05B\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x80\x84.AR\x03max\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"8\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x125\n" +
+	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersion:\x06\x9a\xb5\x18\x02\b\x01\"8\n" +
 	"\x16SetConcurrencyResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xa6\x01\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xdd\x01\n" +
 	"\x14SetDepthLimitRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12\x1f\n" +
 	"\x03max\x18\x02 \x01(\x05B\r\x8a\xb5\x18\ty\x00\x00\x00\x00e\xcd\xcdAR\x03max\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"7\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x125\n" +
+	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersion\"7\n" +
 	"\x15SetDepthLimitResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xbc\x02\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xf3\x02\n" +
 	"\x12SetThrottleRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12P\n" +
 	"\x04rate\x18\x02 \x01(\x05B<\x8a\xb5\x188q\x00\x00\x00\x00\x00\x00\xf0?y\x00\x00\x00\x00\x80\x84.A\xaa\x01#rate and window_ms must be positiveR\x04rate\x12]\n" +
 	"\twindow_ms\x18\x03 \x01(\x05B@\x8a\xb5\x18<2\x02msq\x00\x00\x00\x00\x00\x00\xf0?y\x00\x00\x00\x00p\x99\x94A\xaa\x01#rate and window_ms must be positiveR\bwindowMs\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"5\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x125\n" +
+	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersion:\x06\x9a\xb5\x18\x02\b\x01\"5\n" +
 	"\x13SetThrottleResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x86\x01\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xbd\x01\n" +
 	"\x15RemoveThrottleRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"8\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x125\n" +
+	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersion\"8\n" +
 	"\x16RemoveThrottleResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xce\x01\n" +
 	"\x12CountQueuesRequest\x12\x99\x01\n" +

@@ -188,9 +188,12 @@ type PutScheduleRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Saves the change only if the schedule still has this `version`, and otherwise fails with `SETTING_CHANGED`. Use
+	// `none` to require that it does not exist yet.
+	ExpectedVersion string `protobuf:"bytes,275,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *PutScheduleRequest) Reset() {
@@ -312,6 +315,13 @@ func (x *PutScheduleRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *PutScheduleRequest) GetExpectedVersion() string {
+	if x != nil {
+		return x.ExpectedVersion
+	}
+	return ""
 }
 
 // The result of `PutSchedule`.
@@ -768,8 +778,10 @@ type Schedule struct {
 	// How the schedule's last five finished jobs ended, newest first: `completed`, `dead` or `cancelled`. A job that you
 	// have retried appears once for each time that it finished.
 	RecentOutcomes []string `protobuf:"bytes,23,rep,name=recent_outcomes,json=recentOutcomes,proto3" json:"recent_outcomes,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change.
+	Version       string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Schedule) Reset() {
@@ -961,6 +973,13 @@ func (x *Schedule) GetRecentOutcomes() []string {
 		return x.RecentOutcomes
 	}
 	return nil
+}
+
+func (x *Schedule) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
 }
 
 // The parameters of `ListSchedules`.
@@ -1799,7 +1818,7 @@ var File_corvo_v1_schedule_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\n" +
-	"\x17corvo/v1/schedule.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa3\x04\n" +
+	"\x17corvo/v1/schedule.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xda\x04\n" +
 	"\x12PutScheduleRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12 \n" +
 	"\x04cron\x18\x02 \x01(\tB\f\x8a\xb5\x18\bX\x01`\xff\x01\x98\x01\x06R\x04cron\x12%\n" +
@@ -1815,7 +1834,8 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\tprincipal\x18m \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\tprincipal\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01B\t\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x125\n" +
+	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersion:\x06\x9a\xb5\x18\x02\b\x01B\t\n" +
 	"\a_paused\"\x95\x01\n" +
 	"\x13PutScheduleResponse\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x1c\n" +
@@ -1847,7 +1867,7 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"=\n" +
 	"\x19DeleteScheduleSetResponse\x12 \n" +
-	"\adeleted\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\adeleted\"\xe0\a\n" +
+	"\adeleted\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\adeleted\"\xfb\a\n" +
 	"\bSchedule\x12\x1c\n" +
 	"\x04name\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x04name\x12\x18\n" +
 	"\x02id\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x01R\x02id\x12\x1a\n" +
@@ -1875,7 +1895,8 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\tprincipal\x18\x14 \x01(\tR\tprincipal\x12\x18\n" +
 	"\x03set\x18\x15 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x03set\x12:\n" +
 	"\vlast_run_at\x18\x16 \x01(\v2\x1a.google.protobuf.TimestampR\tlastRunAt\x12'\n" +
-	"\x0frecent_outcomes\x18\x17 \x03(\tR\x0erecentOutcomes\"\xe3\x01\n" +
+	"\x0frecent_outcomes\x18\x17 \x03(\tR\x0erecentOutcomes\x12\x19\n" +
+	"\aversion\x18\x93\x02 \x01(\tR\aversion\"\xe3\x01\n" +
 	"\x14ListSchedulesRequest\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x05R\x05limit\x12\x96\x01\n" +
 	"\n" +

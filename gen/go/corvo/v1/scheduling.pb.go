@@ -37,7 +37,9 @@ type Group struct {
 	// The number of the group's jobs that are running.
 	Active int64 `protobuf:"varint,4,opt,name=active,proto3" json:"active,omitempty"`
 	// The number of the group's unfinished jobs in any state.
-	Unfinished    int64 `protobuf:"varint,5,opt,name=unfinished,proto3" json:"unfinished,omitempty"`
+	Unfinished int64 `protobuf:"varint,5,opt,name=unfinished,proto3" json:"unfinished,omitempty"`
+	// Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change.
+	Version       string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -107,6 +109,13 @@ func (x *Group) GetUnfinished() int64 {
 	return 0
 }
 
+func (x *Group) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
 // The parameters of `SetGroupWeight`.
 type SetGroupWeightRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -121,9 +130,11 @@ type SetGroupWeightRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Saves the change only if the group still has this `version`, and otherwise fails with `SETTING_CHANGED`.
+	ExpectedVersion string `protobuf:"bytes,275,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *SetGroupWeightRequest) Reset() {
@@ -191,6 +202,13 @@ func (x *SetGroupWeightRequest) GetValidateOnly() bool {
 	return false
 }
 
+func (x *SetGroupWeightRequest) GetExpectedVersion() string {
+	if x != nil {
+		return x.ExpectedVersion
+	}
+	return ""
+}
+
 // The result of `SetGroupWeight`.
 type SetGroupWeightResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -240,9 +258,11 @@ type SetGroupDepthLimitRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Saves the change only if the queue still has this `version`, and otherwise fails with `SETTING_CHANGED`.
+	ExpectedVersion string `protobuf:"bytes,275,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *SetGroupDepthLimitRequest) Reset() {
@@ -303,6 +323,13 @@ func (x *SetGroupDepthLimitRequest) GetValidateOnly() bool {
 	return false
 }
 
+func (x *SetGroupDepthLimitRequest) GetExpectedVersion() string {
+	if x != nil {
+		return x.ExpectedVersion
+	}
+	return ""
+}
+
 // The result of `SetGroupDepthLimit`.
 type SetGroupDepthLimitResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -352,9 +379,11 @@ type SetAgeingRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Saves the change only if the queue still has this `version`, and otherwise fails with `SETTING_CHANGED`.
+	ExpectedVersion string `protobuf:"bytes,275,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *SetAgeingRequest) Reset() {
@@ -413,6 +442,13 @@ func (x *SetAgeingRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *SetAgeingRequest) GetExpectedVersion() string {
+	if x != nil {
+		return x.ExpectedVersion
+	}
+	return ""
 }
 
 // The result of `SetAgeing`.
@@ -736,7 +772,7 @@ var File_corvo_v1_scheduling_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_scheduling_proto_rawDesc = "" +
 	"\n" +
-	"\x19corvo/v1/scheduling.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\"\xaf\x01\n" +
+	"\x19corvo/v1/scheduling.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\"\xca\x01\n" +
 	"\x05Group\x12\x1c\n" +
 	"\x05group\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05group\x12\x1e\n" +
 	"\x06weight\x18\x02 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x06weight\x12 \n" +
@@ -744,28 +780,32 @@ const file_corvo_v1_scheduling_proto_rawDesc = "" +
 	"\x06active\x18\x04 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x06active\x12&\n" +
 	"\n" +
 	"unfinished\x18\x05 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\n" +
-	"unfinished\"\xd7\x01\n" +
+	"unfinished\x12\x19\n" +
+	"\aversion\x18\x93\x02 \x01(\tR\aversion\"\x8e\x02\n" +
 	"\x15SetGroupWeightRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12\x1f\n" +
 	"\x05group\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05group\x12.\n" +
 	"\x06weight\x18\x03 \x01(\rB\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\xf0?y\x00\x00\x00\x00\x00@\x8f@R\x06weight\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\x18\n" +
-	"\x16SetGroupWeightResponse\"\xb4\x01\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x125\n" +
+	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersion\"\x18\n" +
+	"\x16SetGroupWeightResponse\"\xeb\x01\n" +
 	"\x19SetGroupDepthLimitRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12(\n" +
 	"\x03max\x18\x02 \x01(\x05B\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00e\xcd\xcdAR\x03max\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\x1c\n" +
-	"\x1aSetGroupDepthLimitResponse\"\xba\x01\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x125\n" +
+	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersion\"\x1c\n" +
+	"\x1aSetGroupDepthLimitResponse\"\xf1\x01\n" +
 	"\x10SetAgeingRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x127\n" +
 	"\tageing_ms\x18\x02 \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dBR\bageingMs\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\x13\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x125\n" +
+	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersion\"\x13\n" +
 	"\x11SetAgeingResponse\"\x9f\x01\n" +
 	"\x11ListGroupsRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12\x1d\n" +

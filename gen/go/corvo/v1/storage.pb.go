@@ -45,9 +45,11 @@ type SetRetentionRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Saves the change only if the queue still has this `version`, and otherwise fails with `SETTING_CHANGED`.
+	ExpectedVersion string `protobuf:"bytes,275,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *SetRetentionRequest) Reset() {
@@ -129,6 +131,13 @@ func (x *SetRetentionRequest) GetValidateOnly() bool {
 	return false
 }
 
+func (x *SetRetentionRequest) GetExpectedVersion() string {
+	if x != nil {
+		return x.ExpectedVersion
+	}
+	return ""
+}
+
 // The result of `SetRetention`.
 type SetRetentionResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -176,9 +185,11 @@ type RemoveRetentionRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Saves the change only if the queue still has this `version`, and otherwise fails with `SETTING_CHANGED`.
+	ExpectedVersion string `protobuf:"bytes,275,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *RemoveRetentionRequest) Reset() {
@@ -230,6 +241,13 @@ func (x *RemoveRetentionRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *RemoveRetentionRequest) GetExpectedVersion() string {
+	if x != nil {
+		return x.ExpectedVersion
+	}
+	return ""
 }
 
 // The result of `RemoveRetention`.
@@ -385,7 +403,7 @@ var File_corvo_v1_storage_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_storage_proto_rawDesc = "" +
 	"\n" +
-	"\x16corvo/v1/storage.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\"\xbc\x03\n" +
+	"\x16corvo/v1/storage.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\"\xf3\x03\n" +
 	"\x13SetRetentionRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12B\n" +
 	"\fcompleted_ms\x18\x02 \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x89!\x02\x87BH\x00R\vcompletedMs\x88\x01\x01\x128\n" +
@@ -394,19 +412,21 @@ const file_corvo_v1_storage_proto_rawDesc = "" +
 	"\tmax_bytes\x18\x05 \x01(\x03B\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\xff\xff\xff\xff\xff\xff?CH\x03R\bmaxBytes\x88\x01\x01\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnlyB\x0f\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x125\n" +
+	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersionB\x0f\n" +
 	"\r_completed_msB\n" +
 	"\n" +
 	"\b_dead_msB\x0f\n" +
 	"\r_cancelled_msB\f\n" +
 	"\n" +
 	"_max_bytes\"\x16\n" +
-	"\x14SetRetentionResponse\"\x87\x01\n" +
+	"\x14SetRetentionResponse\"\xbe\x01\n" +
 	"\x16RemoveRetentionRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\x19\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x125\n" +
+	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersion\"\x19\n" +
 	"\x17RemoveRetentionResponse\"\x9e\x01\n" +
 	"\x13SetTextIndexRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12\x18\n" +

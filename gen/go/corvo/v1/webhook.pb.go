@@ -71,7 +71,9 @@ type Webhook struct {
 	// nothing before this time, and then one event at a time until the endpoint accepts one.
 	BackoffUntil *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=backoff_until,json=backoffUntil,proto3" json:"backoff_until,omitempty"`
 	// True while an event that has failed at least once is still waiting to be delivered.
-	Failing       bool `protobuf:"varint,265,opt,name=failing,proto3" json:"failing,omitempty"`
+	Failing bool `protobuf:"varint,265,opt,name=failing,proto3" json:"failing,omitempty"`
+	// Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change.
+	Version       string `protobuf:"bytes,275,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -239,6 +241,13 @@ func (x *Webhook) GetFailing() bool {
 	return false
 }
 
+func (x *Webhook) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
 // The parameters of `ListWebhooks`.
 type ListWebhooksRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -380,9 +389,11 @@ type SetWebhookRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Saves the change only if the webhook still has this `version`, and otherwise fails with `SETTING_CHANGED`.
+	ExpectedVersion string `protobuf:"bytes,275,opt,name=expected_version,json=expectedVersion,proto3" json:"expected_version,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *SetWebhookRequest) Reset() {
@@ -504,6 +515,13 @@ func (x *SetWebhookRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *SetWebhookRequest) GetExpectedVersion() string {
+	if x != nil {
+		return x.ExpectedVersion
+	}
+	return ""
 }
 
 // A webhook that was created or updated.
@@ -1466,7 +1484,7 @@ var File_corvo_v1_webhook_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\n" +
-	"\x16corvo/v1/webhook.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd3\x05\n" +
+	"\x16corvo/v1/webhook.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xee\x05\n" +
 	"\aWebhook\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x18\n" +
 	"\x03url\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x03url\x12\x1e\n" +
@@ -1491,12 +1509,13 @@ const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\tnamespace\x18\x10 \x01(\tB\x06\x8a\xb5\x18\x02@\x06R\tnamespace\x12\x12\n" +
 	"\x04gone\x18\x11 \x01(\bR\x04gone\x12?\n" +
 	"\rbackoff_until\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\fbackoffUntil\x12\x19\n" +
-	"\afailing\x18\x89\x02 \x01(\bR\afailing\"3\n" +
+	"\afailing\x18\x89\x02 \x01(\bR\afailing\x12\x19\n" +
+	"\aversion\x18\x93\x02 \x01(\tR\aversion\"3\n" +
 	"\x13ListWebhooksRequest\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"s\n" +
 	"\x14ListWebhooksResponse\x125\n" +
 	"\bwebhooks\x18\x01 \x03(\v2\x11.corvo.v1.WebhookB\x06\x8a\xb5\x18\x02\x18\x01R\bwebhooks\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x85\x05\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xbc\x05\n" +
 	"\x11SetWebhookRequest\x12\x19\n" +
 	"\x02id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05`@\xe8\x01\x01R\x02id\x12\x1e\n" +
 	"\x03url\x18\x02 \x01(\tB\f\x8a\xb5\x18\bX\x01`\x80\x10\x98\x01\x04R\x03url\x12(\n" +
@@ -1514,7 +1533,8 @@ const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\x0eall_namespaces\x18q \x01(\bR\rallNamespaces\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01B\t\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x125\n" +
+	"\x10expected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0fexpectedVersion:\x06\x9a\xb5\x18\x02\b\x01B\t\n" +
 	"\a_secretB\n" +
 	"\n" +
 	"\b_enabled\"\x95\x01\n" +

@@ -75,7 +75,7 @@ class AuthService(Protocol):
     async def delete_api_key(self, request: DeleteApiKeyRequest, ctx: RequestContext[DeleteApiKeyRequest, DeleteApiKeyResponse], /) -> DeleteApiKeyResponse:
         """
         Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
-        the key does not exist.
+        the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -679,7 +679,7 @@ class AuthServiceClient(ConnectClient, service=AuthService):
         ) -> DeleteApiKeyResponse:
             """
             Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
-            the key does not exist.
+            the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
             """
             ...
 
@@ -905,7 +905,7 @@ class AuthServiceSync(Protocol):
     def delete_api_key(self, request: DeleteApiKeyRequest, ctx: RequestContext[DeleteApiKeyRequest, DeleteApiKeyResponse], /) -> DeleteApiKeyResponse:
         """
         Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
-        the key does not exist.
+        the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1503,7 +1503,7 @@ class AuthServiceClientSync(ConnectClientSync, service=AuthServiceSync):
         ) -> DeleteApiKeyResponse:
             """
             Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
-            the key does not exist.
+            the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
             """
             ...
 

@@ -76,7 +76,7 @@ class Capability(_message.Message):
     def __init__(self, method: _Optional[str] = ..., rest: _Optional[str] = ..., permission: _Optional[str] = ..., allowed: _Optional[bool] = ...) -> None: ...
 
 class ApiKey(_message.Message):
-    __slots__ = ("key_hash", "name", "namespace", "role", "queue_scope", "enabled", "created_at", "last_used_at", "expires_at")
+    __slots__ = ("key_hash", "name", "namespace", "role", "queue_scope", "enabled", "created_at", "last_used_at", "expires_at", "roles", "caller_id")
     KEY_HASH_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
@@ -86,6 +86,8 @@ class ApiKey(_message.Message):
     CREATED_AT_FIELD_NUMBER: _ClassVar[int]
     LAST_USED_AT_FIELD_NUMBER: _ClassVar[int]
     EXPIRES_AT_FIELD_NUMBER: _ClassVar[int]
+    ROLES_FIELD_NUMBER: _ClassVar[int]
+    CALLER_ID_FIELD_NUMBER: _ClassVar[int]
     key_hash: str
     name: str
     namespace: str
@@ -95,7 +97,9 @@ class ApiKey(_message.Message):
     created_at: _timestamp_pb2.Timestamp
     last_used_at: _timestamp_pb2.Timestamp
     expires_at: _timestamp_pb2.Timestamp
-    def __init__(self, key_hash: _Optional[str] = ..., name: _Optional[str] = ..., namespace: _Optional[str] = ..., role: _Optional[str] = ..., queue_scope: _Optional[str] = ..., enabled: _Optional[bool] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_used_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    roles: _containers.RepeatedScalarFieldContainer[str]
+    caller_id: str
+    def __init__(self, key_hash: _Optional[str] = ..., name: _Optional[str] = ..., namespace: _Optional[str] = ..., role: _Optional[str] = ..., queue_scope: _Optional[str] = ..., enabled: _Optional[bool] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_used_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., roles: _Optional[_Iterable[str]] = ..., caller_id: _Optional[str] = ...) -> None: ...
 
 class ListApiKeysRequest(_message.Message):
     __slots__ = ("min_index",)
@@ -170,18 +174,20 @@ class Permission(_message.Message):
     def __init__(self, resource: _Optional[str] = ..., actions: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class Role(_message.Message):
-    __slots__ = ("name", "permissions", "created_at", "updated_at", "locked")
+    __slots__ = ("name", "permissions", "created_at", "updated_at", "locked", "version")
     NAME_FIELD_NUMBER: _ClassVar[int]
     PERMISSIONS_FIELD_NUMBER: _ClassVar[int]
     CREATED_AT_FIELD_NUMBER: _ClassVar[int]
     UPDATED_AT_FIELD_NUMBER: _ClassVar[int]
     LOCKED_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     permissions: _containers.RepeatedCompositeFieldContainer[Permission]
     created_at: _timestamp_pb2.Timestamp
     updated_at: _timestamp_pb2.Timestamp
     locked: bool
-    def __init__(self, name: _Optional[str] = ..., permissions: _Optional[_Iterable[_Union[Permission, _Mapping]]] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., updated_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., locked: _Optional[bool] = ...) -> None: ...
+    version: str
+    def __init__(self, name: _Optional[str] = ..., permissions: _Optional[_Iterable[_Union[Permission, _Mapping]]] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., updated_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., locked: _Optional[bool] = ..., version: _Optional[str] = ...) -> None: ...
 
 class ListRolesRequest(_message.Message):
     __slots__ = ("min_index",)
@@ -198,16 +204,18 @@ class ListRolesResponse(_message.Message):
     def __init__(self, roles: _Optional[_Iterable[_Union[Role, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class SetRoleRequest(_message.Message):
-    __slots__ = ("name", "permissions", "request_id", "validate_only")
+    __slots__ = ("name", "permissions", "request_id", "validate_only", "expected_version")
     NAME_FIELD_NUMBER: _ClassVar[int]
     PERMISSIONS_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     permissions: _containers.RepeatedCompositeFieldContainer[Permission]
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., permissions: _Optional[_Iterable[_Union[Permission, _Mapping]]] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    expected_version: str
+    def __init__(self, name: _Optional[str] = ..., permissions: _Optional[_Iterable[_Union[Permission, _Mapping]]] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., expected_version: _Optional[str] = ...) -> None: ...
 
 class SetRoleResponse(_message.Message):
     __slots__ = ("status",)
@@ -338,7 +346,7 @@ class SetSsoSettingsResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class ListAuditLogsRequest(_message.Message):
-    __slots__ = ("limit", "offset", "principal", "method", "path_prefix", "namespace", "since", "until", "subject", "min_index")
+    __slots__ = ("limit", "offset", "principal", "method", "path_prefix", "namespace", "since", "until", "subject", "min_index", "id")
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     OFFSET_FIELD_NUMBER: _ClassVar[int]
     PRINCIPAL_FIELD_NUMBER: _ClassVar[int]
@@ -349,6 +357,7 @@ class ListAuditLogsRequest(_message.Message):
     UNTIL_FIELD_NUMBER: _ClassVar[int]
     SUBJECT_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
+    ID_FIELD_NUMBER: _ClassVar[int]
     limit: int
     offset: int
     principal: str
@@ -359,7 +368,8 @@ class ListAuditLogsRequest(_message.Message):
     until: str
     subject: str
     min_index: int
-    def __init__(self, limit: _Optional[int] = ..., offset: _Optional[int] = ..., principal: _Optional[str] = ..., method: _Optional[str] = ..., path_prefix: _Optional[str] = ..., namespace: _Optional[str] = ..., since: _Optional[str] = ..., until: _Optional[str] = ..., subject: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
+    id: int
+    def __init__(self, limit: _Optional[int] = ..., offset: _Optional[int] = ..., principal: _Optional[str] = ..., method: _Optional[str] = ..., path_prefix: _Optional[str] = ..., namespace: _Optional[str] = ..., since: _Optional[str] = ..., until: _Optional[str] = ..., subject: _Optional[str] = ..., min_index: _Optional[int] = ..., id: _Optional[int] = ...) -> None: ...
 
 class ListAuditLogsResponse(_message.Message):
     __slots__ = ("audit_logs", "total", "limit", "offset", "log_index")
@@ -376,7 +386,7 @@ class ListAuditLogsResponse(_message.Message):
     def __init__(self, audit_logs: _Optional[_Iterable[_Union[AuditLog, _Mapping]]] = ..., total: _Optional[int] = ..., limit: _Optional[int] = ..., offset: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class AuditLog(_message.Message):
-    __slots__ = ("id", "namespace", "principal", "role", "method", "path", "status_code", "metadata", "created_at", "subject", "note", "decision")
+    __slots__ = ("id", "namespace", "principal", "role", "method", "path", "status_code", "metadata", "created_at", "subject", "note", "decision", "changes", "omitted_changes", "subject_name", "key_hash_prefix", "job_ids", "job_count")
     ID_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     PRINCIPAL_FIELD_NUMBER: _ClassVar[int]
@@ -389,6 +399,12 @@ class AuditLog(_message.Message):
     SUBJECT_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
     DECISION_FIELD_NUMBER: _ClassVar[int]
+    CHANGES_FIELD_NUMBER: _ClassVar[int]
+    OMITTED_CHANGES_FIELD_NUMBER: _ClassVar[int]
+    SUBJECT_NAME_FIELD_NUMBER: _ClassVar[int]
+    KEY_HASH_PREFIX_FIELD_NUMBER: _ClassVar[int]
+    JOB_IDS_FIELD_NUMBER: _ClassVar[int]
+    JOB_COUNT_FIELD_NUMBER: _ClassVar[int]
     id: int
     namespace: str
     principal: str
@@ -401,7 +417,25 @@ class AuditLog(_message.Message):
     subject: str
     note: str
     decision: str
-    def __init__(self, id: _Optional[int] = ..., namespace: _Optional[str] = ..., principal: _Optional[str] = ..., role: _Optional[str] = ..., method: _Optional[str] = ..., path: _Optional[str] = ..., status_code: _Optional[int] = ..., metadata: _Optional[_Union[AuditMetadata, _Mapping]] = ..., created_at: _Optional[str] = ..., subject: _Optional[str] = ..., note: _Optional[str] = ..., decision: _Optional[str] = ...) -> None: ...
+    changes: _containers.RepeatedCompositeFieldContainer[AuditChange]
+    omitted_changes: int
+    subject_name: str
+    key_hash_prefix: str
+    job_ids: _containers.RepeatedScalarFieldContainer[str]
+    job_count: int
+    def __init__(self, id: _Optional[int] = ..., namespace: _Optional[str] = ..., principal: _Optional[str] = ..., role: _Optional[str] = ..., method: _Optional[str] = ..., path: _Optional[str] = ..., status_code: _Optional[int] = ..., metadata: _Optional[_Union[AuditMetadata, _Mapping]] = ..., created_at: _Optional[str] = ..., subject: _Optional[str] = ..., note: _Optional[str] = ..., decision: _Optional[str] = ..., changes: _Optional[_Iterable[_Union[AuditChange, _Mapping]]] = ..., omitted_changes: _Optional[int] = ..., subject_name: _Optional[str] = ..., key_hash_prefix: _Optional[str] = ..., job_ids: _Optional[_Iterable[str]] = ..., job_count: _Optional[int] = ...) -> None: ...
+
+class AuditChange(_message.Message):
+    __slots__ = ("field", "before", "after", "part")
+    FIELD_FIELD_NUMBER: _ClassVar[int]
+    BEFORE_FIELD_NUMBER: _ClassVar[int]
+    AFTER_FIELD_NUMBER: _ClassVar[int]
+    PART_FIELD_NUMBER: _ClassVar[int]
+    field: str
+    before: str
+    after: str
+    part: str
+    def __init__(self, field: _Optional[str] = ..., before: _Optional[str] = ..., after: _Optional[str] = ..., part: _Optional[str] = ...) -> None: ...
 
 class AuditMetadata(_message.Message):
     __slots__ = ("duration_ms", "query")

@@ -176,7 +176,7 @@ class AuthServiceServicer:
 
     def DeleteApiKey(self, request, context):
         """Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
-        the key does not exist.
+        the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

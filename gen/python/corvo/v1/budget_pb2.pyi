@@ -12,7 +12,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class Budget(_message.Message):
-    __slots__ = ("id", "scope", "target", "daily_usd", "per_job_usd", "on_exceed", "created_at", "spent_usd", "exceeded", "resets_at", "namespace", "reserved_usd")
+    __slots__ = ("id", "scope", "target", "daily_usd", "per_job_usd", "on_exceed", "created_at", "spent_usd", "exceeded", "resets_at", "namespace", "reserved_usd", "version")
     ID_FIELD_NUMBER: _ClassVar[int]
     SCOPE_FIELD_NUMBER: _ClassVar[int]
     TARGET_FIELD_NUMBER: _ClassVar[int]
@@ -25,6 +25,7 @@ class Budget(_message.Message):
     RESETS_AT_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     RESERVED_USD_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
     id: str
     scope: str
     target: str
@@ -37,7 +38,8 @@ class Budget(_message.Message):
     resets_at: _timestamp_pb2.Timestamp
     namespace: str
     reserved_usd: float
-    def __init__(self, id: _Optional[str] = ..., scope: _Optional[str] = ..., target: _Optional[str] = ..., daily_usd: _Optional[float] = ..., per_job_usd: _Optional[float] = ..., on_exceed: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., spent_usd: _Optional[float] = ..., exceeded: _Optional[bool] = ..., resets_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., namespace: _Optional[str] = ..., reserved_usd: _Optional[float] = ...) -> None: ...
+    version: str
+    def __init__(self, id: _Optional[str] = ..., scope: _Optional[str] = ..., target: _Optional[str] = ..., daily_usd: _Optional[float] = ..., per_job_usd: _Optional[float] = ..., on_exceed: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., spent_usd: _Optional[float] = ..., exceeded: _Optional[bool] = ..., resets_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., namespace: _Optional[str] = ..., reserved_usd: _Optional[float] = ..., version: _Optional[str] = ...) -> None: ...
 
 class ListBudgetsRequest(_message.Message):
     __slots__ = ("min_index",)
@@ -56,7 +58,7 @@ class ListBudgetsResponse(_message.Message):
     def __init__(self, budgets: _Optional[_Iterable[_Union[Budget, _Mapping]]] = ..., held: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class SetBudgetRequest(_message.Message):
-    __slots__ = ("scope", "target", "daily_usd", "per_job_usd", "on_exceed", "remove_daily_usd", "remove_per_job_usd", "request_id", "namespace", "all_namespaces", "validate_only")
+    __slots__ = ("scope", "target", "daily_usd", "per_job_usd", "on_exceed", "remove_daily_usd", "remove_per_job_usd", "request_id", "namespace", "all_namespaces", "validate_only", "expected_version")
     SCOPE_FIELD_NUMBER: _ClassVar[int]
     TARGET_FIELD_NUMBER: _ClassVar[int]
     DAILY_USD_FIELD_NUMBER: _ClassVar[int]
@@ -68,6 +70,7 @@ class SetBudgetRequest(_message.Message):
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     ALL_NAMESPACES_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_VERSION_FIELD_NUMBER: _ClassVar[int]
     scope: str
     target: str
     daily_usd: float
@@ -79,7 +82,8 @@ class SetBudgetRequest(_message.Message):
     namespace: str
     all_namespaces: bool
     validate_only: bool
-    def __init__(self, scope: _Optional[str] = ..., target: _Optional[str] = ..., daily_usd: _Optional[float] = ..., per_job_usd: _Optional[float] = ..., on_exceed: _Optional[str] = ..., remove_daily_usd: _Optional[bool] = ..., remove_per_job_usd: _Optional[bool] = ..., request_id: _Optional[str] = ..., namespace: _Optional[str] = ..., all_namespaces: _Optional[bool] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    expected_version: str
+    def __init__(self, scope: _Optional[str] = ..., target: _Optional[str] = ..., daily_usd: _Optional[float] = ..., per_job_usd: _Optional[float] = ..., on_exceed: _Optional[str] = ..., remove_daily_usd: _Optional[bool] = ..., remove_per_job_usd: _Optional[bool] = ..., request_id: _Optional[str] = ..., namespace: _Optional[str] = ..., all_namespaces: _Optional[bool] = ..., validate_only: _Optional[bool] = ..., expected_version: _Optional[str] = ...) -> None: ...
 
 class SetBudgetResponse(_message.Message):
     __slots__ = ("budget",)

@@ -26,7 +26,7 @@ LIMIT_KEY_STATE_RATE_LIMITED: LimitKeyState
 LIMIT_KEY_STATE_PAUSED: LimitKeyState
 
 class Limit(_message.Message):
-    __slots__ = ("name", "queues", "concurrency", "rate", "period_ms", "burst", "units_used", "pending", "open_keys", "full_keys", "paused_keys", "starts", "burst_is_set", "patterns")
+    __slots__ = ("name", "queues", "concurrency", "rate", "period_ms", "burst", "units_used", "pending", "open_keys", "full_keys", "paused_keys", "starts", "burst_is_set", "patterns", "version")
     NAME_FIELD_NUMBER: _ClassVar[int]
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
@@ -41,6 +41,7 @@ class Limit(_message.Message):
     STARTS_FIELD_NUMBER: _ClassVar[int]
     BURST_IS_SET_FIELD_NUMBER: _ClassVar[int]
     PATTERNS_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     queues: _containers.RepeatedScalarFieldContainer[str]
     concurrency: int
@@ -55,10 +56,11 @@ class Limit(_message.Message):
     starts: int
     burst_is_set: bool
     patterns: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, name: _Optional[str] = ..., queues: _Optional[_Iterable[str]] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., units_used: _Optional[int] = ..., pending: _Optional[int] = ..., open_keys: _Optional[int] = ..., full_keys: _Optional[int] = ..., paused_keys: _Optional[int] = ..., starts: _Optional[int] = ..., burst_is_set: _Optional[bool] = ..., patterns: _Optional[_Iterable[str]] = ...) -> None: ...
+    version: str
+    def __init__(self, name: _Optional[str] = ..., queues: _Optional[_Iterable[str]] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., units_used: _Optional[int] = ..., pending: _Optional[int] = ..., open_keys: _Optional[int] = ..., full_keys: _Optional[int] = ..., paused_keys: _Optional[int] = ..., starts: _Optional[int] = ..., burst_is_set: _Optional[bool] = ..., patterns: _Optional[_Iterable[str]] = ..., version: _Optional[str] = ...) -> None: ...
 
 class LimitKey(_message.Message):
-    __slots__ = ("key", "state", "concurrency", "rate", "period_ms", "burst", "overridden", "units_used", "pending", "opens_at", "holders", "own")
+    __slots__ = ("key", "state", "concurrency", "rate", "period_ms", "burst", "overridden", "units_used", "pending", "opens_at", "holders", "own", "version")
     KEY_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
@@ -71,6 +73,7 @@ class LimitKey(_message.Message):
     OPENS_AT_FIELD_NUMBER: _ClassVar[int]
     HOLDERS_FIELD_NUMBER: _ClassVar[int]
     OWN_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
     key: str
     state: LimitKeyState
     concurrency: int
@@ -83,7 +86,8 @@ class LimitKey(_message.Message):
     opens_at: _timestamp_pb2.Timestamp
     holders: _containers.RepeatedCompositeFieldContainer[LimitHolder]
     own: LimitOverride
-    def __init__(self, key: _Optional[str] = ..., state: _Optional[_Union[LimitKeyState, str]] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., overridden: _Optional[bool] = ..., units_used: _Optional[int] = ..., pending: _Optional[int] = ..., opens_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., holders: _Optional[_Iterable[_Union[LimitHolder, _Mapping]]] = ..., own: _Optional[_Union[LimitOverride, _Mapping]] = ...) -> None: ...
+    version: str
+    def __init__(self, key: _Optional[str] = ..., state: _Optional[_Union[LimitKeyState, str]] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., overridden: _Optional[bool] = ..., units_used: _Optional[int] = ..., pending: _Optional[int] = ..., opens_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., holders: _Optional[_Iterable[_Union[LimitHolder, _Mapping]]] = ..., own: _Optional[_Union[LimitOverride, _Mapping]] = ..., version: _Optional[str] = ...) -> None: ...
 
 class LimitOverride(_message.Message):
     __slots__ = ("concurrency", "rate", "period_ms", "burst")
@@ -110,7 +114,7 @@ class LimitHolder(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., worker_id: _Optional[str] = ..., cost: _Optional[int] = ...) -> None: ...
 
 class PutLimitRequest(_message.Message):
-    __slots__ = ("name", "queues", "concurrency", "rate", "period_ms", "burst", "request_id", "validate_only", "patterns")
+    __slots__ = ("name", "queues", "concurrency", "rate", "period_ms", "burst", "request_id", "validate_only", "patterns", "expected_version")
     NAME_FIELD_NUMBER: _ClassVar[int]
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
@@ -120,6 +124,7 @@ class PutLimitRequest(_message.Message):
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     PATTERNS_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     queues: _containers.RepeatedScalarFieldContainer[str]
     concurrency: int
@@ -129,7 +134,8 @@ class PutLimitRequest(_message.Message):
     request_id: str
     validate_only: bool
     patterns: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, name: _Optional[str] = ..., queues: _Optional[_Iterable[str]] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., patterns: _Optional[_Iterable[str]] = ...) -> None: ...
+    expected_version: str
+    def __init__(self, name: _Optional[str] = ..., queues: _Optional[_Iterable[str]] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., patterns: _Optional[_Iterable[str]] = ..., expected_version: _Optional[str] = ...) -> None: ...
 
 class PutLimitResponse(_message.Message):
     __slots__ = ("limit",)
@@ -182,7 +188,7 @@ class DeleteLimitResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class SetLimitKeyRequest(_message.Message):
-    __slots__ = ("name", "key", "concurrency", "rate", "period_ms", "burst", "request_id", "validate_only")
+    __slots__ = ("name", "key", "concurrency", "rate", "period_ms", "burst", "request_id", "validate_only", "expected_version")
     NAME_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
@@ -191,6 +197,7 @@ class SetLimitKeyRequest(_message.Message):
     BURST_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     key: str
     concurrency: int
@@ -199,7 +206,8 @@ class SetLimitKeyRequest(_message.Message):
     burst: int
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., key: _Optional[str] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    expected_version: str
+    def __init__(self, name: _Optional[str] = ..., key: _Optional[str] = ..., concurrency: _Optional[int] = ..., rate: _Optional[int] = ..., period_ms: _Optional[int] = ..., burst: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., expected_version: _Optional[str] = ...) -> None: ...
 
 class SetLimitKeyResponse(_message.Message):
     __slots__ = ("key",)

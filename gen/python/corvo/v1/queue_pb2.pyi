@@ -31,7 +31,7 @@ WAIT_KIND_RACE: WaitKind
 WAIT_KIND_ATTEMPT: WaitKind
 
 class Queue(_message.Message):
-    __slots__ = ("name", "paused", "max_concurrency", "rate_limit", "rate_window_ms", "created_at", "pending", "active", "held", "completed", "dead", "scheduled", "retrying", "cancelled", "enqueued", "failed", "oldest_pending_at", "max_depth", "in_per_second", "out_per_second", "workers", "why", "trend", "max_group_depth", "ageing_ms", "retention", "text_index", "unfinished_bytes", "finished_bytes", "waiting", "rolling_back", "parked", "paused_by_pattern")
+    __slots__ = ("name", "paused", "max_concurrency", "rate_limit", "rate_window_ms", "created_at", "pending", "active", "held", "completed", "dead", "scheduled", "retrying", "cancelled", "enqueued", "failed", "oldest_pending_at", "max_depth", "in_per_second", "out_per_second", "workers", "why", "trend", "max_group_depth", "ageing_ms", "retention", "text_index", "unfinished_bytes", "finished_bytes", "waiting", "rolling_back", "parked", "paused_by_pattern", "version")
     NAME_FIELD_NUMBER: _ClassVar[int]
     PAUSED_FIELD_NUMBER: _ClassVar[int]
     MAX_CONCURRENCY_FIELD_NUMBER: _ClassVar[int]
@@ -65,6 +65,7 @@ class Queue(_message.Message):
     ROLLING_BACK_FIELD_NUMBER: _ClassVar[int]
     PARKED_FIELD_NUMBER: _ClassVar[int]
     PAUSED_BY_PATTERN_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     paused: bool
     max_concurrency: int
@@ -98,7 +99,8 @@ class Queue(_message.Message):
     rolling_back: int
     parked: int
     paused_by_pattern: str
-    def __init__(self, name: _Optional[str] = ..., paused: _Optional[bool] = ..., max_concurrency: _Optional[int] = ..., rate_limit: _Optional[int] = ..., rate_window_ms: _Optional[int] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., completed: _Optional[int] = ..., dead: _Optional[int] = ..., scheduled: _Optional[int] = ..., retrying: _Optional[int] = ..., cancelled: _Optional[int] = ..., enqueued: _Optional[int] = ..., failed: _Optional[int] = ..., oldest_pending_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., max_depth: _Optional[int] = ..., in_per_second: _Optional[float] = ..., out_per_second: _Optional[float] = ..., workers: _Optional[int] = ..., why: _Optional[_Union[_explain_pb2.ExplainReason, _Mapping]] = ..., trend: _Optional[_Iterable[int]] = ..., max_group_depth: _Optional[int] = ..., ageing_ms: _Optional[int] = ..., retention: _Optional[_Union[Retention, _Mapping]] = ..., text_index: _Optional[bool] = ..., unfinished_bytes: _Optional[int] = ..., finished_bytes: _Optional[int] = ..., waiting: _Optional[int] = ..., rolling_back: _Optional[int] = ..., parked: _Optional[int] = ..., paused_by_pattern: _Optional[str] = ...) -> None: ...
+    version: str
+    def __init__(self, name: _Optional[str] = ..., paused: _Optional[bool] = ..., max_concurrency: _Optional[int] = ..., rate_limit: _Optional[int] = ..., rate_window_ms: _Optional[int] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., completed: _Optional[int] = ..., dead: _Optional[int] = ..., scheduled: _Optional[int] = ..., retrying: _Optional[int] = ..., cancelled: _Optional[int] = ..., enqueued: _Optional[int] = ..., failed: _Optional[int] = ..., oldest_pending_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., max_depth: _Optional[int] = ..., in_per_second: _Optional[float] = ..., out_per_second: _Optional[float] = ..., workers: _Optional[int] = ..., why: _Optional[_Union[_explain_pb2.ExplainReason, _Mapping]] = ..., trend: _Optional[_Iterable[int]] = ..., max_group_depth: _Optional[int] = ..., ageing_ms: _Optional[int] = ..., retention: _Optional[_Union[Retention, _Mapping]] = ..., text_index: _Optional[bool] = ..., unfinished_bytes: _Optional[int] = ..., finished_bytes: _Optional[int] = ..., waiting: _Optional[int] = ..., rolling_back: _Optional[int] = ..., parked: _Optional[int] = ..., paused_by_pattern: _Optional[str] = ..., version: _Optional[str] = ...) -> None: ...
 
 class AwaitedStep(_message.Message):
     __slots__ = ("name", "waiting_for")
@@ -297,16 +299,18 @@ class DestroyQueueResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ..., would_delete: _Optional[int] = ..., token: _Optional[str] = ...) -> None: ...
 
 class SetConcurrencyRequest(_message.Message):
-    __slots__ = ("name", "max", "request_id", "validate_only")
+    __slots__ = ("name", "max", "request_id", "validate_only", "expected_version")
     NAME_FIELD_NUMBER: _ClassVar[int]
     MAX_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     max: int
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., max: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    expected_version: str
+    def __init__(self, name: _Optional[str] = ..., max: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., expected_version: _Optional[str] = ...) -> None: ...
 
 class SetConcurrencyResponse(_message.Message):
     __slots__ = ("status",)
@@ -315,16 +319,18 @@ class SetConcurrencyResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class SetDepthLimitRequest(_message.Message):
-    __slots__ = ("name", "max", "request_id", "validate_only")
+    __slots__ = ("name", "max", "request_id", "validate_only", "expected_version")
     NAME_FIELD_NUMBER: _ClassVar[int]
     MAX_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     max: int
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., max: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    expected_version: str
+    def __init__(self, name: _Optional[str] = ..., max: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., expected_version: _Optional[str] = ...) -> None: ...
 
 class SetDepthLimitResponse(_message.Message):
     __slots__ = ("status",)
@@ -333,18 +339,20 @@ class SetDepthLimitResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class SetThrottleRequest(_message.Message):
-    __slots__ = ("name", "rate", "window_ms", "request_id", "validate_only")
+    __slots__ = ("name", "rate", "window_ms", "request_id", "validate_only", "expected_version")
     NAME_FIELD_NUMBER: _ClassVar[int]
     RATE_FIELD_NUMBER: _ClassVar[int]
     WINDOW_MS_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     rate: int
     window_ms: int
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., rate: _Optional[int] = ..., window_ms: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    expected_version: str
+    def __init__(self, name: _Optional[str] = ..., rate: _Optional[int] = ..., window_ms: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., expected_version: _Optional[str] = ...) -> None: ...
 
 class SetThrottleResponse(_message.Message):
     __slots__ = ("status",)
@@ -353,14 +361,16 @@ class SetThrottleResponse(_message.Message):
     def __init__(self, status: _Optional[str] = ...) -> None: ...
 
 class RemoveThrottleRequest(_message.Message):
-    __slots__ = ("name", "request_id", "validate_only")
+    __slots__ = ("name", "request_id", "validate_only", "expected_version")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    expected_version: str
+    def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., expected_version: _Optional[str] = ...) -> None: ...
 
 class RemoveThrottleResponse(_message.Message):
     __slots__ = ("status",)

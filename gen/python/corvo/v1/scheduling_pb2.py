@@ -21,7 +21,7 @@ from corvo.options.v1 import options_pb2 as corvo_dot_options_dot_v1_dot_options
 from google.api import annotations_pb2 as google_dot_api_dot_annotations__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x19\x63orvo/v1/scheduling.proto\x12\x08\x63orvo.v1\x1a\x1e\x63orvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\"\xaf\x01\n\x05Group\x12\x1c\n\x05group\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05group\x12\x1e\n\x06weight\x18\x02 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x06weight\x12 \n\x07pending\x18\x03 \x01(\x03\x42\x06\x8a\xb5\x18\x02\x18\x01R\x07pending\x12\x1e\n\x06\x61\x63tive\x18\x04 \x01(\x03\x42\x06\x8a\xb5\x18\x02\x18\x01R\x06\x61\x63tive\x12&\n\nunfinished\x18\x05 \x01(\x03\x42\x06\x8a\xb5\x18\x02\x18\x01R\nunfinished\"\xd7\x01\n\x15SetGroupWeightRequest\x12\x1f\n\x04name\x18\x01 \x01(\tB\x0b\x8a\xb5\x18\x07@\x02X\x01`\xff\x01R\x04name\x12\x1f\n\x05group\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05group\x12.\n\x06weight\x18\x03 \x01(\rB\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\xf0?y\x00\x00\x00\x00\x00@\x8f@R\x06weight\x12&\n\nrequest_id\x18n \x01(\tB\x07\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\"\x18\n\x16SetGroupWeightResponse\"\xb4\x01\n\x19SetGroupDepthLimitRequest\x12\x1f\n\x04name\x18\x01 \x01(\tB\x0b\x8a\xb5\x18\x07@\x02X\x01`\xff\x01R\x04name\x12(\n\x03max\x18\x02 \x01(\x05\x42\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x65\xcd\xcd\x41R\x03max\x12&\n\nrequest_id\x18n \x01(\tB\x07\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\"\x1c\n\x1aSetGroupDepthLimitResponse\"\xba\x01\n\x10SetAgeingRequest\x12\x1f\n\x04name\x18\x01 \x01(\tB\x0b\x8a\xb5\x18\x07@\x02X\x01`\xff\x01R\x04name\x12\x37\n\tageing_ms\x18\x02 \x01(\x03\x42\x1a\x8a\xb5\x18\x16\x32\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1d\x42R\x08\x61geingMs\x12&\n\nrequest_id\x18n \x01(\tB\x07\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\"\x13\n\x11SetAgeingResponse\"\x9f\x01\n\x11ListGroupsRequest\x12\x1f\n\x04name\x18\x01 \x01(\tB\x0b\x8a\xb5\x18\x07@\x02X\x01`\xff\x01R\x04name\x12\x1d\n\x05group\x18\x02 \x01(\tB\x07\x8a\xb5\x18\x03`\xff\x01R\x05group\x12,\n\x05limit\x18\x03 \x01(\x05\x42\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x00@\x8f@R\x05limit\x12\x1c\n\tmin_index\x18\xbf\x01 \x01(\x04R\x08minIndex\"\x85\x01\n\x12ListGroupsResponse\x12/\n\x06groups\x18\x01 \x03(\x0b\x32\x0f.corvo.v1.GroupB\x06\x8a\xb5\x18\x02\x18\x01R\x06groups\x12\x18\n\x07sampled\x18\x02 \x01(\x08R\x07sampled\x12$\n\tlog_index\x18\xc0\x01 \x01(\x04\x42\x06\x8a\xb5\x18\x02 \x01R\x08logIndex\"\x84\x01\n\x10GetDemandRequest\x12(\n\x06queues\x18\x01 \x03(\tB\x10\x8a\xb5\x18\x0cX\x01hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12(\n\x03max\x18\x02 \x01(\x05\x42\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x00\x88\xc3@R\x03max\x12\x1c\n\tmin_index\x18\xbf\x01 \x01(\x04R\x08minIndex\"\x9d\x01\n\x11GetDemandResponse\x12\x1e\n\x06\x61\x63tive\x18\x01 \x01(\x03\x42\x06\x8a\xb5\x18\x02\x18\x01R\x06\x61\x63tive\x12\"\n\x08runnable\x18\x02 \x01(\x03\x42\x06\x8a\xb5\x18\x02\x18\x01R\x08runnable\x12\x1e\n\x06\x64\x65mand\x18\x03 \x01(\x03\x42\x06\x8a\xb5\x18\x02\x18\x01R\x06\x64\x65mand\x12$\n\tlog_index\x18\xc0\x01 \x01(\x04\x42\x06\x8a\xb5\x18\x02 \x01R\x08logIndex2\xdb\x06\n\x11SchedulingService\x12\xb2\x01\n\x0eSetGroupWeight\x12\x1f.corvo.v1.SetGroupWeightRequest\x1a .corvo.v1.SetGroupWeightResponse\"]\x92\xb5\x18\x11*\x02ok2\x0bQUEUE_ERROR\xa2\xb5\x18\x17\n\x06queues\x12\tconfigure\x18\x06 \x02\xaa\xb5\x18\x02\x08i\x82\xd3\xe4\x93\x02!\"\x1c/api/v1/queues/{name}/weight:\x01*\x12\xc3\x01\n\x12SetGroupDepthLimit\x12#.corvo.v1.SetGroupDepthLimitRequest\x1a$.corvo.v1.SetGroupDepthLimitResponse\"b\x92\xb5\x18\x11*\x02ok2\x0bQUEUE_ERROR\xa2\xb5\x18\x17\n\x06queues\x12\tconfigure\x18\x06 \x02\xaa\xb5\x18\x02\x08j\x82\xd3\xe4\x93\x02&\"!/api/v1/queues/{name}/group-depth:\x01*\x12\xa3\x01\n\tSetAgeing\x12\x1a.corvo.v1.SetAgeingRequest\x1a\x1b.corvo.v1.SetAgeingResponse\"]\x92\xb5\x18\x11*\x02ok2\x0bQUEUE_ERROR\xa2\xb5\x18\x17\n\x06queues\x12\tconfigure\x18\x06 \x02\xaa\xb5\x18\x02\x08k\x82\xd3\xe4\x93\x02!\"\x1c/api/v1/queues/{name}/ageing:\x01*\x12\x99\x01\n\nListGroups\x12\x1b.corvo.v1.ListGroupsRequest\x1a\x1c.corvo.v1.ListGroupsResponse\"P\x90\x02\x01\x92\xb5\x18\r2\x0bQUEUE_ERROR\xa2\xb5\x18\x14\n\x06queues\x12\x04read\x18\x03 \x02@\x01\x82\xd3\xe4\x93\x02\x1e\x12\x1c/api/v1/queues/{name}/groups\x12\x88\x01\n\tGetDemand\x12\x1a.corvo.v1.GetDemandRequest\x1a\x1b.corvo.v1.GetDemandResponse\"B\x90\x02\x01\x92\xb5\x18\r2\x0bQUEUE_ERROR\xa2\xb5\x18\x14\n\x06\x64\x65mand\x12\x04read\x18\x04 \x02@\x01\x82\xd3\xe4\x93\x02\x10\x12\x0e/api/v1/demandB)Z\'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x19\x63orvo/v1/scheduling.proto\x12\x08\x63orvo.v1\x1a\x1e\x63orvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\"\xca\x01\n\x05Group\x12\x1c\n\x05group\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05group\x12\x1e\n\x06weight\x18\x02 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x06weight\x12 \n\x07pending\x18\x03 \x01(\x03\x42\x06\x8a\xb5\x18\x02\x18\x01R\x07pending\x12\x1e\n\x06\x61\x63tive\x18\x04 \x01(\x03\x42\x06\x8a\xb5\x18\x02\x18\x01R\x06\x61\x63tive\x12&\n\nunfinished\x18\x05 \x01(\x03\x42\x06\x8a\xb5\x18\x02\x18\x01R\nunfinished\x12\x19\n\x07version\x18\x93\x02 \x01(\tR\x07version\"\x8e\x02\n\x15SetGroupWeightRequest\x12\x1f\n\x04name\x18\x01 \x01(\tB\x0b\x8a\xb5\x18\x07@\x02X\x01`\xff\x01R\x04name\x12\x1f\n\x05group\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05group\x12.\n\x06weight\x18\x03 \x01(\rB\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\xf0?y\x00\x00\x00\x00\x00@\x8f@R\x06weight\x12&\n\nrequest_id\x18n \x01(\tB\x07\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\x12\x35\n\x10\x65xpected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0f\x65xpectedVersion\"\x18\n\x16SetGroupWeightResponse\"\xeb\x01\n\x19SetGroupDepthLimitRequest\x12\x1f\n\x04name\x18\x01 \x01(\tB\x0b\x8a\xb5\x18\x07@\x02X\x01`\xff\x01R\x04name\x12(\n\x03max\x18\x02 \x01(\x05\x42\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x65\xcd\xcd\x41R\x03max\x12&\n\nrequest_id\x18n \x01(\tB\x07\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\x12\x35\n\x10\x65xpected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0f\x65xpectedVersion\"\x1c\n\x1aSetGroupDepthLimitResponse\"\xf1\x01\n\x10SetAgeingRequest\x12\x1f\n\x04name\x18\x01 \x01(\tB\x0b\x8a\xb5\x18\x07@\x02X\x01`\xff\x01R\x04name\x12\x37\n\tageing_ms\x18\x02 \x01(\x03\x42\x1a\x8a\xb5\x18\x16\x32\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1d\x42R\x08\x61geingMs\x12&\n\nrequest_id\x18n \x01(\tB\x07\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\x12\x35\n\x10\x65xpected_version\x18\x93\x02 \x01(\tB\t\x8a\xb5\x18\x05`@\xf8\x02\x02R\x0f\x65xpectedVersion\"\x13\n\x11SetAgeingResponse\"\x9f\x01\n\x11ListGroupsRequest\x12\x1f\n\x04name\x18\x01 \x01(\tB\x0b\x8a\xb5\x18\x07@\x02X\x01`\xff\x01R\x04name\x12\x1d\n\x05group\x18\x02 \x01(\tB\x07\x8a\xb5\x18\x03`\xff\x01R\x05group\x12,\n\x05limit\x18\x03 \x01(\x05\x42\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x00@\x8f@R\x05limit\x12\x1c\n\tmin_index\x18\xbf\x01 \x01(\x04R\x08minIndex\"\x85\x01\n\x12ListGroupsResponse\x12/\n\x06groups\x18\x01 \x03(\x0b\x32\x0f.corvo.v1.GroupB\x06\x8a\xb5\x18\x02\x18\x01R\x06groups\x12\x18\n\x07sampled\x18\x02 \x01(\x08R\x07sampled\x12$\n\tlog_index\x18\xc0\x01 \x01(\x04\x42\x06\x8a\xb5\x18\x02 \x01R\x08logIndex\"\x84\x01\n\x10GetDemandRequest\x12(\n\x06queues\x18\x01 \x03(\tB\x10\x8a\xb5\x18\x0cX\x01hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12(\n\x03max\x18\x02 \x01(\x05\x42\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x00\x88\xc3@R\x03max\x12\x1c\n\tmin_index\x18\xbf\x01 \x01(\x04R\x08minIndex\"\x9d\x01\n\x11GetDemandResponse\x12\x1e\n\x06\x61\x63tive\x18\x01 \x01(\x03\x42\x06\x8a\xb5\x18\x02\x18\x01R\x06\x61\x63tive\x12\"\n\x08runnable\x18\x02 \x01(\x03\x42\x06\x8a\xb5\x18\x02\x18\x01R\x08runnable\x12\x1e\n\x06\x64\x65mand\x18\x03 \x01(\x03\x42\x06\x8a\xb5\x18\x02\x18\x01R\x06\x64\x65mand\x12$\n\tlog_index\x18\xc0\x01 \x01(\x04\x42\x06\x8a\xb5\x18\x02 \x01R\x08logIndex2\xdb\x06\n\x11SchedulingService\x12\xb2\x01\n\x0eSetGroupWeight\x12\x1f.corvo.v1.SetGroupWeightRequest\x1a .corvo.v1.SetGroupWeightResponse\"]\x92\xb5\x18\x11*\x02ok2\x0bQUEUE_ERROR\xa2\xb5\x18\x17\n\x06queues\x12\tconfigure\x18\x06 \x02\xaa\xb5\x18\x02\x08i\x82\xd3\xe4\x93\x02!\"\x1c/api/v1/queues/{name}/weight:\x01*\x12\xc3\x01\n\x12SetGroupDepthLimit\x12#.corvo.v1.SetGroupDepthLimitRequest\x1a$.corvo.v1.SetGroupDepthLimitResponse\"b\x92\xb5\x18\x11*\x02ok2\x0bQUEUE_ERROR\xa2\xb5\x18\x17\n\x06queues\x12\tconfigure\x18\x06 \x02\xaa\xb5\x18\x02\x08j\x82\xd3\xe4\x93\x02&\"!/api/v1/queues/{name}/group-depth:\x01*\x12\xa3\x01\n\tSetAgeing\x12\x1a.corvo.v1.SetAgeingRequest\x1a\x1b.corvo.v1.SetAgeingResponse\"]\x92\xb5\x18\x11*\x02ok2\x0bQUEUE_ERROR\xa2\xb5\x18\x17\n\x06queues\x12\tconfigure\x18\x06 \x02\xaa\xb5\x18\x02\x08k\x82\xd3\xe4\x93\x02!\"\x1c/api/v1/queues/{name}/ageing:\x01*\x12\x99\x01\n\nListGroups\x12\x1b.corvo.v1.ListGroupsRequest\x1a\x1c.corvo.v1.ListGroupsResponse\"P\x90\x02\x01\x92\xb5\x18\r2\x0bQUEUE_ERROR\xa2\xb5\x18\x14\n\x06queues\x12\x04read\x18\x03 \x02@\x01\x82\xd3\xe4\x93\x02\x1e\x12\x1c/api/v1/queues/{name}/groups\x12\x88\x01\n\tGetDemand\x12\x1a.corvo.v1.GetDemandRequest\x1a\x1b.corvo.v1.GetDemandResponse\"B\x90\x02\x01\x92\xb5\x18\r2\x0bQUEUE_ERROR\xa2\xb5\x18\x14\n\x06\x64\x65mand\x12\x04read\x18\x04 \x02@\x01\x82\xd3\xe4\x93\x02\x10\x12\x0e/api/v1/demandB)Z\'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -47,18 +47,24 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_SETGROUPWEIGHTREQUEST'].fields_by_name['weight']._serialized_options = b'\212\265\030\022q\000\000\000\000\000\000\360?y\000\000\000\000\000@\217@'
   _globals['_SETGROUPWEIGHTREQUEST'].fields_by_name['request_id']._options = None
   _globals['_SETGROUPWEIGHTREQUEST'].fields_by_name['request_id']._serialized_options = b'\212\265\030\003`\200\001'
+  _globals['_SETGROUPWEIGHTREQUEST'].fields_by_name['expected_version']._options = None
+  _globals['_SETGROUPWEIGHTREQUEST'].fields_by_name['expected_version']._serialized_options = b'\212\265\030\005`@\370\002\002'
   _globals['_SETGROUPDEPTHLIMITREQUEST'].fields_by_name['name']._options = None
   _globals['_SETGROUPDEPTHLIMITREQUEST'].fields_by_name['name']._serialized_options = b'\212\265\030\007@\002X\001`\377\001'
   _globals['_SETGROUPDEPTHLIMITREQUEST'].fields_by_name['max']._options = None
   _globals['_SETGROUPDEPTHLIMITREQUEST'].fields_by_name['max']._serialized_options = b'\212\265\030\022q\000\000\000\000\000\000\000\000y\000\000\000\000e\315\315A'
   _globals['_SETGROUPDEPTHLIMITREQUEST'].fields_by_name['request_id']._options = None
   _globals['_SETGROUPDEPTHLIMITREQUEST'].fields_by_name['request_id']._serialized_options = b'\212\265\030\003`\200\001'
+  _globals['_SETGROUPDEPTHLIMITREQUEST'].fields_by_name['expected_version']._options = None
+  _globals['_SETGROUPDEPTHLIMITREQUEST'].fields_by_name['expected_version']._serialized_options = b'\212\265\030\005`@\370\002\002'
   _globals['_SETAGEINGREQUEST'].fields_by_name['name']._options = None
   _globals['_SETAGEINGREQUEST'].fields_by_name['name']._serialized_options = b'\212\265\030\007@\002X\001`\377\001'
   _globals['_SETAGEINGREQUEST'].fields_by_name['ageing_ms']._options = None
   _globals['_SETAGEINGREQUEST'].fields_by_name['ageing_ms']._serialized_options = b'\212\265\030\0262\002msq\000\000\000\000\000\000\000\000y\000\000\000 ^s\035B'
   _globals['_SETAGEINGREQUEST'].fields_by_name['request_id']._options = None
   _globals['_SETAGEINGREQUEST'].fields_by_name['request_id']._serialized_options = b'\212\265\030\003`\200\001'
+  _globals['_SETAGEINGREQUEST'].fields_by_name['expected_version']._options = None
+  _globals['_SETAGEINGREQUEST'].fields_by_name['expected_version']._serialized_options = b'\212\265\030\005`@\370\002\002'
   _globals['_LISTGROUPSREQUEST'].fields_by_name['name']._options = None
   _globals['_LISTGROUPSREQUEST'].fields_by_name['name']._serialized_options = b'\212\265\030\007@\002X\001`\377\001'
   _globals['_LISTGROUPSREQUEST'].fields_by_name['group']._options = None
@@ -92,27 +98,27 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_SCHEDULINGSERVICE'].methods_by_name['GetDemand']._options = None
   _globals['_SCHEDULINGSERVICE'].methods_by_name['GetDemand']._serialized_options = b'\220\002\001\222\265\030\r2\013QUEUE_ERROR\242\265\030\024\n\006demand\022\004read\030\004 \002@\001\202\323\344\223\002\020\022\016/api/v1/demand'
   _globals['_GROUP']._serialized_start=102
-  _globals['_GROUP']._serialized_end=277
-  _globals['_SETGROUPWEIGHTREQUEST']._serialized_start=280
-  _globals['_SETGROUPWEIGHTREQUEST']._serialized_end=495
-  _globals['_SETGROUPWEIGHTRESPONSE']._serialized_start=497
-  _globals['_SETGROUPWEIGHTRESPONSE']._serialized_end=521
-  _globals['_SETGROUPDEPTHLIMITREQUEST']._serialized_start=524
-  _globals['_SETGROUPDEPTHLIMITREQUEST']._serialized_end=704
-  _globals['_SETGROUPDEPTHLIMITRESPONSE']._serialized_start=706
-  _globals['_SETGROUPDEPTHLIMITRESPONSE']._serialized_end=734
-  _globals['_SETAGEINGREQUEST']._serialized_start=737
-  _globals['_SETAGEINGREQUEST']._serialized_end=923
-  _globals['_SETAGEINGRESPONSE']._serialized_start=925
-  _globals['_SETAGEINGRESPONSE']._serialized_end=944
-  _globals['_LISTGROUPSREQUEST']._serialized_start=947
-  _globals['_LISTGROUPSREQUEST']._serialized_end=1106
-  _globals['_LISTGROUPSRESPONSE']._serialized_start=1109
-  _globals['_LISTGROUPSRESPONSE']._serialized_end=1242
-  _globals['_GETDEMANDREQUEST']._serialized_start=1245
-  _globals['_GETDEMANDREQUEST']._serialized_end=1377
-  _globals['_GETDEMANDRESPONSE']._serialized_start=1380
-  _globals['_GETDEMANDRESPONSE']._serialized_end=1537
-  _globals['_SCHEDULINGSERVICE']._serialized_start=1540
-  _globals['_SCHEDULINGSERVICE']._serialized_end=2399
+  _globals['_GROUP']._serialized_end=304
+  _globals['_SETGROUPWEIGHTREQUEST']._serialized_start=307
+  _globals['_SETGROUPWEIGHTREQUEST']._serialized_end=577
+  _globals['_SETGROUPWEIGHTRESPONSE']._serialized_start=579
+  _globals['_SETGROUPWEIGHTRESPONSE']._serialized_end=603
+  _globals['_SETGROUPDEPTHLIMITREQUEST']._serialized_start=606
+  _globals['_SETGROUPDEPTHLIMITREQUEST']._serialized_end=841
+  _globals['_SETGROUPDEPTHLIMITRESPONSE']._serialized_start=843
+  _globals['_SETGROUPDEPTHLIMITRESPONSE']._serialized_end=871
+  _globals['_SETAGEINGREQUEST']._serialized_start=874
+  _globals['_SETAGEINGREQUEST']._serialized_end=1115
+  _globals['_SETAGEINGRESPONSE']._serialized_start=1117
+  _globals['_SETAGEINGRESPONSE']._serialized_end=1136
+  _globals['_LISTGROUPSREQUEST']._serialized_start=1139
+  _globals['_LISTGROUPSREQUEST']._serialized_end=1298
+  _globals['_LISTGROUPSRESPONSE']._serialized_start=1301
+  _globals['_LISTGROUPSRESPONSE']._serialized_end=1434
+  _globals['_GETDEMANDREQUEST']._serialized_start=1437
+  _globals['_GETDEMANDREQUEST']._serialized_end=1569
+  _globals['_GETDEMANDRESPONSE']._serialized_start=1572
+  _globals['_GETDEMANDRESPONSE']._serialized_end=1729
+  _globals['_SCHEDULINGSERVICE']._serialized_start=1732
+  _globals['_SCHEDULINGSERVICE']._serialized_end=2591
 # @@protoc_insertion_point(module_scope)

@@ -9,64 +9,72 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class Group(_message.Message):
-    __slots__ = ("group", "weight", "pending", "active", "unfinished")
+    __slots__ = ("group", "weight", "pending", "active", "unfinished", "version")
     GROUP_FIELD_NUMBER: _ClassVar[int]
     WEIGHT_FIELD_NUMBER: _ClassVar[int]
     PENDING_FIELD_NUMBER: _ClassVar[int]
     ACTIVE_FIELD_NUMBER: _ClassVar[int]
     UNFINISHED_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
     group: str
     weight: int
     pending: int
     active: int
     unfinished: int
-    def __init__(self, group: _Optional[str] = ..., weight: _Optional[int] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., unfinished: _Optional[int] = ...) -> None: ...
+    version: str
+    def __init__(self, group: _Optional[str] = ..., weight: _Optional[int] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., unfinished: _Optional[int] = ..., version: _Optional[str] = ...) -> None: ...
 
 class SetGroupWeightRequest(_message.Message):
-    __slots__ = ("name", "group", "weight", "request_id", "validate_only")
+    __slots__ = ("name", "group", "weight", "request_id", "validate_only", "expected_version")
     NAME_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     WEIGHT_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     group: str
     weight: int
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., group: _Optional[str] = ..., weight: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    expected_version: str
+    def __init__(self, name: _Optional[str] = ..., group: _Optional[str] = ..., weight: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., expected_version: _Optional[str] = ...) -> None: ...
 
 class SetGroupWeightResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 
 class SetGroupDepthLimitRequest(_message.Message):
-    __slots__ = ("name", "max", "request_id", "validate_only")
+    __slots__ = ("name", "max", "request_id", "validate_only", "expected_version")
     NAME_FIELD_NUMBER: _ClassVar[int]
     MAX_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     max: int
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., max: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    expected_version: str
+    def __init__(self, name: _Optional[str] = ..., max: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., expected_version: _Optional[str] = ...) -> None: ...
 
 class SetGroupDepthLimitResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 
 class SetAgeingRequest(_message.Message):
-    __slots__ = ("name", "ageing_ms", "request_id", "validate_only")
+    __slots__ = ("name", "ageing_ms", "request_id", "validate_only", "expected_version")
     NAME_FIELD_NUMBER: _ClassVar[int]
     AGEING_MS_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     ageing_ms: int
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., ageing_ms: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    expected_version: str
+    def __init__(self, name: _Optional[str] = ..., ageing_ms: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., expected_version: _Optional[str] = ...) -> None: ...
 
 class SetAgeingResponse(_message.Message):
     __slots__ = ()

@@ -7,7 +7,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class SetRetentionRequest(_message.Message):
-    __slots__ = ("name", "completed_ms", "dead_ms", "cancelled_ms", "max_bytes", "request_id", "validate_only")
+    __slots__ = ("name", "completed_ms", "dead_ms", "cancelled_ms", "max_bytes", "request_id", "validate_only", "expected_version")
     NAME_FIELD_NUMBER: _ClassVar[int]
     COMPLETED_MS_FIELD_NUMBER: _ClassVar[int]
     DEAD_MS_FIELD_NUMBER: _ClassVar[int]
@@ -15,6 +15,7 @@ class SetRetentionRequest(_message.Message):
     MAX_BYTES_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     completed_ms: int
     dead_ms: int
@@ -22,21 +23,24 @@ class SetRetentionRequest(_message.Message):
     max_bytes: int
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., completed_ms: _Optional[int] = ..., dead_ms: _Optional[int] = ..., cancelled_ms: _Optional[int] = ..., max_bytes: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    expected_version: str
+    def __init__(self, name: _Optional[str] = ..., completed_ms: _Optional[int] = ..., dead_ms: _Optional[int] = ..., cancelled_ms: _Optional[int] = ..., max_bytes: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., expected_version: _Optional[str] = ...) -> None: ...
 
 class SetRetentionResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 
 class RemoveRetentionRequest(_message.Message):
-    __slots__ = ("name", "request_id", "validate_only")
+    __slots__ = ("name", "request_id", "validate_only", "expected_version")
     NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_VERSION_FIELD_NUMBER: _ClassVar[int]
     name: str
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    expected_version: str
+    def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., expected_version: _Optional[str] = ...) -> None: ...
 
 class RemoveRetentionResponse(_message.Message):
     __slots__ = ()

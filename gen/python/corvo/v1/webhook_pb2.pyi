@@ -12,7 +12,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class Webhook(_message.Message):
-    __slots__ = ("id", "url", "events", "queues", "has_secret", "enabled", "retry_limit", "created_at", "last_status_code", "last_error", "last_delivery_at", "delivered", "pending", "dead", "dropped", "namespace", "gone", "backoff_until", "failing")
+    __slots__ = ("id", "url", "events", "queues", "has_secret", "enabled", "retry_limit", "created_at", "last_status_code", "last_error", "last_delivery_at", "delivered", "pending", "dead", "dropped", "namespace", "gone", "backoff_until", "failing", "version")
     ID_FIELD_NUMBER: _ClassVar[int]
     URL_FIELD_NUMBER: _ClassVar[int]
     EVENTS_FIELD_NUMBER: _ClassVar[int]
@@ -32,6 +32,7 @@ class Webhook(_message.Message):
     GONE_FIELD_NUMBER: _ClassVar[int]
     BACKOFF_UNTIL_FIELD_NUMBER: _ClassVar[int]
     FAILING_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
     id: str
     url: str
     events: _containers.RepeatedScalarFieldContainer[str]
@@ -51,7 +52,8 @@ class Webhook(_message.Message):
     gone: bool
     backoff_until: _timestamp_pb2.Timestamp
     failing: bool
-    def __init__(self, id: _Optional[str] = ..., url: _Optional[str] = ..., events: _Optional[_Iterable[str]] = ..., queues: _Optional[_Iterable[str]] = ..., has_secret: _Optional[bool] = ..., enabled: _Optional[bool] = ..., retry_limit: _Optional[int] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_status_code: _Optional[int] = ..., last_error: _Optional[str] = ..., last_delivery_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., delivered: _Optional[int] = ..., pending: _Optional[int] = ..., dead: _Optional[int] = ..., dropped: _Optional[int] = ..., namespace: _Optional[str] = ..., gone: _Optional[bool] = ..., backoff_until: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., failing: _Optional[bool] = ...) -> None: ...
+    version: str
+    def __init__(self, id: _Optional[str] = ..., url: _Optional[str] = ..., events: _Optional[_Iterable[str]] = ..., queues: _Optional[_Iterable[str]] = ..., has_secret: _Optional[bool] = ..., enabled: _Optional[bool] = ..., retry_limit: _Optional[int] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_status_code: _Optional[int] = ..., last_error: _Optional[str] = ..., last_delivery_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., delivered: _Optional[int] = ..., pending: _Optional[int] = ..., dead: _Optional[int] = ..., dropped: _Optional[int] = ..., namespace: _Optional[str] = ..., gone: _Optional[bool] = ..., backoff_until: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., failing: _Optional[bool] = ..., version: _Optional[str] = ...) -> None: ...
 
 class ListWebhooksRequest(_message.Message):
     __slots__ = ("min_index",)
@@ -68,7 +70,7 @@ class ListWebhooksResponse(_message.Message):
     def __init__(self, webhooks: _Optional[_Iterable[_Union[Webhook, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class SetWebhookRequest(_message.Message):
-    __slots__ = ("id", "url", "events", "secret", "enabled", "retry_limit", "queues", "generate_secret", "remove_secret", "all_queues", "all_namespaces", "request_id", "validate_only")
+    __slots__ = ("id", "url", "events", "secret", "enabled", "retry_limit", "queues", "generate_secret", "remove_secret", "all_queues", "all_namespaces", "request_id", "validate_only", "expected_version")
     ID_FIELD_NUMBER: _ClassVar[int]
     URL_FIELD_NUMBER: _ClassVar[int]
     EVENTS_FIELD_NUMBER: _ClassVar[int]
@@ -82,6 +84,7 @@ class SetWebhookRequest(_message.Message):
     ALL_NAMESPACES_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_VERSION_FIELD_NUMBER: _ClassVar[int]
     id: str
     url: str
     events: _containers.RepeatedScalarFieldContainer[str]
@@ -95,7 +98,8 @@ class SetWebhookRequest(_message.Message):
     all_namespaces: bool
     request_id: str
     validate_only: bool
-    def __init__(self, id: _Optional[str] = ..., url: _Optional[str] = ..., events: _Optional[_Iterable[str]] = ..., secret: _Optional[str] = ..., enabled: _Optional[bool] = ..., retry_limit: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., generate_secret: _Optional[bool] = ..., remove_secret: _Optional[bool] = ..., all_queues: _Optional[bool] = ..., all_namespaces: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    expected_version: str
+    def __init__(self, id: _Optional[str] = ..., url: _Optional[str] = ..., events: _Optional[_Iterable[str]] = ..., secret: _Optional[str] = ..., enabled: _Optional[bool] = ..., retry_limit: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., generate_secret: _Optional[bool] = ..., remove_secret: _Optional[bool] = ..., all_queues: _Optional[bool] = ..., all_namespaces: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., expected_version: _Optional[str] = ...) -> None: ...
 
 class SetWebhookResponse(_message.Message):
     __slots__ = ("status", "id", "secret", "standard_secret")

@@ -39,18 +39,22 @@ export const methods = {
   setConcurrency: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/concurrency","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
     {"name":"max","kind":"integer","max":1000000,"help":["The maximum number of the queue's jobs that can run at once.","Pass 0 to remove the limit."]},
+    {"name":"expected_version","kind":"text","help":["Saves the change only if the queue still has this version, and otherwise fails with SETTING_CHANGED."]},
   ]},
   setDepthLimit: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/depth","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
     {"name":"max","kind":"integer","max":1000000000,"help":["The maximum number of pending, scheduled and retrying jobs in the queue.","Pass 0 to remove the limit."]},
+    {"name":"expected_version","kind":"text","help":["Saves the change only if the queue still has this version, and otherwise fails with SETTING_CHANGED."]},
   ]},
   setThrottle: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/throttle","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
     {"name":"rate","kind":"integer","min":1,"max":1000000,"help":["The maximum number of jobs that can start within one window."]},
     {"name":"window_ms","kind":"milliseconds","min":1,"max":86400000,"help":["The length of the rate limit's sliding window."]},
+    {"name":"expected_version","kind":"text","help":["Saves the change only if the queue still has this version, and otherwise fails with SETTING_CHANGED."]},
   ]},
   removeThrottle: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}/throttle","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+    {"name":"expected_version","kind":"text","help":["Saves the change only if the queue still has this version, and otherwise fails with SETTING_CHANGED."]},
   ]},
   countQueues: {"routes":[{"verb":"GET","path":"/api/v1/queues/-/patterns/{pattern}","hasBody":false}],"isRead":true,"fields":[
     {"name":"pattern","kind":"text","required":true,"help":["A pattern of queue names in which * matches any text, for example thumbnails.*."]},
@@ -150,7 +154,7 @@ export const methods = {
     {"name":"name","kind":"text","required":true,"help":["A human-readable name for the key.","The audit log records the key's actions under this name."]},
     {"name":"key","kind":"text","help":["The secret key, as 16 to 255 printable ASCII characters.","Omit it to let the server generate a key.","If you pass an existing key, the request updates that key."]},
     {"name":"namespace","kind":"text","help":["The namespace that the key belongs to.","The default is your own namespace."]},
-    {"name":"role","kind":"text","help":["The key's main role: readonly (the default), worker, app, operator, admin, or the name of a custom role.","An unknown role grants no permissions until you create it.","The server's first enabled key must be an admin key for all queues in the default namespace, so that you can create more keys with it."]},
+    {"name":"role","kind":"text","help":["The key's main role: readonly (the default), worker, app, operator, admin, or the name of a custom role.","An unknown role grants no permissions until you create it.","The server's first enabled key must be an admin key for all queues in the default namespace that never expires, so that you can create more keys with it."]},
     {"name":"queue_scope","kind":"text","help":["Limits the key to the queues that match these comma-separated patterns.","A * matches any text, as in emails.*,reports.","By default the key may access all queues."]},
     {"name":"expires_at","kind":"time","help":["When the key expires, as an RFC 3339 timestamp.","By default the key never expires."]},
     {"name":"enabled","kind":"bool","optional":true,"help":["Whether the key can be used.","If you omit this flag, a new key is enabled, and an existing key stays as it is."]},
@@ -164,6 +168,7 @@ export const methods = {
   setRole: {"routes":[{"verb":"POST","path":"/api/v1/auth/roles","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the role, made of letters, digits, dots, dashes and underscores.","You cannot use the name of a built-in role."]},
     {"name":"permissions","kind":"object","repeated":true,"required":true,"help":["The permissions that the role grants."]},
+    {"name":"expected_version","kind":"text","help":["Saves the change only if the role still has this version, and otherwise fails with SETTING_CHANGED.","Use none to require that it does not exist yet."]},
   ]},
   deleteRole: {"routes":[{"verb":"DELETE","path":"/api/v1/auth/roles/{name}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the role."]},
@@ -203,10 +208,11 @@ export const methods = {
     {"name":"principal","kind":"text","help":["Shows only requests made by the user or API key with this name."]},
     {"name":"method","kind":"text","help":["Shows only requests with this HTTP method."]},
     {"name":"path_prefix","kind":"text","help":["Shows only requests whose path starts with this text."]},
-    {"name":"namespace","kind":"text","help":["Shows only requests made in this namespace."]},
+    {"name":"namespace","kind":"text","help":["Shows only the changes in this namespace."]},
     {"name":"since","kind":"text","help":["Shows only requests made at or after this time.","Use a date such as 2026-01-31, or an RFC 3339 timestamp."]},
     {"name":"until","kind":"text","help":["Shows only requests made at or before this time.","Use a date such as 2026-01-31, or an RFC 3339 timestamp."]},
-    {"name":"subject","kind":"text","help":["Shows only requests that changed the queue, job, API key or other object with this name or ID."]},
+    {"name":"subject","kind":"text","help":["Shows only requests that changed the queue, job, API key or other object with this name or ID.","For a job, this includes the bulk actions that list it."]},
+    {"name":"id","kind":"integer","help":["Shows only the entry with this number, with all of its job_ids."]},
   ]},
   signIn: {"routes":[{"verb":"POST","path":"/api/v1/auth/session","hasBody":true}],"fields":[
     {"name":"key","kind":"text","required":true,"help":["An API key or the admin password."]},
@@ -521,6 +527,7 @@ export const methods = {
     {"name":"remove_per_job_usd","kind":"bool","help":["Removes the budget's limit per job."]},
     {"name":"namespace","kind":"text","help":["The namespace that the budget belongs to.","The default is the request's namespace.","An admin of the default namespace can omit this flag and name another namespace's queue, such as acme::mail.","No namespace owns that budget, so users of acme cannot change it."]},
     {"name":"all_namespaces","kind":"bool","help":["Selects the global or tag budget that all namespaces share.","Only an admin of the default namespace can do this, and only on a server with one shard."]},
+    {"name":"expected_version","kind":"text","help":["Saves the change only if the budget still has this version, and otherwise fails with SETTING_CHANGED.","Use none to require that it does not exist yet."]},
   ]},
   deleteBudget: {"routes":[{"verb":"DELETE","path":"/api/v1/budgets/{scope}/{target}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"scope","kind":"text","help":["Which jobs the budget covers: the jobs in one queue, the jobs with one tag, or all jobs (global)."]},
@@ -592,6 +599,7 @@ export const methods = {
     {"name":"period_ms","kind":"milliseconds","min":0,"max":86400000,"help":["The period of {rate}, up to a day.","The default is one second."]},
     {"name":"burst","kind":"integer","max":1000000000,"help":["How many jobs with the same key can start at once after an idle period.","Costs count as they do for {rate}.","The default is what {rate} allows in 100 ms, rounded up."]},
     {"name":"patterns","kind":"text","repeated":true,"help":["Applies the limit to every job in the queues that match these patterns, such as thumbnails.*.","This includes jobs that are already waiting or running, and queues that are created later.","Jobs that do not list the limit in flow.limits all share one key, the empty string, and each has a cost of 1.","To create or change a limit with patterns, you also need the permission queues:configure."]},
+    {"name":"expected_version","kind":"text","help":["Saves the change only if the limit still has this version, and otherwise fails with SETTING_CHANGED.","Use none to require that it does not exist yet."]},
   ]},
   getLimit: {"routes":[{"verb":"GET","path":"/api/v1/limits/{name}","hasBody":false}],"isRead":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the limit."]},
@@ -608,6 +616,7 @@ export const methods = {
     {"name":"rate","kind":"integer","optional":true,"max":1000000000,"help":["The key's rate limit in units per period, or 0 for no rate limit."]},
     {"name":"period_ms","kind":"milliseconds","min":0,"max":86400000,"help":["The period of {rate}, up to a day."]},
     {"name":"burst","kind":"integer","max":1000000000,"help":["How many of the key's jobs can start at once after an idle period.","Costs count as they do for {rate}.","If you set {rate}, the default is what that rate allows in 100 ms, rounded up."]},
+    {"name":"expected_version","kind":"text","help":["Saves the change only if the key still has this version, and otherwise fails with SETTING_CHANGED."]},
   ]},
   pauseLimitKey: {"routes":[{"verb":"POST","path":"/api/v1/limits/{name}/pause","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the limit."]},
@@ -693,6 +702,7 @@ export const methods = {
     {"name":"jitter","kind":"duration","help":["Delays each run by a random amount up to this duration, so that schedules do not all start at once.","For example, 30s delays runs by up to 30 seconds.","The maximum is 1h, and the default is no delay."]},
     {"name":"paused","kind":"bool","optional":true,"help":["Pauses the schedule if true, and resumes it if false.","If you omit this flag, an existing schedule stays as it is, and a new schedule is active."]},
     {"name":"description","kind":"text","help":["A human-readable description of the schedule."]},
+    {"name":"expected_version","kind":"text","help":["Saves the change only if the schedule still has this version, and otherwise fails with SETTING_CHANGED.","Use none to require that it does not exist yet."]},
   ]},
   declareSchedules: {"routes":[{"verb":"PUT","path":"/api/v1/schedule-sets/{name}","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the schedule set, which is usually the name of your application."]},
@@ -733,14 +743,17 @@ export const methods = {
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
     {"name":"group","kind":"text","required":true,"help":["The name of the group."]},
     {"name":"weight","kind":"integer","min":1,"max":1000,"help":["The group's weight, from 1 to 1,000.","Send 1 to restore the default."]},
+    {"name":"expected_version","kind":"text","help":["Saves the change only if the group still has this version, and otherwise fails with SETTING_CHANGED."]},
   ]},
   setGroupDepthLimit: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/group-depth","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
     {"name":"max","kind":"integer","min":0,"max":1000000000,"help":["The maximum number of unfinished jobs in each group.","Pass 0 to remove the limit."]},
+    {"name":"expected_version","kind":"text","help":["Saves the change only if the queue still has this version, and otherwise fails with SETTING_CHANGED."]},
   ]},
   setAgeing: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/ageing","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
     {"name":"ageing_ms","kind":"milliseconds","min":0,"max":31622400000,"help":["How long a job must wait to gain one priority level.","Pass 0 to turn ageing off."]},
+    {"name":"expected_version","kind":"text","help":["Saves the change only if the queue still has this version, and otherwise fails with SETTING_CHANGED."]},
   ]},
   listGroups: {"routes":[{"verb":"GET","path":"/api/v1/queues/{name}/groups","hasBody":false}],"isRead":true,"rowsField":"groups","fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
@@ -779,9 +792,11 @@ export const methods = {
     {"name":"dead_ms","kind":"milliseconds","optional":true,"min":0,"max":3162240000000,"help":["How long dead jobs are kept.","With 0, they are deleted after one to three seconds."]},
     {"name":"cancelled_ms","kind":"milliseconds","optional":true,"min":0,"max":3162240000000,"help":["How long cancelled jobs are kept.","With 0, they are deleted after one to three seconds."]},
     {"name":"max_bytes","kind":"integer","optional":true,"min":0,"max":9007199254740991,"help":["The most disk space that the queue's finished jobs may use, in bytes.","Above this limit, the oldest completed jobs are deleted early, then cancelled ones, and dead ones last.","Unfinished jobs are never deleted.","Pass 0 to remove the limit."]},
+    {"name":"expected_version","kind":"text","help":["Saves the change only if the queue still has this version, and otherwise fails with SETTING_CHANGED."]},
   ]},
   removeRetention: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}/retention","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+    {"name":"expected_version","kind":"text","help":["Saves the change only if the queue still has this version, and otherwise fails with SETTING_CHANGED."]},
   ]},
   setTextIndex: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/text-index","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
@@ -807,6 +822,7 @@ export const methods = {
     {"name":"remove_secret","kind":"bool","help":["Removes the webhook's secret, so that its deliveries are no longer signed."]},
     {"name":"all_queues","kind":"bool","help":["Makes a webhook that was limited to some queues receive the events of all queues."]},
     {"name":"all_namespaces","kind":"bool","help":["Makes a new webhook receive the events of all namespaces.","Only an admin of the default namespace can do this.","An update never changes which namespaces a webhook covers."]},
+    {"name":"expected_version","kind":"text","help":["Saves the change only if the webhook still has this version, and otherwise fails with SETTING_CHANGED."]},
   ]},
   deleteWebhook: {"routes":[{"verb":"DELETE","path":"/api/v1/webhooks/{id}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"id","kind":"text","required":true,"help":["The ID of the webhook."]},

@@ -50,12 +50,14 @@ export const SetConcurrencyRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   max: { ...noRules, max: 1000000 },
   requestId: { ...noRules, maxLength: 128 },
+  expectedVersion: { ...noRules, maxLength: 64 },
 }))();
 
 export const SetDepthLimitRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   max: { ...noRules, max: 1000000000 },
   requestId: { ...noRules, maxLength: 128 },
+  expectedVersion: { ...noRules, maxLength: 64 },
 }))();
 
 export const SetThrottleRequestRules = /*@__PURE__*/ (() => ({
@@ -63,11 +65,13 @@ export const SetThrottleRequestRules = /*@__PURE__*/ (() => ({
   rate: { ...noRules, refusal: "rate and window_ms must be positive", min: 1, max: 1000000 },
   windowMs: { ...noRules, refusal: "rate and window_ms must be positive", min: 1, max: 86400000 },
   requestId: { ...noRules, maxLength: 128 },
+  expectedVersion: { ...noRules, maxLength: 64 },
 }))();
 
 export const RemoveThrottleRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   requestId: { ...noRules, maxLength: 128 },
+  expectedVersion: { ...noRules, maxLength: 64 },
 }))();
 
 export const CountQueuesRequestRules = /*@__PURE__*/ (() => ({
@@ -189,6 +193,7 @@ export const SetRoleRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 64, pattern: "[A-Za-z0-9][A-Za-z0-9._-]*", refusal: "Invalid name %: use letters, digits, dots, dashes or underscores, and start with a letter or digit." },
   permissions: { ...noRules, required: true, maxItems: 100 },
   requestId: { ...noRules, maxLength: 128 },
+  expectedVersion: { ...noRules, maxLength: 64 },
 }))();
 
 export const DeleteRoleRequestRules = /*@__PURE__*/ (() => ({
@@ -506,6 +511,7 @@ export const SetBudgetRequestRules = /*@__PURE__*/ (() => ({
   onExceed: { ...noRules, words: ["hold","reject","alert_only"], refusal: "invalid on_exceed: %" },
   requestId: { ...noRules, maxLength: 128 },
   namespace: { ...noRules, names: 6 },
+  expectedVersion: { ...noRules, maxLength: 64 },
 }))();
 
 export const DeleteBudgetRequestRules = /*@__PURE__*/ (() => ({
@@ -575,6 +581,7 @@ export const PutLimitRequestRules = /*@__PURE__*/ (() => ({
   burst: { ...noRules, max: 1000000000 },
   requestId: { ...noRules, maxLength: 128 },
   patterns: { ...noRules, maxItems: 25, items: { ...noRules, required: true, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*" } },
+  expectedVersion: { ...noRules, maxLength: 64 },
 }))();
 
 export const GetLimitRequestRules = /*@__PURE__*/ (() => ({
@@ -594,6 +601,7 @@ export const SetLimitKeyRequestRules = /*@__PURE__*/ (() => ({
   periodMs: { ...noRules, min: 0, max: 86400000 },
   burst: { ...noRules, max: 1000000000 },
   requestId: { ...noRules, maxLength: 128 },
+  expectedVersion: { ...noRules, maxLength: 64 },
 }))();
 
 export const PauseLimitKeyRequestRules = /*@__PURE__*/ (() => ({
@@ -682,6 +690,7 @@ export const PutScheduleRequestRules = /*@__PURE__*/ (() => ({
   jitter: { ...noRules, format: 10 },
   description: { ...noRules, maxLength: 1024 },
   requestId: { ...noRules, maxLength: 128 },
+  expectedVersion: { ...noRules, maxLength: 64 },
 }))();
 
 export const DeclareSchedulesRequestRules = /*@__PURE__*/ (() => ({
@@ -734,18 +743,21 @@ export const SetGroupWeightRequestRules = /*@__PURE__*/ (() => ({
   group: { ...noRules, required: true, maxLength: 255 },
   weight: { ...noRules, min: 1, max: 1000 },
   requestId: { ...noRules, maxLength: 128 },
+  expectedVersion: { ...noRules, maxLength: 64 },
 }))();
 
 export const SetGroupDepthLimitRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   max: { ...noRules, min: 0, max: 1000000000 },
   requestId: { ...noRules, maxLength: 128 },
+  expectedVersion: { ...noRules, maxLength: 64 },
 }))();
 
 export const SetAgeingRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   ageingMs: { ...noRules, min: 0, max: 31622400000 },
   requestId: { ...noRules, maxLength: 128 },
+  expectedVersion: { ...noRules, maxLength: 64 },
 }))();
 
 export const ListGroupsRequestRules = /*@__PURE__*/ (() => ({
@@ -793,11 +805,13 @@ export const SetRetentionRequestRules = /*@__PURE__*/ (() => ({
   cancelledMs: { ...noRules, min: 0, max: 3162240000000 },
   maxBytes: { ...noRules, min: 0, max: 9007199254740991 },
   requestId: { ...noRules, maxLength: 128 },
+  expectedVersion: { ...noRules, maxLength: 64 },
 }))();
 
 export const RemoveRetentionRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   requestId: { ...noRules, maxLength: 128 },
+  expectedVersion: { ...noRules, maxLength: 64 },
 }))();
 
 export const SetTextIndexRequestRules = /*@__PURE__*/ (() => ({
@@ -822,6 +836,7 @@ export const SetWebhookRequestRules = /*@__PURE__*/ (() => ({
   retryLimit: { ...noRules, max: 100 },
   queues: { ...noRules, maxItems: 100, items: { ...noRules, required: true, maxLength: 255, pattern: "[^*]*", refusal: "Invalid queue %: events cannot be selected by a pattern. List each queue, or leave out \"queues\"." } },
   requestId: { ...noRules, maxLength: 128 },
+  expectedVersion: { ...noRules, maxLength: 64 },
 }))();
 
 export const DeleteWebhookRequestRules = /*@__PURE__*/ (() => ({

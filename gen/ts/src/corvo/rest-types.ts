@@ -223,6 +223,7 @@ export interface Queue {
   rolling_back: number;
   parked: number;
   paused_by_pattern?: string;
+  version?: string;
 }
 
 export interface ListWaitingStepsResponse {
@@ -479,6 +480,8 @@ export interface ApiKey {
   created_at: string;
   last_used_at?: string;
   expires_at?: string;
+  roles?: string[];
+  caller_id?: string;
 }
 
 export interface SetApiKeyResponse {
@@ -497,6 +500,7 @@ export interface Role {
   created_at: string;
   updated_at?: string;
   locked?: boolean;
+  version?: string;
 }
 
 export interface SetRoleResponse {
@@ -868,6 +872,7 @@ export interface Budget {
   resets_at?: string;
   namespace?: string;
   reserved_usd?: number;
+  version?: string;
 }
 
 export interface DeleteBudgetResponse {
@@ -970,6 +975,7 @@ export interface Limit {
   starts: number;
   burst_is_set?: boolean;
   patterns?: string[];
+  version?: string;
 }
 
 export interface ListLimitsResponse {
@@ -992,6 +998,7 @@ export interface LimitKey {
   opens_at?: string;
   holders?: LimitHolder[];
   own?: LimitOverride;
+  version?: string;
 }
 
 export interface ListLimitKeysResponse {
@@ -1135,6 +1142,7 @@ export interface Schedule {
   set?: string;
   last_run_at?: string;
   recent_outcomes?: string[];
+  version?: string;
 }
 
 export interface DeleteScheduleResponse {
@@ -1246,6 +1254,7 @@ export interface Webhook {
   gone?: boolean;
   backoff_until?: string;
   failing?: boolean;
+  version?: string;
 }
 
 export interface SetWebhookResponse {
@@ -1464,6 +1473,12 @@ export interface AuditLog {
   subject?: string;
   note?: string;
   decision?: string;
+  changes?: AuditChange[];
+  omitted_changes?: number;
+  subject_name?: string;
+  key_hash_prefix?: string;
+  job_ids?: string[];
+  job_count?: number;
 }
 
 export interface EnqueuedJob {
@@ -1844,6 +1859,7 @@ export interface Group {
   pending: number;
   active: number;
   unfinished: number;
+  version?: string;
 }
 
 export interface StepUpdateResult {
@@ -1967,6 +1983,13 @@ export interface ContinuousBackupStatus {
 export interface AuditMetadata {
   duration_ms: number;
   query: string;
+}
+
+export interface AuditChange {
+  field: string;
+  before: string;
+  after: string;
+  part?: string;
 }
 
 export interface LimitUse {

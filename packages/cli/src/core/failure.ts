@@ -90,6 +90,7 @@ const byReason: Readonly<Record<string, number>> = {
   ...classOf(exitCodes.notFound, "NOT_FOUND"),
   ...classOf(exitCodes.notAllowed, "UNAUTHENTICATED FORBIDDEN"),
   ...classOf(exitCodes.wrongState, "WRONG_STATE STALE_FENCE STALE_HOLD DEADLOCK SCOPE_CHANGED ALREADY_EXISTS"),
+  ...classOf(exitCodes.wrongState, "SETTING_CHANGED"),
   ...classOf(exitCodes.unreachable, "OVERLOADED QUEUE_FULL TOO_MANY_STREAMS BEHIND UNAVAILABLE VIEW_UNAVAILABLE"),
   ...classOf(exitCodes.unreachable, "NOT_LEADER SHUTTING_DOWN OUTCOME_UNKNOWN"),
   ...classOf(exitCodes.limit, "PAYLOAD_TOO_LARGE BUDGET_EXCEEDED QUOTA_EXCEEDED RATE_LIMITED DISK_FULL MEMORY_FULL"),

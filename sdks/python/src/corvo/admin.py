@@ -5,6 +5,7 @@
 from ._client.admin_calls import CallerIdentity
 from ._gen.types_gen import (
     ArchiveStatus,
+    AuditChange,
     AuditEntry,
     AuditMetadata,
     AuditPage,
@@ -105,6 +106,7 @@ from ._gen.words_gen import (
 __all__ = [
     "CallerIdentity",
     "ArchiveStatus",
+    "AuditChange",
     "AuditEntry",
     "AuditMetadata",
     "AuditPage",

@@ -37,6 +37,7 @@ const exempt = {
   "only Worker fetches ahead, and it uses frames": ["FetchBatchRequest.free_slots"],
   "only Worker has definitions, which it sends in its frames": ["FetchBatchRequest.job_defaults"],
   "only Celery repeats a task in another job": ["FailRequest.cancel"],
+  "only editors need it, because a program that puts a schedule means to replace it": ["expected_version"],
   "only Worker replays steps": ["ReleaseRequest.unknown_history"],
   "only Worker fetches by a pattern": ["FetchBatchRequest.pattern"],
 };

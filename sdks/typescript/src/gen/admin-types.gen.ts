@@ -2,6 +2,7 @@
 
 export type {
   ArchiveStatus,
+  AuditChange,
   AuditEntry,
   AuditFilter,
   AuditMetadata,

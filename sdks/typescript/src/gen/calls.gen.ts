@@ -175,7 +175,7 @@ export class AccessBase {
 
   /**
    * Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds
-   * even if the key does not exist.
+   * even if the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
    *
    * @param keyHash The hash of the key to revoke, or the secret key itself.
    */
@@ -314,7 +314,7 @@ export class AccessBase {
    * entries of the namespace `default`, and up to 1,000 entries of each other namespace.
    */
   async auditLog(options: AuditFilter = {}): Promise<AuditPage> {
-    checkOptions("access.auditLog", options, { ...callOptionNames, limit: true, offset: true, principal: true, method: true, pathPrefix: true, namespace: true, since: true, until: true, subject: true });
+    checkOptions("access.auditLog", options, { ...callOptionNames, limit: true, offset: true, principal: true, method: true, pathPrefix: true, namespace: true, since: true, until: true, subject: true, id: true });
     const request = {
       limit: options.limit === undefined ? undefined : convert.checkedLimit("limit", options.limit, 1000),
       offset: options.offset === undefined ? undefined : convert.checkedInteger("offset", options.offset, 0, 2147483647),
@@ -325,6 +325,7 @@ export class AccessBase {
       since: options.since === undefined ? undefined : convert.validDate("since", options.since).toISOString(),
       until: options.until === undefined ? undefined : convert.validDate("until", options.until).toISOString(),
       subject: options.subject === undefined ? undefined : convert.checkedType("subject", options.subject, "string"),
+      id: options.id === undefined ? undefined : BigInt(convert.checkedInteger("id", options.id, 0, 9007199254740991)),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(authPb.AuthService).listAuditLogs(request, call));
     return decodeAuditPage(response);

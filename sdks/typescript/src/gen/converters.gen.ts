@@ -28,7 +28,7 @@ import * as convert from "../gen/conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "../core/option-names.js";
-import type { WaitCode, RemedyAction, WaitKind, ConditionKind, ConditionSeverity, JobState, FailureKind, SequenceMode, HoldKind, CancelCause, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, Explanation, WaitReason, Remedy, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, Condition, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, JobInfo, JobError, AgentPosition, Dependency, Artifact, Flow, LimitUse, Sequence, AwaitedStep, HoldInfo, JobBatch, BatchCounts, Undoing, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Children, FoundJob, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkErrorMessage, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, RunTimes, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, FoundJobs, BulkResult } from "../gen/types.gen.js";
+import type { WaitCode, RemedyAction, WaitKind, ConditionKind, ConditionSeverity, JobState, FailureKind, SequenceMode, HoldKind, CancelCause, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, Explanation, WaitReason, Remedy, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, Condition, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, AuditChange, ServerInfo, JobInfo, JobError, AgentPosition, Dependency, Artifact, Flow, LimitUse, Sequence, AwaitedStep, HoldInfo, JobBatch, BatchCounts, Undoing, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Children, FoundJob, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkErrorMessage, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, RunTimes, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, FoundJobs, BulkResult } from "../gen/types.gen.js";
 
 export function decodeExplanation(message: explainPb.ExplainJobResponse): Explanation {
   return {
@@ -474,6 +474,8 @@ export function decodeKeyInfo(message: authPb.ApiKey): KeyInfo {
     createdAt: message.createdAt === undefined ? undefined : timestampDate(message.createdAt),
     lastUsedAt: message.lastUsedAt === undefined ? undefined : timestampDate(message.lastUsedAt),
     expiresAt: message.expiresAt === undefined ? undefined : timestampDate(message.expiresAt),
+    roles: message.roles.map((item) => item),
+    callerId: message.callerId,
   };
 }
 
@@ -543,6 +545,12 @@ export function decodeAuditEntry(message: authPb.AuditLog): AuditEntry {
     subject: message.subject,
     note: message.note,
     decision: message.decision,
+    changes: message.changes.map((item) => decodeAuditChange(item)),
+    omittedChanges: message.omittedChanges,
+    subjectName: message.subjectName,
+    keyHashPrefix: message.keyHashPrefix,
+    jobIds: message.jobIds.map((item) => item),
+    jobCount: Number(message.jobCount),
   };
 }
 
@@ -550,6 +558,15 @@ export function decodeAuditMetadata(message: authPb.AuditMetadata): AuditMetadat
   return {
     durationMs: Number(message.durationMs),
     query: message.query,
+  };
+}
+
+export function decodeAuditChange(message: authPb.AuditChange): AuditChange {
+  return {
+    field: message.field,
+    before: message.before,
+    after: message.after,
+    part: message.part,
   };
 }
 

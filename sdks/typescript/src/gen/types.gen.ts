@@ -1022,6 +1022,10 @@ export interface KeyInfo {
   lastUsedAt: Date | undefined;
   /** When the key expires. It is not set if the key never expires. */
   expiresAt: Date | undefined;
+  /** The custom roles that the key has in addition to `role`, in alphabetical order. */
+  roles: string[];
+  /** The `callerId` that `access.whoAmI` returns for this key. */
+  callerId: string;
 }
 
 /** An API key that was created or updated. */
@@ -1105,7 +1109,7 @@ export interface AuditPage {
 export interface AuditEntry {
   /** The entry's number. Later entries have higher numbers. */
   id: number;
-  /** The caller's namespace. */
+  /** The namespace of the setting or API key that was changed. For other requests, it is the caller's namespace. */
   namespace: string;
   /**
    * The name of the user or API key that made the request. It is `admin` for the admin password, and `anonymous`
@@ -1133,11 +1137,29 @@ export interface AuditEntry {
   note: string;
   /**
    * The decision, if the request was an approval, a rejection or a revision, for example `approved
-   * hold_mjx3k2a1_2f5_1 (kind reservation, step "draft", $6)`. It does not include the text of a question,
-   * because that text is erased with its job. For a bulk action, this field has the action, the filter and the
+   * hold_mjx3k2a1_2f5_1 (kind reservation, $6)`. It includes neither the question nor the name of its step,
+   * because those are erased with their job. For a bulk action, this field has the action, the filter and the
    * number of jobs.
    */
   decision: string;
+  /** The settings that the request changed. */
+  changes: AuditChange[];
+  /** The number of further changes that did not fit into the entry. */
+  omittedChanges: number;
+  /** A name for the API key, budget or approval policy in `subject`. */
+  subjectName: string;
+  /**
+   * The first 8 digits of the hash of the API key that made the request, which tell keys with the same name
+   * apart.
+   */
+  keyHashPrefix: string;
+  /**
+   * The jobs that a bulk action changed, or that it selected if it ran in the background. An entry keeps the
+   * oldest 1,000 jobs. You get the first 10 unless you ask for this entry by its `id`.
+   */
+  jobIds: string[];
+  /** The number of those jobs, including the ones that `jobIds` leaves out. */
+  jobCount: number;
 }
 
 /** Further details of a request in the audit log. */
@@ -1146,6 +1168,21 @@ export interface AuditMetadata {
   durationMs: number;
   /** The query string of the request's URL. */
   query: string;
+}
+
+/** One setting's old and new value. Secrets and a job's data appear as `(hidden)`, and a URL ends after its host. */
+export interface AuditChange {
+  /** The name of the setting, for example `daily_usd` or `job.queue`. */
+  field: string;
+  /** The old value, truncated to 500 characters. It is empty if the setting had no value. */
+  before: string;
+  /** The new value, truncated to 500 characters. It is empty if the setting was removed. */
+  after: string;
+  /**
+   * The part of the entry's subject that has the setting: a limit's key, a queue's group, or a schedule of a
+   * set.
+   */
+  part: string;
 }
 
 /** A server's version and limits. */
@@ -3202,7 +3239,8 @@ export interface KeyOptions extends ChangeOptions {
   /**
    * The key's main role: `readonly` (the default), `worker`, `app`, `operator`, `admin`, or the name of a custom
    * role. An unknown role grants no permissions until you create it. The server's first enabled key must be an
-   * `admin` key for all queues in the `default` namespace, so that you can create more keys with it.
+   * `admin` key for all queues in the `default` namespace that never expires, so that you can create more keys
+   * with it.
    */
   role?: string;
   /**
@@ -3257,14 +3295,19 @@ export interface AuditFilter extends CallOptions {
   method?: string;
   /** Returns only requests whose path starts with this text. */
   pathPrefix?: string;
-  /** Returns only requests made in this namespace. */
+  /** Returns only the changes in this namespace. */
   namespace?: string;
   /** Returns only requests made at or after this time. */
   since?: Date;
   /** Returns only requests made at or before this time. */
   until?: Date;
-  /** Returns only requests that changed the queue, job, API key or other object with this name or ID. */
+  /**
+   * Returns only requests that changed the queue, job, API key or other object with this name or ID. For a job,
+   * this includes the bulk actions that list it.
+   */
   subject?: string;
+  /** Returns only the entry with this number, with all of its `job_ids`. */
+  id?: number;
 }
 
 /** The options of `client.access.createNamespace`. */

@@ -131,6 +131,7 @@ export function* queueRows(
 export function queueMessage(row: QueueRow): Queue {
   return toMessage(QueueSchema, {
     ...row,
+    version: undefined,
     inPerSecond: row.enqueuedPerSecond,
     outPerSecond: row.startedPerSecond,
     why: row.why && reasonMessage({ ...row.why, jobIds: undefined, workers: undefined }),

@@ -115,7 +115,7 @@ function isChosenId(id: string): boolean {
  * Returns a hash of a list of schedules. The hash is the same regardless of the order of the schedules and of who
  * declares them.
  */
-function versionOf(schedules: readonly pb.PutScheduleRequest[]): string {
+export function versionOf(schedules: readonly pb.PutScheduleRequest[]): string {
   const digest = (data: Uint8Array | string) => createHash("sha256").update(data).digest("base64url");
   const each = schedules.map((one) =>
     digest(toBinary(pb.PutScheduleRequestSchema, { ...one, set: "", principal: "" })),
@@ -188,7 +188,7 @@ function contentOf(record: ScheduleRecord): pb.PutScheduleRequest {
   return fromBinary(pb.PutScheduleRequestSchema, record.content);
 }
 
-function scheduleMessage(reads: Reads, r: ScheduleRecord): MessageInitShape<typeof pb.ScheduleSchema> {
+export function scheduleMessage(reads: Reads, r: ScheduleRecord): MessageInitShape<typeof pb.ScheduleSchema> {
   const put = contentOf(r);
   // Just after a schedule has run, the time of its next run has not been written to the Raft log yet. In that case, we
   // compute the time here.
@@ -199,6 +199,7 @@ function scheduleMessage(reads: Reads, r: ScheduleRecord): MessageInitShape<type
   return toMessage(pb.ScheduleSchema, {
     ...put,
     ...r,
+    version: undefined,
     timezone: splitTimezone(put.cron).zone || put.timezone || "UTC",
     job: put.job && withOwnNames(put.job, (queue) => reads.writtenName(r.namespace, queue)),
     overlap: put.overlap || pb.OverlapPolicy.ALLOW,

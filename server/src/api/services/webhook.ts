@@ -123,10 +123,11 @@ function differingSpelling({ secret, validateOnly }: SetWebhookRequest): string 
 }
 
 /** Builds the API message for a webhook. The message never includes the webhook's signing secret. */
-function webhookMessage(hook: WebhookRecord): Webhook {
+export function webhookMessage(hook: WebhookRecord): Webhook {
   const { secret, lastStatus, lastMs, ...shown } = hook;
   return toMessage(WebhookSchema, {
     ...shown,
+    version: undefined,
     hasSecret: secret !== "" || hook.url === "",
     lastStatusCode: lastStatus,
     lastDeliveryMs: lastMs,

@@ -136,7 +136,7 @@ func (x *ApiKeyCommand) GetRequestId() string {
 // One row of the audit log: body of VERB_AUDIT, and text of the entity.
 type AuditEntry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Namespace of the caller.
+	// Namespace of what was changed, or else of the caller.
 	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// Principal of the caller.
 	Principal string `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
@@ -157,7 +157,20 @@ type AuditEntry struct {
 	// Why.
 	Note string `protobuf:"bytes,10,opt,name=note,proto3" json:"note,omitempty"`
 	// What the request has decided about a hold.
-	Decision      string `protobuf:"bytes,11,opt,name=decision,proto3" json:"decision,omitempty"`
+	Decision string `protobuf:"bytes,11,opt,name=decision,proto3" json:"decision,omitempty"`
+	// The settings that were changed, each an encoded `corvo.v1.AuditChange`. The engine does not read this field or the
+	// following ones when it applies a command, so they need no engine level.
+	Changes [][]byte `protobuf:"bytes,12,rep,name=changes,proto3" json:"changes,omitempty"`
+	// The number of changes that did not fit.
+	OmittedChanges uint32 `protobuf:"varint,13,opt,name=omitted_changes,json=omittedChanges,proto3" json:"omitted_changes,omitempty"`
+	// The name of the subject, if that is a hash or an ID.
+	SubjectName string `protobuf:"bytes,14,opt,name=subject_name,json=subjectName,proto3" json:"subject_name,omitempty"`
+	// The start of the hash of the caller's key.
+	KeyHashPrefix string `protobuf:"bytes,15,opt,name=key_hash_prefix,json=keyHashPrefix,proto3" json:"key_hash_prefix,omitempty"`
+	// The first jobs of a bulk action, as `packBulkBlock` writes them.
+	Jobs []byte `protobuf:"bytes,16,opt,name=jobs,proto3" json:"jobs,omitempty"`
+	// The number of all its jobs.
+	JobCount      uint32 `protobuf:"varint,17,opt,name=job_count,json=jobCount,proto3" json:"job_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -267,6 +280,48 @@ func (x *AuditEntry) GetDecision() string {
 		return x.Decision
 	}
 	return ""
+}
+
+func (x *AuditEntry) GetChanges() [][]byte {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *AuditEntry) GetOmittedChanges() uint32 {
+	if x != nil {
+		return x.OmittedChanges
+	}
+	return 0
+}
+
+func (x *AuditEntry) GetSubjectName() string {
+	if x != nil {
+		return x.SubjectName
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetKeyHashPrefix() string {
+	if x != nil {
+		return x.KeyHashPrefix
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetJobs() []byte {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *AuditEntry) GetJobCount() uint32 {
+	if x != nil {
+		return x.JobCount
+	}
+	return 0
 }
 
 // Body of VERB_KEYS_USED: keys that were used since the last such command.
@@ -440,7 +495,7 @@ const file_corvo_internal_v1_auth_proto_rawDesc = "" +
 	"\bdisabled\x18\x06 \x01(\bR\bdisabled\x12,\n" +
 	"\rexpires_at_ms\x18\a \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\vexpiresAtMs\x12\x1d\n" +
 	"\n" +
-	"request_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\b\x01\"\xbc\x02\n" +
+	"request_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\b\x01\"\xfb\x03\n" +
 	"\n" +
 	"AuditEntry\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1c\n" +
@@ -456,7 +511,13 @@ const file_corvo_internal_v1_auth_proto_rawDesc = "" +
 	"\asubject\x18\t \x01(\tR\asubject\x12\x12\n" +
 	"\x04note\x18\n" +
 	" \x01(\tR\x04note\x12\x1a\n" +
-	"\bdecision\x18\v \x01(\tR\bdecision:\x06\x9a\xb5\x18\x02\b\x01\"8\n" +
+	"\bdecision\x18\v \x01(\tR\bdecision\x12\x18\n" +
+	"\achanges\x18\f \x03(\fR\achanges\x12'\n" +
+	"\x0fomitted_changes\x18\r \x01(\rR\x0eomittedChanges\x12!\n" +
+	"\fsubject_name\x18\x0e \x01(\tR\vsubjectName\x12&\n" +
+	"\x0fkey_hash_prefix\x18\x0f \x01(\tR\rkeyHashPrefix\x12\x12\n" +
+	"\x04jobs\x18\x10 \x01(\fR\x04jobs\x12\x1b\n" +
+	"\tjob_count\x18\x11 \x01(\rR\bjobCount:\x06\x9a\xb5\x18\x02\b\x01\"8\n" +
 	"\x0fKeysUsedCommand\x12\x1d\n" +
 	"\n" +
 	"key_hashes\x18\x01 \x03(\tR\tkeyHashes:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +

@@ -98,7 +98,7 @@ type AuthServiceClient interface {
 	// cannot retrieve it later. An update keeps the settings that you omit, so a disabled key stays disabled.
 	SetApiKey(context.Context, *connect.Request[v1.SetApiKeyRequest]) (*connect.Response[v1.SetApiKeyResponse], error)
 	// Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
-	// the key does not exist.
+	// the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
 	DeleteApiKey(context.Context, *connect.Request[v1.DeleteApiKeyRequest]) (*connect.Response[v1.DeleteApiKeyResponse], error)
 	// Returns the custom roles, sorted by name.
 	ListRoles(context.Context, *connect.Request[v1.ListRolesRequest]) (*connect.Response[v1.ListRolesResponse], error)
@@ -409,7 +409,7 @@ type AuthServiceHandler interface {
 	// cannot retrieve it later. An update keeps the settings that you omit, so a disabled key stays disabled.
 	SetApiKey(context.Context, *connect.Request[v1.SetApiKeyRequest]) (*connect.Response[v1.SetApiKeyResponse], error)
 	// Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
-	// the key does not exist.
+	// the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
 	DeleteApiKey(context.Context, *connect.Request[v1.DeleteApiKeyRequest]) (*connect.Response[v1.DeleteApiKeyResponse], error)
 	// Returns the custom roles, sorted by name.
 	ListRoles(context.Context, *connect.Request[v1.ListRolesRequest]) (*connect.Response[v1.ListRolesResponse], error)

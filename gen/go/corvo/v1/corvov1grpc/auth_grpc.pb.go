@@ -65,7 +65,7 @@ type AuthServiceClient interface {
 	// cannot retrieve it later. An update keeps the settings that you omit, so a disabled key stays disabled.
 	SetApiKey(ctx context.Context, in *SetApiKeyRequest, opts ...grpc.CallOption) (*SetApiKeyResponse, error)
 	// Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
-	// the key does not exist.
+	// the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
 	DeleteApiKey(ctx context.Context, in *DeleteApiKeyRequest, opts ...grpc.CallOption) (*DeleteApiKeyResponse, error)
 	// Returns the custom roles, sorted by name.
 	ListRoles(ctx context.Context, in *ListRolesRequest, opts ...grpc.CallOption) (*ListRolesResponse, error)
@@ -328,7 +328,7 @@ type AuthServiceServer interface {
 	// cannot retrieve it later. An update keeps the settings that you omit, so a disabled key stays disabled.
 	SetApiKey(context.Context, *SetApiKeyRequest) (*SetApiKeyResponse, error)
 	// Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
-	// the key does not exist.
+	// the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
 	DeleteApiKey(context.Context, *DeleteApiKeyRequest) (*DeleteApiKeyResponse, error)
 	// Returns the custom roles, sorted by name.
 	ListRoles(context.Context, *ListRolesRequest) (*ListRolesResponse, error)

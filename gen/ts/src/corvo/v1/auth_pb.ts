@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/auth.proto.
  */
 export const file_corvo_v1_auth: GenFile = /*@__PURE__*/
-  fileDesc("ChNjb3J2by92MS9hdXRoLnByb3RvEghjb3J2by52MSIqChRHZXRBdXRoU3RhdHVzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIm0KFUdldEF1dGhTdGF0dXNSZXNwb25zZRIiChJhZG1pbl9wYXNzd29yZF9zZXQYASABKAhCBoq1GAIYARIUCgRvcGVuGAIgASgIQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIiMKDVdob0FtSVJlcXVlc3QSEgoJbWluX2luZGV4GL8BIAEoBCKPAwoOV2hvQW1JUmVzcG9uc2USGQoJcHJpbmNpcGFsGAEgASgJQgaKtRgCGAESGgoKY3JlZGVudGlhbBgCIAEoCUIGirUYAhgBEhQKBHJvbGUYAyABKAlCBoq1GAIYARIVCgVyb2xlcxgEIAMoCUIGirUYAhgBEhsKCW5hbWVzcGFjZRgFIAEoCUIIirUYBBgBQAESGwoLcXVldWVfc2NvcGUYBiABKAlCBoq1GAJAARIuCgpleHBpcmVzX2F0GAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIUCgRvcGVuGAggASgIQgaKtRgCGAESMgoMY2FwYWJpbGl0aWVzGAkgAygLMhQuY29ydm8udjEuQ2FwYWJpbGl0eUIGirUYAhgBEhYKDnByb3RlY3RlZF9tb2RlGAogASgIEhQKDHNlcnZlcl9hZG1pbhgLIAEoCBIbCgljYWxsZXJfaWQYDCABKAlCCIq1GAQYAUABEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJnCgpDYXBhYmlsaXR5EhYKBm1ldGhvZBgBIAEoCUIGirUYAhgBEgwKBHJlc3QYAiABKAkSGgoKcGVybWlzc2lvbhgDIAEoCUIGirUYAhgBEhcKB2FsbG93ZWQYBCABKAhCBoq1GAIYASKzAgoGQXBpS2V5EhgKCGtleV9oYXNoGAEgASgJQgaKtRgCGAESFAoEbmFtZRgCIAEoCUIGirUYAhgBEhsKCW5hbWVzcGFjZRgDIAEoCUIIirUYBBgBQAYSFAoEcm9sZRgEIAEoCUIGirUYAhgBEhMKC3F1ZXVlX3Njb3BlGAUgASgJEhcKB2VuYWJsZWQYBiABKAhCBoq1GAIYARI2CgpjcmVhdGVkX2F0GAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEIGirUYAhgBEjAKDGxhc3RfdXNlZF9hdBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLgoKZXhwaXJlc19hdBgJIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiKAoSTGlzdEFwaUtleXNSZXF1ZXN0EhIKCW1pbl9pbmRleBi/ASABKAQiWQoTTGlzdEFwaUtleXNSZXNwb25zZRImCgRrZXlzGAEgAygLMhAuY29ydm8udjEuQXBpS2V5QgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABItQDChBTZXRBcGlLZXlSZXF1ZXN0EhcKBG5hbWUYASABKAlCCYq1GAVYAWD/ARJpCgNrZXkYAiABKAlCXIq1GFiSAQ1bIS1+XXsxNiwyNTV9qgFFSW52YWxpZCBrZXk6IHVzZSAxNiB0byAyNTUgcHJpbnRhYmxlIEFTQ0lJIGNoYXJhY3RlcnMgd2l0aG91dCBzcGFjZXMuEooBCgluYW1lc3BhY2UYAyABKAlCd4q1GHNABpIBIlthLXowLTldKFthLXowLTktXXswLDYxfVthLXowLTldKT+qAUZJbnZhbGlkIG5hbWVzcGFjZSAlOiB1c2UgMSB0byA2MyBsb3dlci1jYXNlIGxldHRlcnMsIGRpZ2l0cyBvciBkYXNoZXMu6AEBEhQKBHJvbGUYBCABKAlCBoq1GAJgQBIiCgtxdWV1ZV9zY29wZRgFIAEoCUINirUYCWCAIJgBD+gBARIeCgpleHBpcmVzX2F0GAYgASgJQgqKtRgGmAED6AEBEhQKB2VuYWJsZWQYByABKAhIAIgBARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIQgoKCF9lbmFibGVkIlYKEVNldEFwaUtleVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhcKB2FwaV9rZXkYAiABKAlCBoq1GAIYARIQCghrZXlfaGFzaBgDIAEoCSKJAQoTRGVsZXRlQXBpS2V5UmVxdWVzdBIbCghrZXlfaGFzaBgBIAEoCUIJirUYBVgBYP8BEhgKB2J5X25hbWUYZSABKAlCB4q1GANg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIi4KFERlbGV0ZUFwaUtleVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIkoKClBlcm1pc3Npb24SGgoIcmVzb3VyY2UYASABKAlCCIq1GARYAWBAEiAKB2FjdGlvbnMYAiADKAlCD4q1GAtYAWhkogEEWAFgQCLHAQoEUm9sZRIUCgRuYW1lGAEgASgJQgaKtRgCGAESMQoLcGVybWlzc2lvbnMYAiADKAsyFC5jb3J2by52MS5QZXJtaXNzaW9uQgaKtRgCGAESNgoKY3JlYXRlZF9hdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCBoq1GAIYARIuCgp1cGRhdGVkX2F0GAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZsb2NrZWQYBSABKAgiJgoQTGlzdFJvbGVzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIlYKEUxpc3RSb2xlc1Jlc3BvbnNlEiUKBXJvbGVzGAEgAygLMg4uY29ydm8udjEuUm9sZUIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASKgAgoOU2V0Um9sZVJlcXVlc3QSmwEKBG5hbWUYASABKAlCjAGKtRiHAVgBYECSARpbQS1aYS16MC05XVtBLVphLXowLTkuXy1dKqoBY0ludmFsaWQgbmFtZSAlOiB1c2UgbGV0dGVycywgZGlnaXRzLCBkb3RzLCBkYXNoZXMgb3IgdW5kZXJzY29yZXMsIGFuZCBzdGFydCB3aXRoIGEgbGV0dGVyIG9yIGRpZ2l0LhIzCgtwZXJtaXNzaW9ucxgCIAMoCzIULmNvcnZvLnYxLlBlcm1pc3Npb25CCIq1GARYAWhkEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIpCg9TZXRSb2xlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiaAoRRGVsZXRlUm9sZVJlcXVlc3QSFgoEbmFtZRgBIAEoCUIIirUYBFgBYEASGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIiwKEkRlbGV0ZVJvbGVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASI7ChNMaXN0S2V5Um9sZXNSZXF1ZXN0EhAKCGtleV9oYXNoGAEgASgJEhIKCW1pbl9pbmRleBi/ASABKAQiYwoUTGlzdEtleVJvbGVzUmVzcG9uc2USGAoIa2V5X2hhc2gYASABKAlCBoq1GAIYARIVCgVyb2xlcxgCIAMoCUIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASKFAQoRQXNzaWduUm9sZVJlcXVlc3QSGwoIa2V5X2hhc2gYASABKAlCCYq1GAVYAWD/ARIWCgRyb2xlGAIgASgJQgiKtRgEWAFgQBIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLAoSQXNzaWduUm9sZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIocBChNVbmFzc2lnblJvbGVSZXF1ZXN0EhsKCGtleV9oYXNoGAEgASgJQgmKtRgFWAFg/wESFgoEcm9sZRgCIAEoCUIIirUYBFgBYEASGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIi4KFFVuYXNzaWduUm9sZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIisKFUdldFNzb1NldHRpbmdzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIqsCChZHZXRTc29TZXR0aW5nc1Jlc3BvbnNlEhgKCHByb3ZpZGVyGAEgASgJQgaKtRgCGAESHwoPb2lkY19pc3N1ZXJfdXJsGAIgASgJQgaKtRgCGAESHgoOb2lkY19jbGllbnRfaWQYAyABKAlCBoq1GAIYARIcCgxzYW1sX2VuYWJsZWQYBCABKAhCBoq1GAIYARIgChBvaWRjX2dyb3VwX2NsYWltGAUgASgJQgaKtRgCGAESKgoYZ3JvdXBfcm9sZV9tYXBwaW5nc19qc29uGAYgASgJQgiKtRgECAEoARIuCgp1cGRhdGVkX2F0GAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiqAIKFVNldFNzb1NldHRpbmdzUmVxdWVzdBIkCghwcm92aWRlchgBIAEoCUISirUYDooBBG9pZGOKAQRzYW1sEiMKD29pZGNfaXNzdWVyX3VybBgCIAEoCUIKirUYBmCAEJgBCxIfCg5vaWRjX2NsaWVudF9pZBgDIAEoCUIHirUYA2D/ARIUCgxzYW1sX2VuYWJsZWQYBCABKAgSIQoQb2lkY19ncm91cF9jbGFpbRgFIAEoCUIHirUYA2D/ARItChhncm91cF9yb2xlX21hcHBpbmdzX2pzb24YBiABKAlCC4q1GAcIASgBmAEMEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIwChZTZXRTc29TZXR0aW5nc1Jlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIuUBChRMaXN0QXVkaXRMb2dzUmVxdWVzdBINCgVsaW1pdBgBIAEoBRIOCgZvZmZzZXQYAiABKAUSEQoJcHJpbmNpcGFsGAMgASgJEg4KBm1ldGhvZBgEIAEoCRITCgtwYXRoX3ByZWZpeBgFIAEoCRIZCgluYW1lc3BhY2UYBiABKAlCBoq1GAJAARIWCgVzaW5jZRgHIAEoCUIHirUYA5gBDhIWCgV1bnRpbBgIIAEoCUIHirUYA5gBDhIXCgdzdWJqZWN0GAkgASgJQgaKtRgCQAESEgoJbWluX2luZGV4GL8BIAEoBCKpAQoVTGlzdEF1ZGl0TG9nc1Jlc3BvbnNlEi4KCmF1ZGl0X2xvZ3MYASADKAsyEi5jb3J2by52MS5BdWRpdExvZ0IGirUYAhgBEhUKBXRvdGFsGAIgASgDQgaKtRgCGAESFQoFbGltaXQYAyABKAVCBoq1GAIYARIWCgZvZmZzZXQYBCABKAVCBoq1GAIYARIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEivwIKCEF1ZGl0TG9nEhIKAmlkGAEgASgDQgaKtRgCGAESGwoJbmFtZXNwYWNlGAIgASgJQgiKtRgEGAFABhIZCglwcmluY2lwYWwYAyABKAlCBoq1GAIYARIUCgRyb2xlGAQgASgJQgaKtRgCGAESFgoGbWV0aG9kGAUgASgJQgaKtRgCGAESFAoEcGF0aBgGIAEoCUIGirUYAhgBEhsKC3N0YXR1c19jb2RlGAcgASgFQgaKtRgCGAESKQoIbWV0YWRhdGEYCCABKAsyFy5jb3J2by52MS5BdWRpdE1ldGFkYXRhEhoKCmNyZWF0ZWRfYXQYCSABKAlCBoq1GAIYARIXCgdzdWJqZWN0GAogASgJQgaKtRgCQAESFAoEbm90ZRgLIAEoCUIGirUYAkABEhAKCGRlY2lzaW9uGHggASgJIkcKDUF1ZGl0TWV0YWRhdGESHwoLZHVyYXRpb25fbXMYASABKANCCoq1GAYYATICbXMSFQoFcXVlcnkYAiABKAlCBoq1GAIYASIpCg1TaWduSW5SZXF1ZXN0EhgKA2tleRgBIAEoCUILirUYB0ABWAFggCAiWwoOU2lnbkluUmVzcG9uc2USGQoJcHJpbmNpcGFsGAEgASgJQgaKtRgCGAESLgoKZXhwaXJlc19hdBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiEAoOU2lnbk91dFJlcXVlc3QiKQoPU2lnbk91dFJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIjAKGkdldElkZW50aXR5UHJvdmlkZXJSZXF1ZXN0EhIKCW1pbl9pbmRleBi/ASABKAQimAEKG0dldElkZW50aXR5UHJvdmlkZXJSZXNwb25zZRIaCgppc3N1ZXJfdXJsGAEgASgJQgaKtRgCGAESGQoJY2xpZW50X2lkGAIgASgJQgaKtRgCGAESFgoGc2NvcGVzGAMgASgJQgaKtRgCGAESDgoGY2xhaW1zGAQgAygJEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASI+ChpCZWdpblByb3ZpZGVyU2lnbkluUmVxdWVzdBIgCghwYWdlX3VybBgBIAEoCUIOirUYCkABWAFggBCYAQQiOwobQmVnaW5Qcm92aWRlclNpZ25JblJlc3BvbnNlEhwKDHByb3ZpZGVyX3VybBgBIAEoCUIGirUYAhgBIj8KG0ZpbmlzaFByb3ZpZGVyU2lnbkluUmVxdWVzdBIgCghwYWdlX3VybBgBIAEoCUIOirUYCkABWAFggECYAQQiaQocRmluaXNoUHJvdmlkZXJTaWduSW5SZXNwb25zZRIZCglwcmluY2lwYWwYASABKAlCBoq1GAIYARIuCgpleHBpcmVzX2F0GAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcDLcFgoLQXV0aFNlcnZpY2UShAEKDUdldEF1dGhTdGF0dXMSHi5jb3J2by52MS5HZXRBdXRoU3RhdHVzUmVxdWVzdBofLmNvcnZvLnYxLkdldEF1dGhTdGF0dXNSZXNwb25zZSIykAIBorUYEAoEYXV0aBIEcmVhZBgDIAGC0+STAhUSEy9hcGkvdjEvYXV0aC9zdGF0dXMSbwoGV2hvQW1JEhcuY29ydm8udjEuV2hvQW1JUmVxdWVzdBoYLmNvcnZvLnYxLldob0FtSVJlc3BvbnNlIjKQAgGitRgQCgRhdXRoEgRyZWFkGAIgAYLT5JMCFRITL2FwaS92MS9hdXRoL3dob2FtaRKUAQoLTGlzdEFwaUtleXMSHC5jb3J2by52MS5MaXN0QXBpS2V5c1JlcXVlc3QaHS5jb3J2by52MS5MaXN0QXBpS2V5c1Jlc3BvbnNlIkiQAgGStRgOMgpBVVRIX0VSUk9SSAGitRgQCgRhdXRoEgRyZWFkGAMgBILT5JMCGWIEa2V5cxIRL2FwaS92MS9hdXRoL2tleXMSiQEKCVNldEFwaUtleRIaLmNvcnZvLnYxLlNldEFwaUtleVJlcXVlc3QaGy5jb3J2by52MS5TZXRBcGlLZXlSZXNwb25zZSJDkrUYDjIKQVVUSF9FUlJPUkgBorUYEQoEYXV0aBIFd3JpdGUYByAEgtPkkwIWOgEqIhEvYXBpL3YxL2F1dGgva2V5cxKZAQoMRGVsZXRlQXBpS2V5Eh0uY29ydm8udjEuRGVsZXRlQXBpS2V5UmVxdWVzdBoeLmNvcnZvLnYxLkRlbGV0ZUFwaUtleVJlc3BvbnNlIkqStRgOMgpBVVRIX0VSUk9SSAGitRgSCgRhdXRoEgZkZWxldGUYByAEqrUYAgg0gtPkkwIWOgEqKhEvYXBpL3YxL2F1dGgva2V5cxKQAQoJTGlzdFJvbGVzEhouY29ydm8udjEuTGlzdFJvbGVzUmVxdWVzdBobLmNvcnZvLnYxLkxpc3RSb2xlc1Jlc3BvbnNlIkqQAgGStRgOMgpBVVRIX0VSUk9SSAGitRgQCgRhdXRoEgRyZWFkGAMgAYLT5JMCG2IFcm9sZXMSEi9hcGkvdjEvYXV0aC9yb2xlcxKKAQoHU2V0Um9sZRIYLmNvcnZvLnYxLlNldFJvbGVSZXF1ZXN0GhkuY29ydm8udjEuU2V0Um9sZVJlc3BvbnNlIkqStRgOMgpBVVRIX0VSUk9SSAGitRgRCgRhdXRoEgV3cml0ZRgGIAWqtRgCCDWC0+STAhc6ASoiEi9hcGkvdjEvYXV0aC9yb2xlcxKYAQoKRGVsZXRlUm9sZRIbLmNvcnZvLnYxLkRlbGV0ZVJvbGVSZXF1ZXN0GhwuY29ydm8udjEuRGVsZXRlUm9sZVJlc3BvbnNlIk+StRgOMgpBVVRIX0VSUk9SSAGitRgSCgRhdXRoEgZkZWxldGUYBiAFqrUYAgg2gtPkkwIbKhkvYXBpL3YxL2F1dGgvcm9sZXMve25hbWV9EqIBCgxMaXN0S2V5Um9sZXMSHS5jb3J2by52MS5MaXN0S2V5Um9sZXNSZXF1ZXN0Gh4uY29ydm8udjEuTGlzdEtleVJvbGVzUmVzcG9uc2UiU5ACAZK1GA4yCkFVVEhfRVJST1JIAaK1GBAKBGF1dGgSBHJlYWQYAyAEgtPkkwIkEiIvYXBpL3YxL2F1dGgva2V5cy97a2V5X2hhc2h9L3JvbGVzEqMBCgpBc3NpZ25Sb2xlEhsuY29ydm8udjEuQXNzaWduUm9sZVJlcXVlc3QaHC5jb3J2by52MS5Bc3NpZ25Sb2xlUmVzcG9uc2UiWpK1GA4yCkFVVEhfRVJST1JIAaK1GBEKBGF1dGgSBXdyaXRlGAcgBKq1GAIIN4LT5JMCJzoBKiIiL2FwaS92MS9hdXRoL2tleXMve2tleV9oYXNofS9yb2xlcxKuAQoMVW5hc3NpZ25Sb2xlEh0uY29ydm8udjEuVW5hc3NpZ25Sb2xlUmVxdWVzdBoeLmNvcnZvLnYxLlVuYXNzaWduUm9sZVJlc3BvbnNlIl+StRgOMgpBVVRIX0VSUk9SSAGitRgSCgRhdXRoEgZkZWxldGUYByAEqrUYAgg4gtPkkwIrKikvYXBpL3YxL2F1dGgva2V5cy97a2V5X2hhc2h9L3JvbGVzL3tyb2xlfRKeAQoOR2V0U3NvU2V0dGluZ3MSHy5jb3J2by52MS5HZXRTc29TZXR0aW5nc1JlcXVlc3QaIC5jb3J2by52MS5HZXRTc29TZXR0aW5nc1Jlc3BvbnNlIkmQAgGStRgOMgpBVVRIX0VSUk9SSAGitRgUCghzZXR0aW5ncxIEcmVhZBgDIAWC0+STAhYSFC9hcGkvdjEvc2V0dGluZ3Mvc3NvEqUBCg5TZXRTc29TZXR0aW5ncxIfLmNvcnZvLnYxLlNldFNzb1NldHRpbmdzUmVxdWVzdBogLmNvcnZvLnYxLlNldFNzb1NldHRpbmdzUmVzcG9uc2UiUJK1GA4yCkFVVEhfRVJST1JIAaK1GBUKCHNldHRpbmdzEgV3cml0ZRgGIAWqtRgCCDyC0+STAhk6ASoiFC9hcGkvdjEvc2V0dGluZ3Mvc3NvEpgBChNHZXRJZGVudGl0eVByb3ZpZGVyEiQuY29ydm8udjEuR2V0SWRlbnRpdHlQcm92aWRlclJlcXVlc3QaJS5jb3J2by52MS5HZXRJZGVudGl0eVByb3ZpZGVyUmVzcG9uc2UiNJACAaK1GBAKBGF1dGgSBHJlYWQYASABgtPkkwIXEhUvYXBpL3YxL2F1dGgvcHJvdmlkZXISrwEKE0JlZ2luUHJvdmlkZXJTaWduSW4SJC5jb3J2by52MS5CZWdpblByb3ZpZGVyU2lnbkluUmVxdWVzdBolLmNvcnZvLnYxLkJlZ2luUHJvdmlkZXJTaWduSW5SZXNwb25zZSJLkrUYDDIKQVVUSF9FUlJPUqK1GBEKBGF1dGgSBXdyaXRlGAEgAYLT5JMCIDoBKiIbL2FwaS92MS9hdXRoL3Byb3ZpZGVyL2JlZ2luErMBChRGaW5pc2hQcm92aWRlclNpZ25JbhIlLmNvcnZvLnYxLkZpbmlzaFByb3ZpZGVyU2lnbkluUmVxdWVzdBomLmNvcnZvLnYxLkZpbmlzaFByb3ZpZGVyU2lnbkluUmVzcG9uc2UiTJK1GAwyCkFVVEhfRVJST1KitRgRCgRhdXRoEgV3cml0ZRgBIAGC0+STAiE6ASoiHC9hcGkvdjEvYXV0aC9wcm92aWRlci9maW5pc2gSiQEKDUxpc3RBdWRpdExvZ3MSHi5jb3J2by52MS5MaXN0QXVkaXRMb2dzUmVxdWVzdBofLmNvcnZvLnYxLkxpc3RBdWRpdExvZ3NSZXNwb25zZSI3kAIBorUYFgoKYXVkaXQtbG9ncxIEcmVhZBgDIAaC0+STAhQSEi9hcGkvdjEvYXVkaXQtbG9ncxKBAQoGU2lnbkluEhcuY29ydm8udjEuU2lnbkluUmVxdWVzdBoYLmNvcnZvLnYxLlNpZ25JblJlc3BvbnNlIkSStRgMMgpBVVRIX0VSUk9SorUYEQoEYXV0aBIFd3JpdGUYASABgtPkkwIZOgEqIhQvYXBpL3YxL2F1dGgvc2Vzc2lvbhKCAQoHU2lnbk91dBIYLmNvcnZvLnYxLlNpZ25PdXRSZXF1ZXN0GhkuY29ydm8udjEuU2lnbk91dFJlc3BvbnNlIkKStRgMMgpBVVRIX0VSUk9SorUYEgoEYXV0aBIGZGVsZXRlGAEgAYLT5JMCFioUL2FwaS92MS9hdXRoL3Nlc3Npb25CKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChNjb3J2by92MS9hdXRoLnByb3RvEghjb3J2by52MSIqChRHZXRBdXRoU3RhdHVzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIm0KFUdldEF1dGhTdGF0dXNSZXNwb25zZRIiChJhZG1pbl9wYXNzd29yZF9zZXQYASABKAhCBoq1GAIYARIUCgRvcGVuGAIgASgIQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIiMKDVdob0FtSVJlcXVlc3QSEgoJbWluX2luZGV4GL8BIAEoBCKPAwoOV2hvQW1JUmVzcG9uc2USGQoJcHJpbmNpcGFsGAEgASgJQgaKtRgCGAESGgoKY3JlZGVudGlhbBgCIAEoCUIGirUYAhgBEhQKBHJvbGUYAyABKAlCBoq1GAIYARIVCgVyb2xlcxgEIAMoCUIGirUYAhgBEhsKCW5hbWVzcGFjZRgFIAEoCUIIirUYBBgBQAESGwoLcXVldWVfc2NvcGUYBiABKAlCBoq1GAJAARIuCgpleHBpcmVzX2F0GAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIUCgRvcGVuGAggASgIQgaKtRgCGAESMgoMY2FwYWJpbGl0aWVzGAkgAygLMhQuY29ydm8udjEuQ2FwYWJpbGl0eUIGirUYAhgBEhYKDnByb3RlY3RlZF9tb2RlGAogASgIEhQKDHNlcnZlcl9hZG1pbhgLIAEoCBIbCgljYWxsZXJfaWQYDCABKAlCCIq1GAQYAUABEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJnCgpDYXBhYmlsaXR5EhYKBm1ldGhvZBgBIAEoCUIGirUYAhgBEgwKBHJlc3QYAiABKAkSGgoKcGVybWlzc2lvbhgDIAEoCUIGirUYAhgBEhcKB2FsbG93ZWQYBCABKAhCBoq1GAIYASLdAgoGQXBpS2V5EhgKCGtleV9oYXNoGAEgASgJQgaKtRgCGAESFAoEbmFtZRgCIAEoCUIGirUYAhgBEhsKCW5hbWVzcGFjZRgDIAEoCUIIirUYBBgBQAYSFAoEcm9sZRgEIAEoCUIGirUYAhgBEhMKC3F1ZXVlX3Njb3BlGAUgASgJEhcKB2VuYWJsZWQYBiABKAhCBoq1GAIYARI2CgpjcmVhdGVkX2F0GAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEIGirUYAhgBEjAKDGxhc3RfdXNlZF9hdBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLgoKZXhwaXJlc19hdBgJIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFcm9sZXMYCiADKAkSGQoJY2FsbGVyX2lkGAsgASgJQgaKtRgCQAEiKAoSTGlzdEFwaUtleXNSZXF1ZXN0EhIKCW1pbl9pbmRleBi/ASABKAQiWQoTTGlzdEFwaUtleXNSZXNwb25zZRImCgRrZXlzGAEgAygLMhAuY29ydm8udjEuQXBpS2V5QgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABItQDChBTZXRBcGlLZXlSZXF1ZXN0EhcKBG5hbWUYASABKAlCCYq1GAVYAWD/ARJpCgNrZXkYAiABKAlCXIq1GFiSAQ1bIS1+XXsxNiwyNTV9qgFFSW52YWxpZCBrZXk6IHVzZSAxNiB0byAyNTUgcHJpbnRhYmxlIEFTQ0lJIGNoYXJhY3RlcnMgd2l0aG91dCBzcGFjZXMuEooBCgluYW1lc3BhY2UYAyABKAlCd4q1GHNABpIBIlthLXowLTldKFthLXowLTktXXswLDYxfVthLXowLTldKT+qAUZJbnZhbGlkIG5hbWVzcGFjZSAlOiB1c2UgMSB0byA2MyBsb3dlci1jYXNlIGxldHRlcnMsIGRpZ2l0cyBvciBkYXNoZXMu6AEBEhQKBHJvbGUYBCABKAlCBoq1GAJgQBIiCgtxdWV1ZV9zY29wZRgFIAEoCUINirUYCWCAIJgBD+gBARIeCgpleHBpcmVzX2F0GAYgASgJQgqKtRgGmAED6AEBEhQKB2VuYWJsZWQYByABKAhIAIgBARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIQgoKCF9lbmFibGVkIlYKEVNldEFwaUtleVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhcKB2FwaV9rZXkYAiABKAlCBoq1GAIYARIQCghrZXlfaGFzaBgDIAEoCSKJAQoTRGVsZXRlQXBpS2V5UmVxdWVzdBIbCghrZXlfaGFzaBgBIAEoCUIJirUYBVgBYP8BEhgKB2J5X25hbWUYZSABKAlCB4q1GANg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIi4KFERlbGV0ZUFwaUtleVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIkoKClBlcm1pc3Npb24SGgoIcmVzb3VyY2UYASABKAlCCIq1GARYAWBAEiAKB2FjdGlvbnMYAiADKAlCD4q1GAtYAWhkogEEWAFgQCLZAQoEUm9sZRIUCgRuYW1lGAEgASgJQgaKtRgCGAESMQoLcGVybWlzc2lvbnMYAiADKAsyFC5jb3J2by52MS5QZXJtaXNzaW9uQgaKtRgCGAESNgoKY3JlYXRlZF9hdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCBoq1GAIYARIuCgp1cGRhdGVkX2F0GAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZsb2NrZWQYBSABKAgSEAoHdmVyc2lvbhiTAiABKAkiJgoQTGlzdFJvbGVzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIlYKEUxpc3RSb2xlc1Jlc3BvbnNlEiUKBXJvbGVzGAEgAygLMg4uY29ydm8udjEuUm9sZUIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASLGAgoOU2V0Um9sZVJlcXVlc3QSmwEKBG5hbWUYASABKAlCjAGKtRiHAVgBYECSARpbQS1aYS16MC05XVtBLVphLXowLTkuXy1dKqoBY0ludmFsaWQgbmFtZSAlOiB1c2UgbGV0dGVycywgZGlnaXRzLCBkb3RzLCBkYXNoZXMgb3IgdW5kZXJzY29yZXMsIGFuZCBzdGFydCB3aXRoIGEgbGV0dGVyIG9yIGRpZ2l0LhIzCgtwZXJtaXNzaW9ucxgCIAMoCzIULmNvcnZvLnYxLlBlcm1pc3Npb25CCIq1GARYAWhkEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSJAoQZXhwZWN0ZWRfdmVyc2lvbhiTAiABKAlCCYq1GAVgQPgCAjoGmrUYAggBIikKD1NldFJvbGVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJoChFEZWxldGVSb2xlUmVxdWVzdBIWCgRuYW1lGAEgASgJQgiKtRgEWAFgQBIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLAoSRGVsZXRlUm9sZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIjsKE0xpc3RLZXlSb2xlc1JlcXVlc3QSEAoIa2V5X2hhc2gYASABKAkSEgoJbWluX2luZGV4GL8BIAEoBCJjChRMaXN0S2V5Um9sZXNSZXNwb25zZRIYCghrZXlfaGFzaBgBIAEoCUIGirUYAhgBEhUKBXJvbGVzGAIgAygJQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIoUBChFBc3NpZ25Sb2xlUmVxdWVzdBIbCghrZXlfaGFzaBgBIAEoCUIJirUYBVgBYP8BEhYKBHJvbGUYAiABKAlCCIq1GARYAWBAEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIsChJBc3NpZ25Sb2xlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEihwEKE1VuYXNzaWduUm9sZVJlcXVlc3QSGwoIa2V5X2hhc2gYASABKAlCCYq1GAVYAWD/ARIWCgRyb2xlGAIgASgJQgiKtRgEWAFgQBIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLgoUVW5hc3NpZ25Sb2xlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiKwoVR2V0U3NvU2V0dGluZ3NSZXF1ZXN0EhIKCW1pbl9pbmRleBi/ASABKAQiqwIKFkdldFNzb1NldHRpbmdzUmVzcG9uc2USGAoIcHJvdmlkZXIYASABKAlCBoq1GAIYARIfCg9vaWRjX2lzc3Vlcl91cmwYAiABKAlCBoq1GAIYARIeCg5vaWRjX2NsaWVudF9pZBgDIAEoCUIGirUYAhgBEhwKDHNhbWxfZW5hYmxlZBgEIAEoCEIGirUYAhgBEiAKEG9pZGNfZ3JvdXBfY2xhaW0YBSABKAlCBoq1GAIYARIqChhncm91cF9yb2xlX21hcHBpbmdzX2pzb24YBiABKAlCCIq1GAQIASgBEi4KCnVwZGF0ZWRfYXQYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASKoAgoVU2V0U3NvU2V0dGluZ3NSZXF1ZXN0EiQKCHByb3ZpZGVyGAEgASgJQhKKtRgOigEEb2lkY4oBBHNhbWwSIwoPb2lkY19pc3N1ZXJfdXJsGAIgASgJQgqKtRgGYIAQmAELEh8KDm9pZGNfY2xpZW50X2lkGAMgASgJQgeKtRgDYP8BEhQKDHNhbWxfZW5hYmxlZBgEIAEoCBIhChBvaWRjX2dyb3VwX2NsYWltGAUgASgJQgeKtRgDYP8BEi0KGGdyb3VwX3JvbGVfbWFwcGluZ3NfanNvbhgGIAEoCUILirUYBwgBKAGYAQwSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIjAKFlNldFNzb1NldHRpbmdzUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEi8QEKFExpc3RBdWRpdExvZ3NSZXF1ZXN0Eg0KBWxpbWl0GAEgASgFEg4KBm9mZnNldBgCIAEoBRIRCglwcmluY2lwYWwYAyABKAkSDgoGbWV0aG9kGAQgASgJEhMKC3BhdGhfcHJlZml4GAUgASgJEhkKCW5hbWVzcGFjZRgGIAEoCUIGirUYAkABEhYKBXNpbmNlGAcgASgJQgeKtRgDmAEOEhYKBXVudGlsGAggASgJQgeKtRgDmAEOEhcKB3N1YmplY3QYCSABKAlCBoq1GAJAARISCgltaW5faW5kZXgYvwEgASgEEgoKAmlkGAogASgDIqkBChVMaXN0QXVkaXRMb2dzUmVzcG9uc2USLgoKYXVkaXRfbG9ncxgBIAMoCzISLmNvcnZvLnYxLkF1ZGl0TG9nQgaKtRgCGAESFQoFdG90YWwYAiABKANCBoq1GAIYARIVCgVsaW1pdBgDIAEoBUIGirUYAhgBEhYKBm9mZnNldBgEIAEoBUIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASLjAwoIQXVkaXRMb2cSEgoCaWQYASABKANCBoq1GAIYARIbCgluYW1lc3BhY2UYAiABKAlCCIq1GAQYAUAGEhkKCXByaW5jaXBhbBgDIAEoCUIGirUYAhgBEhQKBHJvbGUYBCABKAlCBoq1GAIYARIWCgZtZXRob2QYBSABKAlCBoq1GAIYARIUCgRwYXRoGAYgASgJQgaKtRgCGAESGwoLc3RhdHVzX2NvZGUYByABKAVCBoq1GAIYARIpCghtZXRhZGF0YRgIIAEoCzIXLmNvcnZvLnYxLkF1ZGl0TWV0YWRhdGESGgoKY3JlYXRlZF9hdBgJIAEoCUIGirUYAhgBEhcKB3N1YmplY3QYCiABKAlCBoq1GAJAARIUCgRub3RlGAsgASgJQgaKtRgCQAESEAoIZGVjaXNpb24YeCABKAkSJgoHY2hhbmdlcxgMIAMoCzIVLmNvcnZvLnYxLkF1ZGl0Q2hhbmdlEhcKD29taXR0ZWRfY2hhbmdlcxgNIAEoBRIcCgxzdWJqZWN0X25hbWUYDiABKAlCBoq1GAJAARIXCg9rZXlfaGFzaF9wcmVmaXgYDyABKAkSFwoHam9iX2lkcxgQIAMoCUIGirUYAkABEhEKCWpvYl9jb3VudBgRIAEoAyJhCgtBdWRpdENoYW5nZRIVCgVmaWVsZBgBIAEoCUIGirUYAhgBEhYKBmJlZm9yZRgCIAEoCUIGirUYAhgBEhUKBWFmdGVyGAMgASgJQgaKtRgCGAESDAoEcGFydBgEIAEoCSJHCg1BdWRpdE1ldGFkYXRhEh8KC2R1cmF0aW9uX21zGAEgASgDQgqKtRgGGAEyAm1zEhUKBXF1ZXJ5GAIgASgJQgaKtRgCGAEiKQoNU2lnbkluUmVxdWVzdBIYCgNrZXkYASABKAlCC4q1GAdAAVgBYIAgIlsKDlNpZ25JblJlc3BvbnNlEhkKCXByaW5jaXBhbBgBIAEoCUIGirUYAhgBEi4KCmV4cGlyZXNfYXQYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIhAKDlNpZ25PdXRSZXF1ZXN0IikKD1NpZ25PdXRSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASIwChpHZXRJZGVudGl0eVByb3ZpZGVyUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIpgBChtHZXRJZGVudGl0eVByb3ZpZGVyUmVzcG9uc2USGgoKaXNzdWVyX3VybBgBIAEoCUIGirUYAhgBEhkKCWNsaWVudF9pZBgCIAEoCUIGirUYAhgBEhYKBnNjb3BlcxgDIAEoCUIGirUYAhgBEg4KBmNsYWltcxgEIAMoCRIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiPgoaQmVnaW5Qcm92aWRlclNpZ25JblJlcXVlc3QSIAoIcGFnZV91cmwYASABKAlCDoq1GApAAVgBYIAQmAEEIjsKG0JlZ2luUHJvdmlkZXJTaWduSW5SZXNwb25zZRIcCgxwcm92aWRlcl91cmwYASABKAlCBoq1GAIYASI/ChtGaW5pc2hQcm92aWRlclNpZ25JblJlcXVlc3QSIAoIcGFnZV91cmwYASABKAlCDoq1GApAAVgBYIBAmAEEImkKHEZpbmlzaFByb3ZpZGVyU2lnbkluUmVzcG9uc2USGQoJcHJpbmNpcGFsGAEgASgJQgaKtRgCGAESLgoKZXhwaXJlc19hdBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAy3BYKC0F1dGhTZXJ2aWNlEoQBCg1HZXRBdXRoU3RhdHVzEh4uY29ydm8udjEuR2V0QXV0aFN0YXR1c1JlcXVlc3QaHy5jb3J2by52MS5HZXRBdXRoU3RhdHVzUmVzcG9uc2UiMpACAaK1GBAKBGF1dGgSBHJlYWQYAyABgtPkkwIVEhMvYXBpL3YxL2F1dGgvc3RhdHVzEm8KBldob0FtSRIXLmNvcnZvLnYxLldob0FtSVJlcXVlc3QaGC5jb3J2by52MS5XaG9BbUlSZXNwb25zZSIykAIBorUYEAoEYXV0aBIEcmVhZBgCIAGC0+STAhUSEy9hcGkvdjEvYXV0aC93aG9hbWkSlAEKC0xpc3RBcGlLZXlzEhwuY29ydm8udjEuTGlzdEFwaUtleXNSZXF1ZXN0Gh0uY29ydm8udjEuTGlzdEFwaUtleXNSZXNwb25zZSJIkAIBkrUYDjIKQVVUSF9FUlJPUkgBorUYEAoEYXV0aBIEcmVhZBgDIASC0+STAhliBGtleXMSES9hcGkvdjEvYXV0aC9rZXlzEokBCglTZXRBcGlLZXkSGi5jb3J2by52MS5TZXRBcGlLZXlSZXF1ZXN0GhsuY29ydm8udjEuU2V0QXBpS2V5UmVzcG9uc2UiQ5K1GA4yCkFVVEhfRVJST1JIAaK1GBEKBGF1dGgSBXdyaXRlGAcgBILT5JMCFjoBKiIRL2FwaS92MS9hdXRoL2tleXMSmQEKDERlbGV0ZUFwaUtleRIdLmNvcnZvLnYxLkRlbGV0ZUFwaUtleVJlcXVlc3QaHi5jb3J2by52MS5EZWxldGVBcGlLZXlSZXNwb25zZSJKkrUYDjIKQVVUSF9FUlJPUkgBorUYEgoEYXV0aBIGZGVsZXRlGAcgBKq1GAIINILT5JMCFjoBKioRL2FwaS92MS9hdXRoL2tleXMSkAEKCUxpc3RSb2xlcxIaLmNvcnZvLnYxLkxpc3RSb2xlc1JlcXVlc3QaGy5jb3J2by52MS5MaXN0Um9sZXNSZXNwb25zZSJKkAIBkrUYDjIKQVVUSF9FUlJPUkgBorUYEAoEYXV0aBIEcmVhZBgDIAGC0+STAhtiBXJvbGVzEhIvYXBpL3YxL2F1dGgvcm9sZXMSigEKB1NldFJvbGUSGC5jb3J2by52MS5TZXRSb2xlUmVxdWVzdBoZLmNvcnZvLnYxLlNldFJvbGVSZXNwb25zZSJKkrUYDjIKQVVUSF9FUlJPUkgBorUYEQoEYXV0aBIFd3JpdGUYBiAFqrUYAgg1gtPkkwIXOgEqIhIvYXBpL3YxL2F1dGgvcm9sZXMSmAEKCkRlbGV0ZVJvbGUSGy5jb3J2by52MS5EZWxldGVSb2xlUmVxdWVzdBocLmNvcnZvLnYxLkRlbGV0ZVJvbGVSZXNwb25zZSJPkrUYDjIKQVVUSF9FUlJPUkgBorUYEgoEYXV0aBIGZGVsZXRlGAYgBaq1GAIINoLT5JMCGyoZL2FwaS92MS9hdXRoL3JvbGVzL3tuYW1lfRKiAQoMTGlzdEtleVJvbGVzEh0uY29ydm8udjEuTGlzdEtleVJvbGVzUmVxdWVzdBoeLmNvcnZvLnYxLkxpc3RLZXlSb2xlc1Jlc3BvbnNlIlOQAgGStRgOMgpBVVRIX0VSUk9SSAGitRgQCgRhdXRoEgRyZWFkGAMgBILT5JMCJBIiL2FwaS92MS9hdXRoL2tleXMve2tleV9oYXNofS9yb2xlcxKjAQoKQXNzaWduUm9sZRIbLmNvcnZvLnYxLkFzc2lnblJvbGVSZXF1ZXN0GhwuY29ydm8udjEuQXNzaWduUm9sZVJlc3BvbnNlIlqStRgOMgpBVVRIX0VSUk9SSAGitRgRCgRhdXRoEgV3cml0ZRgHIASqtRgCCDeC0+STAic6ASoiIi9hcGkvdjEvYXV0aC9rZXlzL3trZXlfaGFzaH0vcm9sZXMSrgEKDFVuYXNzaWduUm9sZRIdLmNvcnZvLnYxLlVuYXNzaWduUm9sZVJlcXVlc3QaHi5jb3J2by52MS5VbmFzc2lnblJvbGVSZXNwb25zZSJfkrUYDjIKQVVUSF9FUlJPUkgBorUYEgoEYXV0aBIGZGVsZXRlGAcgBKq1GAIIOILT5JMCKyopL2FwaS92MS9hdXRoL2tleXMve2tleV9oYXNofS9yb2xlcy97cm9sZX0SngEKDkdldFNzb1NldHRpbmdzEh8uY29ydm8udjEuR2V0U3NvU2V0dGluZ3NSZXF1ZXN0GiAuY29ydm8udjEuR2V0U3NvU2V0dGluZ3NSZXNwb25zZSJJkAIBkrUYDjIKQVVUSF9FUlJPUkgBorUYFAoIc2V0dGluZ3MSBHJlYWQYAyAFgtPkkwIWEhQvYXBpL3YxL3NldHRpbmdzL3NzbxKlAQoOU2V0U3NvU2V0dGluZ3MSHy5jb3J2by52MS5TZXRTc29TZXR0aW5nc1JlcXVlc3QaIC5jb3J2by52MS5TZXRTc29TZXR0aW5nc1Jlc3BvbnNlIlCStRgOMgpBVVRIX0VSUk9SSAGitRgVCghzZXR0aW5ncxIFd3JpdGUYBiAFqrUYAgg8gtPkkwIZOgEqIhQvYXBpL3YxL3NldHRpbmdzL3NzbxKYAQoTR2V0SWRlbnRpdHlQcm92aWRlchIkLmNvcnZvLnYxLkdldElkZW50aXR5UHJvdmlkZXJSZXF1ZXN0GiUuY29ydm8udjEuR2V0SWRlbnRpdHlQcm92aWRlclJlc3BvbnNlIjSQAgGitRgQCgRhdXRoEgRyZWFkGAEgAYLT5JMCFxIVL2FwaS92MS9hdXRoL3Byb3ZpZGVyEq8BChNCZWdpblByb3ZpZGVyU2lnbkluEiQuY29ydm8udjEuQmVnaW5Qcm92aWRlclNpZ25JblJlcXVlc3QaJS5jb3J2by52MS5CZWdpblByb3ZpZGVyU2lnbkluUmVzcG9uc2UiS5K1GAwyCkFVVEhfRVJST1KitRgRCgRhdXRoEgV3cml0ZRgBIAGC0+STAiA6ASoiGy9hcGkvdjEvYXV0aC9wcm92aWRlci9iZWdpbhKzAQoURmluaXNoUHJvdmlkZXJTaWduSW4SJS5jb3J2by52MS5GaW5pc2hQcm92aWRlclNpZ25JblJlcXVlc3QaJi5jb3J2by52MS5GaW5pc2hQcm92aWRlclNpZ25JblJlc3BvbnNlIkyStRgMMgpBVVRIX0VSUk9SorUYEQoEYXV0aBIFd3JpdGUYASABgtPkkwIhOgEqIhwvYXBpL3YxL2F1dGgvcHJvdmlkZXIvZmluaXNoEokBCg1MaXN0QXVkaXRMb2dzEh4uY29ydm8udjEuTGlzdEF1ZGl0TG9nc1JlcXVlc3QaHy5jb3J2by52MS5MaXN0QXVkaXRMb2dzUmVzcG9uc2UiN5ACAaK1GBYKCmF1ZGl0LWxvZ3MSBHJlYWQYAyAGgtPkkwIUEhIvYXBpL3YxL2F1ZGl0LWxvZ3MSgQEKBlNpZ25JbhIXLmNvcnZvLnYxLlNpZ25JblJlcXVlc3QaGC5jb3J2by52MS5TaWduSW5SZXNwb25zZSJEkrUYDDIKQVVUSF9FUlJPUqK1GBEKBGF1dGgSBXdyaXRlGAEgAYLT5JMCGToBKiIUL2FwaS92MS9hdXRoL3Nlc3Npb24SggEKB1NpZ25PdXQSGC5jb3J2by52MS5TaWduT3V0UmVxdWVzdBoZLmNvcnZvLnYxLlNpZ25PdXRSZXNwb25zZSJCkrUYDDIKQVVUSF9FUlJPUqK1GBIKBGF1dGgSBmRlbGV0ZRgBIAGC0+STAhYqFC9hcGkvdjEvYXV0aC9zZXNzaW9uQilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * The parameters of `GetAuthStatus`.
@@ -320,6 +320,20 @@ export type ApiKey = Message<"corvo.v1.ApiKey"> & {
    * @generated from field: google.protobuf.Timestamp expires_at = 9;
    */
   expiresAt?: Timestamp | undefined;
+
+  /**
+   * The custom roles that the key has in addition to `role`, in alphabetical order.
+   *
+   * @generated from field: repeated string roles = 10;
+   */
+  roles: string[];
+
+  /**
+   * The `caller_id` that `WhoAmI` returns for this key.
+   *
+   * @generated from field: string caller_id = 11;
+   */
+  callerId: string;
 };
 
 /**
@@ -411,7 +425,7 @@ export type SetApiKeyRequest = Message<"corvo.v1.SetApiKeyRequest"> & {
   /**
    * The key's main role: `readonly` (the default), `worker`, `app`, `operator`, `admin`, or the name of a custom role.
    * An unknown role grants no permissions until you create it. The server's first enabled key must be an `admin` key
-   * for all queues in the `default` namespace, so that you can create more keys with it.
+   * for all queues in the `default` namespace that never expires, so that you can create more keys with it.
    *
    * @generated from field: string role = 4;
    */
@@ -637,6 +651,13 @@ export type Role = Message<"corvo.v1.Role"> & {
    * @generated from field: bool locked = 5;
    */
   locked: boolean;
+
+  /**
+   * Changes with the settings. Send it as `expected_version` to avoid overwriting someone else's change.
+   *
+   * @generated from field: string version = 275;
+   */
+  version: string;
 };
 
 /**
@@ -733,6 +754,14 @@ export type SetRoleRequest = Message<"corvo.v1.SetRoleRequest"> & {
    * @generated from field: bool validate_only = 190;
    */
   validateOnly: boolean;
+
+  /**
+   * Saves the change only if the role still has this `version`, and otherwise fails with `SETTING_CHANGED`. Use `none`
+   * to require that it does not exist yet.
+   *
+   * @generated from field: string expected_version = 275;
+   */
+  expectedVersion: string;
 };
 
 /**
@@ -1250,7 +1279,7 @@ export type ListAuditLogsRequest = Message<"corvo.v1.ListAuditLogsRequest"> & {
   pathPrefix: string;
 
   /**
-   * Returns only requests made in this namespace.
+   * Returns only the changes in this namespace.
    *
    * @generated from field: string namespace = 6;
    */
@@ -1271,7 +1300,8 @@ export type ListAuditLogsRequest = Message<"corvo.v1.ListAuditLogsRequest"> & {
   until: string;
 
   /**
-   * Returns only requests that changed the queue, job, API key or other object with this name or ID.
+   * Returns only requests that changed the queue, job, API key or other object with this name or ID. For a job, this
+   * includes the bulk actions that list it.
    *
    * @generated from field: string subject = 9;
    */
@@ -1285,6 +1315,13 @@ export type ListAuditLogsRequest = Message<"corvo.v1.ListAuditLogsRequest"> & {
    * @generated from field: uint64 min_index = 191;
    */
   minIndex: bigint;
+
+  /**
+   * Returns only the entry with this number, with all of its `job_ids`.
+   *
+   * @generated from field: int64 id = 10;
+   */
+  id: bigint;
 };
 
 /**
@@ -1357,7 +1394,7 @@ export type AuditLog = Message<"corvo.v1.AuditLog"> & {
   id: bigint;
 
   /**
-   * The caller's namespace.
+   * The namespace of the setting or API key that was changed. For other requests, it is the caller's namespace.
    *
    * @generated from field: string namespace = 2;
    */
@@ -1429,13 +1466,56 @@ export type AuditLog = Message<"corvo.v1.AuditLog"> & {
 
   /**
    * The decision, if the request was an approval, a rejection or a revision, for example
-   * `approved hold_mjx3k2a1_2f5_1 (kind reservation, step "draft", $6)`. It does not include the text of a question,
-   * because that text is erased with its job. For a bulk action, this field has the action, the filter and the number
-   * of jobs.
+   * `approved hold_mjx3k2a1_2f5_1 (kind reservation, $6)`. It includes neither the question nor the name of its step,
+   * because those are erased with their job. For a bulk action, this field has the action, the filter and the number of
+   * jobs.
    *
    * @generated from field: string decision = 120;
    */
   decision: string;
+
+  /**
+   * The settings that the request changed.
+   *
+   * @generated from field: repeated corvo.v1.AuditChange changes = 12;
+   */
+  changes: AuditChange[];
+
+  /**
+   * The number of further changes that did not fit into the entry.
+   *
+   * @generated from field: int32 omitted_changes = 13;
+   */
+  omittedChanges: number;
+
+  /**
+   * A name for the API key, budget or approval policy in `subject`.
+   *
+   * @generated from field: string subject_name = 14;
+   */
+  subjectName: string;
+
+  /**
+   * The first 8 digits of the hash of the API key that made the request, which tell keys with the same name apart.
+   *
+   * @generated from field: string key_hash_prefix = 15;
+   */
+  keyHashPrefix: string;
+
+  /**
+   * The jobs that a bulk action changed, or that it selected if it ran in the background. An entry keeps the oldest
+   * 1,000 jobs. You get the first 10 unless you ask for this entry by its `id`.
+   *
+   * @generated from field: repeated string job_ids = 16;
+   */
+  jobIds: string[];
+
+  /**
+   * The number of those jobs, including the ones that `job_ids` leaves out.
+   *
+   * @generated from field: int64 job_count = 17;
+   */
+  jobCount: bigint;
 };
 
 /**
@@ -1444,6 +1524,48 @@ export type AuditLog = Message<"corvo.v1.AuditLog"> & {
  */
 export const AuditLogSchema: GenMessage<AuditLog> = /*@__PURE__*/
   messageDesc(file_corvo_v1_auth, 32);
+
+/**
+ * One setting's old and new value. Secrets and a job's data appear as `(hidden)`, and a URL ends after its host.
+ *
+ * @generated from message corvo.v1.AuditChange
+ */
+export type AuditChange = Message<"corvo.v1.AuditChange"> & {
+  /**
+   * The name of the setting, for example `daily_usd` or `job.queue`.
+   *
+   * @generated from field: string field = 1;
+   */
+  field: string;
+
+  /**
+   * The old value, truncated to 500 characters. It is empty if the setting had no value.
+   *
+   * @generated from field: string before = 2;
+   */
+  before: string;
+
+  /**
+   * The new value, truncated to 500 characters. It is empty if the setting was removed.
+   *
+   * @generated from field: string after = 3;
+   */
+  after: string;
+
+  /**
+   * The part of the entry's subject that has the setting: a limit's key, a queue's group, or a schedule of a set.
+   *
+   * @generated from field: string part = 4;
+   */
+  part: string;
+};
+
+/**
+ * Describes the message corvo.v1.AuditChange.
+ * Use `create(AuditChangeSchema)` to create a new message.
+ */
+export const AuditChangeSchema: GenMessage<AuditChange> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_auth, 33);
 
 /**
  * Further details of a request in the audit log.
@@ -1471,7 +1593,7 @@ export type AuditMetadata = Message<"corvo.v1.AuditMetadata"> & {
  * Use `create(AuditMetadataSchema)` to create a new message.
  */
 export const AuditMetadataSchema: GenMessage<AuditMetadata> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_auth, 33);
+  messageDesc(file_corvo_v1_auth, 34);
 
 /**
  * The parameters of `SignIn`.
@@ -1492,7 +1614,7 @@ export type SignInRequest = Message<"corvo.v1.SignInRequest"> & {
  * Use `create(SignInRequestSchema)` to create a new message.
  */
 export const SignInRequestSchema: GenMessage<SignInRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_auth, 34);
+  messageDesc(file_corvo_v1_auth, 35);
 
 /**
  * The new session. If authentication is off, no session is created and no cookie is set.
@@ -1520,7 +1642,7 @@ export type SignInResponse = Message<"corvo.v1.SignInResponse"> & {
  * Use `create(SignInResponseSchema)` to create a new message.
  */
 export const SignInResponseSchema: GenMessage<SignInResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_auth, 35);
+  messageDesc(file_corvo_v1_auth, 36);
 
 /**
  * The parameters of `SignOut`.
@@ -1535,7 +1657,7 @@ export type SignOutRequest = Message<"corvo.v1.SignOutRequest"> & {
  * Use `create(SignOutRequestSchema)` to create a new message.
  */
 export const SignOutRequestSchema: GenMessage<SignOutRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_auth, 36);
+  messageDesc(file_corvo_v1_auth, 37);
 
 /**
  * The result of `SignOut`.
@@ -1556,7 +1678,7 @@ export type SignOutResponse = Message<"corvo.v1.SignOutResponse"> & {
  * Use `create(SignOutResponseSchema)` to create a new message.
  */
 export const SignOutResponseSchema: GenMessage<SignOutResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_auth, 37);
+  messageDesc(file_corvo_v1_auth, 38);
 
 /**
  * The parameters of `GetIdentityProvider`.
@@ -1579,7 +1701,7 @@ export type GetIdentityProviderRequest = Message<"corvo.v1.GetIdentityProviderRe
  * Use `create(GetIdentityProviderRequestSchema)` to create a new message.
  */
 export const GetIdentityProviderRequestSchema: GenMessage<GetIdentityProviderRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_auth, 38);
+  messageDesc(file_corvo_v1_auth, 39);
 
 /**
  * The result of `GetIdentityProvider`.
@@ -1629,7 +1751,7 @@ export type GetIdentityProviderResponse = Message<"corvo.v1.GetIdentityProviderR
  * Use `create(GetIdentityProviderResponseSchema)` to create a new message.
  */
 export const GetIdentityProviderResponseSchema: GenMessage<GetIdentityProviderResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_auth, 39);
+  messageDesc(file_corvo_v1_auth, 40);
 
 /**
  * The parameters of `BeginProviderSignIn`.
@@ -1651,7 +1773,7 @@ export type BeginProviderSignInRequest = Message<"corvo.v1.BeginProviderSignInRe
  * Use `create(BeginProviderSignInRequestSchema)` to create a new message.
  */
 export const BeginProviderSignInRequestSchema: GenMessage<BeginProviderSignInRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_auth, 40);
+  messageDesc(file_corvo_v1_auth, 41);
 
 /**
  * The result of `BeginProviderSignIn`.
@@ -1672,7 +1794,7 @@ export type BeginProviderSignInResponse = Message<"corvo.v1.BeginProviderSignInR
  * Use `create(BeginProviderSignInResponseSchema)` to create a new message.
  */
 export const BeginProviderSignInResponseSchema: GenMessage<BeginProviderSignInResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_auth, 41);
+  messageDesc(file_corvo_v1_auth, 42);
 
 /**
  * The parameters of `FinishProviderSignIn`.
@@ -1693,7 +1815,7 @@ export type FinishProviderSignInRequest = Message<"corvo.v1.FinishProviderSignIn
  * Use `create(FinishProviderSignInRequestSchema)` to create a new message.
  */
 export const FinishProviderSignInRequestSchema: GenMessage<FinishProviderSignInRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_auth, 42);
+  messageDesc(file_corvo_v1_auth, 43);
 
 /**
  * The result of `FinishProviderSignIn`.
@@ -1721,7 +1843,7 @@ export type FinishProviderSignInResponse = Message<"corvo.v1.FinishProviderSignI
  * Use `create(FinishProviderSignInResponseSchema)` to create a new message.
  */
 export const FinishProviderSignInResponseSchema: GenMessage<FinishProviderSignInResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_auth, 43);
+  messageDesc(file_corvo_v1_auth, 44);
 
 /**
  * Manages API keys, roles and single sign-on, and provides the audit log.
@@ -1777,7 +1899,7 @@ export const AuthService: GenService<{
   },
   /**
    * Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
-   * the key does not exist.
+   * the key does not exist. It fails with `WRONG_STATE` if it would leave the server without an admin.
    *
    * @generated from rpc corvo.v1.AuthService.DeleteApiKey
    */

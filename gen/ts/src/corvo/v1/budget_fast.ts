@@ -35,6 +35,8 @@ export class BudgetReader extends Reader {
   namespaceStart = 0;
   namespaceEnd = 0;
   reservedUsd = -0;
+  versionStart = 0;
+  versionEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -64,6 +66,8 @@ export class BudgetReader extends Reader {
     this.namespaceStart = 0;
     this.namespaceEnd = 0;
     this.reservedUsd = 0;
+    this.versionStart = 0;
+    this.versionEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -268,6 +272,24 @@ export class BudgetReader extends Reader {
           pos += 8;
           break;
         }
+        case 275: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.versionEnd !== 0) this.hasUnknown = true;
+          this.versionStart = pos;
+          this.versionEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -291,6 +313,7 @@ export const BudgetTag = {
   resetsAt: 818,
   namespace: 826,
   reservedUsd: 833,
+  version: 2202,
 } as const;
 
 /** What `encodeBudget` writes. What is absent or zero is not written. */
@@ -307,6 +330,7 @@ export interface BudgetInit {
   resetsAt?: TimestampInit;
   namespace?: string | Uint8Array;
   reservedUsd?: number;
+  version?: string | Uint8Array;
 }
 
 let createdAtOfBudget = 0;
@@ -333,6 +357,7 @@ export function encodeBudget(w: Writer, init: BudgetInit): void {
   }
   if (init.namespace !== undefined && init.namespace.length > 0) putStringOrBytes(w, 826, init.namespace);
   if (init.reservedUsd !== undefined && (init.reservedUsd !== 0 || Object.is(init.reservedUsd, -0))) putDouble(w, 833, init.reservedUsd);
+  if (init.version !== undefined && init.version.length > 0) putStringOrBytes(w, 2202, init.version);
 }
 
 /** Reads corvo.v1.SetBudgetRequest. */
@@ -355,6 +380,8 @@ export class SetBudgetRequestReader extends Reader {
   namespaceEnd = 0;
   allNamespaces = false;
   validateOnly = false;
+  expectedVersionStart = 0;
+  expectedVersionEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -379,6 +406,8 @@ export class SetBudgetRequestReader extends Reader {
     this.namespaceEnd = 0;
     this.allNamespaces = false;
     this.validateOnly = false;
+    this.expectedVersionStart = 0;
+    this.expectedVersionEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -575,6 +604,24 @@ export class SetBudgetRequestReader extends Reader {
           }
           break;
         }
+        case 275: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.expectedVersionEnd !== 0) this.hasUnknown = true;
+          this.expectedVersionStart = pos;
+          this.expectedVersionEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -597,6 +644,7 @@ export const SetBudgetRequestTag = {
   namespace: 898,
   allNamespaces: 904,
   validateOnly: 1520,
+  expectedVersion: 2202,
 } as const;
 
 /** What `encodeSetBudgetRequest` writes. What is absent or zero is not written. */
@@ -612,6 +660,7 @@ export interface SetBudgetRequestInit {
   namespace?: string | Uint8Array;
   allNamespaces?: boolean;
   validateOnly?: boolean;
+  expectedVersion?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.v1.SetBudgetRequest, without a length before them. */
@@ -627,6 +676,7 @@ export function encodeSetBudgetRequest(w: Writer, init: SetBudgetRequestInit): v
   if (init.namespace !== undefined && init.namespace.length > 0) putStringOrBytes(w, 898, init.namespace);
   if (init.allNamespaces !== undefined && init.allNamespaces) putBool(w, 904, init.allNamespaces);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+  if (init.expectedVersion !== undefined && init.expectedVersion.length > 0) putStringOrBytes(w, 2202, init.expectedVersion);
 }
 
 /** Reads corvo.v1.DeleteBudgetRequest. */

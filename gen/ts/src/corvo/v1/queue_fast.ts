@@ -163,6 +163,8 @@ export class SetConcurrencyRequestReader extends Reader {
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
+  expectedVersionStart = 0;
+  expectedVersionEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -175,6 +177,8 @@ export class SetConcurrencyRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    this.expectedVersionStart = 0;
+    this.expectedVersionEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -264,6 +268,24 @@ export class SetConcurrencyRequestReader extends Reader {
           }
           break;
         }
+        case 275: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.expectedVersionEnd !== 0) this.hasUnknown = true;
+          this.expectedVersionStart = pos;
+          this.expectedVersionEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -279,6 +301,7 @@ export const SetConcurrencyRequestTag = {
   max: 16,
   requestId: 882,
   validateOnly: 1520,
+  expectedVersion: 2202,
 } as const;
 
 /** What `encodeSetConcurrencyRequest` writes. What is absent or zero is not written. */
@@ -287,6 +310,7 @@ export interface SetConcurrencyRequestInit {
   max?: number;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
+  expectedVersion?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.v1.SetConcurrencyRequest, without a length before them. */
@@ -295,6 +319,7 @@ export function encodeSetConcurrencyRequest(w: Writer, init: SetConcurrencyReque
   if (init.max !== undefined && init.max !== 0) putInt32(w, 16, init.max);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+  if (init.expectedVersion !== undefined && init.expectedVersion.length > 0) putStringOrBytes(w, 2202, init.expectedVersion);
 }
 
 /** Reads corvo.v1.SetThrottleRequest. */
@@ -306,6 +331,8 @@ export class SetThrottleRequestReader extends Reader {
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
+  expectedVersionStart = 0;
+  expectedVersionEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -319,6 +346,8 @@ export class SetThrottleRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    this.expectedVersionStart = 0;
+    this.expectedVersionEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -423,6 +452,24 @@ export class SetThrottleRequestReader extends Reader {
           }
           break;
         }
+        case 275: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.expectedVersionEnd !== 0) this.hasUnknown = true;
+          this.expectedVersionStart = pos;
+          this.expectedVersionEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -439,6 +486,7 @@ export const SetThrottleRequestTag = {
   windowMs: 24,
   requestId: 882,
   validateOnly: 1520,
+  expectedVersion: 2202,
 } as const;
 
 /** What `encodeSetThrottleRequest` writes. What is absent or zero is not written. */
@@ -448,6 +496,7 @@ export interface SetThrottleRequestInit {
   windowMs?: number;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
+  expectedVersion?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.v1.SetThrottleRequest, without a length before them. */
@@ -457,4 +506,5 @@ export function encodeSetThrottleRequest(w: Writer, init: SetThrottleRequestInit
   if (init.windowMs !== undefined && init.windowMs !== 0) putInt32(w, 24, init.windowMs);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+  if (init.expectedVersion !== undefined && init.expectedVersion.length > 0) putStringOrBytes(w, 2202, init.expectedVersion);
 }

@@ -33,6 +33,8 @@ export class SetWebhookRequestReader extends Reader {
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
+  expectedVersionStart = 0;
+  expectedVersionEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -58,6 +60,8 @@ export class SetWebhookRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    this.expectedVersionStart = 0;
+    this.expectedVersionEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -309,6 +313,24 @@ export class SetWebhookRequestReader extends Reader {
           }
           break;
         }
+        case 275: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.expectedVersionEnd !== 0) this.hasUnknown = true;
+          this.expectedVersionStart = pos;
+          this.expectedVersionEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -333,6 +355,7 @@ export const SetWebhookRequestTag = {
   allNamespaces: 904,
   requestId: 882,
   validateOnly: 1520,
+  expectedVersion: 2202,
 } as const;
 
 /** What `encodeSetWebhookRequest` writes. What is absent or zero is not written. */
@@ -350,6 +373,7 @@ export interface SetWebhookRequestInit {
   allNamespaces?: boolean;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
+  expectedVersion?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.v1.SetWebhookRequest, without a length before them. */
@@ -367,6 +391,7 @@ export function encodeSetWebhookRequest(w: Writer, init: SetWebhookRequestInit):
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.allNamespaces !== undefined && init.allNamespaces) putBool(w, 904, init.allNamespaces);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+  if (init.expectedVersion !== undefined && init.expectedVersion.length > 0) putStringOrBytes(w, 2202, init.expectedVersion);
 }
 
 /** Reads corvo.v1.SetWebhookResponse. */

@@ -339,6 +339,7 @@ function readBudget(s: State, tenant: Tenant, budget: BudgetRow, nowMs: number) 
     exceeded: isSpent(budget, nowMs),
     resetsMs: budget.dailyLimit < 0 ? 0 : nextMidnightMs(nowMs),
     namespace,
+    version: undefined, // The server computes it.
   };
 }
 

@@ -78,6 +78,7 @@ from .types_gen import (
     AuditPage,
     AuditEntry,
     AuditMetadata,
+    AuditChange,
     ServerInfo,
     JobInfo,
     JobError,
@@ -181,6 +182,7 @@ from .types_gen import (
     decode_audit_page,
     decode_audit_entry,
     decode_audit_metadata,
+    decode_audit_change,
     decode_server_info,
     decode_job_info,
     decode_job_error,
@@ -405,8 +407,8 @@ class AccessBase(Calls):
             namespace: The namespace that the key belongs to. The default is your own namespace.
             role: The key's main role: `readonly` (the default), `worker`, `app`, `operator`, `admin`, or the
                 name of a custom role. An unknown role grants no permissions until you create it. The server's
-                first enabled key must be an `admin` key for all queues in the `default` namespace, so that you
-                can create more keys with it.
+                first enabled key must be an `admin` key for all queues in the `default` namespace that never
+                expires, so that you can create more keys with it.
             queue_scope: Limits the key to the queues that match these comma-separated patterns. A `*`
                 matches any text, as in `emails.*,reports`. By default the key may access all queues. The maximum
                 length is 4,096 characters.
@@ -431,7 +433,8 @@ class AccessBase(Calls):
 
     async def revoke_key(self, key_hash: str, *, request_id: str | None = None) -> None:
         """Revokes an API key. Later requests with the key fail, and its open streams are closed. The request
-        succeeds even if the key does not exist.
+        succeeds even if the key does not exist. It fails with `WRONG_STATE` if it would leave the server without
+        an admin.
 
         Args:
             key_hash: The hash of the key to revoke, or the secret key itself.
@@ -572,7 +575,7 @@ class AccessBase(Calls):
         )
         await self._change(request, auth_pb2.SetSsoSettingsResponse, request_id)
 
-    async def audit_log(self, *, limit: int | None = None, offset: int | None = None, principal: str | None = None, method: str | None = None, path_prefix: str | None = None, namespace: str | None = None, since: datetime | None = None, until: datetime | None = None, subject: str | None = None) -> AuditPage:
+    async def audit_log(self, *, limit: int | None = None, offset: int | None = None, principal: str | None = None, method: str | None = None, path_prefix: str | None = None, namespace: str | None = None, since: datetime | None = None, until: datetime | None = None, subject: str | None = None, id: int | None = None) -> AuditPage:
         """Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000
         entries of the namespace `default`, and up to 1,000 entries of each other namespace.
 
@@ -582,11 +585,12 @@ class AccessBase(Calls):
             principal: Returns only requests made by the user or API key with this name.
             method: Returns only requests with this HTTP method. RPC requests are recorded as `POST`.
             path_prefix: Returns only requests whose path starts with this text.
-            namespace: Returns only requests made in this namespace.
+            namespace: Returns only the changes in this namespace.
             since: Returns only requests made at or after this time.
             until: Returns only requests made at or before this time.
             subject: Returns only requests that changed the queue, job, API key or other object with this
-                name or ID.
+                name or ID. For a job, this includes the bulk actions that list it.
+            id: Returns only the entry with this number, with all of its `job_ids`.
         """
         request = auth_pb2.ListAuditLogsRequest(
             limit=None if limit is None else convert.whole("limit", limit, 1, 1000),
@@ -598,6 +602,7 @@ class AccessBase(Calls):
             since=None if since is None else convert.moment("since", since).isoformat(),
             until=None if until is None else convert.moment("until", until).isoformat(),
             subject=subject,
+            id=None if id is None else convert.whole("id", id, 0, 9007199254740991),
         )
         response = await self._connection.call(request, auth_pb2.ListAuditLogsResponse)
         result: AuditPage = decode_audit_page(response)
@@ -2584,8 +2589,8 @@ class SyncAccessBase(SyncCalls):
             namespace: The namespace that the key belongs to. The default is your own namespace.
             role: The key's main role: `readonly` (the default), `worker`, `app`, `operator`, `admin`, or the
                 name of a custom role. An unknown role grants no permissions until you create it. The server's
-                first enabled key must be an `admin` key for all queues in the `default` namespace, so that you
-                can create more keys with it.
+                first enabled key must be an `admin` key for all queues in the `default` namespace that never
+                expires, so that you can create more keys with it.
             queue_scope: Limits the key to the queues that match these comma-separated patterns. A `*`
                 matches any text, as in `emails.*,reports`. By default the key may access all queues. The maximum
                 length is 4,096 characters.
@@ -2599,7 +2604,8 @@ class SyncAccessBase(SyncCalls):
 
     def revoke_key(self, key_hash: str, *, request_id: str | None = None) -> None:
         """Revokes an API key. Later requests with the key fail, and its open streams are closed. The request
-        succeeds even if the key does not exist.
+        succeeds even if the key does not exist. It fails with `WRONG_STATE` if it would leave the server without
+        an admin.
 
         Args:
             key_hash: The hash of the key to revoke, or the secret key itself.
@@ -2701,7 +2707,7 @@ class SyncAccessBase(SyncCalls):
         """
         return run(self._calls.set_sso_settings(provider=provider, oidc_issuer_url=oidc_issuer_url, oidc_client_id=oidc_client_id, saml_enabled=saml_enabled, oidc_group_claim=oidc_group_claim, group_role_mappings=group_role_mappings, request_id=request_id))
 
-    def audit_log(self, *, limit: int | None = None, offset: int | None = None, principal: str | None = None, method: str | None = None, path_prefix: str | None = None, namespace: str | None = None, since: datetime | None = None, until: datetime | None = None, subject: str | None = None) -> AuditPage:
+    def audit_log(self, *, limit: int | None = None, offset: int | None = None, principal: str | None = None, method: str | None = None, path_prefix: str | None = None, namespace: str | None = None, since: datetime | None = None, until: datetime | None = None, subject: str | None = None, id: int | None = None) -> AuditPage:
         """Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000
         entries of the namespace `default`, and up to 1,000 entries of each other namespace.
 
@@ -2711,13 +2717,14 @@ class SyncAccessBase(SyncCalls):
             principal: Returns only requests made by the user or API key with this name.
             method: Returns only requests with this HTTP method. RPC requests are recorded as `POST`.
             path_prefix: Returns only requests whose path starts with this text.
-            namespace: Returns only requests made in this namespace.
+            namespace: Returns only the changes in this namespace.
             since: Returns only requests made at or after this time.
             until: Returns only requests made at or before this time.
             subject: Returns only requests that changed the queue, job, API key or other object with this
-                name or ID.
+                name or ID. For a job, this includes the bulk actions that list it.
+            id: Returns only the entry with this number, with all of its `job_ids`.
         """
-        return run(self._calls.audit_log(limit=limit, offset=offset, principal=principal, method=method, path_prefix=path_prefix, namespace=namespace, since=since, until=until, subject=subject))
+        return run(self._calls.audit_log(limit=limit, offset=offset, principal=principal, method=method, path_prefix=path_prefix, namespace=namespace, since=since, until=until, subject=subject, id=id))
 
     def namespaces(self) -> builtins.list[NamespaceInfo]:
         """Returns all namespaces, sorted by name. Callers outside the `default` namespace see only their own

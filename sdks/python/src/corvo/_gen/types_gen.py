@@ -1467,6 +1467,8 @@ class KeyInfo:
         last_used_at: When the key was last used, to the nearest minute. It is not set if the key has never
             been used.
         expires_at: When the key expires. It is not set if the key never expires.
+        roles: The custom roles that the key has in addition to `role`, in alphabetical order.
+        caller_id: The `caller_id` that `access.who_am_i` returns for this key.
     """
 
     key_hash: str
@@ -1478,6 +1480,8 @@ class KeyInfo:
     created_at: datetime | None
     last_used_at: datetime | None
     expires_at: datetime | None
+    roles: list[str]
+    caller_id: str | None
 
 
 def decode_key_info(message: auth_pb2.ApiKey) -> KeyInfo:
@@ -1491,6 +1495,8 @@ def decode_key_info(message: auth_pb2.ApiKey) -> KeyInfo:
         created_at=message.created_at.ToDatetime(UTC) if message.HasField("created_at") else None,
         last_used_at=message.last_used_at.ToDatetime(UTC) if message.HasField("last_used_at") else None,
         expires_at=message.expires_at.ToDatetime(UTC) if message.HasField("expires_at") else None,
+        roles=[item for item in message.roles],
+        caller_id=message.caller_id or None,
     )
 
 
@@ -1646,7 +1652,8 @@ class AuditEntry:
 
     Attributes:
         id: The entry's number. Later entries have higher numbers.
-        namespace: The caller's namespace.
+        namespace: The namespace of the setting or API key that was changed. For other requests, it is the
+            caller's namespace.
         principal: The name of the user or API key that made the request. It is `admin` for the admin
             password, and `anonymous` if authentication was off.
         role: The caller's role.
@@ -1660,9 +1667,17 @@ class AuditEntry:
             about a single object.
         note: The note in which the caller explained the change, if any, truncated to 1,024 characters.
         decision: The decision, if the request was an approval, a rejection or a revision, for example
-            `approved hold_mjx3k2a1_2f5_1 (kind reservation, step "draft", $6)`. It does not include the text of
-            a question, because that text is erased with its job. For a bulk action, this field has the action,
+            `approved hold_mjx3k2a1_2f5_1 (kind reservation, $6)`. It includes neither the question nor the name
+            of its step, because those are erased with their job. For a bulk action, this field has the action,
             the filter and the number of jobs.
+        changes: The settings that the request changed.
+        omitted_changes: The number of further changes that did not fit into the entry.
+        subject_name: A name for the API key, budget or approval policy in `subject`.
+        key_hash_prefix: The first 8 digits of the hash of the API key that made the request, which tell keys
+            with the same name apart.
+        job_ids: The jobs that a bulk action changed, or that it selected if it ran in the background. An
+            entry keeps the oldest 1,000 jobs. You get the first 10 unless you ask for this entry by its `id`.
+        job_count: The number of those jobs, including the ones that `job_ids` leaves out.
     """
 
     id: int
@@ -1677,6 +1692,12 @@ class AuditEntry:
     subject: str | None
     note: str | None
     decision: str | None
+    changes: list[AuditChange]
+    omitted_changes: int
+    subject_name: str | None
+    key_hash_prefix: str | None
+    job_ids: list[str]
+    job_count: int
 
 
 def decode_audit_entry(message: auth_pb2.AuditLog) -> AuditEntry:
@@ -1693,6 +1714,12 @@ def decode_audit_entry(message: auth_pb2.AuditLog) -> AuditEntry:
         subject=message.subject or None,
         note=message.note or None,
         decision=message.decision or None,
+        changes=[decode_audit_change(item) for item in message.changes],
+        omitted_changes=message.omitted_changes,
+        subject_name=message.subject_name or None,
+        key_hash_prefix=message.key_hash_prefix or None,
+        job_ids=[item for item in message.job_ids],
+        job_count=message.job_count,
     )
 
 
@@ -1713,6 +1740,34 @@ def decode_audit_metadata(message: auth_pb2.AuditMetadata) -> AuditMetadata:
     return AuditMetadata(
         duration=message.duration_ms / 1000,
         query=message.query,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class AuditChange:
+    """One setting's old and new value. Secrets and a job's data appear as `(hidden)`, and a URL ends after its
+    host.
+
+    Attributes:
+        field: The name of the setting, for example `daily_usd` or `job.queue`.
+        before: The old value, truncated to 500 characters. It is empty if the setting had no value.
+        after: The new value, truncated to 500 characters. It is empty if the setting was removed.
+        part: The part of the entry's subject that has the setting: a limit's key, a queue's group, or a
+            schedule of a set.
+    """
+
+    field: str
+    before: str
+    after: str
+    part: str | None
+
+
+def decode_audit_change(message: auth_pb2.AuditChange) -> AuditChange:
+    return AuditChange(
+        field=message.field,
+        before=message.before,
+        after=message.after,
+        part=message.part or None,
     )
 
 

@@ -280,6 +280,17 @@ export class AuditEntryReader extends Reader {
   noteEnd = 0;
   decisionStart = 0;
   decisionEnd = 0;
+  changesCount = 0;
+  changesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  changesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  omittedChanges = -0;
+  subjectNameStart = 0;
+  subjectNameEnd = 0;
+  keyHashPrefixStart = 0;
+  keyHashPrefixEnd = 0;
+  jobsStart = 0;
+  jobsEnd = 0;
+  jobCount = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -306,6 +317,15 @@ export class AuditEntryReader extends Reader {
     this.noteEnd = 0;
     this.decisionStart = 0;
     this.decisionEnd = 0;
+    this.changesCount = 0;
+    this.omittedChanges = 0;
+    this.subjectNameStart = 0;
+    this.subjectNameEnd = 0;
+    this.keyHashPrefixStart = 0;
+    this.keyHashPrefixEnd = 0;
+    this.jobsStart = 0;
+    this.jobsEnd = 0;
+    this.jobCount = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -321,6 +341,7 @@ export class AuditEntryReader extends Reader {
           pos = this.pos;
         }
       }
+      if (tag < 128) {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
@@ -514,8 +535,120 @@ export class AuditEntryReader extends Reader {
           this.decisionEnd = pos += n;
           break;
         }
+        case 12: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.changesCount++;
+          if (i === this.changesStart.length) {
+            this.changesStart = grown(this.changesStart);
+            this.changesEnd = grown(this.changesEnd);
+          }
+          this.changesStart[i] = pos;
+          this.changesEnd[i] = pos += n;
+          break;
+        }
+        case 13: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.omittedChanges = b;
+          } else {
+            this.pos = pos;
+            this.omittedChanges = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 14: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.subjectNameEnd !== 0) this.hasUnknown = true;
+          this.subjectNameStart = pos;
+          this.subjectNameEnd = pos += n;
+          break;
+        }
+        case 15: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.keyHashPrefixEnd !== 0) this.hasUnknown = true;
+          this.keyHashPrefixStart = pos;
+          this.keyHashPrefixEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
+      }
+      } else {
+      switch (tag >>> 3) {
+        case 16: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.jobsEnd !== 0) this.hasUnknown = true;
+          this.jobsStart = pos;
+          this.jobsEnd = pos += n;
+          break;
+        }
+        case 17: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.jobCount = b;
+          } else {
+            this.pos = pos;
+            this.jobCount = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
       }
     }
     return this;
@@ -535,6 +668,12 @@ export const AuditEntryTag = {
   subject: 74,
   note: 82,
   decision: 90,
+  changes: 98,
+  omittedChanges: 104,
+  subjectName: 114,
+  keyHashPrefix: 122,
+  jobs: 130,
+  jobCount: 136,
 } as const;
 
 /** What `encodeAuditEntry` writes. What is absent or zero is not written. */
@@ -550,6 +689,12 @@ export interface AuditEntryInit {
   subject?: string | Uint8Array;
   note?: string | Uint8Array;
   decision?: string | Uint8Array;
+  changes?: readonly (string | Uint8Array)[];
+  omittedChanges?: number;
+  subjectName?: string | Uint8Array;
+  keyHashPrefix?: string | Uint8Array;
+  jobs?: string | Uint8Array;
+  jobCount?: number;
 }
 
 /** Writes the fields of corvo.internal.v1.AuditEntry, without a length before them. */
@@ -565,6 +710,12 @@ export function encodeAuditEntry(w: Writer, init: AuditEntryInit): void {
   if (init.subject !== undefined && init.subject.length > 0) putStringOrBytes(w, 74, init.subject);
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 82, init.note);
   if (init.decision !== undefined && init.decision.length > 0) putStringOrBytes(w, 90, init.decision);
+  if (init.changes !== undefined) for (const one of init.changes) putStringOrBytes(w, 98, one);
+  if (init.omittedChanges !== undefined && init.omittedChanges !== 0) putUint32(w, 104, init.omittedChanges);
+  if (init.subjectName !== undefined && init.subjectName.length > 0) putStringOrBytes(w, 114, init.subjectName);
+  if (init.keyHashPrefix !== undefined && init.keyHashPrefix.length > 0) putStringOrBytes(w, 122, init.keyHashPrefix);
+  if (init.jobs !== undefined && init.jobs.length > 0) putStringOrBytes(w, 130, init.jobs);
+  if (init.jobCount !== undefined && init.jobCount !== 0) putUint32(w, 136, init.jobCount);
 }
 
 /** Reads corvo.internal.v1.KeysUsedCommand. */

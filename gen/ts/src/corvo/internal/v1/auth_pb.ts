@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/auth.proto.
  */
 export const file_corvo_internal_v1_auth: GenFile = /*@__PURE__*/
-  fileDesc("Chxjb3J2by9pbnRlcm5hbC92MS9hdXRoLnByb3RvEhFjb3J2by5pbnRlcm5hbC52MSK0AQoNQXBpS2V5Q29tbWFuZBIQCghrZXlfaGFzaBgBIAEoCRIMCgRuYW1lGAIgASgJEhEKCW5hbWVzcGFjZRgDIAEoCRIMCgRyb2xlGAQgASgJEhMKC3F1ZXVlX3Njb3BlGAUgASgJEhAKCGRpc2FibGVkGAYgASgIEh8KDWV4cGlyZXNfYXRfbXMYByABKARCCIq1GAQyAm1zEhIKCnJlcXVlc3RfaWQYbiABKAk6Bpq1GAIIASLaAQoKQXVkaXRFbnRyeRIRCgluYW1lc3BhY2UYASABKAkSEQoJcHJpbmNpcGFsGAIgASgJEgwKBHJvbGUYAyABKAkSDgoGbWV0aG9kGAQgASgJEgwKBHBhdGgYBSABKAkSEwoLc3RhdHVzX2NvZGUYBiABKA0SHQoLZHVyYXRpb25fbXMYByABKA1CCIq1GAQyAm1zEg0KBXF1ZXJ5GAggASgJEg8KB3N1YmplY3QYCSABKAkSDAoEbm90ZRgKIAEoCRIQCghkZWNpc2lvbhgLIAEoCToGmrUYAggBIi0KD0tleXNVc2VkQ29tbWFuZBISCgprZXlfaGFzaGVzGAEgAygJOgaatRgCCAEiKwoRQXV0aFNlY3JldENvbW1hbmQSDgoGc2VjcmV0GAEgASgMOgaatRgCCAEiTgoRRW5kU2Vzc2lvbkNvbW1hbmQSCgoCaWQYASABKAwSHwoNZXhwaXJlc19hdF9tcxgCIAEoBEIIirUYBDICbXMSDAoEdXNlchgDIAEoDEI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options]);
+  fileDesc("Chxjb3J2by9pbnRlcm5hbC92MS9hdXRoLnByb3RvEhFjb3J2by5pbnRlcm5hbC52MSK0AQoNQXBpS2V5Q29tbWFuZBIQCghrZXlfaGFzaBgBIAEoCRIMCgRuYW1lGAIgASgJEhEKCW5hbWVzcGFjZRgDIAEoCRIMCgRyb2xlGAQgASgJEhMKC3F1ZXVlX3Njb3BlGAUgASgJEhAKCGRpc2FibGVkGAYgASgIEh8KDWV4cGlyZXNfYXRfbXMYByABKARCCIq1GAQyAm1zEhIKCnJlcXVlc3RfaWQYbiABKAk6Bpq1GAIIASLUAgoKQXVkaXRFbnRyeRIRCgluYW1lc3BhY2UYASABKAkSEQoJcHJpbmNpcGFsGAIgASgJEgwKBHJvbGUYAyABKAkSDgoGbWV0aG9kGAQgASgJEgwKBHBhdGgYBSABKAkSEwoLc3RhdHVzX2NvZGUYBiABKA0SHQoLZHVyYXRpb25fbXMYByABKA1CCIq1GAQyAm1zEg0KBXF1ZXJ5GAggASgJEg8KB3N1YmplY3QYCSABKAkSDAoEbm90ZRgKIAEoCRIQCghkZWNpc2lvbhgLIAEoCRIPCgdjaGFuZ2VzGAwgAygMEhcKD29taXR0ZWRfY2hhbmdlcxgNIAEoDRIUCgxzdWJqZWN0X25hbWUYDiABKAkSFwoPa2V5X2hhc2hfcHJlZml4GA8gASgJEgwKBGpvYnMYECABKAwSEQoJam9iX2NvdW50GBEgASgNOgaatRgCCAEiLQoPS2V5c1VzZWRDb21tYW5kEhIKCmtleV9oYXNoZXMYASADKAk6Bpq1GAIIASIrChFBdXRoU2VjcmV0Q29tbWFuZBIOCgZzZWNyZXQYASABKAw6Bpq1GAIIASJOChFFbmRTZXNzaW9uQ29tbWFuZBIKCgJpZBgBIAEoDBIfCg1leHBpcmVzX2F0X21zGAIgASgEQgiKtRgEMgJtcxIMCgR1c2VyGAMgASgMQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
 
 /**
  * An API key without its secret text: body of VERB_SET_API_KEY, and text of the entity.
@@ -92,7 +92,7 @@ export const ApiKeyCommandSchema: GenMessage<ApiKeyCommand> = /*@__PURE__*/
  */
 export type AuditEntry = Message<"corvo.internal.v1.AuditEntry"> & {
   /**
-   * Namespace of the caller.
+   * Namespace of what was changed, or else of the caller.
    *
    * @generated from field: string namespace = 1;
    */
@@ -167,6 +167,49 @@ export type AuditEntry = Message<"corvo.internal.v1.AuditEntry"> & {
    * @generated from field: string decision = 11;
    */
   decision: string;
+
+  /**
+   * The settings that were changed, each an encoded `corvo.v1.AuditChange`. The engine does not read this field or the
+   * following ones when it applies a command, so they need no engine level.
+   *
+   * @generated from field: repeated bytes changes = 12;
+   */
+  changes: Uint8Array[];
+
+  /**
+   * The number of changes that did not fit.
+   *
+   * @generated from field: uint32 omitted_changes = 13;
+   */
+  omittedChanges: number;
+
+  /**
+   * The name of the subject, if that is a hash or an ID.
+   *
+   * @generated from field: string subject_name = 14;
+   */
+  subjectName: string;
+
+  /**
+   * The start of the hash of the caller's key.
+   *
+   * @generated from field: string key_hash_prefix = 15;
+   */
+  keyHashPrefix: string;
+
+  /**
+   * The first jobs of a bulk action, as `packBulkBlock` writes them.
+   *
+   * @generated from field: bytes jobs = 16;
+   */
+  jobs: Uint8Array;
+
+  /**
+   * The number of all its jobs.
+   *
+   * @generated from field: uint32 job_count = 17;
+   */
+  jobCount: number;
 };
 
 /**
