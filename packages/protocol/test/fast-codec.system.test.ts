@@ -4,11 +4,13 @@ import { create, type DescMessage, getExtension, toBinary } from "@bufbuild/prot
 import { MessageOptionsSchema } from "@bufbuild/protobuf/wkt";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { message as messageRules } from "@corvo/gen/corvo/options/v1/options_pb.js";
+import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { describe, expect, test } from "vitest";
 import { proving, requestedSeed, scaled } from "../../../tools/scale.js";
 import { forEachSeed } from "../../../tools/seeded.js";
 import { esDecode, fastDecode } from "./fast-codec/decode.js";
-import { fastMessages, files } from "./fast-codec/messages.js";
+import { fastMessages, files, hasWriter } from "./fast-codec/messages.js";
 import { factsOf } from "./fast-codec/oracle.js";
 import { Dice } from "./fast-codec/random.js";
 import { delimited, init, mutated, soup, tag, varint } from "./fast-codec/soup.js";
@@ -78,12 +80,31 @@ function sorted(value: unknown): unknown {
 }
 
 describe(`fast codec and protobuf-es, ${messages.length} messages`, () => {
-  test("there is code for every message that asked for it", () => {
+  test("there is a writer for every message that asked for it", () => {
     const asking = files
       .flatMap((file) => file.messages)
       .filter((desc) => getExtension(desc.proto.options ?? create(MessageOptionsSchema), messageRules)?.fast);
     expect(asking.length).toBeGreaterThan(40);
-    for (const desc of asking) expect(fastMessages.has(desc.typeName), desc.typeName).toBe(true);
+    for (const desc of asking) expect(hasWriter(desc), desc.typeName).toBe(true);
+    expect(messages.length).toBeGreaterThan(40);
+  });
+
+  test("the accessors return what protobuf-es decodes", () => {
+    const chain = { steps: [{ queue: "first" }, { queue: "second" }] };
+    const fields = { queue: "\ufeffmäil", dependsOn: ["a", ""], agent: { maxIterations: 3 }, chain };
+    const bytes = toBinary(EnqueueRequestSchema, create(EnqueueRequestSchema, fields));
+    const r = new EnqueueRequestReader().read(Uint8Array.of(0, ...bytes, 0), 1, bytes.length + 1);
+    expect(r).toMatchObject(fields);
+    expect(r.encoded).toEqual(bytes);
+    expect([r.hasQueue, r.hasUniqueKey, r.uniqueKey]).toEqual([true, false, ""]);
+    expect([r.hasFlow, r.flow.limits]).toEqual([false, []]);
+    expect(r.chain.stepsAt(1).queue).toBe("second");
+    expect(r.dependsOnBytes).toEqual([Uint8Array.of(97), Uint8Array.of()]);
+  });
+
+  test("the bytes of a text stay as they are, even if they are not UTF-8", () => {
+    const r = new EnqueueRequestReader().read(Uint8Array.from([...tag(1, 2), ...delimited([0xff])]));
+    expect([r.queue, r.queueBytes]).toEqual(["\ufffd", Uint8Array.of(0xff)]);
   });
 
   test("every wire type for every field number, whole and cut short", () => {

@@ -1,11 +1,12 @@
-// A buf plugin that generates readers and writers that create no objects. It covers every message with `option
-// (corvo.options.v1.message) = {fast: true}`, and the messages inside it. Use the option only for messages that are
-// read or written once for every job. runtime.ts explains how to use the generated code.
+// A buf plugin that generates readers and writers that create no objects. Every message with `option
+// (corvo.options.v1.message) = {fast: true}` gets a writer, and those in read-messages.ts get a reader. So do the
+// messages inside them. runtime.ts explains how to use the generated code.
 
 import { readFileSync } from "node:fs";
 import { getExtension, hasExtension, ScalarType } from "@bufbuild/protobuf";
 import { createEcmaScriptPlugin, runNodeJs } from "@bufbuild/protoplugin";
 import { printEncoder } from "./encoder.mjs";
+import { withReaders } from "./read-messages.ts";
 import { printReader } from "./reader.mjs";
 
 const runtimePath = "corvo/fast/runtime";
@@ -19,6 +20,7 @@ function generateTs(schema) {
   runtime.print(`// @generated from tools/protogen/fast/runtime.ts. Do not edit.`);
   runtime.print(readFileSync(new URL("./runtime.ts", import.meta.url), "utf8").trimEnd());
 
+  const readMessages = withReaders(messages);
   const files = new Map();
   for (const message of messages) {
     const list = files.get(message.file) ?? [];
@@ -34,7 +36,7 @@ function generateTs(schema) {
       other: importer(f),
     };
     for (const message of list) {
-      printReader(context, message);
+      if (readMessages.has(message)) printReader(context, message);
       printEncoder(context, message);
     }
   }

@@ -1,12 +1,15 @@
 // Prints the reader class for one message. The reader stores numbers in its properties and strings as byte ranges.
 
 import { ScalarType } from "@bufbuild/protobuf";
+import { accessorsOf } from "./accessors.ts";
 import { capital, className, is64, isOptional, isText, wire, wireType } from "./names.mjs";
 
 const taken = new Set([
   "buf",
   "start",
   "end",
+  "encoded",
+  "encodedLength",
   "pos",
   "lo",
   "hi",
@@ -23,11 +26,19 @@ const taken = new Set([
   "mapValueEnd",
 ]);
 
-export function printReader({ f, runtime }, message) {
-  const fields = message.fields.map((field) => ({ field, members: readerProperties(field) }));
+export function printReader({ f, runtime, other }, message) {
+  const readerOf = (nested) => {
+    const name = `${className(nested)}Reader`;
+    return nested.file === message.file ? name : other(nested, name);
+  };
+  const fields = message.fields.map((field) => ({
+    field,
+    members: readerProperties(field, runtime),
+    accessors: accessorsOf(field, { runtime, readerOf }),
+  }));
   const seen = new Set(taken);
-  for (const { field, members: list } of fields) {
-    for (const { name } of list) {
+  for (const { field, members: list, accessors } of fields) {
+    for (const { name } of [...list, ...accessors]) {
       if (seen.has(name))
         throw new Error(`${message.typeName}.${field.name}: the reader would have two members called ${name}`);
       seen.add(name);
@@ -72,6 +83,8 @@ export function printReader({ f, runtime }, message) {
   f.print("    }");
   f.print("    return this;");
   f.print("  }");
+  for (const { name, takesIndex, type, value } of fields.flatMap(({ accessors }) => accessors))
+    f.print(takesIndex ? `  ${name}(index: number): ` : `  get ${name}(): `, type, " { return ", value, "; }");
   f.print("}");
 }
 
@@ -81,13 +94,13 @@ function numbersOf(message) {
 }
 
 /** Returns the reader's properties for a field. An initial value of -0 makes V8 store a double from the start. */
-function readerProperties(field) {
+function readerProperties(field, runtime) {
   const name = field.localName;
   const range = [
     { name: `${name}Start`, first: "0", reset: "0" },
     { name: `${name}End`, first: "0", reset: "0" },
   ];
-  const array = (one) => ({ name: one, type: "Int32Array<ArrayBuffer>", first: "new Int32Array(8)" });
+  const array = (one) => ({ name: one, type: "Int32Array<ArrayBuffer>", first: runtime("noItems") });
   const count = { name: `${name}Count`, first: "0", reset: "0" };
   const has = { name: `has${capital(name)}`, first: "false", reset: "false" };
   switch (field.fieldKind) {

@@ -1,7 +1,17 @@
 /**
  * Runtime of the fast codec: protobuf without objects.
  *
- * Reading. `new XReader().read(buf, start, end)` parses one message X. Readers are reusable. Nothing is copied:
+ * Reading. `new XReader().read(buf, start, end)` parses one message X. Readers are reusable, and copy nothing, so a
+ * reader is valid only while its buffer is unchanged. Read a field through its accessors:
+ * - string field `foo`: the text in `foo`, a view of its bytes in `fooBytes`, and `hasFoo`, which is false for an empty
+ *   field unless the field is optional. Use the bytes for keys, because decoding replaces invalid UTF-8.
+ * - bytes field `foo`: the same, but the text is in `fooText`.
+ * - message field `foo`: a new reader in `foo`, which is empty if the field is absent, `fooBytes` and `hasFoo`.
+ * - repeated field `foo`: arrays under the same names, and `fooCount`. `fooAt(i)` reads one of several messages.
+ * - map field: no accessors.
+ * - a field that is named `start` or `end` is in `startField` or `endField`.
+ *
+ * An accessor does its work each time. Code that runs for every plain job uses the stored properties instead:
  * - string, bytes and message field `foo`: range `[fooStart, fooEnd)` of `buf`. Absent: both 0. Present but empty:
  *   equal, not 0.
  * - message field `foo` also: `hasFoo`. Its content is not parsed; read the range with the reader of its type.
@@ -38,6 +48,31 @@ export class WireError extends Error {
 }
 
 const nothing = new Uint8Array(0);
+/** The array of every repeated field until it gets an item, which makes a new reader cheap. */
+export const noItems = /* @__PURE__ */ new Int32Array(0);
+/** A leading byte order mark is kept, because it can be part of a name. */
+const decoder = /* @__PURE__ */ new TextDecoder("utf-8", { ignoreBOM: true });
+
+export function bytesAt(buf: Uint8Array, start: number, end: number): Uint8Array {
+  return buf.subarray(start, end);
+}
+
+export function textAt(buf: Uint8Array, start: number, end: number): string {
+  return start === end ? "" : decoder.decode(buf.subarray(start, end));
+}
+
+/** Converts each item of a repeated field. */
+export function mapRanges<T>(
+  buf: Uint8Array,
+  starts: Int32Array,
+  ends: Int32Array,
+  count: number,
+  convert: (buf: Uint8Array, start: number, end: number) => T,
+): T[] {
+  const items: T[] = [];
+  for (let i = 0; i < count; i++) items.push(convert(buf, starts[i], ends[i]));
+  return items;
+}
 
 /** The base class of all generated readers. */
 export abstract class Reader {
@@ -61,6 +96,15 @@ export abstract class Reader {
   protected mapKeyEnd = 0;
   protected mapValueStart = 0;
   protected mapValueEnd = 0;
+
+  /** A view of the whole message. */
+  get encoded(): Uint8Array {
+    return this.buf.subarray(this.start, this.end);
+  }
+
+  get encodedLength(): number {
+    return this.end - this.start;
+  }
 
   /** Reads the varint at `pos`, and returns its low 32 bits as an unsigned number. */
   protected varint32(): number {
@@ -214,9 +258,9 @@ export function truncated(pos: number): never {
   throw new WireError(pos, "truncated field");
 }
 
-/** Returns a copy of an array that is twice as long. */
+/** Returns a copy of an array that has room for more items. */
 export function grown(array: Int32Array): Int32Array<ArrayBuffer> {
-  const bigger = new Int32Array(array.length * 2);
+  const bigger = new Int32Array(Math.max(8, array.length * 2));
   bigger.set(array);
   return bigger;
 }
@@ -366,7 +410,7 @@ export function putRange(w: Writer, tag: number, source: Uint8Array, start: numb
 }
 
 /** Writes bytes without a tag or a length. */
-export function putRaw(w: Writer, source: Uint8Array, start: number, end: number): void {
+export function putRaw(w: Writer, source: Uint8Array, start = 0, end = source.length): void {
   w.ensure(end - start);
   const buf = w.buf;
   let pos = w.pos;

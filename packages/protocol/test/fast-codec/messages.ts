@@ -37,7 +37,11 @@ const sources: [DescFile, Exports][] = [
 ];
 export const files = sources.map(([file]) => file);
 
-/** All messages with generated fast code, by type name, with their nested messages. */
+export function hasWriter(desc: DescMessage): boolean {
+  return sources.some(([file, code]) => file === desc.file && `encode${desc.name}` in code);
+}
+
+/** All messages with a reader, by type name, with their nested messages. */
 export const fastMessages = new Map<string, FastMessage>();
 for (const [file, code] of sources) for (const desc of file.messages) add(desc, code);
 

@@ -5,14 +5,14 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, endMessage, grown, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../fast/runtime.js";
+import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../fast/runtime.js";
 
 
 /** Reads corvo.v1.Flow. */
 export class FlowReader extends Reader {
   limitsCount = 0;
-  limitsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  limitsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  limitsStart: Int32Array<ArrayBuffer> = noItems;
+  limitsEnd: Int32Array<ArrayBuffer> = noItems;
   groupStart = 0;
   groupEnd = 0;
   sequenceStart = 0;
@@ -110,6 +110,14 @@ export class FlowReader extends Reader {
     }
     return this;
   }
+  get limitsBytes(): Uint8Array[] { return mapRanges(this.buf, this.limitsStart, this.limitsEnd, this.limitsCount, bytesAt); }
+  get limits(): LimitUseReader[] { return mapRanges(this.buf, this.limitsStart, this.limitsEnd, this.limitsCount, (buf, start, end) => new LimitUseReader().read(buf, start, end)); }
+  limitsAt(index: number): LimitUseReader { return new LimitUseReader().read(this.buf, this.limitsStart[index], this.limitsEnd[index]); }
+  get groupBytes(): Uint8Array { return bytesAt(this.buf, this.groupStart, this.groupEnd); }
+  get group(): string { return textAt(this.buf, this.groupStart, this.groupEnd); }
+  get hasGroup(): boolean { return this.groupEnd > this.groupStart; }
+  get sequenceBytes(): Uint8Array { return bytesAt(this.buf, this.sequenceStart, this.sequenceEnd); }
+  get sequence(): SequenceReader { return new SequenceReader().read(this.buf, this.sequenceStart, this.sequenceEnd); }
 }
 
 /** Tags of corvo.v1.Flow for the put functions. */
@@ -239,6 +247,12 @@ export class LimitUseReader extends Reader {
     }
     return this;
   }
+  get nameBytes(): Uint8Array { return bytesAt(this.buf, this.nameStart, this.nameEnd); }
+  get name(): string { return textAt(this.buf, this.nameStart, this.nameEnd); }
+  get hasName(): boolean { return this.nameEnd > this.nameStart; }
+  get keyBytes(): Uint8Array { return bytesAt(this.buf, this.keyStart, this.keyEnd); }
+  get key(): string { return textAt(this.buf, this.keyStart, this.keyEnd); }
+  get hasKey(): boolean { return this.keyEnd > this.keyStart; }
 }
 
 /** Tags of corvo.v1.LimitUse for the put functions. */
@@ -391,6 +405,9 @@ export class SequenceReader extends Reader {
     }
     return this;
   }
+  get keyBytes(): Uint8Array { return bytesAt(this.buf, this.keyStart, this.keyEnd); }
+  get key(): string { return textAt(this.buf, this.keyStart, this.keyEnd); }
+  get hasKey(): boolean { return this.keyEnd > this.keyStart; }
 }
 
 /** Tags of corvo.v1.Sequence for the put functions. */
@@ -517,6 +534,9 @@ export class LimitReportReader extends Reader {
     }
     return this;
   }
+  get nameBytes(): Uint8Array { return bytesAt(this.buf, this.nameStart, this.nameEnd); }
+  get name(): string { return textAt(this.buf, this.nameStart, this.nameEnd); }
+  get hasName(): boolean { return this.nameEnd > this.nameStart; }
 }
 
 /** Tags of corvo.v1.LimitReport for the put functions. */

@@ -5,9 +5,9 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, endMessage, grown, putBool, putInt32, putStringOrBytes, putUint32, Reader, truncated } from "../fast/runtime.js";
+import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, putBool, putInt32, putStringOrBytes, putUint32, Reader, textAt, truncated } from "../fast/runtime.js";
 import type { TimestampInit } from "../../google/protobuf/timestamp_fast.js";
-import { encodeTimestamp } from "../../google/protobuf/timestamp_fast.js";
+import { encodeTimestamp, TimestampReader } from "../../google/protobuf/timestamp_fast.js";
 
 
 /** Reads corvo.v1.RetryJobRequest. */
@@ -18,8 +18,8 @@ export class RetryJobRequestReader extends Reader {
   requestIdEnd = 0;
   validateOnly = false;
   ifStateCount = 0;
-  ifStateStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  ifStateEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  ifStateStart: Int32Array<ArrayBuffer> = noItems;
+  ifStateEnd: Int32Array<ArrayBuffer> = noItems;
   asNew = false;
   fromStepStart = 0;
   fromStepEnd = 0;
@@ -218,6 +218,19 @@ export class RetryJobRequestReader extends Reader {
     }
     return this;
   }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
+  get ifStateBytes(): Uint8Array[] { return mapRanges(this.buf, this.ifStateStart, this.ifStateEnd, this.ifStateCount, bytesAt); }
+  get ifState(): string[] { return mapRanges(this.buf, this.ifStateStart, this.ifStateEnd, this.ifStateCount, textAt); }
+  get fromStepBytes(): Uint8Array { return bytesAt(this.buf, this.fromStepStart, this.fromStepEnd); }
+  get fromStep(): string { return textAt(this.buf, this.fromStepStart, this.fromStepEnd); }
+  get hasFromStep(): boolean { return this.fromStepEnd > this.fromStepStart; }
+  get seenBytes(): Uint8Array { return bytesAt(this.buf, this.seenStart, this.seenEnd); }
+  get seen(): SeenJobReader { return new SeenJobReader().read(this.buf, this.seenStart, this.seenEnd); }
 }
 
 /** Tags of corvo.v1.RetryJobRequest for the put functions. */
@@ -261,103 +274,6 @@ export function encodeRetryJobRequest(w: Writer, init: RetryJobRequestInit): voi
   }
 }
 
-/** Reads corvo.v1.RetryJobResponse. */
-export class RetryJobResponseReader extends Reader {
-  statusStart = 0;
-  statusEnd = 0;
-  holdReasonStart = 0;
-  holdReasonEnd = 0;
-  newJobIdStart = 0;
-  newJobIdEnd = 0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.statusStart = 0;
-    this.statusEnd = 0;
-    this.holdReasonStart = 0;
-    this.holdReasonEnd = 0;
-    this.newJobIdStart = 0;
-    this.newJobIdEnd = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.statusEnd !== 0) this.hasUnknown = true;
-          this.statusStart = pos;
-          this.statusEnd = pos += n;
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.holdReasonEnd !== 0) this.hasUnknown = true;
-          this.holdReasonStart = pos;
-          this.holdReasonEnd = pos += n;
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.newJobIdEnd !== 0) this.hasUnknown = true;
-          this.newJobIdStart = pos;
-          this.newJobIdEnd = pos += n;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
-}
-
 /** Tags of corvo.v1.RetryJobResponse for the put functions. */
 export const RetryJobResponseTag = {
   status: 10,
@@ -391,8 +307,8 @@ export class CancelJobRequestReader extends Reader {
   force = false;
   undoAnyway = false;
   ifStateCount = 0;
-  ifStateStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  ifStateEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  ifStateStart: Int32Array<ArrayBuffer> = noItems;
+  ifStateEnd: Int32Array<ArrayBuffer> = noItems;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -562,6 +478,17 @@ export class CancelJobRequestReader extends Reader {
     }
     return this;
   }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
+  get noteBytes(): Uint8Array { return bytesAt(this.buf, this.noteStart, this.noteEnd); }
+  get note(): string { return textAt(this.buf, this.noteStart, this.noteEnd); }
+  get hasNote(): boolean { return this.noteEnd > this.noteStart; }
+  get ifStateBytes(): Uint8Array[] { return mapRanges(this.buf, this.ifStateStart, this.ifStateEnd, this.ifStateCount, bytesAt); }
+  get ifState(): string[] { return mapRanges(this.buf, this.ifStateStart, this.ifStateEnd, this.ifStateCount, textAt); }
 }
 
 /** Tags of corvo.v1.CancelJobRequest for the put functions. */
@@ -740,6 +667,18 @@ export class ApproveJobRequestReader extends Reader {
     }
     return this;
   }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
+  get noteBytes(): Uint8Array { return bytesAt(this.buf, this.noteStart, this.noteEnd); }
+  get note(): string { return textAt(this.buf, this.noteStart, this.noteEnd); }
+  get hasNote(): boolean { return this.noteEnd > this.noteStart; }
+  get holdIdBytes(): Uint8Array { return bytesAt(this.buf, this.holdIdStart, this.holdIdEnd); }
+  get holdId(): string { return textAt(this.buf, this.holdIdStart, this.holdIdEnd); }
+  get hasHoldId(): boolean { return this.holdIdEnd > this.holdIdStart; }
 }
 
 /** Tags of corvo.v1.ApproveJobRequest for the put functions. */
@@ -974,6 +913,24 @@ export class RejectJobRequestReader extends Reader {
     }
     return this;
   }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
+  get payloadJsonBytes(): Uint8Array { return bytesAt(this.buf, this.payloadJsonStart, this.payloadJsonEnd); }
+  get payloadJson(): string { return textAt(this.buf, this.payloadJsonStart, this.payloadJsonEnd); }
+  get hasPayloadJson(): boolean { return this.payloadJsonEnd > this.payloadJsonStart; }
+  get checkpointJsonBytes(): Uint8Array { return bytesAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get checkpointJson(): string { return textAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get hasCheckpointJson(): boolean { return this.checkpointJsonEnd > this.checkpointJsonStart; }
+  get noteBytes(): Uint8Array { return bytesAt(this.buf, this.noteStart, this.noteEnd); }
+  get note(): string { return textAt(this.buf, this.noteStart, this.noteEnd); }
+  get hasNote(): boolean { return this.noteEnd > this.noteStart; }
+  get holdIdBytes(): Uint8Array { return bytesAt(this.buf, this.holdIdStart, this.holdIdEnd); }
+  get holdId(): string { return textAt(this.buf, this.holdIdStart, this.holdIdEnd); }
+  get hasHoldId(): boolean { return this.holdIdEnd > this.holdIdStart; }
 }
 
 /** Tags of corvo.v1.RejectJobRequest for the put functions. */
@@ -1158,6 +1115,17 @@ export class MoveJobRequestReader extends Reader {
     }
     return this;
   }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get queueBytes(): Uint8Array { return bytesAt(this.buf, this.queueStart, this.queueEnd); }
+  get queue(): string { return textAt(this.buf, this.queueStart, this.queueEnd); }
+  get hasQueue(): boolean { return this.queueEnd > this.queueStart; }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
+  get seenBytes(): Uint8Array { return bytesAt(this.buf, this.seenStart, this.seenEnd); }
+  get seen(): SeenJobReader { return new SeenJobReader().read(this.buf, this.seenStart, this.seenEnd); }
 }
 
 /** Tags of corvo.v1.MoveJobRequest for the put functions. */
@@ -1201,8 +1169,8 @@ export class DeleteJobRequestReader extends Reader {
   validateOnly = false;
   force = false;
   ifStateCount = 0;
-  ifStateStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  ifStateEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  ifStateStart: Int32Array<ArrayBuffer> = noItems;
+  ifStateEnd: Int32Array<ArrayBuffer> = noItems;
   seenStart = 0;
   seenEnd = 0;
   hasSeen = false;
@@ -1360,6 +1328,16 @@ export class DeleteJobRequestReader extends Reader {
     }
     return this;
   }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
+  get ifStateBytes(): Uint8Array[] { return mapRanges(this.buf, this.ifStateStart, this.ifStateEnd, this.ifStateCount, bytesAt); }
+  get ifState(): string[] { return mapRanges(this.buf, this.ifStateStart, this.ifStateEnd, this.ifStateCount, textAt); }
+  get seenBytes(): Uint8Array { return bytesAt(this.buf, this.seenStart, this.seenEnd); }
+  get seen(): SeenJobReader { return new SeenJobReader().read(this.buf, this.seenStart, this.seenEnd); }
 }
 
 /** Tags of corvo.v1.DeleteJobRequest for the put functions. */
@@ -1518,6 +1496,15 @@ export class ChangeJobPriorityRequestReader extends Reader {
     }
     return this;
   }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get priorityBytes(): Uint8Array { return bytesAt(this.buf, this.priorityStart, this.priorityEnd); }
+  get priority(): string { return textAt(this.buf, this.priorityStart, this.priorityEnd); }
+  get hasPriority(): boolean { return this.priorityEnd > this.priorityStart; }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
 }
 
 /** Tags of corvo.v1.ChangeJobPriorityRequest for the put functions. */
@@ -1727,6 +1714,20 @@ export class SeenJobReader extends Reader {
     }
     return this;
   }
+  get idBytes(): Uint8Array { return bytesAt(this.buf, this.idStart, this.idEnd); }
+  get id(): string { return textAt(this.buf, this.idStart, this.idEnd); }
+  get hasId(): boolean { return this.idEnd > this.idStart; }
+  get stateBytes(): Uint8Array { return bytesAt(this.buf, this.stateStart, this.stateEnd); }
+  get state(): string { return textAt(this.buf, this.stateStart, this.stateEnd); }
+  get hasState(): boolean { return this.stateEnd > this.stateStart; }
+  get queueBytes(): Uint8Array { return bytesAt(this.buf, this.queueStart, this.queueEnd); }
+  get queue(): string { return textAt(this.buf, this.queueStart, this.queueEnd); }
+  get hasQueue(): boolean { return this.queueEnd > this.queueStart; }
+  get startedAtBytes(): Uint8Array { return bytesAt(this.buf, this.startedAtStart, this.startedAtEnd); }
+  get startedAt(): TimestampReader { return new TimestampReader().read(this.buf, this.startedAtStart, this.startedAtEnd); }
+  get holdIdBytes(): Uint8Array { return bytesAt(this.buf, this.holdIdStart, this.holdIdEnd); }
+  get holdId(): string { return textAt(this.buf, this.holdIdStart, this.holdIdEnd); }
+  get hasHoldId(): boolean { return this.holdIdEnd > this.holdIdStart; }
 }
 
 /** Tags of corvo.v1.SeenJob for the put functions. */

@@ -5,9 +5,9 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, endMessage, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, Reader, shortVarint, truncated } from "../fast/runtime.js";
+import { beginMessage, bytesAt, endMessage, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, Reader, textAt, truncated } from "../fast/runtime.js";
 import type { EnqueueRequestInit } from "./worker_fast.js";
-import { encodeEnqueueRequest } from "./worker_fast.js";
+import { encodeEnqueueRequest, EnqueueRequestReader } from "./worker_fast.js";
 
 
 /** Reads corvo.v1.PutScheduleRequest. */
@@ -343,6 +343,35 @@ export class PutScheduleRequestReader extends Reader {
     }
     return this;
   }
+  get nameBytes(): Uint8Array { return bytesAt(this.buf, this.nameStart, this.nameEnd); }
+  get name(): string { return textAt(this.buf, this.nameStart, this.nameEnd); }
+  get hasName(): boolean { return this.nameEnd > this.nameStart; }
+  get cronBytes(): Uint8Array { return bytesAt(this.buf, this.cronStart, this.cronEnd); }
+  get cron(): string { return textAt(this.buf, this.cronStart, this.cronEnd); }
+  get hasCron(): boolean { return this.cronEnd > this.cronStart; }
+  get timezoneBytes(): Uint8Array { return bytesAt(this.buf, this.timezoneStart, this.timezoneEnd); }
+  get timezone(): string { return textAt(this.buf, this.timezoneStart, this.timezoneEnd); }
+  get hasTimezone(): boolean { return this.timezoneEnd > this.timezoneStart; }
+  get jobBytes(): Uint8Array { return bytesAt(this.buf, this.jobStart, this.jobEnd); }
+  get job(): EnqueueRequestReader { return new EnqueueRequestReader().read(this.buf, this.jobStart, this.jobEnd); }
+  get jitterBytes(): Uint8Array { return bytesAt(this.buf, this.jitterStart, this.jitterEnd); }
+  get jitter(): string { return textAt(this.buf, this.jitterStart, this.jitterEnd); }
+  get hasJitter(): boolean { return this.jitterEnd > this.jitterStart; }
+  get descriptionBytes(): Uint8Array { return bytesAt(this.buf, this.descriptionStart, this.descriptionEnd); }
+  get description(): string { return textAt(this.buf, this.descriptionStart, this.descriptionEnd); }
+  get hasDescription(): boolean { return this.descriptionEnd > this.descriptionStart; }
+  get setBytes(): Uint8Array { return bytesAt(this.buf, this.setStart, this.setEnd); }
+  get set(): string { return textAt(this.buf, this.setStart, this.setEnd); }
+  get hasSet(): boolean { return this.setEnd > this.setStart; }
+  get principalBytes(): Uint8Array { return bytesAt(this.buf, this.principalStart, this.principalEnd); }
+  get principal(): string { return textAt(this.buf, this.principalStart, this.principalEnd); }
+  get hasPrincipal(): boolean { return this.principalEnd > this.principalStart; }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
+  get expectedVersionBytes(): Uint8Array { return bytesAt(this.buf, this.expectedVersionStart, this.expectedVersionEnd); }
+  get expectedVersion(): string { return textAt(this.buf, this.expectedVersionStart, this.expectedVersionEnd); }
+  get hasExpectedVersion(): boolean { return this.expectedVersionEnd > this.expectedVersionStart; }
 }
 
 /** Tags of corvo.v1.PutScheduleRequest for the put functions. */
@@ -404,107 +433,6 @@ export function encodePutScheduleRequest(w: Writer, init: PutScheduleRequestInit
   if (init.expectedVersion !== undefined && init.expectedVersion.length > 0) putStringOrBytes(w, 2202, init.expectedVersion);
 }
 
-/** Reads corvo.v1.PauseScheduleRequest. */
-export class PauseScheduleRequestReader extends Reader {
-  nameStart = 0;
-  nameEnd = 0;
-  requestIdStart = 0;
-  requestIdEnd = 0;
-  validateOnly = false;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.nameStart = 0;
-    this.nameEnd = 0;
-    this.requestIdStart = 0;
-    this.requestIdEnd = 0;
-    this.validateOnly = false;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      if (tag < 128) {
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.nameEnd !== 0) this.hasUnknown = true;
-          this.nameStart = pos;
-          this.nameEnd = pos += n;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      } else {
-      switch (tag >>> 3) {
-        case 110: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.requestIdEnd !== 0) this.hasUnknown = true;
-          this.requestIdStart = pos;
-          this.requestIdEnd = pos += n;
-          break;
-        }
-        case 190: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.validateOnly = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.validateOnly = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      }
-    }
-    return this;
-  }
-}
-
 /** Tags of corvo.v1.PauseScheduleRequest for the put functions. */
 export const PauseScheduleRequestTag = {
   name: 10,
@@ -526,107 +454,6 @@ export function encodePauseScheduleRequest(w: Writer, init: PauseScheduleRequest
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
-/** Reads corvo.v1.RunScheduleRequest. */
-export class RunScheduleRequestReader extends Reader {
-  nameStart = 0;
-  nameEnd = 0;
-  requestIdStart = 0;
-  requestIdEnd = 0;
-  validateOnly = false;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.nameStart = 0;
-    this.nameEnd = 0;
-    this.requestIdStart = 0;
-    this.requestIdEnd = 0;
-    this.validateOnly = false;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      if (tag < 128) {
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.nameEnd !== 0) this.hasUnknown = true;
-          this.nameStart = pos;
-          this.nameEnd = pos += n;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      } else {
-      switch (tag >>> 3) {
-        case 110: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.requestIdEnd !== 0) this.hasUnknown = true;
-          this.requestIdStart = pos;
-          this.requestIdEnd = pos += n;
-          break;
-        }
-        case 190: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.validateOnly = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.validateOnly = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      }
-    }
-    return this;
-  }
-}
-
 /** Tags of corvo.v1.RunScheduleRequest for the put functions. */
 export const RunScheduleRequestTag = {
   name: 10,
@@ -646,128 +473,6 @@ export function encodeRunScheduleRequest(w: Writer, init: RunScheduleRequestInit
   if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 10, init.name);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
-}
-
-/** Reads corvo.v1.RunScheduleResponse. */
-export class RunScheduleResponseReader extends Reader {
-  jobIdStart = 0;
-  jobIdEnd = 0;
-  duplicate = false;
-  merged = false;
-  logIndex = -0;
-  logIndexLo = -0;
-  logIndexHi = -0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.jobIdStart = 0;
-    this.jobIdEnd = 0;
-    this.duplicate = false;
-    this.merged = false;
-    this.logIndex = 0;
-    this.logIndexLo = 0;
-    this.logIndexHi = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      if (tag < 128) {
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.jobIdEnd !== 0) this.hasUnknown = true;
-          this.jobIdStart = pos;
-          this.jobIdEnd = pos += n;
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.duplicate = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.duplicate = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2) !== 0) this.hasUnknown = true;
-          seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.merged = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.merged = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      } else {
-      switch (tag >>> 3) {
-        case 192: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.logIndex = this.logIndexLo = short >> 2;
-            this.logIndexHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.logIndex = this.hi * 4294967296 + this.lo;
-            this.logIndexLo = this.lo;
-            this.logIndexHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      }
-    }
-    return this;
-  }
 }
 
 /** Tags of corvo.v1.RunScheduleResponse for the put functions. */

@@ -5,13 +5,13 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, doubleAt, endMessage, grown, putBool, putDouble, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../fast/runtime.js";
+import { beginMessage, bytesAt, doubleAt, endMessage, grown, mapRanges, noItems, putBool, putDouble, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../fast/runtime.js";
 import type { TimestampInit } from "../../google/protobuf/timestamp_fast.js";
-import { encodeTimestamp } from "../../google/protobuf/timestamp_fast.js";
+import { encodeTimestamp, TimestampReader } from "../../google/protobuf/timestamp_fast.js";
 import type { EnqueueRequestInit, FrameErrorInit, UsageReportInit } from "./worker_fast.js";
-import { encodeEnqueueRequest, encodeFrameError, encodeUsageReport } from "./worker_fast.js";
+import { encodeEnqueueRequest, encodeFrameError, encodeUsageReport, EnqueueRequestReader, FrameErrorReader, UsageReportReader } from "./worker_fast.js";
 import type { LimitReportInit } from "./flow_fast.js";
-import { encodeLimitReport } from "./flow_fast.js";
+import { encodeLimitReport, LimitReportReader } from "./flow_fast.js";
 
 
 /** Reads corvo.v1.StepUndo. */
@@ -163,6 +163,15 @@ export class StepUndoReader extends Reader {
     }
     return this;
   }
+  get stepBytes(): Uint8Array { return bytesAt(this.buf, this.stepStart, this.stepEnd); }
+  get step(): string { return textAt(this.buf, this.stepStart, this.stepEnd); }
+  get hasStep(): boolean { return this.stepEnd > this.stepStart; }
+  get queueBytes(): Uint8Array { return bytesAt(this.buf, this.queueStart, this.queueEnd); }
+  get queue(): string { return textAt(this.buf, this.queueStart, this.queueEnd); }
+  get hasQueue(): boolean { return this.queueEnd > this.queueStart; }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
 }
 
 /** Tags of corvo.v1.StepUndo for the put functions. */
@@ -219,11 +228,11 @@ export class StepRecordReader extends Reader {
   keyStart = 0;
   keyEnd = 0;
   signalsCount = 0;
-  signalsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  signalsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  signalsStart: Int32Array<ArrayBuffer> = noItems;
+  signalsEnd: Int32Array<ArrayBuffer> = noItems;
   childrenCount = 0;
-  childrenStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  childrenEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  childrenStart: Int32Array<ArrayBuffer> = noItems;
+  childrenEnd: Int32Array<ArrayBuffer> = noItems;
   questionStart = 0;
   questionEnd = 0;
   deadlineStart = 0;
@@ -257,15 +266,15 @@ export class StepRecordReader extends Reader {
   concurrency = -0;
   irreversible = false;
   undosCount = 0;
-  undosStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  undosEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  undosStart: Int32Array<ArrayBuffer> = noItems;
+  undosEnd: Int32Array<ArrayBuffer> = noItems;
   attached = false;
   undoStepsCount = 0;
-  undoStepsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  undoStepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  undoStepsStart: Int32Array<ArrayBuffer> = noItems;
+  undoStepsEnd: Int32Array<ArrayBuffer> = noItems;
   keepStepsCount = 0;
-  keepStepsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  keepStepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  keepStepsStart: Int32Array<ArrayBuffer> = noItems;
+  keepStepsEnd: Int32Array<ArrayBuffer> = noItems;
   skippable = false;
   skipReasonStart = 0;
   skipReasonEnd = 0;
@@ -1046,6 +1055,70 @@ export class StepRecordReader extends Reader {
     }
     return this;
   }
+  get nameBytes(): Uint8Array { return bytesAt(this.buf, this.nameStart, this.nameEnd); }
+  get name(): string { return textAt(this.buf, this.nameStart, this.nameEnd); }
+  get hasName(): boolean { return this.nameEnd > this.nameStart; }
+  get resultJsonBytes(): Uint8Array { return bytesAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get resultJson(): string { return textAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get hasResultJson(): boolean { return this.resultJsonEnd > this.resultJsonStart; }
+  get errorBytes(): Uint8Array { return bytesAt(this.buf, this.errorStart, this.errorEnd); }
+  get error(): string { return textAt(this.buf, this.errorStart, this.errorEnd); }
+  get hasError(): boolean { return this.errorEnd > this.errorStart; }
+  get branchBytes(): Uint8Array { return bytesAt(this.buf, this.branchStart, this.branchEnd); }
+  get branch(): string { return textAt(this.buf, this.branchStart, this.branchEnd); }
+  get hasBranch(): boolean { return this.branchEnd > this.branchStart; }
+  get startedAtBytes(): Uint8Array { return bytesAt(this.buf, this.startedAtStart, this.startedAtEnd); }
+  get startedAt(): TimestampReader { return new TimestampReader().read(this.buf, this.startedAtStart, this.startedAtEnd); }
+  get finishedAtBytes(): Uint8Array { return bytesAt(this.buf, this.finishedAtStart, this.finishedAtEnd); }
+  get finishedAt(): TimestampReader { return new TimestampReader().read(this.buf, this.finishedAtStart, this.finishedAtEnd); }
+  get keyBytes(): Uint8Array { return bytesAt(this.buf, this.keyStart, this.keyEnd); }
+  get key(): string { return textAt(this.buf, this.keyStart, this.keyEnd); }
+  get hasKey(): boolean { return this.keyEnd > this.keyStart; }
+  get signalsBytes(): Uint8Array[] { return mapRanges(this.buf, this.signalsStart, this.signalsEnd, this.signalsCount, bytesAt); }
+  get signals(): string[] { return mapRanges(this.buf, this.signalsStart, this.signalsEnd, this.signalsCount, textAt); }
+  get childrenBytes(): Uint8Array[] { return mapRanges(this.buf, this.childrenStart, this.childrenEnd, this.childrenCount, bytesAt); }
+  get children(): string[] { return mapRanges(this.buf, this.childrenStart, this.childrenEnd, this.childrenCount, textAt); }
+  get questionBytes(): Uint8Array { return bytesAt(this.buf, this.questionStart, this.questionEnd); }
+  get question(): string { return textAt(this.buf, this.questionStart, this.questionEnd); }
+  get hasQuestion(): boolean { return this.questionEnd > this.questionStart; }
+  get deadlineBytes(): Uint8Array { return bytesAt(this.buf, this.deadlineStart, this.deadlineEnd); }
+  get deadline(): TimestampReader { return new TimestampReader().read(this.buf, this.deadlineStart, this.deadlineEnd); }
+  get signalBytes(): Uint8Array { return bytesAt(this.buf, this.signalStart, this.signalEnd); }
+  get signal(): string { return textAt(this.buf, this.signalStart, this.signalEnd); }
+  get hasSignal(): boolean { return this.signalEnd > this.signalStart; }
+  get childBytes(): Uint8Array { return bytesAt(this.buf, this.childStart, this.childEnd); }
+  get child(): string { return textAt(this.buf, this.childStart, this.childEnd); }
+  get hasChild(): boolean { return this.childEnd > this.childStart; }
+  get actorBytes(): Uint8Array { return bytesAt(this.buf, this.actorStart, this.actorEnd); }
+  get actor(): string { return textAt(this.buf, this.actorStart, this.actorEnd); }
+  get hasActor(): boolean { return this.actorEnd > this.actorStart; }
+  get noteBytes(): Uint8Array { return bytesAt(this.buf, this.noteStart, this.noteEnd); }
+  get note(): string { return textAt(this.buf, this.noteStart, this.noteEnd); }
+  get hasNote(): boolean { return this.noteEnd > this.noteStart; }
+  get childJobIdBytes(): Uint8Array { return bytesAt(this.buf, this.childJobIdStart, this.childJobIdEnd); }
+  get childJobId(): string { return textAt(this.buf, this.childJobIdStart, this.childJobIdEnd); }
+  get hasChildJobId(): boolean { return this.childJobIdEnd > this.childJobIdStart; }
+  get usageBytes(): Uint8Array { return bytesAt(this.buf, this.usageStart, this.usageEnd); }
+  get usage(): UsageReportReader { return new UsageReportReader().read(this.buf, this.usageStart, this.usageEnd); }
+  get holdIdBytes(): Uint8Array { return bytesAt(this.buf, this.holdIdStart, this.holdIdEnd); }
+  get holdId(): string { return textAt(this.buf, this.holdIdStart, this.holdIdEnd); }
+  get hasHoldId(): boolean { return this.holdIdEnd > this.holdIdStart; }
+  get fingerprintBytes(): Uint8Array { return bytesAt(this.buf, this.fingerprintStart, this.fingerprintEnd); }
+  get fingerprint(): string { return textAt(this.buf, this.fingerprintStart, this.fingerprintEnd); }
+  get hasFingerprint(): boolean { return this.fingerprintEnd > this.fingerprintStart; }
+  get fingerprintFieldsBytes(): Uint8Array { return bytesAt(this.buf, this.fingerprintFieldsStart, this.fingerprintFieldsEnd); }
+  get fingerprintFields(): string { return textAt(this.buf, this.fingerprintFieldsStart, this.fingerprintFieldsEnd); }
+  get hasFingerprintFields(): boolean { return this.fingerprintFieldsEnd > this.fingerprintFieldsStart; }
+  get undosBytes(): Uint8Array[] { return mapRanges(this.buf, this.undosStart, this.undosEnd, this.undosCount, bytesAt); }
+  get undos(): StepUndoReader[] { return mapRanges(this.buf, this.undosStart, this.undosEnd, this.undosCount, (buf, start, end) => new StepUndoReader().read(buf, start, end)); }
+  undosAt(index: number): StepUndoReader { return new StepUndoReader().read(this.buf, this.undosStart[index], this.undosEnd[index]); }
+  get undoStepsBytes(): Uint8Array[] { return mapRanges(this.buf, this.undoStepsStart, this.undoStepsEnd, this.undoStepsCount, bytesAt); }
+  get undoSteps(): string[] { return mapRanges(this.buf, this.undoStepsStart, this.undoStepsEnd, this.undoStepsCount, textAt); }
+  get keepStepsBytes(): Uint8Array[] { return mapRanges(this.buf, this.keepStepsStart, this.keepStepsEnd, this.keepStepsCount, bytesAt); }
+  get keepSteps(): string[] { return mapRanges(this.buf, this.keepStepsStart, this.keepStepsEnd, this.keepStepsCount, textAt); }
+  get skipReasonBytes(): Uint8Array { return bytesAt(this.buf, this.skipReasonStart, this.skipReasonEnd); }
+  get skipReason(): string { return textAt(this.buf, this.skipReasonStart, this.skipReasonEnd); }
+  get hasSkipReason(): boolean { return this.skipReasonEnd > this.skipReasonStart; }
 }
 
 /** Tags of corvo.v1.StepRecord for the put functions. */
@@ -1520,6 +1593,24 @@ export class StepStartReader extends Reader {
     }
     return this;
   }
+  get nameBytes(): Uint8Array { return bytesAt(this.buf, this.nameStart, this.nameEnd); }
+  get name(): string { return textAt(this.buf, this.nameStart, this.nameEnd); }
+  get hasName(): boolean { return this.nameEnd > this.nameStart; }
+  get branchBytes(): Uint8Array { return bytesAt(this.buf, this.branchStart, this.branchEnd); }
+  get branch(): string { return textAt(this.buf, this.branchStart, this.branchEnd); }
+  get hasBranch(): boolean { return this.branchEnd > this.branchStart; }
+  get fingerprintBytes(): Uint8Array { return bytesAt(this.buf, this.fingerprintStart, this.fingerprintEnd); }
+  get fingerprint(): string { return textAt(this.buf, this.fingerprintStart, this.fingerprintEnd); }
+  get hasFingerprint(): boolean { return this.fingerprintEnd > this.fingerprintStart; }
+  get fingerprintFieldsBytes(): Uint8Array { return bytesAt(this.buf, this.fingerprintFieldsStart, this.fingerprintFieldsEnd); }
+  get fingerprintFields(): string { return textAt(this.buf, this.fingerprintFieldsStart, this.fingerprintFieldsEnd); }
+  get hasFingerprintFields(): boolean { return this.fingerprintFieldsEnd > this.fingerprintFieldsStart; }
+  get undoBytes(): Uint8Array { return bytesAt(this.buf, this.undoStart, this.undoEnd); }
+  get undo(): EnqueueRequestReader { return new EnqueueRequestReader().read(this.buf, this.undoStart, this.undoEnd); }
+  get waitBytes(): Uint8Array { return bytesAt(this.buf, this.waitStart, this.waitEnd); }
+  get wait(): StepWaitReader { return new StepWaitReader().read(this.buf, this.waitStart, this.waitEnd); }
+  get childBytes(): Uint8Array { return bytesAt(this.buf, this.childStart, this.childEnd); }
+  get child(): EnqueueRequestReader { return new EnqueueRequestReader().read(this.buf, this.childStart, this.childEnd); }
 }
 
 /** Tags of corvo.v1.StepStart for the put functions. */
@@ -1796,6 +1887,16 @@ export class StepFinishReader extends Reader {
     }
     return this;
   }
+  get nameBytes(): Uint8Array { return bytesAt(this.buf, this.nameStart, this.nameEnd); }
+  get name(): string { return textAt(this.buf, this.nameStart, this.nameEnd); }
+  get hasName(): boolean { return this.nameEnd > this.nameStart; }
+  get resultJsonBytes(): Uint8Array { return bytesAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get resultJson(): string { return textAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get hasResultJson(): boolean { return this.resultJsonEnd > this.resultJsonStart; }
+  get errorBytes(): Uint8Array { return bytesAt(this.buf, this.errorStart, this.errorEnd); }
+  get error(): string { return textAt(this.buf, this.errorStart, this.errorEnd); }
+  get usageBytes(): Uint8Array { return bytesAt(this.buf, this.usageStart, this.usageEnd); }
+  get usage(): UsageReportReader { return new UsageReportReader().read(this.buf, this.usageStart, this.usageEnd); }
 }
 
 /** Tags of corvo.v1.StepFinish for the put functions. */
@@ -1842,11 +1943,11 @@ export function encodeStepFinish(w: Writer, init: StepFinishInit): void {
 /** Reads corvo.v1.StepWait. */
 export class StepWaitReader extends Reader {
   signalsCount = 0;
-  signalsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  signalsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  signalsStart: Int32Array<ArrayBuffer> = noItems;
+  signalsEnd: Int32Array<ArrayBuffer> = noItems;
   childrenCount = 0;
-  childrenStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  childrenEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  childrenStart: Int32Array<ArrayBuffer> = noItems;
+  childrenEnd: Int32Array<ArrayBuffer> = noItems;
   questionStart = 0;
   questionEnd = 0;
   timeoutMs = -0;
@@ -1857,11 +1958,11 @@ export class StepWaitReader extends Reader {
   deadlineEnd = 0;
   hasDeadline = false;
   undoStepsCount = 0;
-  undoStepsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  undoStepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  undoStepsStart: Int32Array<ArrayBuffer> = noItems;
+  undoStepsEnd: Int32Array<ArrayBuffer> = noItems;
   keepStepsCount = 0;
-  keepStepsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  keepStepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  keepStepsStart: Int32Array<ArrayBuffer> = noItems;
+  keepStepsEnd: Int32Array<ArrayBuffer> = noItems;
   skippedStepStart = 0;
   skippedStepEnd = 0;
   skipReasonStart = 0;
@@ -2099,6 +2200,25 @@ export class StepWaitReader extends Reader {
     }
     return this;
   }
+  get signalsBytes(): Uint8Array[] { return mapRanges(this.buf, this.signalsStart, this.signalsEnd, this.signalsCount, bytesAt); }
+  get signals(): string[] { return mapRanges(this.buf, this.signalsStart, this.signalsEnd, this.signalsCount, textAt); }
+  get childrenBytes(): Uint8Array[] { return mapRanges(this.buf, this.childrenStart, this.childrenEnd, this.childrenCount, bytesAt); }
+  get children(): string[] { return mapRanges(this.buf, this.childrenStart, this.childrenEnd, this.childrenCount, textAt); }
+  get questionBytes(): Uint8Array { return bytesAt(this.buf, this.questionStart, this.questionEnd); }
+  get question(): string { return textAt(this.buf, this.questionStart, this.questionEnd); }
+  get hasQuestion(): boolean { return this.questionEnd > this.questionStart; }
+  get deadlineBytes(): Uint8Array { return bytesAt(this.buf, this.deadlineStart, this.deadlineEnd); }
+  get deadline(): TimestampReader { return new TimestampReader().read(this.buf, this.deadlineStart, this.deadlineEnd); }
+  get undoStepsBytes(): Uint8Array[] { return mapRanges(this.buf, this.undoStepsStart, this.undoStepsEnd, this.undoStepsCount, bytesAt); }
+  get undoSteps(): string[] { return mapRanges(this.buf, this.undoStepsStart, this.undoStepsEnd, this.undoStepsCount, textAt); }
+  get keepStepsBytes(): Uint8Array[] { return mapRanges(this.buf, this.keepStepsStart, this.keepStepsEnd, this.keepStepsCount, bytesAt); }
+  get keepSteps(): string[] { return mapRanges(this.buf, this.keepStepsStart, this.keepStepsEnd, this.keepStepsCount, textAt); }
+  get skippedStepBytes(): Uint8Array { return bytesAt(this.buf, this.skippedStepStart, this.skippedStepEnd); }
+  get skippedStep(): string { return textAt(this.buf, this.skippedStepStart, this.skippedStepEnd); }
+  get hasSkippedStep(): boolean { return this.skippedStepEnd > this.skippedStepStart; }
+  get skipReasonBytes(): Uint8Array { return bytesAt(this.buf, this.skipReasonStart, this.skipReasonEnd); }
+  get skipReason(): string { return textAt(this.buf, this.skipReasonStart, this.skipReasonEnd); }
+  get hasSkipReason(): boolean { return this.skipReasonEnd > this.skipReasonStart; }
 }
 
 /** Tags of corvo.v1.StepWait for the put functions. */
@@ -2149,8 +2269,8 @@ export function encodeStepWait(w: Writer, init: StepWaitInit): void {
 export class SuspensionReader extends Reader {
   count = -0;
   limitsCount = 0;
-  limitsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  limitsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  limitsStart: Int32Array<ArrayBuffer> = noItems;
+  limitsEnd: Int32Array<ArrayBuffer> = noItems;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -2225,6 +2345,9 @@ export class SuspensionReader extends Reader {
     }
     return this;
   }
+  get limitsBytes(): Uint8Array[] { return mapRanges(this.buf, this.limitsStart, this.limitsEnd, this.limitsCount, bytesAt); }
+  get limits(): LimitReportReader[] { return mapRanges(this.buf, this.limitsStart, this.limitsEnd, this.limitsCount, (buf, start, end) => new LimitReportReader().read(buf, start, end)); }
+  limitsAt(index: number): LimitReportReader { return new LimitReportReader().read(this.buf, this.limitsStart[index], this.limitsEnd[index]); }
 }
 
 /** Tags of corvo.v1.Suspension for the put functions. */
@@ -2262,11 +2385,11 @@ export class StepUpdateReader extends Reader {
   cursorStart = 0;
   cursorEnd = 0;
   finishCount = 0;
-  finishStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  finishEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  finishStart: Int32Array<ArrayBuffer> = noItems;
+  finishEnd: Int32Array<ArrayBuffer> = noItems;
   startCount = 0;
-  startStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  startEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  startStart: Int32Array<ArrayBuffer> = noItems;
+  startEnd: Int32Array<ArrayBuffer> = noItems;
   suspendStart = 0;
   suspendEnd = 0;
   hasSuspend = false;
@@ -2467,6 +2590,23 @@ export class StepUpdateReader extends Reader {
     }
     return this;
   }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get cursorBytes(): Uint8Array { return bytesAt(this.buf, this.cursorStart, this.cursorEnd); }
+  get cursor(): string { return textAt(this.buf, this.cursorStart, this.cursorEnd); }
+  get hasCursor(): boolean { return this.cursorEnd > this.cursorStart; }
+  get finishBytes(): Uint8Array[] { return mapRanges(this.buf, this.finishStart, this.finishEnd, this.finishCount, bytesAt); }
+  get finish(): StepFinishReader[] { return mapRanges(this.buf, this.finishStart, this.finishEnd, this.finishCount, (buf, start, end) => new StepFinishReader().read(buf, start, end)); }
+  finishAt(index: number): StepFinishReader { return new StepFinishReader().read(this.buf, this.finishStart[index], this.finishEnd[index]); }
+  get startBytes(): Uint8Array[] { return mapRanges(this.buf, this.startStart, this.startEnd, this.startCount, bytesAt); }
+  get startField(): StepStartReader[] { return mapRanges(this.buf, this.startStart, this.startEnd, this.startCount, (buf, start, end) => new StepStartReader().read(buf, start, end)); }
+  startAt(index: number): StepStartReader { return new StepStartReader().read(this.buf, this.startStart[index], this.startEnd[index]); }
+  get suspendBytes(): Uint8Array { return bytesAt(this.buf, this.suspendStart, this.suspendEnd); }
+  get suspend(): SuspensionReader { return new SuspensionReader().read(this.buf, this.suspendStart, this.suspendEnd); }
+  get parkBytes(): Uint8Array { return bytesAt(this.buf, this.parkStart, this.parkEnd); }
+  get park(): string { return textAt(this.buf, this.parkStart, this.parkEnd); }
+  get hasPark(): boolean { return this.parkEnd > this.parkStart; }
 }
 
 /** Tags of corvo.v1.StepUpdate for the put functions. */
@@ -2527,8 +2667,8 @@ export function encodeStepUpdate(w: Writer, init: StepUpdateInit): void {
 /** Reads corvo.v1.WriteStepsRequest. */
 export class WriteStepsRequestReader extends Reader {
   updatesCount = 0;
-  updatesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  updatesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  updatesStart: Int32Array<ArrayBuffer> = noItems;
+  updatesEnd: Int32Array<ArrayBuffer> = noItems;
   forceReplay = false;
   validateOnly = false;
 
@@ -2623,6 +2763,9 @@ export class WriteStepsRequestReader extends Reader {
     }
     return this;
   }
+  get updatesBytes(): Uint8Array[] { return mapRanges(this.buf, this.updatesStart, this.updatesEnd, this.updatesCount, bytesAt); }
+  get updates(): StepUpdateReader[] { return mapRanges(this.buf, this.updatesStart, this.updatesEnd, this.updatesCount, (buf, start, end) => new StepUpdateReader().read(buf, start, end)); }
+  updatesAt(index: number): StepUpdateReader { return new StepUpdateReader().read(this.buf, this.updatesStart[index], this.updatesEnd[index]); }
 }
 
 /** Tags of corvo.v1.WriteStepsRequest for the put functions. */
@@ -2660,14 +2803,14 @@ export class StepUpdateResultReader extends Reader {
   errorEnd = 0;
   hasError = false;
   stepsCount = 0;
-  stepsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  stepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  stepsStart: Int32Array<ArrayBuffer> = noItems;
+  stepsEnd: Int32Array<ArrayBuffer> = noItems;
   cursorStart = 0;
   cursorEnd = 0;
   hasMore = false;
   runCount = 0;
-  runStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  runEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  runStart: Int32Array<ArrayBuffer> = noItems;
+  runEnd: Int32Array<ArrayBuffer> = noItems;
   retryAfterMs = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
@@ -2834,6 +2977,16 @@ export class StepUpdateResultReader extends Reader {
     }
     return this;
   }
+  get errorBytes(): Uint8Array { return bytesAt(this.buf, this.errorStart, this.errorEnd); }
+  get error(): FrameErrorReader { return new FrameErrorReader().read(this.buf, this.errorStart, this.errorEnd); }
+  get stepsBytes(): Uint8Array[] { return mapRanges(this.buf, this.stepsStart, this.stepsEnd, this.stepsCount, bytesAt); }
+  get steps(): StepRecordReader[] { return mapRanges(this.buf, this.stepsStart, this.stepsEnd, this.stepsCount, (buf, start, end) => new StepRecordReader().read(buf, start, end)); }
+  stepsAt(index: number): StepRecordReader { return new StepRecordReader().read(this.buf, this.stepsStart[index], this.stepsEnd[index]); }
+  get cursorBytes(): Uint8Array { return bytesAt(this.buf, this.cursorStart, this.cursorEnd); }
+  get cursor(): string { return textAt(this.buf, this.cursorStart, this.cursorEnd); }
+  get hasCursor(): boolean { return this.cursorEnd > this.cursorStart; }
+  get runBytes(): Uint8Array[] { return mapRanges(this.buf, this.runStart, this.runEnd, this.runCount, bytesAt); }
+  get run(): string[] { return mapRanges(this.buf, this.runStart, this.runEnd, this.runCount, textAt); }
 }
 
 /** Tags of corvo.v1.StepUpdateResult for the put functions. */
@@ -2884,8 +3037,8 @@ export function encodeStepUpdateResult(w: Writer, init: StepUpdateResultInit): v
 /** Reads corvo.v1.WriteStepsResponse. */
 export class WriteStepsResponseReader extends Reader {
   resultsCount = 0;
-  resultsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  resultsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  resultsStart: Int32Array<ArrayBuffer> = noItems;
+  resultsEnd: Int32Array<ArrayBuffer> = noItems;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -2936,6 +3089,9 @@ export class WriteStepsResponseReader extends Reader {
     }
     return this;
   }
+  get resultsBytes(): Uint8Array[] { return mapRanges(this.buf, this.resultsStart, this.resultsEnd, this.resultsCount, bytesAt); }
+  get results(): StepUpdateResultReader[] { return mapRanges(this.buf, this.resultsStart, this.resultsEnd, this.resultsCount, (buf, start, end) => new StepUpdateResultReader().read(buf, start, end)); }
+  resultsAt(index: number): StepUpdateResultReader { return new StepUpdateResultReader().read(this.buf, this.resultsStart[index], this.resultsEnd[index]); }
 }
 
 /** Tags of corvo.v1.WriteStepsResponse for the put functions. */
@@ -3102,6 +3258,14 @@ export class UnreadSignalReader extends Reader {
     }
     return this;
   }
+  get nameBytes(): Uint8Array { return bytesAt(this.buf, this.nameStart, this.nameEnd); }
+  get name(): string { return textAt(this.buf, this.nameStart, this.nameEnd); }
+  get hasName(): boolean { return this.nameEnd > this.nameStart; }
+  get valueJsonBytes(): Uint8Array { return bytesAt(this.buf, this.valueJsonStart, this.valueJsonEnd); }
+  get valueJson(): string { return textAt(this.buf, this.valueJsonStart, this.valueJsonEnd); }
+  get hasValueJson(): boolean { return this.valueJsonEnd > this.valueJsonStart; }
+  get sentAtBytes(): Uint8Array { return bytesAt(this.buf, this.sentAtStart, this.sentAtEnd); }
+  get sentAt(): TimestampReader { return new TimestampReader().read(this.buf, this.sentAtStart, this.sentAtEnd); }
 }
 
 /** Tags of corvo.v1.UnreadSignal for the put functions. */

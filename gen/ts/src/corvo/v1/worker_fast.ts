@@ -6,11 +6,11 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, doubleAt, endMessage, grown, putBool, putDouble, putInt32, putInt64OrBigInt, putPackedInt32, putStringOrBytes, putText, putUint32, Reader, shortVarint, truncated } from "../fast/runtime.js";
+import { beginMessage, bytesAt, doubleAt, endMessage, grown, mapRanges, noItems, putBool, putDouble, putInt32, putInt64OrBigInt, putPackedInt32, putStringOrBytes, putText, putUint32, Reader, shortVarint, textAt, truncated } from "../fast/runtime.js";
 import type { FlowInit, LimitReportInit } from "./flow_fast.js";
-import { encodeFlow, encodeLimitReport } from "./flow_fast.js";
+import { encodeFlow, encodeLimitReport, FlowReader, LimitReportReader } from "./flow_fast.js";
 import type { TimestampInit } from "../../google/protobuf/timestamp_fast.js";
-import { encodeTimestamp } from "../../google/protobuf/timestamp_fast.js";
+import { encodeTimestamp, TimestampReader } from "../../google/protobuf/timestamp_fast.js";
 
 
 /** Reads corvo.v1.AgentConfig. */
@@ -93,6 +93,9 @@ export class AgentConfigReader extends Reader {
     }
     return this;
   }
+  get iterationTimeoutBytes(): Uint8Array { return bytesAt(this.buf, this.iterationTimeoutStart, this.iterationTimeoutEnd); }
+  get iterationTimeout(): string { return textAt(this.buf, this.iterationTimeoutStart, this.iterationTimeoutEnd); }
+  get hasIterationTimeout(): boolean { return this.iterationTimeoutEnd > this.iterationTimeoutStart; }
 }
 
 /** Tags of corvo.v1.AgentConfig for the put functions. */
@@ -224,6 +227,9 @@ export class AgentStateReader extends Reader {
     }
     return this;
   }
+  get iterationTimeoutBytes(): Uint8Array { return bytesAt(this.buf, this.iterationTimeoutStart, this.iterationTimeoutEnd); }
+  get iterationTimeout(): string { return textAt(this.buf, this.iterationTimeoutStart, this.iterationTimeoutEnd); }
+  get hasIterationTimeout(): boolean { return this.iterationTimeoutEnd > this.iterationTimeoutStart; }
 }
 
 /** Tags of corvo.v1.AgentState for the put functions. */
@@ -256,8 +262,8 @@ export function encodeAgentState(w: Writer, init: AgentStateInit): void {
 /** Reads corvo.v1.Chain. */
 export class ChainReader extends Reader {
   stepsCount = 0;
-  stepsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  stepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  stepsStart: Int32Array<ArrayBuffer> = noItems;
+  stepsEnd: Int32Array<ArrayBuffer> = noItems;
   onFailureStart = 0;
   onFailureEnd = 0;
   hasOnFailure = false;
@@ -377,6 +383,13 @@ export class ChainReader extends Reader {
     }
     return this;
   }
+  get stepsBytes(): Uint8Array[] { return mapRanges(this.buf, this.stepsStart, this.stepsEnd, this.stepsCount, bytesAt); }
+  get steps(): ChainStepReader[] { return mapRanges(this.buf, this.stepsStart, this.stepsEnd, this.stepsCount, (buf, start, end) => new ChainStepReader().read(buf, start, end)); }
+  stepsAt(index: number): ChainStepReader { return new ChainStepReader().read(this.buf, this.stepsStart[index], this.stepsEnd[index]); }
+  get onFailureBytes(): Uint8Array { return bytesAt(this.buf, this.onFailureStart, this.onFailureEnd); }
+  get onFailure(): ChainStepReader { return new ChainStepReader().read(this.buf, this.onFailureStart, this.onFailureEnd); }
+  get onExitBytes(): Uint8Array { return bytesAt(this.buf, this.onExitStart, this.onExitEnd); }
+  get onExit(): ChainStepReader { return new ChainStepReader().read(this.buf, this.onExitStart, this.onExitEnd); }
 }
 
 /** Tags of corvo.v1.Chain for the put functions. */
@@ -525,6 +538,14 @@ export class ChainStepReader extends Reader {
     }
     return this;
   }
+  get queueBytes(): Uint8Array { return bytesAt(this.buf, this.queueStart, this.queueEnd); }
+  get queue(): string { return textAt(this.buf, this.queueStart, this.queueEnd); }
+  get hasQueue(): boolean { return this.queueEnd > this.queueStart; }
+  get payloadJsonBytes(): Uint8Array { return bytesAt(this.buf, this.payloadJsonStart, this.payloadJsonEnd); }
+  get payloadJson(): string { return textAt(this.buf, this.payloadJsonStart, this.payloadJsonEnd); }
+  get hasPayloadJson(): boolean { return this.payloadJsonEnd > this.payloadJsonStart; }
+  get optionsBytes(): Uint8Array { return bytesAt(this.buf, this.optionsStart, this.optionsEnd); }
+  get options(): JobOptionsReader { return new JobOptionsReader().read(this.buf, this.optionsStart, this.optionsEnd); }
 }
 
 /** Tags of corvo.v1.ChainStep for the put functions. */
@@ -917,6 +938,28 @@ export class JobOptionsReader extends Reader {
     }
     return this;
   }
+  get agentBytes(): Uint8Array { return bytesAt(this.buf, this.agentStart, this.agentEnd); }
+  get agent(): AgentConfigReader { return new AgentConfigReader().read(this.buf, this.agentStart, this.agentEnd); }
+  get priorityBytes(): Uint8Array { return bytesAt(this.buf, this.priorityStart, this.priorityEnd); }
+  get priority(): string { return textAt(this.buf, this.priorityStart, this.priorityEnd); }
+  get hasPriority(): boolean { return this.priorityEnd > this.priorityStart; }
+  get retryBackoffBytes(): Uint8Array { return bytesAt(this.buf, this.retryBackoffStart, this.retryBackoffEnd); }
+  get retryBackoff(): string { return textAt(this.buf, this.retryBackoffStart, this.retryBackoffEnd); }
+  get hasRetryBackoff(): boolean { return this.retryBackoffEnd > this.retryBackoffStart; }
+  get retryBaseDelayBytes(): Uint8Array { return bytesAt(this.buf, this.retryBaseDelayStart, this.retryBaseDelayEnd); }
+  get retryBaseDelay(): string { return textAt(this.buf, this.retryBaseDelayStart, this.retryBaseDelayEnd); }
+  get hasRetryBaseDelay(): boolean { return this.retryBaseDelayEnd > this.retryBaseDelayStart; }
+  get retryMaxDelayBytes(): Uint8Array { return bytesAt(this.buf, this.retryMaxDelayStart, this.retryMaxDelayEnd); }
+  get retryMaxDelay(): string { return textAt(this.buf, this.retryMaxDelayStart, this.retryMaxDelayEnd); }
+  get hasRetryMaxDelay(): boolean { return this.retryMaxDelayEnd > this.retryMaxDelayStart; }
+  get expireAfterBytes(): Uint8Array { return bytesAt(this.buf, this.expireAfterStart, this.expireAfterEnd); }
+  get expireAfter(): string { return textAt(this.buf, this.expireAfterStart, this.expireAfterEnd); }
+  get hasExpireAfter(): boolean { return this.expireAfterEnd > this.expireAfterStart; }
+  get tagsJsonBytes(): Uint8Array { return bytesAt(this.buf, this.tagsJsonStart, this.tagsJsonEnd); }
+  get tagsJson(): string { return textAt(this.buf, this.tagsJsonStart, this.tagsJsonEnd); }
+  get hasTagsJson(): boolean { return this.tagsJsonEnd > this.tagsJsonStart; }
+  get flowBytes(): Uint8Array { return bytesAt(this.buf, this.flowStart, this.flowEnd); }
+  get flow(): FlowReader { return new FlowReader().read(this.buf, this.flowStart, this.flowEnd); }
 }
 
 /** Tags of corvo.v1.JobOptions for the put functions. */
@@ -1060,8 +1103,8 @@ export class EnqueueRequestReader extends Reader {
   chainConfigJsonStart = 0;
   chainConfigJsonEnd = 0;
   dependsOnCount = 0;
-  dependsOnStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  dependsOnEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  dependsOnStart: Int32Array<ArrayBuffer> = noItems;
+  dependsOnEnd: Int32Array<ArrayBuffer> = noItems;
   batchIdStart = 0;
   batchIdEnd = 0;
   delayMs = -0;
@@ -1985,6 +2028,90 @@ export class EnqueueRequestReader extends Reader {
     }
     return this;
   }
+  get queueBytes(): Uint8Array { return bytesAt(this.buf, this.queueStart, this.queueEnd); }
+  get queue(): string { return textAt(this.buf, this.queueStart, this.queueEnd); }
+  get hasQueue(): boolean { return this.queueEnd > this.queueStart; }
+  get payloadJsonBytes(): Uint8Array { return bytesAt(this.buf, this.payloadJsonStart, this.payloadJsonEnd); }
+  get payloadJson(): string { return textAt(this.buf, this.payloadJsonStart, this.payloadJsonEnd); }
+  get hasPayloadJson(): boolean { return this.payloadJsonEnd > this.payloadJsonStart; }
+  get agentBytes(): Uint8Array { return bytesAt(this.buf, this.agentStart, this.agentEnd); }
+  get agent(): AgentConfigReader { return new AgentConfigReader().read(this.buf, this.agentStart, this.agentEnd); }
+  get priorityBytes(): Uint8Array { return bytesAt(this.buf, this.priorityStart, this.priorityEnd); }
+  get priority(): string { return textAt(this.buf, this.priorityStart, this.priorityEnd); }
+  get hasPriority(): boolean { return this.priorityEnd > this.priorityStart; }
+  get uniqueKeyBytes(): Uint8Array { return bytesAt(this.buf, this.uniqueKeyStart, this.uniqueKeyEnd); }
+  get uniqueKey(): string { return textAt(this.buf, this.uniqueKeyStart, this.uniqueKeyEnd); }
+  get hasUniqueKey(): boolean { return this.uniqueKeyEnd > this.uniqueKeyStart; }
+  get retryBackoffBytes(): Uint8Array { return bytesAt(this.buf, this.retryBackoffStart, this.retryBackoffEnd); }
+  get retryBackoff(): string { return textAt(this.buf, this.retryBackoffStart, this.retryBackoffEnd); }
+  get hasRetryBackoff(): boolean { return this.retryBackoffEnd > this.retryBackoffStart; }
+  get retryBaseDelayBytes(): Uint8Array { return bytesAt(this.buf, this.retryBaseDelayStart, this.retryBaseDelayEnd); }
+  get retryBaseDelay(): string { return textAt(this.buf, this.retryBaseDelayStart, this.retryBaseDelayEnd); }
+  get hasRetryBaseDelay(): boolean { return this.retryBaseDelayEnd > this.retryBaseDelayStart; }
+  get retryMaxDelayBytes(): Uint8Array { return bytesAt(this.buf, this.retryMaxDelayStart, this.retryMaxDelayEnd); }
+  get retryMaxDelay(): string { return textAt(this.buf, this.retryMaxDelayStart, this.retryMaxDelayEnd); }
+  get hasRetryMaxDelay(): boolean { return this.retryMaxDelayEnd > this.retryMaxDelayStart; }
+  get scheduledAtBytes(): Uint8Array { return bytesAt(this.buf, this.scheduledAtStart, this.scheduledAtEnd); }
+  get scheduledAt(): TimestampReader { return new TimestampReader().read(this.buf, this.scheduledAtStart, this.scheduledAtEnd); }
+  get expireAfterBytes(): Uint8Array { return bytesAt(this.buf, this.expireAfterStart, this.expireAfterEnd); }
+  get expireAfter(): string { return textAt(this.buf, this.expireAfterStart, this.expireAfterEnd); }
+  get hasExpireAfter(): boolean { return this.expireAfterEnd > this.expireAfterStart; }
+  get tagsJsonBytes(): Uint8Array { return bytesAt(this.buf, this.tagsJsonStart, this.tagsJsonEnd); }
+  get tagsJson(): string { return textAt(this.buf, this.tagsJsonStart, this.tagsJsonEnd); }
+  get hasTagsJson(): boolean { return this.tagsJsonEnd > this.tagsJsonStart; }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
+  get traceparentBytes(): Uint8Array { return bytesAt(this.buf, this.traceparentStart, this.traceparentEnd); }
+  get traceparent(): string { return textAt(this.buf, this.traceparentStart, this.traceparentEnd); }
+  get hasTraceparent(): boolean { return this.traceparentEnd > this.traceparentStart; }
+  get scheduleIdBytes(): Uint8Array { return bytesAt(this.buf, this.scheduleIdStart, this.scheduleIdEnd); }
+  get scheduleId(): string { return textAt(this.buf, this.scheduleIdStart, this.scheduleIdEnd); }
+  get hasScheduleId(): boolean { return this.scheduleIdEnd > this.scheduleIdStart; }
+  get importedHoldBytes(): Uint8Array { return bytesAt(this.buf, this.importedHoldStart, this.importedHoldEnd); }
+  get importedHold(): string { return textAt(this.buf, this.importedHoldStart, this.importedHoldEnd); }
+  get hasImportedHold(): boolean { return this.importedHoldEnd > this.importedHoldStart; }
+  get callbackOfBytes(): Uint8Array { return bytesAt(this.buf, this.callbackOfStart, this.callbackOfEnd); }
+  get callbackOf(): JobBatchReader { return new JobBatchReader().read(this.buf, this.callbackOfStart, this.callbackOfEnd); }
+  get stableKeyBytes(): Uint8Array { return bytesAt(this.buf, this.stableKeyStart, this.stableKeyEnd); }
+  get stableKey(): string { return textAt(this.buf, this.stableKeyStart, this.stableKeyEnd); }
+  get hasStableKey(): boolean { return this.stableKeyEnd > this.stableKeyStart; }
+  get codeqCommandBytes(): Uint8Array { return bytesAt(this.buf, this.codeqCommandStart, this.codeqCommandEnd); }
+  get codeqCommand(): string { return textAt(this.buf, this.codeqCommandStart, this.codeqCommandEnd); }
+  get hasCodeqCommand(): boolean { return this.codeqCommandEnd > this.codeqCommandStart; }
+  get codeqTraceStateBytes(): Uint8Array { return bytesAt(this.buf, this.codeqTraceStateStart, this.codeqTraceStateEnd); }
+  get codeqTraceState(): string { return textAt(this.buf, this.codeqTraceStateStart, this.codeqTraceStateEnd); }
+  get hasCodeqTraceState(): boolean { return this.codeqTraceStateEnd > this.codeqTraceStateStart; }
+  get checkpointJsonBytes(): Uint8Array { return bytesAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get checkpointJson(): string { return textAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get hasCheckpointJson(): boolean { return this.checkpointJsonEnd > this.checkpointJsonStart; }
+  get parentIdBytes(): Uint8Array { return bytesAt(this.buf, this.parentIdStart, this.parentIdEnd); }
+  get parentId(): string { return textAt(this.buf, this.parentIdStart, this.parentIdEnd); }
+  get hasParentId(): boolean { return this.parentIdEnd > this.parentIdStart; }
+  get chainBytes(): Uint8Array { return bytesAt(this.buf, this.chainStart, this.chainEnd); }
+  get chain(): ChainReader { return new ChainReader().read(this.buf, this.chainStart, this.chainEnd); }
+  get chainIdBytes(): Uint8Array { return bytesAt(this.buf, this.chainIdStart, this.chainIdEnd); }
+  get chainId(): string { return textAt(this.buf, this.chainIdStart, this.chainIdEnd); }
+  get hasChainId(): boolean { return this.chainIdEnd > this.chainIdStart; }
+  get chainConfigJsonBytes(): Uint8Array { return bytesAt(this.buf, this.chainConfigJsonStart, this.chainConfigJsonEnd); }
+  get chainConfigJson(): string { return textAt(this.buf, this.chainConfigJsonStart, this.chainConfigJsonEnd); }
+  get hasChainConfigJson(): boolean { return this.chainConfigJsonEnd > this.chainConfigJsonStart; }
+  get dependsOnBytes(): Uint8Array[] { return mapRanges(this.buf, this.dependsOnStart, this.dependsOnEnd, this.dependsOnCount, bytesAt); }
+  get dependsOn(): string[] { return mapRanges(this.buf, this.dependsOnStart, this.dependsOnEnd, this.dependsOnCount, textAt); }
+  get batchIdBytes(): Uint8Array { return bytesAt(this.buf, this.batchIdStart, this.batchIdEnd); }
+  get batchId(): string { return textAt(this.buf, this.batchIdStart, this.batchIdEnd); }
+  get hasBatchId(): boolean { return this.batchIdEnd > this.batchIdStart; }
+  get idempotencyKeyBytes(): Uint8Array { return bytesAt(this.buf, this.idempotencyKeyStart, this.idempotencyKeyEnd); }
+  get idempotencyKey(): string { return textAt(this.buf, this.idempotencyKeyStart, this.idempotencyKeyEnd); }
+  get hasIdempotencyKey(): boolean { return this.idempotencyKeyEnd > this.idempotencyKeyStart; }
+  get callbackUrlBytes(): Uint8Array { return bytesAt(this.buf, this.callbackUrlStart, this.callbackUrlEnd); }
+  get callbackUrl(): string { return textAt(this.buf, this.callbackUrlStart, this.callbackUrlEnd); }
+  get hasCallbackUrl(): boolean { return this.callbackUrlEnd > this.callbackUrlStart; }
+  get creatorBytes(): Uint8Array { return bytesAt(this.buf, this.creatorStart, this.creatorEnd); }
+  get creator(): string { return textAt(this.buf, this.creatorStart, this.creatorEnd); }
+  get hasCreator(): boolean { return this.creatorEnd > this.creatorStart; }
+  get flowBytes(): Uint8Array { return bytesAt(this.buf, this.flowStart, this.flowEnd); }
+  get flow(): FlowReader { return new FlowReader().read(this.buf, this.flowStart, this.flowEnd); }
 }
 
 /** Tags of corvo.v1.EnqueueRequest for the put functions. */
@@ -2342,6 +2469,17 @@ export class EnqueueResponseReader extends Reader {
     }
     return this;
   }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get statusBytes(): Uint8Array { return bytesAt(this.buf, this.statusStart, this.statusEnd); }
+  get status(): string { return textAt(this.buf, this.statusStart, this.statusEnd); }
+  get hasStatus(): boolean { return this.statusEnd > this.statusStart; }
+  get jobBytes(): Uint8Array { return bytesAt(this.buf, this.jobStart, this.jobEnd); }
+  get job(): EnqueuedJobReader { return new EnqueuedJobReader().read(this.buf, this.jobStart, this.jobEnd); }
+  get uniqueJobIdBytes(): Uint8Array { return bytesAt(this.buf, this.uniqueJobIdStart, this.uniqueJobIdEnd); }
+  get uniqueJobId(): string { return textAt(this.buf, this.uniqueJobIdStart, this.uniqueJobIdEnd); }
+  get hasUniqueJobId(): boolean { return this.uniqueJobIdEnd > this.uniqueJobIdStart; }
 }
 
 /** Tags of corvo.v1.EnqueueResponse for the put functions. */
@@ -2385,8 +2523,8 @@ export function encodeEnqueueResponse(w: Writer, init: EnqueueResponseInit): voi
 /** Reads corvo.v1.EnqueueBatchRequest. */
 export class EnqueueBatchRequestReader extends Reader {
   jobsCount = 0;
-  jobsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  jobsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  jobsStart: Int32Array<ArrayBuffer> = noItems;
+  jobsEnd: Int32Array<ArrayBuffer> = noItems;
   batchStart = 0;
   batchEnd = 0;
   hasBatch = false;
@@ -2510,6 +2648,14 @@ export class EnqueueBatchRequestReader extends Reader {
     }
     return this;
   }
+  get jobsBytes(): Uint8Array[] { return mapRanges(this.buf, this.jobsStart, this.jobsEnd, this.jobsCount, bytesAt); }
+  get jobs(): EnqueueRequestReader[] { return mapRanges(this.buf, this.jobsStart, this.jobsEnd, this.jobsCount, (buf, start, end) => new EnqueueRequestReader().read(buf, start, end)); }
+  jobsAt(index: number): EnqueueRequestReader { return new EnqueueRequestReader().read(this.buf, this.jobsStart[index], this.jobsEnd[index]); }
+  get batchBytes(): Uint8Array { return bytesAt(this.buf, this.batchStart, this.batchEnd); }
+  get batch(): BatchCallbackReader { return new BatchCallbackReader().read(this.buf, this.batchStart, this.batchEnd); }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
 }
 
 /** Tags of corvo.v1.EnqueueBatchRequest for the put functions. */
@@ -2653,6 +2799,14 @@ export class BatchCallbackReader extends Reader {
     }
     return this;
   }
+  get callbackQueueBytes(): Uint8Array { return bytesAt(this.buf, this.callbackQueueStart, this.callbackQueueEnd); }
+  get callbackQueue(): string { return textAt(this.buf, this.callbackQueueStart, this.callbackQueueEnd); }
+  get hasCallbackQueue(): boolean { return this.callbackQueueEnd > this.callbackQueueStart; }
+  get callbackPayloadJsonBytes(): Uint8Array { return bytesAt(this.buf, this.callbackPayloadJsonStart, this.callbackPayloadJsonEnd); }
+  get callbackPayloadJson(): string { return textAt(this.buf, this.callbackPayloadJsonStart, this.callbackPayloadJsonEnd); }
+  get hasCallbackPayloadJson(): boolean { return this.callbackPayloadJsonEnd > this.callbackPayloadJsonStart; }
+  get callbackOptionsBytes(): Uint8Array { return bytesAt(this.buf, this.callbackOptionsStart, this.callbackOptionsEnd); }
+  get callbackOptions(): JobOptionsReader { return new JobOptionsReader().read(this.buf, this.callbackOptionsStart, this.callbackOptionsEnd); }
 }
 
 /** Tags of corvo.v1.BatchCallback for the put functions. */
@@ -2684,15 +2838,15 @@ export function encodeBatchCallback(w: Writer, init: BatchCallbackInit): void {
 /** Reads corvo.v1.EnqueueBatchResponse. */
 export class EnqueueBatchResponseReader extends Reader {
   jobIdsCount = 0;
-  jobIdsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  jobIdsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  jobIdsStart: Int32Array<ArrayBuffer> = noItems;
+  jobIdsEnd: Int32Array<ArrayBuffer> = noItems;
   jobsCount = 0;
-  jobsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  jobsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  jobsStart: Int32Array<ArrayBuffer> = noItems;
+  jobsEnd: Int32Array<ArrayBuffer> = noItems;
   batchIdStart = 0;
   batchIdEnd = 0;
   outcomesCount = 0;
-  outcomes: Int32Array<ArrayBuffer> = new Int32Array(8);
+  outcomes: Int32Array<ArrayBuffer> = noItems;
   logIndex = -0;
   logIndexLo = -0;
   logIndexHi = -0;
@@ -2866,6 +3020,14 @@ export class EnqueueBatchResponseReader extends Reader {
     }
     return this;
   }
+  get jobIdsBytes(): Uint8Array[] { return mapRanges(this.buf, this.jobIdsStart, this.jobIdsEnd, this.jobIdsCount, bytesAt); }
+  get jobIds(): string[] { return mapRanges(this.buf, this.jobIdsStart, this.jobIdsEnd, this.jobIdsCount, textAt); }
+  get jobsBytes(): Uint8Array[] { return mapRanges(this.buf, this.jobsStart, this.jobsEnd, this.jobsCount, bytesAt); }
+  get jobs(): EnqueuedJobReader[] { return mapRanges(this.buf, this.jobsStart, this.jobsEnd, this.jobsCount, (buf, start, end) => new EnqueuedJobReader().read(buf, start, end)); }
+  jobsAt(index: number): EnqueuedJobReader { return new EnqueuedJobReader().read(this.buf, this.jobsStart[index], this.jobsEnd[index]); }
+  get batchIdBytes(): Uint8Array { return bytesAt(this.buf, this.batchIdStart, this.batchIdEnd); }
+  get batchId(): string { return textAt(this.buf, this.batchIdStart, this.batchIdEnd); }
+  get hasBatchId(): boolean { return this.batchIdEnd > this.batchIdStart; }
 }
 
 /** Tags of corvo.v1.EnqueueBatchResponse for the put functions. */
@@ -2997,6 +3159,15 @@ export class EnqueuedJobReader extends Reader {
     }
     return this;
   }
+  get idBytes(): Uint8Array { return bytesAt(this.buf, this.idStart, this.idEnd); }
+  get id(): string { return textAt(this.buf, this.idStart, this.idEnd); }
+  get hasId(): boolean { return this.idEnd > this.idStart; }
+  get queueBytes(): Uint8Array { return bytesAt(this.buf, this.queueStart, this.queueEnd); }
+  get queue(): string { return textAt(this.buf, this.queueStart, this.queueEnd); }
+  get hasQueue(): boolean { return this.queueEnd > this.queueStart; }
+  get stateBytes(): Uint8Array { return bytesAt(this.buf, this.stateStart, this.stateEnd); }
+  get state(): string { return textAt(this.buf, this.stateStart, this.stateEnd); }
+  get hasState(): boolean { return this.stateEnd > this.stateStart; }
 }
 
 /** Tags of corvo.v1.EnqueuedJob for the put functions. */
@@ -3023,8 +3194,8 @@ export function encodeEnqueuedJob(w: Writer, init: EnqueuedJobInit): void {
 /** Reads corvo.v1.FetchRequest. */
 export class FetchRequestReader extends Reader {
   queuesCount = 0;
-  queuesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  queuesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  queuesStart: Int32Array<ArrayBuffer> = noItems;
+  queuesEnd: Int32Array<ArrayBuffer> = noItems;
   workerIdStart = 0;
   workerIdEnd = 0;
   hostnameStart = 0;
@@ -3038,8 +3209,8 @@ export class FetchRequestReader extends Reader {
   stopGraceMs = -0;
   hasStopGraceMs = false;
   jobDefaultsCount = 0;
-  jobDefaultsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  jobDefaultsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  jobDefaultsStart: Int32Array<ArrayBuffer> = noItems;
+  jobDefaultsEnd: Int32Array<ArrayBuffer> = noItems;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -3252,6 +3423,23 @@ export class FetchRequestReader extends Reader {
     }
     return this;
   }
+  get queuesBytes(): Uint8Array[] { return mapRanges(this.buf, this.queuesStart, this.queuesEnd, this.queuesCount, bytesAt); }
+  get queues(): string[] { return mapRanges(this.buf, this.queuesStart, this.queuesEnd, this.queuesCount, textAt); }
+  get workerIdBytes(): Uint8Array { return bytesAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get workerId(): string { return textAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get hasWorkerId(): boolean { return this.workerIdEnd > this.workerIdStart; }
+  get hostnameBytes(): Uint8Array { return bytesAt(this.buf, this.hostnameStart, this.hostnameEnd); }
+  get hostname(): string { return textAt(this.buf, this.hostnameStart, this.hostnameEnd); }
+  get hasHostname(): boolean { return this.hostnameEnd > this.hostnameStart; }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
+  get patternBytes(): Uint8Array { return bytesAt(this.buf, this.patternStart, this.patternEnd); }
+  get pattern(): string { return textAt(this.buf, this.patternStart, this.patternEnd); }
+  get hasPattern(): boolean { return this.patternEnd > this.patternStart; }
+  get jobDefaultsBytes(): Uint8Array[] { return mapRanges(this.buf, this.jobDefaultsStart, this.jobDefaultsEnd, this.jobDefaultsCount, bytesAt); }
+  get jobDefaults(): JobDefaultsReader[] { return mapRanges(this.buf, this.jobDefaultsStart, this.jobDefaultsEnd, this.jobDefaultsCount, (buf, start, end) => new JobDefaultsReader().read(buf, start, end)); }
+  jobDefaultsAt(index: number): JobDefaultsReader { return new JobDefaultsReader().read(this.buf, this.jobDefaultsStart[index], this.jobDefaultsEnd[index]); }
 }
 
 /** Tags of corvo.v1.FetchRequest for the put functions. */
@@ -3897,6 +4085,50 @@ export class FetchResponseReader extends Reader {
     }
     return this;
   }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get queueBytes(): Uint8Array { return bytesAt(this.buf, this.queueStart, this.queueEnd); }
+  get queue(): string { return textAt(this.buf, this.queueStart, this.queueEnd); }
+  get hasQueue(): boolean { return this.queueEnd > this.queueStart; }
+  get payloadJsonBytes(): Uint8Array { return bytesAt(this.buf, this.payloadJsonStart, this.payloadJsonEnd); }
+  get payloadJson(): string { return textAt(this.buf, this.payloadJsonStart, this.payloadJsonEnd); }
+  get hasPayloadJson(): boolean { return this.payloadJsonEnd > this.payloadJsonStart; }
+  get checkpointJsonBytes(): Uint8Array { return bytesAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get checkpointJson(): string { return textAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get hasCheckpointJson(): boolean { return this.checkpointJsonEnd > this.checkpointJsonStart; }
+  get tagsJsonBytes(): Uint8Array { return bytesAt(this.buf, this.tagsJsonStart, this.tagsJsonEnd); }
+  get tagsJson(): string { return textAt(this.buf, this.tagsJsonStart, this.tagsJsonEnd); }
+  get hasTagsJson(): boolean { return this.tagsJsonEnd > this.tagsJsonStart; }
+  get agentBytes(): Uint8Array { return bytesAt(this.buf, this.agentStart, this.agentEnd); }
+  get agent(): AgentStateReader { return new AgentStateReader().read(this.buf, this.agentStart, this.agentEnd); }
+  get revisionNoteBytes(): Uint8Array { return bytesAt(this.buf, this.revisionNoteStart, this.revisionNoteEnd); }
+  get revisionNote(): string { return textAt(this.buf, this.revisionNoteStart, this.revisionNoteEnd); }
+  get hasRevisionNote(): boolean { return this.revisionNoteEnd > this.revisionNoteStart; }
+  get traceparentBytes(): Uint8Array { return bytesAt(this.buf, this.traceparentStart, this.traceparentEnd); }
+  get traceparent(): string { return textAt(this.buf, this.traceparentStart, this.traceparentEnd); }
+  get hasTraceparent(): boolean { return this.traceparentEnd > this.traceparentStart; }
+  get tracestateBytes(): Uint8Array { return bytesAt(this.buf, this.tracestateStart, this.tracestateEnd); }
+  get tracestate(): string { return textAt(this.buf, this.tracestateStart, this.tracestateEnd); }
+  get hasTracestate(): boolean { return this.tracestateEnd > this.tracestateStart; }
+  get flowBytes(): Uint8Array { return bytesAt(this.buf, this.flowStart, this.flowEnd); }
+  get flow(): FlowReader { return new FlowReader().read(this.buf, this.flowStart, this.flowEnd); }
+  get stepsCursorBytes(): Uint8Array { return bytesAt(this.buf, this.stepsCursorStart, this.stepsCursorEnd); }
+  get stepsCursor(): string { return textAt(this.buf, this.stepsCursorStart, this.stepsCursorEnd); }
+  get hasStepsCursor(): boolean { return this.stepsCursorEnd > this.stepsCursorStart; }
+  get idempotencyKeyBytes(): Uint8Array { return bytesAt(this.buf, this.idempotencyKeyStart, this.idempotencyKeyEnd); }
+  get idempotencyKey(): string { return textAt(this.buf, this.idempotencyKeyStart, this.idempotencyKeyEnd); }
+  get hasIdempotencyKey(): boolean { return this.idempotencyKeyEnd > this.idempotencyKeyStart; }
+  get uniqueKeyBytes(): Uint8Array { return bytesAt(this.buf, this.uniqueKeyStart, this.uniqueKeyEnd); }
+  get uniqueKey(): string { return textAt(this.buf, this.uniqueKeyStart, this.uniqueKeyEnd); }
+  get hasUniqueKey(): boolean { return this.uniqueKeyEnd > this.uniqueKeyStart; }
+  get batchBytes(): Uint8Array { return bytesAt(this.buf, this.batchStart, this.batchEnd); }
+  get batch(): JobBatchReader { return new JobBatchReader().read(this.buf, this.batchStart, this.batchEnd); }
+  get undoingBytes(): Uint8Array { return bytesAt(this.buf, this.undoingStart, this.undoingEnd); }
+  get undoing(): UndoingReader { return new UndoingReader().read(this.buf, this.undoingStart, this.undoingEnd); }
+  get stableKeyBytes(): Uint8Array { return bytesAt(this.buf, this.stableKeyStart, this.stableKeyEnd); }
+  get stableKey(): string { return textAt(this.buf, this.stableKeyStart, this.stableKeyEnd); }
+  get hasStableKey(): boolean { return this.stableKeyEnd > this.stableKeyStart; }
 }
 
 /** Tags of corvo.v1.FetchResponse for the put functions. */
@@ -4012,8 +4244,8 @@ export function encodeFetchResponse(w: Writer, init: FetchResponseInit): void {
 /** Reads corvo.v1.FetchBatchRequest. */
 export class FetchBatchRequestReader extends Reader {
   queuesCount = 0;
-  queuesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  queuesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  queuesStart: Int32Array<ArrayBuffer> = noItems;
+  queuesEnd: Int32Array<ArrayBuffer> = noItems;
   workerIdStart = 0;
   workerIdEnd = 0;
   hostnameStart = 0;
@@ -4030,8 +4262,8 @@ export class FetchBatchRequestReader extends Reader {
   stopGraceMs = -0;
   hasStopGraceMs = false;
   jobDefaultsCount = 0;
-  jobDefaultsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  jobDefaultsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  jobDefaultsStart: Int32Array<ArrayBuffer> = noItems;
+  jobDefaultsEnd: Int32Array<ArrayBuffer> = noItems;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -4278,6 +4510,23 @@ export class FetchBatchRequestReader extends Reader {
     }
     return this;
   }
+  get queuesBytes(): Uint8Array[] { return mapRanges(this.buf, this.queuesStart, this.queuesEnd, this.queuesCount, bytesAt); }
+  get queues(): string[] { return mapRanges(this.buf, this.queuesStart, this.queuesEnd, this.queuesCount, textAt); }
+  get workerIdBytes(): Uint8Array { return bytesAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get workerId(): string { return textAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get hasWorkerId(): boolean { return this.workerIdEnd > this.workerIdStart; }
+  get hostnameBytes(): Uint8Array { return bytesAt(this.buf, this.hostnameStart, this.hostnameEnd); }
+  get hostname(): string { return textAt(this.buf, this.hostnameStart, this.hostnameEnd); }
+  get hasHostname(): boolean { return this.hostnameEnd > this.hostnameStart; }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
+  get patternBytes(): Uint8Array { return bytesAt(this.buf, this.patternStart, this.patternEnd); }
+  get pattern(): string { return textAt(this.buf, this.patternStart, this.patternEnd); }
+  get hasPattern(): boolean { return this.patternEnd > this.patternStart; }
+  get jobDefaultsBytes(): Uint8Array[] { return mapRanges(this.buf, this.jobDefaultsStart, this.jobDefaultsEnd, this.jobDefaultsCount, bytesAt); }
+  get jobDefaults(): JobDefaultsReader[] { return mapRanges(this.buf, this.jobDefaultsStart, this.jobDefaultsEnd, this.jobDefaultsCount, (buf, start, end) => new JobDefaultsReader().read(buf, start, end)); }
+  jobDefaultsAt(index: number): JobDefaultsReader { return new JobDefaultsReader().read(this.buf, this.jobDefaultsStart[index], this.jobDefaultsEnd[index]); }
 }
 
 /** Tags of corvo.v1.FetchBatchRequest for the put functions. */
@@ -4929,6 +5178,50 @@ export class FetchBatchJobReader extends Reader {
     }
     return this;
   }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get queueBytes(): Uint8Array { return bytesAt(this.buf, this.queueStart, this.queueEnd); }
+  get queue(): string { return textAt(this.buf, this.queueStart, this.queueEnd); }
+  get hasQueue(): boolean { return this.queueEnd > this.queueStart; }
+  get payloadJsonBytes(): Uint8Array { return bytesAt(this.buf, this.payloadJsonStart, this.payloadJsonEnd); }
+  get payloadJson(): string { return textAt(this.buf, this.payloadJsonStart, this.payloadJsonEnd); }
+  get hasPayloadJson(): boolean { return this.payloadJsonEnd > this.payloadJsonStart; }
+  get checkpointJsonBytes(): Uint8Array { return bytesAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get checkpointJson(): string { return textAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get hasCheckpointJson(): boolean { return this.checkpointJsonEnd > this.checkpointJsonStart; }
+  get tagsJsonBytes(): Uint8Array { return bytesAt(this.buf, this.tagsJsonStart, this.tagsJsonEnd); }
+  get tagsJson(): string { return textAt(this.buf, this.tagsJsonStart, this.tagsJsonEnd); }
+  get hasTagsJson(): boolean { return this.tagsJsonEnd > this.tagsJsonStart; }
+  get agentBytes(): Uint8Array { return bytesAt(this.buf, this.agentStart, this.agentEnd); }
+  get agent(): AgentStateReader { return new AgentStateReader().read(this.buf, this.agentStart, this.agentEnd); }
+  get revisionNoteBytes(): Uint8Array { return bytesAt(this.buf, this.revisionNoteStart, this.revisionNoteEnd); }
+  get revisionNote(): string { return textAt(this.buf, this.revisionNoteStart, this.revisionNoteEnd); }
+  get hasRevisionNote(): boolean { return this.revisionNoteEnd > this.revisionNoteStart; }
+  get traceparentBytes(): Uint8Array { return bytesAt(this.buf, this.traceparentStart, this.traceparentEnd); }
+  get traceparent(): string { return textAt(this.buf, this.traceparentStart, this.traceparentEnd); }
+  get hasTraceparent(): boolean { return this.traceparentEnd > this.traceparentStart; }
+  get tracestateBytes(): Uint8Array { return bytesAt(this.buf, this.tracestateStart, this.tracestateEnd); }
+  get tracestate(): string { return textAt(this.buf, this.tracestateStart, this.tracestateEnd); }
+  get hasTracestate(): boolean { return this.tracestateEnd > this.tracestateStart; }
+  get flowBytes(): Uint8Array { return bytesAt(this.buf, this.flowStart, this.flowEnd); }
+  get flow(): FlowReader { return new FlowReader().read(this.buf, this.flowStart, this.flowEnd); }
+  get stepsCursorBytes(): Uint8Array { return bytesAt(this.buf, this.stepsCursorStart, this.stepsCursorEnd); }
+  get stepsCursor(): string { return textAt(this.buf, this.stepsCursorStart, this.stepsCursorEnd); }
+  get hasStepsCursor(): boolean { return this.stepsCursorEnd > this.stepsCursorStart; }
+  get idempotencyKeyBytes(): Uint8Array { return bytesAt(this.buf, this.idempotencyKeyStart, this.idempotencyKeyEnd); }
+  get idempotencyKey(): string { return textAt(this.buf, this.idempotencyKeyStart, this.idempotencyKeyEnd); }
+  get hasIdempotencyKey(): boolean { return this.idempotencyKeyEnd > this.idempotencyKeyStart; }
+  get uniqueKeyBytes(): Uint8Array { return bytesAt(this.buf, this.uniqueKeyStart, this.uniqueKeyEnd); }
+  get uniqueKey(): string { return textAt(this.buf, this.uniqueKeyStart, this.uniqueKeyEnd); }
+  get hasUniqueKey(): boolean { return this.uniqueKeyEnd > this.uniqueKeyStart; }
+  get batchBytes(): Uint8Array { return bytesAt(this.buf, this.batchStart, this.batchEnd); }
+  get batch(): JobBatchReader { return new JobBatchReader().read(this.buf, this.batchStart, this.batchEnd); }
+  get undoingBytes(): Uint8Array { return bytesAt(this.buf, this.undoingStart, this.undoingEnd); }
+  get undoing(): UndoingReader { return new UndoingReader().read(this.buf, this.undoingStart, this.undoingEnd); }
+  get stableKeyBytes(): Uint8Array { return bytesAt(this.buf, this.stableKeyStart, this.stableKeyEnd); }
+  get stableKey(): string { return textAt(this.buf, this.stableKeyStart, this.stableKeyEnd); }
+  get hasStableKey(): boolean { return this.stableKeyEnd > this.stableKeyStart; }
 }
 
 /** Tags of corvo.v1.FetchBatchJob for the put functions. */
@@ -5044,8 +5337,8 @@ export function encodeFetchBatchJob(w: Writer, init: FetchBatchJobInit): void {
 /** Reads corvo.v1.FetchBatchResponse. */
 export class FetchBatchResponseReader extends Reader {
   jobsCount = 0;
-  jobsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  jobsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  jobsStart: Int32Array<ArrayBuffer> = noItems;
+  jobsEnd: Int32Array<ArrayBuffer> = noItems;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -5096,6 +5389,9 @@ export class FetchBatchResponseReader extends Reader {
     }
     return this;
   }
+  get jobsBytes(): Uint8Array[] { return mapRanges(this.buf, this.jobsStart, this.jobsEnd, this.jobsCount, bytesAt); }
+  get jobs(): FetchBatchJobReader[] { return mapRanges(this.buf, this.jobsStart, this.jobsEnd, this.jobsCount, (buf, start, end) => new FetchBatchJobReader().read(buf, start, end)); }
+  jobsAt(index: number): FetchBatchJobReader { return new FetchBatchJobReader().read(this.buf, this.jobsStart[index], this.jobsEnd[index]); }
 }
 
 /** Tags of corvo.v1.FetchBatchResponse for the put functions. */
@@ -5305,6 +5601,12 @@ export class UsageReportReader extends Reader {
     }
     return this;
   }
+  get modelBytes(): Uint8Array { return bytesAt(this.buf, this.modelStart, this.modelEnd); }
+  get model(): string { return textAt(this.buf, this.modelStart, this.modelEnd); }
+  get hasModel(): boolean { return this.modelEnd > this.modelStart; }
+  get providerBytes(): Uint8Array { return bytesAt(this.buf, this.providerStart, this.providerEnd); }
+  get provider(): string { return textAt(this.buf, this.providerStart, this.providerEnd); }
+  get hasProvider(): boolean { return this.providerEnd > this.providerStart; }
 }
 
 /** Tags of corvo.v1.UsageReport for the put functions. */
@@ -5373,11 +5675,11 @@ export class AckRequestReader extends Reader {
   exitReasonStart = 0;
   exitReasonEnd = 0;
   artifactsCount = 0;
-  artifactsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  artifactsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  artifactsStart: Int32Array<ArrayBuffer> = noItems;
+  artifactsEnd: Int32Array<ArrayBuffer> = noItems;
   limitsCount = 0;
-  limitsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  limitsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  limitsStart: Int32Array<ArrayBuffer> = noItems;
+  limitsEnd: Int32Array<ArrayBuffer> = noItems;
   resultErrorStart = 0;
   resultErrorEnd = 0;
   codeqErrorStart = 0;
@@ -5800,6 +6102,53 @@ export class AckRequestReader extends Reader {
     }
     return this;
   }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get resultJsonBytes(): Uint8Array { return bytesAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get resultJson(): string { return textAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get hasResultJson(): boolean { return this.resultJsonEnd > this.resultJsonStart; }
+  get usageBytes(): Uint8Array { return bytesAt(this.buf, this.usageStart, this.usageEnd); }
+  get usage(): UsageReportReader { return new UsageReportReader().read(this.buf, this.usageStart, this.usageEnd); }
+  get checkpointJsonBytes(): Uint8Array { return bytesAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get checkpointJson(): string { return textAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get hasCheckpointJson(): boolean { return this.checkpointJsonEnd > this.checkpointJsonStart; }
+  get agentStatusBytes(): Uint8Array { return bytesAt(this.buf, this.agentStatusStart, this.agentStatusEnd); }
+  get agentStatus(): string { return textAt(this.buf, this.agentStatusStart, this.agentStatusEnd); }
+  get hasAgentStatus(): boolean { return this.agentStatusEnd > this.agentStatusStart; }
+  get holdReasonBytes(): Uint8Array { return bytesAt(this.buf, this.holdReasonStart, this.holdReasonEnd); }
+  get holdReason(): string { return textAt(this.buf, this.holdReasonStart, this.holdReasonEnd); }
+  get hasHoldReason(): boolean { return this.holdReasonEnd > this.holdReasonStart; }
+  get traceJsonBytes(): Uint8Array { return bytesAt(this.buf, this.traceJsonStart, this.traceJsonEnd); }
+  get traceJson(): string { return textAt(this.buf, this.traceJsonStart, this.traceJsonEnd); }
+  get hasTraceJson(): boolean { return this.traceJsonEnd > this.traceJsonStart; }
+  get workerIdBytes(): Uint8Array { return bytesAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get workerId(): string { return textAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get hasWorkerId(): boolean { return this.workerIdEnd > this.workerIdStart; }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
+  get ackStatusBytes(): Uint8Array { return bytesAt(this.buf, this.ackStatusStart, this.ackStatusEnd); }
+  get ackStatus(): string { return textAt(this.buf, this.ackStatusStart, this.ackStatusEnd); }
+  get hasAckStatus(): boolean { return this.ackStatusEnd > this.ackStatusStart; }
+  get stepStatusBytes(): Uint8Array { return bytesAt(this.buf, this.stepStatusStart, this.stepStatusEnd); }
+  get stepStatus(): string { return textAt(this.buf, this.stepStatusStart, this.stepStatusEnd); }
+  get hasStepStatus(): boolean { return this.stepStatusEnd > this.stepStatusStart; }
+  get exitReasonBytes(): Uint8Array { return bytesAt(this.buf, this.exitReasonStart, this.exitReasonEnd); }
+  get exitReason(): string { return textAt(this.buf, this.exitReasonStart, this.exitReasonEnd); }
+  get hasExitReason(): boolean { return this.exitReasonEnd > this.exitReasonStart; }
+  get artifactsBytes(): Uint8Array[] { return mapRanges(this.buf, this.artifactsStart, this.artifactsEnd, this.artifactsCount, bytesAt); }
+  get artifacts(): JobArtifactReader[] { return mapRanges(this.buf, this.artifactsStart, this.artifactsEnd, this.artifactsCount, (buf, start, end) => new JobArtifactReader().read(buf, start, end)); }
+  artifactsAt(index: number): JobArtifactReader { return new JobArtifactReader().read(this.buf, this.artifactsStart[index], this.artifactsEnd[index]); }
+  get limitsBytes(): Uint8Array[] { return mapRanges(this.buf, this.limitsStart, this.limitsEnd, this.limitsCount, bytesAt); }
+  get limits(): LimitReportReader[] { return mapRanges(this.buf, this.limitsStart, this.limitsEnd, this.limitsCount, (buf, start, end) => new LimitReportReader().read(buf, start, end)); }
+  limitsAt(index: number): LimitReportReader { return new LimitReportReader().read(this.buf, this.limitsStart[index], this.limitsEnd[index]); }
+  get resultErrorBytes(): Uint8Array { return bytesAt(this.buf, this.resultErrorStart, this.resultErrorEnd); }
+  get resultError(): string { return textAt(this.buf, this.resultErrorStart, this.resultErrorEnd); }
+  get hasResultError(): boolean { return this.resultErrorEnd > this.resultErrorStart; }
+  get codeqErrorBytes(): Uint8Array { return bytesAt(this.buf, this.codeqErrorStart, this.codeqErrorEnd); }
+  get codeqError(): string { return textAt(this.buf, this.codeqErrorStart, this.codeqErrorEnd); }
+  get hasCodeqError(): boolean { return this.codeqErrorEnd > this.codeqErrorStart; }
 }
 
 /** Tags of corvo.v1.AckRequest for the put functions. */
@@ -5963,6 +6312,12 @@ export class JobArtifactReader extends Reader {
     }
     return this;
   }
+  get nameBytes(): Uint8Array { return bytesAt(this.buf, this.nameStart, this.nameEnd); }
+  get name(): string { return textAt(this.buf, this.nameStart, this.nameEnd); }
+  get hasName(): boolean { return this.nameEnd > this.nameStart; }
+  get urlBytes(): Uint8Array { return bytesAt(this.buf, this.urlStart, this.urlEnd); }
+  get url(): string { return textAt(this.buf, this.urlStart, this.urlEnd); }
+  get hasUrl(): boolean { return this.urlEnd > this.urlStart; }
 }
 
 /** Tags of corvo.v1.JobArtifact for the put functions. */
@@ -5981,99 +6336,6 @@ export interface JobArtifactInit {
 export function encodeJobArtifact(w: Writer, init: JobArtifactInit): void {
   if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 10, init.name);
   if (init.url !== undefined && init.url.length > 0) putStringOrBytes(w, 18, init.url);
-}
-
-/** Reads corvo.v1.AckResponse. */
-export class AckResponseReader extends Reader {
-  stateStart = 0;
-  stateEnd = 0;
-  holdReasonStart = 0;
-  holdReasonEnd = 0;
-  iteration = 0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.stateStart = 0;
-    this.stateEnd = 0;
-    this.holdReasonStart = 0;
-    this.holdReasonEnd = 0;
-    this.iteration = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 120: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.stateEnd !== 0) this.hasUnknown = true;
-          this.stateStart = pos;
-          this.stateEnd = pos += n;
-          break;
-        }
-        case 121: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.holdReasonEnd !== 0) this.hasUnknown = true;
-          this.holdReasonStart = pos;
-          this.holdReasonEnd = pos += n;
-          break;
-        }
-        case 122: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.iteration = b;
-          } else {
-            this.pos = pos;
-            this.iteration = this.varint32() | 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
 }
 
 /** Tags of corvo.v1.AckResponse for the put functions. */
@@ -6121,11 +6383,11 @@ export class AckBatchItemReader extends Reader {
   stepStatusStart = 0;
   stepStatusEnd = 0;
   artifactsCount = 0;
-  artifactsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  artifactsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  artifactsStart: Int32Array<ArrayBuffer> = noItems;
+  artifactsEnd: Int32Array<ArrayBuffer> = noItems;
   limitsCount = 0;
-  limitsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  limitsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  limitsStart: Int32Array<ArrayBuffer> = noItems;
+  limitsEnd: Int32Array<ArrayBuffer> = noItems;
   resultErrorStart = 0;
   resultErrorEnd = 0;
 
@@ -6429,6 +6691,38 @@ export class AckBatchItemReader extends Reader {
     }
     return this;
   }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get resultJsonBytes(): Uint8Array { return bytesAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get resultJson(): string { return textAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get hasResultJson(): boolean { return this.resultJsonEnd > this.resultJsonStart; }
+  get usageBytes(): Uint8Array { return bytesAt(this.buf, this.usageStart, this.usageEnd); }
+  get usage(): UsageReportReader { return new UsageReportReader().read(this.buf, this.usageStart, this.usageEnd); }
+  get workerIdBytes(): Uint8Array { return bytesAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get workerId(): string { return textAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get hasWorkerId(): boolean { return this.workerIdEnd > this.workerIdStart; }
+  get checkpointJsonBytes(): Uint8Array { return bytesAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get checkpointJson(): string { return textAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get hasCheckpointJson(): boolean { return this.checkpointJsonEnd > this.checkpointJsonStart; }
+  get agentStatusBytes(): Uint8Array { return bytesAt(this.buf, this.agentStatusStart, this.agentStatusEnd); }
+  get agentStatus(): string { return textAt(this.buf, this.agentStatusStart, this.agentStatusEnd); }
+  get hasAgentStatus(): boolean { return this.agentStatusEnd > this.agentStatusStart; }
+  get holdReasonBytes(): Uint8Array { return bytesAt(this.buf, this.holdReasonStart, this.holdReasonEnd); }
+  get holdReason(): string { return textAt(this.buf, this.holdReasonStart, this.holdReasonEnd); }
+  get hasHoldReason(): boolean { return this.holdReasonEnd > this.holdReasonStart; }
+  get stepStatusBytes(): Uint8Array { return bytesAt(this.buf, this.stepStatusStart, this.stepStatusEnd); }
+  get stepStatus(): string { return textAt(this.buf, this.stepStatusStart, this.stepStatusEnd); }
+  get hasStepStatus(): boolean { return this.stepStatusEnd > this.stepStatusStart; }
+  get artifactsBytes(): Uint8Array[] { return mapRanges(this.buf, this.artifactsStart, this.artifactsEnd, this.artifactsCount, bytesAt); }
+  get artifacts(): JobArtifactReader[] { return mapRanges(this.buf, this.artifactsStart, this.artifactsEnd, this.artifactsCount, (buf, start, end) => new JobArtifactReader().read(buf, start, end)); }
+  artifactsAt(index: number): JobArtifactReader { return new JobArtifactReader().read(this.buf, this.artifactsStart[index], this.artifactsEnd[index]); }
+  get limitsBytes(): Uint8Array[] { return mapRanges(this.buf, this.limitsStart, this.limitsEnd, this.limitsCount, bytesAt); }
+  get limits(): LimitReportReader[] { return mapRanges(this.buf, this.limitsStart, this.limitsEnd, this.limitsCount, (buf, start, end) => new LimitReportReader().read(buf, start, end)); }
+  limitsAt(index: number): LimitReportReader { return new LimitReportReader().read(this.buf, this.limitsStart[index], this.limitsEnd[index]); }
+  get resultErrorBytes(): Uint8Array { return bytesAt(this.buf, this.resultErrorStart, this.resultErrorEnd); }
+  get resultError(): string { return textAt(this.buf, this.resultErrorStart, this.resultErrorEnd); }
+  get hasResultError(): boolean { return this.resultErrorEnd > this.resultErrorStart; }
 }
 
 /** Tags of corvo.v1.AckBatchItem for the put functions. */
@@ -6504,8 +6798,8 @@ export function encodeAckBatchItem(w: Writer, init: AckBatchItemInit): void {
 /** Reads corvo.v1.AckBatchRequest. */
 export class AckBatchRequestReader extends Reader {
   itemsCount = 0;
-  itemsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  itemsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  itemsStart: Int32Array<ArrayBuffer> = noItems;
+  itemsEnd: Int32Array<ArrayBuffer> = noItems;
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
@@ -6604,6 +6898,12 @@ export class AckBatchRequestReader extends Reader {
     }
     return this;
   }
+  get itemsBytes(): Uint8Array[] { return mapRanges(this.buf, this.itemsStart, this.itemsEnd, this.itemsCount, bytesAt); }
+  get items(): AckBatchItemReader[] { return mapRanges(this.buf, this.itemsStart, this.itemsEnd, this.itemsCount, (buf, start, end) => new AckBatchItemReader().read(buf, start, end)); }
+  itemsAt(index: number): AckBatchItemReader { return new AckBatchItemReader().read(this.buf, this.itemsStart[index], this.itemsEnd[index]); }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
 }
 
 /** Tags of corvo.v1.AckBatchRequest for the put functions. */
@@ -6638,7 +6938,7 @@ export function encodeAckBatchRequest(w: Writer, init: AckBatchRequestInit): voi
 export class AckBatchResponseReader extends Reader {
   acked = 0;
   outcomesCount = 0;
-  outcomes: Int32Array<ArrayBuffer> = new Int32Array(8);
+  outcomes: Int32Array<ArrayBuffer> = noItems;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -6763,8 +7063,8 @@ export class LifecycleStreamRequestReader extends Reader {
   requestIdLo = -0;
   requestIdHi = -0;
   queuesCount = 0;
-  queuesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  queuesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  queuesStart: Int32Array<ArrayBuffer> = noItems;
+  queuesEnd: Int32Array<ArrayBuffer> = noItems;
   workerIdStart = 0;
   workerIdEnd = 0;
   hostnameStart = 0;
@@ -6772,11 +7072,11 @@ export class LifecycleStreamRequestReader extends Reader {
   leaseDuration = 0;
   fetchCount = 0;
   acksCount = 0;
-  acksStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  acksEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  acksStart: Int32Array<ArrayBuffer> = noItems;
+  acksEnd: Int32Array<ArrayBuffer> = noItems;
   enqueuesCount = 0;
-  enqueuesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  enqueuesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  enqueuesStart: Int32Array<ArrayBuffer> = noItems;
+  enqueuesEnd: Int32Array<ArrayBuffer> = noItems;
   waitMs = -0;
   freeSlots = -0;
   hasFreeSlots = false;
@@ -6796,8 +7096,8 @@ export class LifecycleStreamRequestReader extends Reader {
   stopGraceMs = -0;
   hasStopGraceMs = false;
   jobDefaultsCount = 0;
-  jobDefaultsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  jobDefaultsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  jobDefaultsStart: Int32Array<ArrayBuffer> = noItems;
+  jobDefaultsEnd: Int32Array<ArrayBuffer> = noItems;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -7177,6 +7477,34 @@ export class LifecycleStreamRequestReader extends Reader {
     }
     return this;
   }
+  get queuesBytes(): Uint8Array[] { return mapRanges(this.buf, this.queuesStart, this.queuesEnd, this.queuesCount, bytesAt); }
+  get queues(): string[] { return mapRanges(this.buf, this.queuesStart, this.queuesEnd, this.queuesCount, textAt); }
+  get workerIdBytes(): Uint8Array { return bytesAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get workerId(): string { return textAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get hasWorkerId(): boolean { return this.workerIdEnd > this.workerIdStart; }
+  get hostnameBytes(): Uint8Array { return bytesAt(this.buf, this.hostnameStart, this.hostnameEnd); }
+  get hostname(): string { return textAt(this.buf, this.hostnameStart, this.hostnameEnd); }
+  get hasHostname(): boolean { return this.hostnameEnd > this.hostnameStart; }
+  get acksBytes(): Uint8Array[] { return mapRanges(this.buf, this.acksStart, this.acksEnd, this.acksCount, bytesAt); }
+  get acks(): AckBatchItemReader[] { return mapRanges(this.buf, this.acksStart, this.acksEnd, this.acksCount, (buf, start, end) => new AckBatchItemReader().read(buf, start, end)); }
+  acksAt(index: number): AckBatchItemReader { return new AckBatchItemReader().read(this.buf, this.acksStart[index], this.acksEnd[index]); }
+  get enqueuesBytes(): Uint8Array[] { return mapRanges(this.buf, this.enqueuesStart, this.enqueuesEnd, this.enqueuesCount, bytesAt); }
+  get enqueues(): LifecycleEnqueueItemReader[] { return mapRanges(this.buf, this.enqueuesStart, this.enqueuesEnd, this.enqueuesCount, (buf, start, end) => new LifecycleEnqueueItemReader().read(buf, start, end)); }
+  enqueuesAt(index: number): LifecycleEnqueueItemReader { return new LifecycleEnqueueItemReader().read(this.buf, this.enqueuesStart[index], this.enqueuesEnd[index]); }
+  get retryIdBytes(): Uint8Array { return bytesAt(this.buf, this.retryIdStart, this.retryIdEnd); }
+  get retryId(): string { return textAt(this.buf, this.retryIdStart, this.retryIdEnd); }
+  get hasRetryId(): boolean { return this.retryIdEnd > this.retryIdStart; }
+  get cancelFetchBytes(): Uint8Array { return bytesAt(this.buf, this.cancelFetchStart, this.cancelFetchEnd); }
+  get cancelFetch(): string { return textAt(this.buf, this.cancelFetchStart, this.cancelFetchEnd); }
+  get hasCancelFetch(): boolean { return this.cancelFetchEnd > this.cancelFetchStart; }
+  get queueSetBytes(): Uint8Array { return bytesAt(this.buf, this.queueSetStart, this.queueSetEnd); }
+  get queueSet(): QueueSetReader { return new QueueSetReader().read(this.buf, this.queueSetStart, this.queueSetEnd); }
+  get queueSetIdBytes(): Uint8Array { return bytesAt(this.buf, this.queueSetIdStart, this.queueSetIdEnd); }
+  get queueSetId(): string { return textAt(this.buf, this.queueSetIdStart, this.queueSetIdEnd); }
+  get hasQueueSetId(): boolean { return this.queueSetIdEnd > this.queueSetIdStart; }
+  get jobDefaultsBytes(): Uint8Array[] { return mapRanges(this.buf, this.jobDefaultsStart, this.jobDefaultsEnd, this.jobDefaultsCount, bytesAt); }
+  get jobDefaults(): JobDefaultsReader[] { return mapRanges(this.buf, this.jobDefaultsStart, this.jobDefaultsEnd, this.jobDefaultsCount, (buf, start, end) => new JobDefaultsReader().read(buf, start, end)); }
+  jobDefaultsAt(index: number): JobDefaultsReader { return new JobDefaultsReader().read(this.buf, this.jobDefaultsStart[index], this.jobDefaultsEnd[index]); }
 }
 
 /** Tags of corvo.v1.LifecycleStreamRequest for the put functions. */
@@ -7271,8 +7599,8 @@ export function encodeLifecycleStreamRequest(w: Writer, init: LifecycleStreamReq
 /** Reads corvo.v1.QueueSet. */
 export class QueueSetReader extends Reader {
   selectorsCount = 0;
-  selectorsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  selectorsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  selectorsStart: Int32Array<ArrayBuffer> = noItems;
+  selectorsEnd: Int32Array<ArrayBuffer> = noItems;
   strict = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
@@ -7342,6 +7670,9 @@ export class QueueSetReader extends Reader {
     }
     return this;
   }
+  get selectorsBytes(): Uint8Array[] { return mapRanges(this.buf, this.selectorsStart, this.selectorsEnd, this.selectorsCount, bytesAt); }
+  get selectors(): QueueSelectorReader[] { return mapRanges(this.buf, this.selectorsStart, this.selectorsEnd, this.selectorsCount, (buf, start, end) => new QueueSelectorReader().read(buf, start, end)); }
+  selectorsAt(index: number): QueueSelectorReader { return new QueueSelectorReader().read(this.buf, this.selectorsStart[index], this.selectorsEnd[index]); }
 }
 
 /** Tags of corvo.v1.QueueSet for the put functions. */
@@ -7503,6 +7834,14 @@ export class QueueSelectorReader extends Reader {
     }
     return this;
   }
+  get queueBytes(): Uint8Array { return bytesAt(this.buf, this.queueStart, this.queueEnd); }
+  get queue(): string { return textAt(this.buf, this.queueStart, this.queueEnd); }
+  get hasQueue(): boolean { return this.queueEnd > this.queueStart; }
+  get patternBytes(): Uint8Array { return bytesAt(this.buf, this.patternStart, this.patternEnd); }
+  get pattern(): string { return textAt(this.buf, this.patternStart, this.patternEnd); }
+  get hasPattern(): boolean { return this.patternEnd > this.patternStart; }
+  get jobDefaultsBytes(): Uint8Array { return bytesAt(this.buf, this.jobDefaultsStart, this.jobDefaultsEnd); }
+  get jobDefaults(): JobDefaultsReader { return new JobDefaultsReader().read(this.buf, this.jobDefaultsStart, this.jobDefaultsEnd); }
 }
 
 /** Tags of corvo.v1.QueueSelector for the put functions. */
@@ -7678,6 +8017,15 @@ export class JobDefaultsReader extends Reader {
     }
     return this;
   }
+  get retryBackoffBytes(): Uint8Array { return bytesAt(this.buf, this.retryBackoffStart, this.retryBackoffEnd); }
+  get retryBackoff(): string { return textAt(this.buf, this.retryBackoffStart, this.retryBackoffEnd); }
+  get hasRetryBackoff(): boolean { return this.retryBackoffEnd > this.retryBackoffStart; }
+  get retryBaseDelayBytes(): Uint8Array { return bytesAt(this.buf, this.retryBaseDelayStart, this.retryBaseDelayEnd); }
+  get retryBaseDelay(): string { return textAt(this.buf, this.retryBaseDelayStart, this.retryBaseDelayEnd); }
+  get hasRetryBaseDelay(): boolean { return this.retryBaseDelayEnd > this.retryBaseDelayStart; }
+  get retryMaxDelayBytes(): Uint8Array { return bytesAt(this.buf, this.retryMaxDelayStart, this.retryMaxDelayEnd); }
+  get retryMaxDelay(): string { return textAt(this.buf, this.retryMaxDelayStart, this.retryMaxDelayEnd); }
+  get hasRetryMaxDelay(): boolean { return this.retryMaxDelayEnd > this.retryMaxDelayStart; }
 }
 
 /** Tags of corvo.v1.JobDefaults for the put functions. */
@@ -7784,8 +8132,8 @@ export class LifecycleEnqueueItemReader extends Reader {
   chainConfigJsonStart = 0;
   chainConfigJsonEnd = 0;
   dependsOnCount = 0;
-  dependsOnStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  dependsOnEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  dependsOnStart: Int32Array<ArrayBuffer> = noItems;
+  dependsOnEnd: Int32Array<ArrayBuffer> = noItems;
   batchIdStart = 0;
   batchIdEnd = 0;
   delayMs = -0;
@@ -8709,6 +9057,90 @@ export class LifecycleEnqueueItemReader extends Reader {
     }
     return this;
   }
+  get queueBytes(): Uint8Array { return bytesAt(this.buf, this.queueStart, this.queueEnd); }
+  get queue(): string { return textAt(this.buf, this.queueStart, this.queueEnd); }
+  get hasQueue(): boolean { return this.queueEnd > this.queueStart; }
+  get payloadJsonBytes(): Uint8Array { return bytesAt(this.buf, this.payloadJsonStart, this.payloadJsonEnd); }
+  get payloadJson(): string { return textAt(this.buf, this.payloadJsonStart, this.payloadJsonEnd); }
+  get hasPayloadJson(): boolean { return this.payloadJsonEnd > this.payloadJsonStart; }
+  get agentBytes(): Uint8Array { return bytesAt(this.buf, this.agentStart, this.agentEnd); }
+  get agent(): AgentConfigReader { return new AgentConfigReader().read(this.buf, this.agentStart, this.agentEnd); }
+  get priorityBytes(): Uint8Array { return bytesAt(this.buf, this.priorityStart, this.priorityEnd); }
+  get priority(): string { return textAt(this.buf, this.priorityStart, this.priorityEnd); }
+  get hasPriority(): boolean { return this.priorityEnd > this.priorityStart; }
+  get uniqueKeyBytes(): Uint8Array { return bytesAt(this.buf, this.uniqueKeyStart, this.uniqueKeyEnd); }
+  get uniqueKey(): string { return textAt(this.buf, this.uniqueKeyStart, this.uniqueKeyEnd); }
+  get hasUniqueKey(): boolean { return this.uniqueKeyEnd > this.uniqueKeyStart; }
+  get retryBackoffBytes(): Uint8Array { return bytesAt(this.buf, this.retryBackoffStart, this.retryBackoffEnd); }
+  get retryBackoff(): string { return textAt(this.buf, this.retryBackoffStart, this.retryBackoffEnd); }
+  get hasRetryBackoff(): boolean { return this.retryBackoffEnd > this.retryBackoffStart; }
+  get retryBaseDelayBytes(): Uint8Array { return bytesAt(this.buf, this.retryBaseDelayStart, this.retryBaseDelayEnd); }
+  get retryBaseDelay(): string { return textAt(this.buf, this.retryBaseDelayStart, this.retryBaseDelayEnd); }
+  get hasRetryBaseDelay(): boolean { return this.retryBaseDelayEnd > this.retryBaseDelayStart; }
+  get retryMaxDelayBytes(): Uint8Array { return bytesAt(this.buf, this.retryMaxDelayStart, this.retryMaxDelayEnd); }
+  get retryMaxDelay(): string { return textAt(this.buf, this.retryMaxDelayStart, this.retryMaxDelayEnd); }
+  get hasRetryMaxDelay(): boolean { return this.retryMaxDelayEnd > this.retryMaxDelayStart; }
+  get scheduledAtBytes(): Uint8Array { return bytesAt(this.buf, this.scheduledAtStart, this.scheduledAtEnd); }
+  get scheduledAt(): TimestampReader { return new TimestampReader().read(this.buf, this.scheduledAtStart, this.scheduledAtEnd); }
+  get expireAfterBytes(): Uint8Array { return bytesAt(this.buf, this.expireAfterStart, this.expireAfterEnd); }
+  get expireAfter(): string { return textAt(this.buf, this.expireAfterStart, this.expireAfterEnd); }
+  get hasExpireAfter(): boolean { return this.expireAfterEnd > this.expireAfterStart; }
+  get tagsJsonBytes(): Uint8Array { return bytesAt(this.buf, this.tagsJsonStart, this.tagsJsonEnd); }
+  get tagsJson(): string { return textAt(this.buf, this.tagsJsonStart, this.tagsJsonEnd); }
+  get hasTagsJson(): boolean { return this.tagsJsonEnd > this.tagsJsonStart; }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
+  get checkpointJsonBytes(): Uint8Array { return bytesAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get checkpointJson(): string { return textAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get hasCheckpointJson(): boolean { return this.checkpointJsonEnd > this.checkpointJsonStart; }
+  get parentIdBytes(): Uint8Array { return bytesAt(this.buf, this.parentIdStart, this.parentIdEnd); }
+  get parentId(): string { return textAt(this.buf, this.parentIdStart, this.parentIdEnd); }
+  get hasParentId(): boolean { return this.parentIdEnd > this.parentIdStart; }
+  get traceparentBytes(): Uint8Array { return bytesAt(this.buf, this.traceparentStart, this.traceparentEnd); }
+  get traceparent(): string { return textAt(this.buf, this.traceparentStart, this.traceparentEnd); }
+  get hasTraceparent(): boolean { return this.traceparentEnd > this.traceparentStart; }
+  get scheduleIdBytes(): Uint8Array { return bytesAt(this.buf, this.scheduleIdStart, this.scheduleIdEnd); }
+  get scheduleId(): string { return textAt(this.buf, this.scheduleIdStart, this.scheduleIdEnd); }
+  get hasScheduleId(): boolean { return this.scheduleIdEnd > this.scheduleIdStart; }
+  get importedHoldBytes(): Uint8Array { return bytesAt(this.buf, this.importedHoldStart, this.importedHoldEnd); }
+  get importedHold(): string { return textAt(this.buf, this.importedHoldStart, this.importedHoldEnd); }
+  get hasImportedHold(): boolean { return this.importedHoldEnd > this.importedHoldStart; }
+  get callbackOfBytes(): Uint8Array { return bytesAt(this.buf, this.callbackOfStart, this.callbackOfEnd); }
+  get callbackOf(): JobBatchReader { return new JobBatchReader().read(this.buf, this.callbackOfStart, this.callbackOfEnd); }
+  get stableKeyBytes(): Uint8Array { return bytesAt(this.buf, this.stableKeyStart, this.stableKeyEnd); }
+  get stableKey(): string { return textAt(this.buf, this.stableKeyStart, this.stableKeyEnd); }
+  get hasStableKey(): boolean { return this.stableKeyEnd > this.stableKeyStart; }
+  get codeqCommandBytes(): Uint8Array { return bytesAt(this.buf, this.codeqCommandStart, this.codeqCommandEnd); }
+  get codeqCommand(): string { return textAt(this.buf, this.codeqCommandStart, this.codeqCommandEnd); }
+  get hasCodeqCommand(): boolean { return this.codeqCommandEnd > this.codeqCommandStart; }
+  get codeqTraceStateBytes(): Uint8Array { return bytesAt(this.buf, this.codeqTraceStateStart, this.codeqTraceStateEnd); }
+  get codeqTraceState(): string { return textAt(this.buf, this.codeqTraceStateStart, this.codeqTraceStateEnd); }
+  get hasCodeqTraceState(): boolean { return this.codeqTraceStateEnd > this.codeqTraceStateStart; }
+  get chainBytes(): Uint8Array { return bytesAt(this.buf, this.chainStart, this.chainEnd); }
+  get chain(): ChainReader { return new ChainReader().read(this.buf, this.chainStart, this.chainEnd); }
+  get chainIdBytes(): Uint8Array { return bytesAt(this.buf, this.chainIdStart, this.chainIdEnd); }
+  get chainId(): string { return textAt(this.buf, this.chainIdStart, this.chainIdEnd); }
+  get hasChainId(): boolean { return this.chainIdEnd > this.chainIdStart; }
+  get chainConfigJsonBytes(): Uint8Array { return bytesAt(this.buf, this.chainConfigJsonStart, this.chainConfigJsonEnd); }
+  get chainConfigJson(): string { return textAt(this.buf, this.chainConfigJsonStart, this.chainConfigJsonEnd); }
+  get hasChainConfigJson(): boolean { return this.chainConfigJsonEnd > this.chainConfigJsonStart; }
+  get dependsOnBytes(): Uint8Array[] { return mapRanges(this.buf, this.dependsOnStart, this.dependsOnEnd, this.dependsOnCount, bytesAt); }
+  get dependsOn(): string[] { return mapRanges(this.buf, this.dependsOnStart, this.dependsOnEnd, this.dependsOnCount, textAt); }
+  get batchIdBytes(): Uint8Array { return bytesAt(this.buf, this.batchIdStart, this.batchIdEnd); }
+  get batchId(): string { return textAt(this.buf, this.batchIdStart, this.batchIdEnd); }
+  get hasBatchId(): boolean { return this.batchIdEnd > this.batchIdStart; }
+  get idempotencyKeyBytes(): Uint8Array { return bytesAt(this.buf, this.idempotencyKeyStart, this.idempotencyKeyEnd); }
+  get idempotencyKey(): string { return textAt(this.buf, this.idempotencyKeyStart, this.idempotencyKeyEnd); }
+  get hasIdempotencyKey(): boolean { return this.idempotencyKeyEnd > this.idempotencyKeyStart; }
+  get callbackUrlBytes(): Uint8Array { return bytesAt(this.buf, this.callbackUrlStart, this.callbackUrlEnd); }
+  get callbackUrl(): string { return textAt(this.buf, this.callbackUrlStart, this.callbackUrlEnd); }
+  get hasCallbackUrl(): boolean { return this.callbackUrlEnd > this.callbackUrlStart; }
+  get creatorBytes(): Uint8Array { return bytesAt(this.buf, this.creatorStart, this.creatorEnd); }
+  get creator(): string { return textAt(this.buf, this.creatorStart, this.creatorEnd); }
+  get hasCreator(): boolean { return this.creatorEnd > this.creatorStart; }
+  get flowBytes(): Uint8Array { return bytesAt(this.buf, this.flowStart, this.flowEnd); }
+  get flow(): FlowReader { return new FlowReader().read(this.buf, this.flowStart, this.flowEnd); }
 }
 
 /** Tags of corvo.v1.LifecycleEnqueueItem for the put functions. */
@@ -8883,26 +9315,26 @@ export class LifecycleStreamResponseReader extends Reader {
   requestIdLo = -0;
   requestIdHi = -0;
   jobsCount = 0;
-  jobsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  jobsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  jobsStart: Int32Array<ArrayBuffer> = noItems;
+  jobsEnd: Int32Array<ArrayBuffer> = noItems;
   acked = 0;
   errorStart = 0;
   errorEnd = 0;
   enqueuedJobIdsCount = 0;
-  enqueuedJobIdsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  enqueuedJobIdsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  enqueuedJobIdsStart: Int32Array<ArrayBuffer> = noItems;
+  enqueuedJobIdsEnd: Int32Array<ArrayBuffer> = noItems;
   leaderAddrStart = 0;
   leaderAddrEnd = 0;
   outcomesCount = 0;
-  outcomes: Int32Array<ArrayBuffer> = new Int32Array(8);
+  outcomes: Int32Array<ArrayBuffer> = noItems;
   enqueueOutcomesCount = 0;
-  enqueueOutcomes: Int32Array<ArrayBuffer> = new Int32Array(8);
+  enqueueOutcomes: Int32Array<ArrayBuffer> = noItems;
   enqueueErrorsCount = 0;
-  enqueueErrorsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  enqueueErrorsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  enqueueErrorsStart: Int32Array<ArrayBuffer> = noItems;
+  enqueueErrorsEnd: Int32Array<ArrayBuffer> = noItems;
   ackErrorsCount = 0;
-  ackErrorsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  ackErrorsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  ackErrorsStart: Int32Array<ArrayBuffer> = noItems;
+  ackErrorsEnd: Int32Array<ArrayBuffer> = noItems;
   fetchErrorStart = 0;
   fetchErrorEnd = 0;
   hasFetchError = false;
@@ -9327,6 +9759,30 @@ export class LifecycleStreamResponseReader extends Reader {
     }
     return this;
   }
+  get jobsBytes(): Uint8Array[] { return mapRanges(this.buf, this.jobsStart, this.jobsEnd, this.jobsCount, bytesAt); }
+  get jobs(): FetchBatchJobReader[] { return mapRanges(this.buf, this.jobsStart, this.jobsEnd, this.jobsCount, (buf, start, end) => new FetchBatchJobReader().read(buf, start, end)); }
+  jobsAt(index: number): FetchBatchJobReader { return new FetchBatchJobReader().read(this.buf, this.jobsStart[index], this.jobsEnd[index]); }
+  get errorBytes(): Uint8Array { return bytesAt(this.buf, this.errorStart, this.errorEnd); }
+  get error(): string { return textAt(this.buf, this.errorStart, this.errorEnd); }
+  get hasError(): boolean { return this.errorEnd > this.errorStart; }
+  get enqueuedJobIdsBytes(): Uint8Array[] { return mapRanges(this.buf, this.enqueuedJobIdsStart, this.enqueuedJobIdsEnd, this.enqueuedJobIdsCount, bytesAt); }
+  get enqueuedJobIds(): string[] { return mapRanges(this.buf, this.enqueuedJobIdsStart, this.enqueuedJobIdsEnd, this.enqueuedJobIdsCount, textAt); }
+  get leaderAddrBytes(): Uint8Array { return bytesAt(this.buf, this.leaderAddrStart, this.leaderAddrEnd); }
+  get leaderAddr(): string { return textAt(this.buf, this.leaderAddrStart, this.leaderAddrEnd); }
+  get hasLeaderAddr(): boolean { return this.leaderAddrEnd > this.leaderAddrStart; }
+  get enqueueErrorsBytes(): Uint8Array[] { return mapRanges(this.buf, this.enqueueErrorsStart, this.enqueueErrorsEnd, this.enqueueErrorsCount, bytesAt); }
+  get enqueueErrors(): FrameErrorReader[] { return mapRanges(this.buf, this.enqueueErrorsStart, this.enqueueErrorsEnd, this.enqueueErrorsCount, (buf, start, end) => new FrameErrorReader().read(buf, start, end)); }
+  enqueueErrorsAt(index: number): FrameErrorReader { return new FrameErrorReader().read(this.buf, this.enqueueErrorsStart[index], this.enqueueErrorsEnd[index]); }
+  get ackErrorsBytes(): Uint8Array[] { return mapRanges(this.buf, this.ackErrorsStart, this.ackErrorsEnd, this.ackErrorsCount, bytesAt); }
+  get ackErrors(): FrameErrorReader[] { return mapRanges(this.buf, this.ackErrorsStart, this.ackErrorsEnd, this.ackErrorsCount, (buf, start, end) => new FrameErrorReader().read(buf, start, end)); }
+  ackErrorsAt(index: number): FrameErrorReader { return new FrameErrorReader().read(this.buf, this.ackErrorsStart[index], this.ackErrorsEnd[index]); }
+  get fetchErrorBytes(): Uint8Array { return bytesAt(this.buf, this.fetchErrorStart, this.fetchErrorEnd); }
+  get fetchError(): FrameErrorReader { return new FrameErrorReader().read(this.buf, this.fetchErrorStart, this.fetchErrorEnd); }
+  get frameErrorBytes(): Uint8Array { return bytesAt(this.buf, this.frameErrorStart, this.frameErrorEnd); }
+  get frameError(): FrameErrorReader { return new FrameErrorReader().read(this.buf, this.frameErrorStart, this.frameErrorEnd); }
+  get queueSetIdBytes(): Uint8Array { return bytesAt(this.buf, this.queueSetIdStart, this.queueSetIdEnd); }
+  get queueSetId(): string { return textAt(this.buf, this.queueSetIdStart, this.queueSetIdEnd); }
+  get hasQueueSetId(): boolean { return this.queueSetIdEnd > this.queueSetIdStart; }
 }
 
 /** Tags of corvo.v1.LifecycleStreamResponse for the put functions. */
@@ -9552,6 +10008,18 @@ export class FrameErrorReader extends Reader {
     }
     return this;
   }
+  get codeBytes(): Uint8Array { return bytesAt(this.buf, this.codeStart, this.codeEnd); }
+  get code(): string { return textAt(this.buf, this.codeStart, this.codeEnd); }
+  get hasCode(): boolean { return this.codeEnd > this.codeStart; }
+  get messageBytes(): Uint8Array { return bytesAt(this.buf, this.messageStart, this.messageEnd); }
+  get message(): string { return textAt(this.buf, this.messageStart, this.messageEnd); }
+  get hasMessage(): boolean { return this.messageEnd > this.messageStart; }
+  get reasonBytes(): Uint8Array { return bytesAt(this.buf, this.reasonStart, this.reasonEnd); }
+  get reason(): string { return textAt(this.buf, this.reasonStart, this.reasonEnd); }
+  get hasReason(): boolean { return this.reasonEnd > this.reasonStart; }
+  get fieldBytes(): Uint8Array { return bytesAt(this.buf, this.fieldStart, this.fieldEnd); }
+  get field(): string { return textAt(this.buf, this.fieldStart, this.fieldEnd); }
+  get hasField(): boolean { return this.fieldEnd > this.fieldStart; }
 }
 
 /** Tags of corvo.v1.FrameError for the put functions. */
@@ -9717,6 +10185,18 @@ export class UndoingReader extends Reader {
     }
     return this;
   }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get nameBytes(): Uint8Array { return bytesAt(this.buf, this.nameStart, this.nameEnd); }
+  get name(): string { return textAt(this.buf, this.nameStart, this.nameEnd); }
+  get hasName(): boolean { return this.nameEnd > this.nameStart; }
+  get keyBytes(): Uint8Array { return bytesAt(this.buf, this.keyStart, this.keyEnd); }
+  get key(): string { return textAt(this.buf, this.keyStart, this.keyEnd); }
+  get hasKey(): boolean { return this.keyEnd > this.keyStart; }
+  get resultJsonBytes(): Uint8Array { return bytesAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get resultJson(): string { return textAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get hasResultJson(): boolean { return this.resultJsonEnd > this.resultJsonStart; }
 }
 
 /** Tags of corvo.v1.Undoing for the put functions. */
@@ -9769,12 +10249,12 @@ export class FailRequestReader extends Reader {
   hasRetryAfterMs = false;
   final = false;
   limitsCount = 0;
-  limitsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  limitsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  limitsStart: Int32Array<ArrayBuffer> = noItems;
+  limitsEnd: Int32Array<ArrayBuffer> = noItems;
   reason = 0;
   failedStepsCount = 0;
-  failedStepsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  failedStepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  failedStepsStart: Int32Array<ArrayBuffer> = noItems;
+  failedStepsEnd: Int32Array<ArrayBuffer> = noItems;
   errorTypeStart = 0;
   errorTypeEnd = 0;
   cancel = false;
@@ -10108,6 +10588,29 @@ export class FailRequestReader extends Reader {
     }
     return this;
   }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get errorBytes(): Uint8Array { return bytesAt(this.buf, this.errorStart, this.errorEnd); }
+  get error(): string { return textAt(this.buf, this.errorStart, this.errorEnd); }
+  get hasError(): boolean { return this.errorEnd > this.errorStart; }
+  get backtraceBytes(): Uint8Array { return bytesAt(this.buf, this.backtraceStart, this.backtraceEnd); }
+  get backtrace(): string { return textAt(this.buf, this.backtraceStart, this.backtraceEnd); }
+  get hasBacktrace(): boolean { return this.backtraceEnd > this.backtraceStart; }
+  get workerIdBytes(): Uint8Array { return bytesAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get workerId(): string { return textAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get hasWorkerId(): boolean { return this.workerIdEnd > this.workerIdStart; }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
+  get limitsBytes(): Uint8Array[] { return mapRanges(this.buf, this.limitsStart, this.limitsEnd, this.limitsCount, bytesAt); }
+  get limits(): LimitReportReader[] { return mapRanges(this.buf, this.limitsStart, this.limitsEnd, this.limitsCount, (buf, start, end) => new LimitReportReader().read(buf, start, end)); }
+  limitsAt(index: number): LimitReportReader { return new LimitReportReader().read(this.buf, this.limitsStart[index], this.limitsEnd[index]); }
+  get failedStepsBytes(): Uint8Array[] { return mapRanges(this.buf, this.failedStepsStart, this.failedStepsEnd, this.failedStepsCount, bytesAt); }
+  get failedSteps(): string[] { return mapRanges(this.buf, this.failedStepsStart, this.failedStepsEnd, this.failedStepsCount, textAt); }
+  get errorTypeBytes(): Uint8Array { return bytesAt(this.buf, this.errorTypeStart, this.errorTypeEnd); }
+  get errorType(): string { return textAt(this.buf, this.errorTypeStart, this.errorTypeEnd); }
+  get hasErrorType(): boolean { return this.errorTypeEnd > this.errorTypeStart; }
 }
 
 /** Tags of corvo.v1.FailRequest for the put functions. */
@@ -10174,102 +10677,6 @@ export function encodeFailRequest(w: Writer, init: FailRequestInit): void {
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
-/** Reads corvo.v1.FailResponse. */
-export class FailResponseReader extends Reader {
-  statusStart = 0;
-  statusEnd = 0;
-  nextAttemptAtStart = 0;
-  nextAttemptAtEnd = 0;
-  hasNextAttemptAt = false;
-  attemptsRemaining = 0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.statusStart = 0;
-    this.statusEnd = 0;
-    this.nextAttemptAtStart = 0;
-    this.nextAttemptAtEnd = 0;
-    this.hasNextAttemptAt = false;
-    this.attemptsRemaining = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.statusEnd !== 0) this.hasUnknown = true;
-          this.statusStart = pos;
-          this.statusEnd = pos += n;
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.nextAttemptAtEnd !== 0) this.hasUnknown = true;
-          this.nextAttemptAtStart = pos;
-          this.nextAttemptAtEnd = pos += n;
-          this.hasNextAttemptAt = true;
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.attemptsRemaining = b;
-          } else {
-            this.pos = pos;
-            this.attemptsRemaining = this.varint32() | 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
-}
-
 /** Tags of corvo.v1.FailResponse for the put functions. */
 export const FailResponseTag = {
   status: 10,
@@ -10315,8 +10722,8 @@ export class CommitRequestReader extends Reader {
   stepStatusStart = 0;
   stepStatusEnd = 0;
   jobsCount = 0;
-  jobsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  jobsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  jobsStart: Int32Array<ArrayBuffer> = noItems;
+  jobsEnd: Int32Array<ArrayBuffer> = noItems;
   fence = -0;
   fenceLo = -0;
   fenceHi = -0;
@@ -10327,8 +10734,8 @@ export class CommitRequestReader extends Reader {
   requestIdEnd = 0;
   validateOnly = false;
   limitsCount = 0;
-  limitsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  limitsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  limitsStart: Int32Array<ArrayBuffer> = noItems;
+  limitsEnd: Int32Array<ArrayBuffer> = noItems;
   resultErrorStart = 0;
   resultErrorEnd = 0;
 
@@ -10686,6 +11093,41 @@ export class CommitRequestReader extends Reader {
     }
     return this;
   }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get agentStatusBytes(): Uint8Array { return bytesAt(this.buf, this.agentStatusStart, this.agentStatusEnd); }
+  get agentStatus(): string { return textAt(this.buf, this.agentStatusStart, this.agentStatusEnd); }
+  get hasAgentStatus(): boolean { return this.agentStatusEnd > this.agentStatusStart; }
+  get resultJsonBytes(): Uint8Array { return bytesAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get resultJson(): string { return textAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get hasResultJson(): boolean { return this.resultJsonEnd > this.resultJsonStart; }
+  get checkpointJsonBytes(): Uint8Array { return bytesAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get checkpointJson(): string { return textAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get hasCheckpointJson(): boolean { return this.checkpointJsonEnd > this.checkpointJsonStart; }
+  get usageBytes(): Uint8Array { return bytesAt(this.buf, this.usageStart, this.usageEnd); }
+  get usage(): UsageReportReader { return new UsageReportReader().read(this.buf, this.usageStart, this.usageEnd); }
+  get holdReasonBytes(): Uint8Array { return bytesAt(this.buf, this.holdReasonStart, this.holdReasonEnd); }
+  get holdReason(): string { return textAt(this.buf, this.holdReasonStart, this.holdReasonEnd); }
+  get hasHoldReason(): boolean { return this.holdReasonEnd > this.holdReasonStart; }
+  get stepStatusBytes(): Uint8Array { return bytesAt(this.buf, this.stepStatusStart, this.stepStatusEnd); }
+  get stepStatus(): string { return textAt(this.buf, this.stepStatusStart, this.stepStatusEnd); }
+  get hasStepStatus(): boolean { return this.stepStatusEnd > this.stepStatusStart; }
+  get jobsBytes(): Uint8Array[] { return mapRanges(this.buf, this.jobsStart, this.jobsEnd, this.jobsCount, bytesAt); }
+  get jobs(): EnqueueRequestReader[] { return mapRanges(this.buf, this.jobsStart, this.jobsEnd, this.jobsCount, (buf, start, end) => new EnqueueRequestReader().read(buf, start, end)); }
+  jobsAt(index: number): EnqueueRequestReader { return new EnqueueRequestReader().read(this.buf, this.jobsStart[index], this.jobsEnd[index]); }
+  get workerIdBytes(): Uint8Array { return bytesAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get workerId(): string { return textAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get hasWorkerId(): boolean { return this.workerIdEnd > this.workerIdStart; }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
+  get limitsBytes(): Uint8Array[] { return mapRanges(this.buf, this.limitsStart, this.limitsEnd, this.limitsCount, bytesAt); }
+  get limits(): LimitReportReader[] { return mapRanges(this.buf, this.limitsStart, this.limitsEnd, this.limitsCount, (buf, start, end) => new LimitReportReader().read(buf, start, end)); }
+  limitsAt(index: number): LimitReportReader { return new LimitReportReader().read(this.buf, this.limitsStart[index], this.limitsEnd[index]); }
+  get resultErrorBytes(): Uint8Array { return bytesAt(this.buf, this.resultErrorStart, this.resultErrorEnd); }
+  get resultError(): string { return textAt(this.buf, this.resultErrorStart, this.resultErrorEnd); }
+  get hasResultError(): boolean { return this.resultErrorEnd > this.resultErrorStart; }
 }
 
 /** Tags of corvo.v1.CommitRequest for the put functions. */
@@ -10767,206 +11209,6 @@ export function encodeCommitRequest(w: Writer, init: CommitRequestInit): void {
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
-/** Reads corvo.v1.CommitResponse. */
-export class CommitResponseReader extends Reader {
-  stateStart = 0;
-  stateEnd = 0;
-  jobIdsCount = 0;
-  jobIdsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  jobIdsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
-  holdReasonStart = 0;
-  holdReasonEnd = 0;
-  iteration = 0;
-  outcomesCount = 0;
-  outcomes: Int32Array<ArrayBuffer> = new Int32Array(8);
-  logIndex = -0;
-  logIndexLo = -0;
-  logIndexHi = -0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.stateStart = 0;
-    this.stateEnd = 0;
-    this.jobIdsCount = 0;
-    this.holdReasonStart = 0;
-    this.holdReasonEnd = 0;
-    this.iteration = 0;
-    this.outcomesCount = 0;
-    this.logIndex = 0;
-    this.logIndexLo = 0;
-    this.logIndexHi = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      if (tag < 128) {
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.stateEnd !== 0) this.hasUnknown = true;
-          this.stateStart = pos;
-          this.stateEnd = pos += n;
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          const i = this.jobIdsCount++;
-          if (i === this.jobIdsStart.length) {
-            this.jobIdsStart = grown(this.jobIdsStart);
-            this.jobIdsEnd = grown(this.jobIdsEnd);
-          }
-          this.jobIdsStart[i] = pos;
-          this.jobIdsEnd[i] = pos += n;
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.holdReasonEnd !== 0) this.hasUnknown = true;
-          this.holdReasonStart = pos;
-          this.holdReasonEnd = pos += n;
-          break;
-        }
-        case 4: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.iteration = b;
-          } else {
-            this.pos = pos;
-            this.iteration = this.varint32() | 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      } else {
-      switch (tag >>> 3) {
-        case 101: {
-          if ((tag & 7) === 2) {
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          const packedEnd = pos + n;
-          while (pos < packedEnd) {
-          let value = pos < end ? buf[pos] : 255;
-          if (value < 128) pos++;
-          else {
-            this.pos = pos;
-            value = this.varint32() | 0;
-            pos = this.pos;
-          }
-          const i = this.outcomesCount++;
-          if (i === this.outcomes.length) {
-            this.outcomes = grown(this.outcomes);
-          }
-          this.outcomes[i] = value;
-          }
-          if (pos > packedEnd) truncated(pos);
-          } else {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          let value = pos < end ? buf[pos] : 255;
-          if (value < 128) pos++;
-          else {
-            this.pos = pos;
-            value = this.varint32() | 0;
-            pos = this.pos;
-          }
-          const i = this.outcomesCount++;
-          if (i === this.outcomes.length) {
-            this.outcomes = grown(this.outcomes);
-          }
-          this.outcomes[i] = value;
-          }
-          break;
-        }
-        case 192: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2) !== 0) this.hasUnknown = true;
-          seen |= 2;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.logIndex = this.logIndexLo = short >> 2;
-            this.logIndexHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.logIndex = this.hi * 4294967296 + this.lo;
-            this.logIndexLo = this.lo;
-            this.logIndexHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      }
-    }
-    return this;
-  }
-}
-
 /** Tags of corvo.v1.CommitResponse for the put functions. */
 export const CommitResponseTag = {
   state: 10,
@@ -11022,11 +11264,11 @@ export class ReleaseRequestReader extends Reader {
   unstarted = false;
   unknownHistory = false;
   limitsCount = 0;
-  limitsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  limitsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  limitsStart: Int32Array<ArrayBuffer> = noItems;
+  limitsEnd: Int32Array<ArrayBuffer> = noItems;
   artifactsCount = 0;
-  artifactsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  artifactsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  artifactsStart: Int32Array<ArrayBuffer> = noItems;
+  artifactsEnd: Int32Array<ArrayBuffer> = noItems;
   codeqErrorStart = 0;
   codeqErrorEnd = 0;
   codeqResultJsonStart = 0;
@@ -11397,6 +11639,33 @@ export class ReleaseRequestReader extends Reader {
     }
     return this;
   }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get checkpointJsonBytes(): Uint8Array { return bytesAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get checkpointJson(): string { return textAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get hasCheckpointJson(): boolean { return this.checkpointJsonEnd > this.checkpointJsonStart; }
+  get workerIdBytes(): Uint8Array { return bytesAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get workerId(): string { return textAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get hasWorkerId(): boolean { return this.workerIdEnd > this.workerIdStart; }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
+  get reasonBytes(): Uint8Array { return bytesAt(this.buf, this.reasonStart, this.reasonEnd); }
+  get reason(): string { return textAt(this.buf, this.reasonStart, this.reasonEnd); }
+  get hasReason(): boolean { return this.reasonEnd > this.reasonStart; }
+  get limitsBytes(): Uint8Array[] { return mapRanges(this.buf, this.limitsStart, this.limitsEnd, this.limitsCount, bytesAt); }
+  get limits(): LimitReportReader[] { return mapRanges(this.buf, this.limitsStart, this.limitsEnd, this.limitsCount, (buf, start, end) => new LimitReportReader().read(buf, start, end)); }
+  limitsAt(index: number): LimitReportReader { return new LimitReportReader().read(this.buf, this.limitsStart[index], this.limitsEnd[index]); }
+  get artifactsBytes(): Uint8Array[] { return mapRanges(this.buf, this.artifactsStart, this.artifactsEnd, this.artifactsCount, bytesAt); }
+  get artifacts(): JobArtifactReader[] { return mapRanges(this.buf, this.artifactsStart, this.artifactsEnd, this.artifactsCount, (buf, start, end) => new JobArtifactReader().read(buf, start, end)); }
+  artifactsAt(index: number): JobArtifactReader { return new JobArtifactReader().read(this.buf, this.artifactsStart[index], this.artifactsEnd[index]); }
+  get codeqErrorBytes(): Uint8Array { return bytesAt(this.buf, this.codeqErrorStart, this.codeqErrorEnd); }
+  get codeqError(): string { return textAt(this.buf, this.codeqErrorStart, this.codeqErrorEnd); }
+  get hasCodeqError(): boolean { return this.codeqErrorEnd > this.codeqErrorStart; }
+  get codeqResultJsonBytes(): Uint8Array { return bytesAt(this.buf, this.codeqResultJsonStart, this.codeqResultJsonEnd); }
+  get codeqResultJson(): string { return textAt(this.buf, this.codeqResultJsonStart, this.codeqResultJsonEnd); }
+  get hasCodeqResultJson(): boolean { return this.codeqResultJsonEnd > this.codeqResultJsonStart; }
 }
 
 /** Tags of corvo.v1.ReleaseRequest for the put functions. */
@@ -11685,6 +11954,20 @@ export class HeartbeatJobUpdateReader extends Reader {
     }
     return this;
   }
+  get progressJsonBytes(): Uint8Array { return bytesAt(this.buf, this.progressJsonStart, this.progressJsonEnd); }
+  get progressJson(): string { return textAt(this.buf, this.progressJsonStart, this.progressJsonEnd); }
+  get hasProgressJson(): boolean { return this.progressJsonEnd > this.progressJsonStart; }
+  get checkpointJsonBytes(): Uint8Array { return bytesAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get checkpointJson(): string { return textAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get hasCheckpointJson(): boolean { return this.checkpointJsonEnd > this.checkpointJsonStart; }
+  get usageBytes(): Uint8Array { return bytesAt(this.buf, this.usageStart, this.usageEnd); }
+  get usage(): UsageReportReader { return new UsageReportReader().read(this.buf, this.usageStart, this.usageEnd); }
+  get streamDeltaBytes(): Uint8Array { return bytesAt(this.buf, this.streamDeltaStart, this.streamDeltaEnd); }
+  get streamDelta(): string { return textAt(this.buf, this.streamDeltaStart, this.streamDeltaEnd); }
+  get hasStreamDelta(): boolean { return this.streamDeltaEnd > this.streamDeltaStart; }
+  get workerIdBytes(): Uint8Array { return bytesAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get workerId(): string { return textAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get hasWorkerId(): boolean { return this.workerIdEnd > this.workerIdStart; }
 }
 
 /** Tags of corvo.v1.HeartbeatJobUpdate for the put functions. */
@@ -11740,11 +12023,11 @@ export class WorkerFactsReader extends Reader {
   sdkVersionEnd = 0;
   slots = 0;
   queuesCount = 0;
-  queuesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  queuesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  queuesStart: Int32Array<ArrayBuffer> = noItems;
+  queuesEnd: Int32Array<ArrayBuffer> = noItems;
   capabilitiesCount = 0;
-  capabilitiesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  capabilitiesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  capabilitiesStart: Int32Array<ArrayBuffer> = noItems;
+  capabilitiesEnd: Int32Array<ArrayBuffer> = noItems;
   leaving = false;
   versionStart = 0;
   versionEnd = 0;
@@ -11955,6 +12238,25 @@ export class WorkerFactsReader extends Reader {
     }
     return this;
   }
+  get workerIdBytes(): Uint8Array { return bytesAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get workerId(): string { return textAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get hasWorkerId(): boolean { return this.workerIdEnd > this.workerIdStart; }
+  get hostnameBytes(): Uint8Array { return bytesAt(this.buf, this.hostnameStart, this.hostnameEnd); }
+  get hostname(): string { return textAt(this.buf, this.hostnameStart, this.hostnameEnd); }
+  get hasHostname(): boolean { return this.hostnameEnd > this.hostnameStart; }
+  get sdkBytes(): Uint8Array { return bytesAt(this.buf, this.sdkStart, this.sdkEnd); }
+  get sdk(): string { return textAt(this.buf, this.sdkStart, this.sdkEnd); }
+  get hasSdk(): boolean { return this.sdkEnd > this.sdkStart; }
+  get sdkVersionBytes(): Uint8Array { return bytesAt(this.buf, this.sdkVersionStart, this.sdkVersionEnd); }
+  get sdkVersion(): string { return textAt(this.buf, this.sdkVersionStart, this.sdkVersionEnd); }
+  get hasSdkVersion(): boolean { return this.sdkVersionEnd > this.sdkVersionStart; }
+  get queuesBytes(): Uint8Array[] { return mapRanges(this.buf, this.queuesStart, this.queuesEnd, this.queuesCount, bytesAt); }
+  get queues(): string[] { return mapRanges(this.buf, this.queuesStart, this.queuesEnd, this.queuesCount, textAt); }
+  get capabilitiesBytes(): Uint8Array[] { return mapRanges(this.buf, this.capabilitiesStart, this.capabilitiesEnd, this.capabilitiesCount, bytesAt); }
+  get capabilities(): string[] { return mapRanges(this.buf, this.capabilitiesStart, this.capabilitiesEnd, this.capabilitiesCount, textAt); }
+  get versionBytes(): Uint8Array { return bytesAt(this.buf, this.versionStart, this.versionEnd); }
+  get version(): string { return textAt(this.buf, this.versionStart, this.versionEnd); }
+  get hasVersion(): boolean { return this.versionEnd > this.versionStart; }
 }
 
 /** Tags of corvo.v1.WorkerFacts for the put functions. */
@@ -11999,10 +12301,10 @@ export function encodeWorkerFacts(w: Writer, init: WorkerFactsInit): void {
 /** Reads corvo.v1.HeartbeatRequest. */
 export class HeartbeatRequestReader extends Reader {
   jobsCount = 0;
-  jobsKeyStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  jobsKeyEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
-  jobsValueStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  jobsValueEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  jobsKeyStart: Int32Array<ArrayBuffer> = noItems;
+  jobsKeyEnd: Int32Array<ArrayBuffer> = noItems;
+  jobsValueStart: Int32Array<ArrayBuffer> = noItems;
+  jobsValueEnd: Int32Array<ArrayBuffer> = noItems;
   workerStart = 0;
   workerEnd = 0;
   hasWorker = false;
@@ -12110,6 +12412,8 @@ export class HeartbeatRequestReader extends Reader {
     }
     return this;
   }
+  get workerBytes(): Uint8Array { return bytesAt(this.buf, this.workerStart, this.workerEnd); }
+  get worker(): WorkerFactsReader { return new WorkerFactsReader().read(this.buf, this.workerStart, this.workerEnd); }
 }
 
 /** Tags of corvo.v1.HeartbeatRequest for the put functions. */
@@ -12311,6 +12615,17 @@ export class HeartbeatJobResponseReader extends Reader {
     }
     return this;
   }
+  get statusBytes(): Uint8Array { return bytesAt(this.buf, this.statusStart, this.statusEnd); }
+  get status(): string { return textAt(this.buf, this.statusStart, this.statusEnd); }
+  get hasStatus(): boolean { return this.statusEnd > this.statusStart; }
+  get reasonBytes(): Uint8Array { return bytesAt(this.buf, this.reasonStart, this.reasonEnd); }
+  get reason(): string { return textAt(this.buf, this.reasonStart, this.reasonEnd); }
+  get hasReason(): boolean { return this.reasonEnd > this.reasonStart; }
+  get leaseExpiresAtBytes(): Uint8Array { return bytesAt(this.buf, this.leaseExpiresAtStart, this.leaseExpiresAtEnd); }
+  get leaseExpiresAt(): TimestampReader { return new TimestampReader().read(this.buf, this.leaseExpiresAtStart, this.leaseExpiresAtEnd); }
+  get stepsCursorBytes(): Uint8Array { return bytesAt(this.buf, this.stepsCursorStart, this.stepsCursorEnd); }
+  get stepsCursor(): string { return textAt(this.buf, this.stepsCursorStart, this.stepsCursorEnd); }
+  get hasStepsCursor(): boolean { return this.stepsCursorEnd > this.stepsCursorStart; }
 }
 
 /** Tags of corvo.v1.HeartbeatJobResponse for the put functions. */
@@ -12351,10 +12666,10 @@ export function encodeHeartbeatJobResponse(w: Writer, init: HeartbeatJobResponse
 /** Reads corvo.v1.HeartbeatResponse. */
 export class HeartbeatResponseReader extends Reader {
   jobsCount = 0;
-  jobsKeyStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  jobsKeyEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
-  jobsValueStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  jobsValueEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  jobsKeyStart: Int32Array<ArrayBuffer> = noItems;
+  jobsKeyEnd: Int32Array<ArrayBuffer> = noItems;
+  jobsValueStart: Int32Array<ArrayBuffer> = noItems;
+  jobsValueEnd: Int32Array<ArrayBuffer> = noItems;
   leaseExpiresAtStart = 0;
   leaseExpiresAtEnd = 0;
   hasLeaseExpiresAt = false;
@@ -12465,6 +12780,11 @@ export class HeartbeatResponseReader extends Reader {
     }
     return this;
   }
+  get leaseExpiresAtBytes(): Uint8Array { return bytesAt(this.buf, this.leaseExpiresAtStart, this.leaseExpiresAtEnd); }
+  get leaseExpiresAt(): TimestampReader { return new TimestampReader().read(this.buf, this.leaseExpiresAtStart, this.leaseExpiresAtEnd); }
+  get orderBytes(): Uint8Array { return bytesAt(this.buf, this.orderStart, this.orderEnd); }
+  get order(): string { return textAt(this.buf, this.orderStart, this.orderEnd); }
+  get hasOrder(): boolean { return this.orderEnd > this.orderStart; }
 }
 
 /** Tags of corvo.v1.HeartbeatResponse for the put functions. */
@@ -12579,6 +12899,11 @@ export class JobBatchReader extends Reader {
     }
     return this;
   }
+  get idBytes(): Uint8Array { return bytesAt(this.buf, this.idStart, this.idEnd); }
+  get id(): string { return textAt(this.buf, this.idStart, this.idEnd); }
+  get hasId(): boolean { return this.idEnd > this.idStart; }
+  get countsBytes(): Uint8Array { return bytesAt(this.buf, this.countsStart, this.countsEnd); }
+  get counts(): BatchCountsReader { return new BatchCountsReader().read(this.buf, this.countsStart, this.countsEnd); }
 }
 
 /** Tags of corvo.v1.JobBatch for the put functions. */

@@ -5,222 +5,8 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { grown, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
+import { bytesAt, grown, mapRanges, noItems, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, textAt, truncated } from "../../fast/runtime.js";
 
-
-/** Reads corvo.internal.v1.ApiKeyCommand. */
-export class ApiKeyCommandReader extends Reader {
-  keyHashStart = 0;
-  keyHashEnd = 0;
-  nameStart = 0;
-  nameEnd = 0;
-  namespaceStart = 0;
-  namespaceEnd = 0;
-  roleStart = 0;
-  roleEnd = 0;
-  queueScopeStart = 0;
-  queueScopeEnd = 0;
-  disabled = false;
-  expiresAtMs = -0;
-  expiresAtMsLo = -0;
-  expiresAtMsHi = -0;
-  requestIdStart = 0;
-  requestIdEnd = 0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.keyHashStart = 0;
-    this.keyHashEnd = 0;
-    this.nameStart = 0;
-    this.nameEnd = 0;
-    this.namespaceStart = 0;
-    this.namespaceEnd = 0;
-    this.roleStart = 0;
-    this.roleEnd = 0;
-    this.queueScopeStart = 0;
-    this.queueScopeEnd = 0;
-    this.disabled = false;
-    this.expiresAtMs = 0;
-    this.expiresAtMsLo = 0;
-    this.expiresAtMsHi = 0;
-    this.requestIdStart = 0;
-    this.requestIdEnd = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      if (tag < 128) {
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.keyHashEnd !== 0) this.hasUnknown = true;
-          this.keyHashStart = pos;
-          this.keyHashEnd = pos += n;
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.nameEnd !== 0) this.hasUnknown = true;
-          this.nameStart = pos;
-          this.nameEnd = pos += n;
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.namespaceEnd !== 0) this.hasUnknown = true;
-          this.namespaceStart = pos;
-          this.namespaceEnd = pos += n;
-          break;
-        }
-        case 4: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.roleEnd !== 0) this.hasUnknown = true;
-          this.roleStart = pos;
-          this.roleEnd = pos += n;
-          break;
-        }
-        case 5: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.queueScopeEnd !== 0) this.hasUnknown = true;
-          this.queueScopeStart = pos;
-          this.queueScopeEnd = pos += n;
-          break;
-        }
-        case 6: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.disabled = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.disabled = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 7: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2) !== 0) this.hasUnknown = true;
-          seen |= 2;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.expiresAtMs = this.expiresAtMsLo = short >> 2;
-            this.expiresAtMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.expiresAtMs = this.hi * 4294967296 + this.lo;
-            this.expiresAtMsLo = this.lo;
-            this.expiresAtMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      } else {
-      switch (tag >>> 3) {
-        case 110: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.requestIdEnd !== 0) this.hasUnknown = true;
-          this.requestIdStart = pos;
-          this.requestIdEnd = pos += n;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      }
-    }
-    return this;
-  }
-}
 
 /** Tags of corvo.internal.v1.ApiKeyCommand for the put functions. */
 export const ApiKeyCommandTag = {
@@ -281,8 +67,8 @@ export class AuditEntryReader extends Reader {
   decisionStart = 0;
   decisionEnd = 0;
   changesCount = 0;
-  changesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  changesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  changesStart: Int32Array<ArrayBuffer> = noItems;
+  changesEnd: Int32Array<ArrayBuffer> = noItems;
   omittedChanges = -0;
   subjectNameStart = 0;
   subjectNameEnd = 0;
@@ -653,6 +439,44 @@ export class AuditEntryReader extends Reader {
     }
     return this;
   }
+  get namespaceBytes(): Uint8Array { return bytesAt(this.buf, this.namespaceStart, this.namespaceEnd); }
+  get namespace(): string { return textAt(this.buf, this.namespaceStart, this.namespaceEnd); }
+  get hasNamespace(): boolean { return this.namespaceEnd > this.namespaceStart; }
+  get principalBytes(): Uint8Array { return bytesAt(this.buf, this.principalStart, this.principalEnd); }
+  get principal(): string { return textAt(this.buf, this.principalStart, this.principalEnd); }
+  get hasPrincipal(): boolean { return this.principalEnd > this.principalStart; }
+  get roleBytes(): Uint8Array { return bytesAt(this.buf, this.roleStart, this.roleEnd); }
+  get role(): string { return textAt(this.buf, this.roleStart, this.roleEnd); }
+  get hasRole(): boolean { return this.roleEnd > this.roleStart; }
+  get methodBytes(): Uint8Array { return bytesAt(this.buf, this.methodStart, this.methodEnd); }
+  get method(): string { return textAt(this.buf, this.methodStart, this.methodEnd); }
+  get hasMethod(): boolean { return this.methodEnd > this.methodStart; }
+  get pathBytes(): Uint8Array { return bytesAt(this.buf, this.pathStart, this.pathEnd); }
+  get path(): string { return textAt(this.buf, this.pathStart, this.pathEnd); }
+  get hasPath(): boolean { return this.pathEnd > this.pathStart; }
+  get queryBytes(): Uint8Array { return bytesAt(this.buf, this.queryStart, this.queryEnd); }
+  get query(): string { return textAt(this.buf, this.queryStart, this.queryEnd); }
+  get hasQuery(): boolean { return this.queryEnd > this.queryStart; }
+  get subjectBytes(): Uint8Array { return bytesAt(this.buf, this.subjectStart, this.subjectEnd); }
+  get subject(): string { return textAt(this.buf, this.subjectStart, this.subjectEnd); }
+  get hasSubject(): boolean { return this.subjectEnd > this.subjectStart; }
+  get noteBytes(): Uint8Array { return bytesAt(this.buf, this.noteStart, this.noteEnd); }
+  get note(): string { return textAt(this.buf, this.noteStart, this.noteEnd); }
+  get hasNote(): boolean { return this.noteEnd > this.noteStart; }
+  get decisionBytes(): Uint8Array { return bytesAt(this.buf, this.decisionStart, this.decisionEnd); }
+  get decision(): string { return textAt(this.buf, this.decisionStart, this.decisionEnd); }
+  get hasDecision(): boolean { return this.decisionEnd > this.decisionStart; }
+  get changesBytes(): Uint8Array[] { return mapRanges(this.buf, this.changesStart, this.changesEnd, this.changesCount, bytesAt); }
+  get changesText(): string[] { return mapRanges(this.buf, this.changesStart, this.changesEnd, this.changesCount, textAt); }
+  get subjectNameBytes(): Uint8Array { return bytesAt(this.buf, this.subjectNameStart, this.subjectNameEnd); }
+  get subjectName(): string { return textAt(this.buf, this.subjectNameStart, this.subjectNameEnd); }
+  get hasSubjectName(): boolean { return this.subjectNameEnd > this.subjectNameStart; }
+  get keyHashPrefixBytes(): Uint8Array { return bytesAt(this.buf, this.keyHashPrefixStart, this.keyHashPrefixEnd); }
+  get keyHashPrefix(): string { return textAt(this.buf, this.keyHashPrefixStart, this.keyHashPrefixEnd); }
+  get hasKeyHashPrefix(): boolean { return this.keyHashPrefixEnd > this.keyHashPrefixStart; }
+  get jobsBytes(): Uint8Array { return bytesAt(this.buf, this.jobsStart, this.jobsEnd); }
+  get jobsText(): string { return textAt(this.buf, this.jobsStart, this.jobsEnd); }
+  get hasJobs(): boolean { return this.jobsEnd > this.jobsStart; }
 }
 
 /** Tags of corvo.internal.v1.AuditEntry for the put functions. */
@@ -718,63 +542,6 @@ export function encodeAuditEntry(w: Writer, init: AuditEntryInit): void {
   if (init.jobCount !== undefined && init.jobCount !== 0) putUint32(w, 136, init.jobCount);
 }
 
-/** Reads corvo.internal.v1.KeysUsedCommand. */
-export class KeysUsedCommandReader extends Reader {
-  keyHashesCount = 0;
-  keyHashesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  keyHashesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.keyHashesCount = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          const i = this.keyHashesCount++;
-          if (i === this.keyHashesStart.length) {
-            this.keyHashesStart = grown(this.keyHashesStart);
-            this.keyHashesEnd = grown(this.keyHashesEnd);
-          }
-          this.keyHashesStart[i] = pos;
-          this.keyHashesEnd[i] = pos += n;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
-}
-
 /** Tags of corvo.internal.v1.KeysUsedCommand for the put functions. */
 export const KeysUsedCommandTag = {
   keyHashes: 10,
@@ -788,59 +555,6 @@ export interface KeysUsedCommandInit {
 /** Writes the fields of corvo.internal.v1.KeysUsedCommand, without a length before them. */
 export function encodeKeysUsedCommand(w: Writer, init: KeysUsedCommandInit): void {
   if (init.keyHashes !== undefined) for (const one of init.keyHashes) putStringOrBytes(w, 10, one);
-}
-
-/** Reads corvo.internal.v1.AuthSecretCommand. */
-export class AuthSecretCommandReader extends Reader {
-  secretStart = 0;
-  secretEnd = 0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.secretStart = 0;
-    this.secretEnd = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.secretEnd !== 0) this.hasUnknown = true;
-          this.secretStart = pos;
-          this.secretEnd = pos += n;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
 }
 
 /** Tags of corvo.internal.v1.AuthSecretCommand for the put functions. */

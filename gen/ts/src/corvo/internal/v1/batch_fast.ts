@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, endMessage, grown, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
+import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.BatchFacts. */
@@ -125,6 +125,18 @@ export class BatchFactsReader extends Reader {
     }
     return this;
   }
+  get callbackQueueBytes(): Uint8Array { return bytesAt(this.buf, this.callbackQueueStart, this.callbackQueueEnd); }
+  get callbackQueue(): string { return textAt(this.buf, this.callbackQueueStart, this.callbackQueueEnd); }
+  get hasCallbackQueue(): boolean { return this.callbackQueueEnd > this.callbackQueueStart; }
+  get callbackPayloadBytes(): Uint8Array { return bytesAt(this.buf, this.callbackPayloadStart, this.callbackPayloadEnd); }
+  get callbackPayloadText(): string { return textAt(this.buf, this.callbackPayloadStart, this.callbackPayloadEnd); }
+  get hasCallbackPayload(): boolean { return this.callbackPayloadEnd > this.callbackPayloadStart; }
+  get callbackJobIdBytes(): Uint8Array { return bytesAt(this.buf, this.callbackJobIdStart, this.callbackJobIdEnd); }
+  get callbackJobId(): string { return textAt(this.buf, this.callbackJobIdStart, this.callbackJobIdEnd); }
+  get hasCallbackJobId(): boolean { return this.callbackJobIdEnd > this.callbackJobIdStart; }
+  get callbackOptionsBytes(): Uint8Array { return bytesAt(this.buf, this.callbackOptionsStart, this.callbackOptionsEnd); }
+  get callbackOptionsText(): string { return textAt(this.buf, this.callbackOptionsStart, this.callbackOptionsEnd); }
+  get hasCallbackOptions(): boolean { return this.callbackOptionsEnd > this.callbackOptionsStart; }
 }
 
 /** Tags of corvo.internal.v1.BatchFacts for the put functions. */
@@ -156,8 +168,8 @@ export class ChainFactsReader extends Reader {
   chainStart = 0;
   chainEnd = 0;
   jobsCount = 0;
-  jobsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  jobsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  jobsStart: Int32Array<ArrayBuffer> = noItems;
+  jobsEnd: Int32Array<ArrayBuffer> = noItems;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -228,6 +240,12 @@ export class ChainFactsReader extends Reader {
     }
     return this;
   }
+  get chainBytes(): Uint8Array { return bytesAt(this.buf, this.chainStart, this.chainEnd); }
+  get chainText(): string { return textAt(this.buf, this.chainStart, this.chainEnd); }
+  get hasChain(): boolean { return this.chainEnd > this.chainStart; }
+  get jobsBytes(): Uint8Array[] { return mapRanges(this.buf, this.jobsStart, this.jobsEnd, this.jobsCount, bytesAt); }
+  get jobs(): ChainJobReader[] { return mapRanges(this.buf, this.jobsStart, this.jobsEnd, this.jobsCount, (buf, start, end) => new ChainJobReader().read(buf, start, end)); }
+  jobsAt(index: number): ChainJobReader { return new ChainJobReader().read(this.buf, this.jobsStart[index], this.jobsEnd[index]); }
 }
 
 /** Tags of corvo.internal.v1.ChainFacts for the put functions. */

@@ -5,348 +5,8 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, endMessage, grown, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
+import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
 
-
-/** Reads corvo.internal.v1.BulkStartCommand. */
-export class BulkStartCommandReader extends Reader {
-  actionStart = 0;
-  actionEnd = 0;
-  queueStart = 0;
-  queueEnd = 0;
-  priorityStart = 0;
-  priorityEnd = 0;
-  total = -0;
-  totalLo = -0;
-  totalHi = -0;
-  blocksCount = 0;
-  blocksStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  blocksEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
-  principalStart = 0;
-  principalEnd = 0;
-  unchangedSinceFence = -0;
-  unchangedSinceFenceLo = -0;
-  unchangedSinceFenceHi = -0;
-  spreadMs = -0;
-  spreadMsLo = -0;
-  spreadMsHi = -0;
-  noteStart = 0;
-  noteEnd = 0;
-  unchangedSinceIndex = -0;
-  unchangedSinceIndexLo = -0;
-  unchangedSinceIndexHi = -0;
-  force = false;
-  immediateStart = 0;
-  immediateEnd = 0;
-  hasImmediate = false;
-  requestIdStart = 0;
-  requestIdEnd = 0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.actionStart = 0;
-    this.actionEnd = 0;
-    this.queueStart = 0;
-    this.queueEnd = 0;
-    this.priorityStart = 0;
-    this.priorityEnd = 0;
-    this.total = 0;
-    this.totalLo = 0;
-    this.totalHi = 0;
-    this.blocksCount = 0;
-    this.principalStart = 0;
-    this.principalEnd = 0;
-    this.unchangedSinceFence = 0;
-    this.unchangedSinceFenceLo = 0;
-    this.unchangedSinceFenceHi = 0;
-    this.spreadMs = 0;
-    this.spreadMsLo = 0;
-    this.spreadMsHi = 0;
-    this.noteStart = 0;
-    this.noteEnd = 0;
-    this.unchangedSinceIndex = 0;
-    this.unchangedSinceIndexLo = 0;
-    this.unchangedSinceIndexHi = 0;
-    this.force = false;
-    this.immediateStart = 0;
-    this.immediateEnd = 0;
-    this.hasImmediate = false;
-    this.requestIdStart = 0;
-    this.requestIdEnd = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      if (tag < 128) {
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.actionEnd !== 0) this.hasUnknown = true;
-          this.actionStart = pos;
-          this.actionEnd = pos += n;
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.queueEnd !== 0) this.hasUnknown = true;
-          this.queueStart = pos;
-          this.queueEnd = pos += n;
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.priorityEnd !== 0) this.hasUnknown = true;
-          this.priorityStart = pos;
-          this.priorityEnd = pos += n;
-          break;
-        }
-        case 4: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.total = this.totalLo = short >> 2;
-            this.totalHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.total = this.hi * 4294967296 + this.lo;
-            this.totalLo = this.lo;
-            this.totalHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 5: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          const i = this.blocksCount++;
-          if (i === this.blocksStart.length) {
-            this.blocksStart = grown(this.blocksStart);
-            this.blocksEnd = grown(this.blocksEnd);
-          }
-          this.blocksStart[i] = pos;
-          this.blocksEnd[i] = pos += n;
-          break;
-        }
-        case 6: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.principalEnd !== 0) this.hasUnknown = true;
-          this.principalStart = pos;
-          this.principalEnd = pos += n;
-          break;
-        }
-        case 7: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2) !== 0) this.hasUnknown = true;
-          seen |= 2;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.unchangedSinceFence = this.unchangedSinceFenceLo = short >> 2;
-            this.unchangedSinceFenceHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.unchangedSinceFence = this.hi * 4294967296 + this.lo;
-            this.unchangedSinceFenceLo = this.lo;
-            this.unchangedSinceFenceHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 8: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.spreadMs = this.spreadMsLo = short >> 2;
-            this.spreadMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.spreadMs = this.hi * 4294967296 + this.lo;
-            this.spreadMsLo = this.lo;
-            this.spreadMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 9: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.noteEnd !== 0) this.hasUnknown = true;
-          this.noteStart = pos;
-          this.noteEnd = pos += n;
-          break;
-        }
-        case 10: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8) !== 0) this.hasUnknown = true;
-          seen |= 8;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.unchangedSinceIndex = this.unchangedSinceIndexLo = short >> 2;
-            this.unchangedSinceIndexHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.unchangedSinceIndex = this.hi * 4294967296 + this.lo;
-            this.unchangedSinceIndexLo = this.lo;
-            this.unchangedSinceIndexHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 11: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.immediateEnd !== 0) this.hasUnknown = true;
-          this.immediateStart = pos;
-          this.immediateEnd = pos += n;
-          this.hasImmediate = true;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      } else {
-      switch (tag >>> 3) {
-        case 110: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.requestIdEnd !== 0) this.hasUnknown = true;
-          this.requestIdStart = pos;
-          this.requestIdEnd = pos += n;
-          break;
-        }
-        case 165: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 16) !== 0) this.hasUnknown = true;
-          seen |= 16;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.force = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.force = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      }
-    }
-    return this;
-  }
-}
 
 /** Tags of corvo.internal.v1.BulkStartCommand for the put functions. */
 export const BulkStartCommandTag = {
@@ -402,153 +62,6 @@ export function encodeBulkStartCommand(w: Writer, init: BulkStartCommandInit): v
   }
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.force !== undefined && init.force) putBool(w, 1320, init.force);
-}
-
-/** Reads corvo.internal.v1.BulkSelection. */
-export class BulkSelectionReader extends Reader {
-  jobsStart = 0;
-  jobsEnd = 0;
-  unknownIds = -0;
-  unchangedSinceFence = -0;
-  unchangedSinceFenceLo = -0;
-  unchangedSinceFenceHi = -0;
-  unchangedSinceIndex = -0;
-  unchangedSinceIndexLo = -0;
-  unchangedSinceIndexHi = -0;
-  damagedJobIdsCount = 0;
-  damagedJobIdsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  damagedJobIdsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.jobsStart = 0;
-    this.jobsEnd = 0;
-    this.unknownIds = 0;
-    this.unchangedSinceFence = 0;
-    this.unchangedSinceFenceLo = 0;
-    this.unchangedSinceFenceHi = 0;
-    this.unchangedSinceIndex = 0;
-    this.unchangedSinceIndexLo = 0;
-    this.unchangedSinceIndexHi = 0;
-    this.damagedJobIdsCount = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.jobsEnd !== 0) this.hasUnknown = true;
-          this.jobsStart = pos;
-          this.jobsEnd = pos += n;
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.unknownIds = b;
-          } else {
-            this.pos = pos;
-            this.unknownIds = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2) !== 0) this.hasUnknown = true;
-          seen |= 2;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.unchangedSinceFence = this.unchangedSinceFenceLo = short >> 2;
-            this.unchangedSinceFenceHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.unchangedSinceFence = this.hi * 4294967296 + this.lo;
-            this.unchangedSinceFenceLo = this.lo;
-            this.unchangedSinceFenceHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 4: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.unchangedSinceIndex = this.unchangedSinceIndexLo = short >> 2;
-            this.unchangedSinceIndexHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.unchangedSinceIndex = this.hi * 4294967296 + this.lo;
-            this.unchangedSinceIndexLo = this.lo;
-            this.unchangedSinceIndexHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 5: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          const i = this.damagedJobIdsCount++;
-          if (i === this.damagedJobIdsStart.length) {
-            this.damagedJobIdsStart = grown(this.damagedJobIdsStart);
-            this.damagedJobIdsEnd = grown(this.damagedJobIdsEnd);
-          }
-          this.damagedJobIdsStart[i] = pos;
-          this.damagedJobIdsEnd[i] = pos += n;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
 }
 
 /** Tags of corvo.internal.v1.BulkSelection for the put functions. */
@@ -713,6 +226,18 @@ export class BulkBlockReader extends Reader {
     }
     return this;
   }
+  get seqsBytes(): Uint8Array { return bytesAt(this.buf, this.seqsStart, this.seqsEnd); }
+  get seqsText(): string { return textAt(this.buf, this.seqsStart, this.seqsEnd); }
+  get hasSeqs(): boolean { return this.seqsEnd > this.seqsStart; }
+  get timesBytes(): Uint8Array { return bytesAt(this.buf, this.timesStart, this.timesEnd); }
+  get timesText(): string { return textAt(this.buf, this.timesStart, this.timesEnd); }
+  get hasTimes(): boolean { return this.timesEnd > this.timesStart; }
+  get outcomesBytes(): Uint8Array { return bytesAt(this.buf, this.outcomesStart, this.outcomesEnd); }
+  get outcomesText(): string { return textAt(this.buf, this.outcomesStart, this.outcomesEnd); }
+  get hasOutcomes(): boolean { return this.outcomesEnd > this.outcomesStart; }
+  get statesBytes(): Uint8Array { return bytesAt(this.buf, this.statesStart, this.statesEnd); }
+  get statesText(): string { return textAt(this.buf, this.statesStart, this.statesEnd); }
+  get hasStates(): boolean { return this.statesEnd > this.statesStart; }
 }
 
 /** Tags of corvo.internal.v1.BulkBlock for the put functions. */
@@ -750,8 +275,8 @@ export class BulkChunkCommandReader extends Reader {
   block = -0;
   verb = -0;
   itemsCount = 0;
-  itemsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  itemsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  itemsStart: Int32Array<ArrayBuffer> = noItems;
+  itemsEnd: Int32Array<ArrayBuffer> = noItems;
   once = false;
   unchangedSinceFence = -0;
   unchangedSinceFenceLo = -0;
@@ -976,6 +501,15 @@ export class BulkChunkCommandReader extends Reader {
     }
     return this;
   }
+  get itemsBytes(): Uint8Array[] { return mapRanges(this.buf, this.itemsStart, this.itemsEnd, this.itemsCount, bytesAt); }
+  get items(): BulkItemReader[] { return mapRanges(this.buf, this.itemsStart, this.itemsEnd, this.itemsCount, (buf, start, end) => new BulkItemReader().read(buf, start, end)); }
+  itemsAt(index: number): BulkItemReader { return new BulkItemReader().read(this.buf, this.itemsStart[index], this.itemsEnd[index]); }
+  get noteBytes(): Uint8Array { return bytesAt(this.buf, this.noteStart, this.noteEnd); }
+  get note(): string { return textAt(this.buf, this.noteStart, this.noteEnd); }
+  get hasNote(): boolean { return this.noteEnd > this.noteStart; }
+  get requestIdBytes(): Uint8Array { return bytesAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get requestId(): string { return textAt(this.buf, this.requestIdStart, this.requestIdEnd); }
+  get hasRequestId(): boolean { return this.requestIdEnd > this.requestIdStart; }
 }
 
 /** Tags of corvo.internal.v1.BulkChunkCommand for the put functions. */
@@ -1127,6 +661,9 @@ export class BulkItemReader extends Reader {
     }
     return this;
   }
+  get bodyBytes(): Uint8Array { return bytesAt(this.buf, this.bodyStart, this.bodyEnd); }
+  get bodyText(): string { return textAt(this.buf, this.bodyStart, this.bodyEnd); }
+  get hasBody(): boolean { return this.bodyEnd > this.bodyStart; }
 }
 
 /** Tags of corvo.internal.v1.BulkItem for the put functions. */
@@ -1226,6 +763,12 @@ export class BulkChunkDoneReader extends Reader {
     }
     return this;
   }
+  get outcomesBytes(): Uint8Array { return bytesAt(this.buf, this.outcomesStart, this.outcomesEnd); }
+  get outcomesText(): string { return textAt(this.buf, this.outcomesStart, this.outcomesEnd); }
+  get hasOutcomes(): boolean { return this.outcomesEnd > this.outcomesStart; }
+  get positionsBytes(): Uint8Array { return bytesAt(this.buf, this.positionsStart, this.positionsEnd); }
+  get positionsText(): string { return textAt(this.buf, this.positionsStart, this.positionsEnd); }
+  get hasPositions(): boolean { return this.positionsEnd > this.positionsStart; }
 }
 
 /** Tags of corvo.internal.v1.BulkChunkDone for the put functions. */

@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, endMessage, grown, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
+import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.JobDocument. */
@@ -17,12 +17,12 @@ export class JobDocumentReader extends Reader {
   resultJsonStart = 0;
   resultJsonEnd = 0;
   failuresCount = 0;
-  failuresStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  failuresEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  failuresStart: Int32Array<ArrayBuffer> = noItems;
+  failuresEnd: Int32Array<ArrayBuffer> = noItems;
   failuresTotal = -0;
   artifactsCount = 0;
-  artifactsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  artifactsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  artifactsStart: Int32Array<ArrayBuffer> = noItems;
+  artifactsEnd: Int32Array<ArrayBuffer> = noItems;
   codeqErrorStart = 0;
   codeqErrorEnd = 0;
   codeqResultJsonStart = 0;
@@ -843,6 +843,62 @@ export class JobDocumentReader extends Reader {
     }
     return this;
   }
+  get checkpointJsonBytes(): Uint8Array { return bytesAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get checkpointJsonText(): string { return textAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get hasCheckpointJson(): boolean { return this.checkpointJsonEnd > this.checkpointJsonStart; }
+  get progressJsonBytes(): Uint8Array { return bytesAt(this.buf, this.progressJsonStart, this.progressJsonEnd); }
+  get progressJsonText(): string { return textAt(this.buf, this.progressJsonStart, this.progressJsonEnd); }
+  get hasProgressJson(): boolean { return this.progressJsonEnd > this.progressJsonStart; }
+  get resultJsonBytes(): Uint8Array { return bytesAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get resultJsonText(): string { return textAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get hasResultJson(): boolean { return this.resultJsonEnd > this.resultJsonStart; }
+  get failuresBytes(): Uint8Array[] { return mapRanges(this.buf, this.failuresStart, this.failuresEnd, this.failuresCount, bytesAt); }
+  get failures(): JobFailureReader[] { return mapRanges(this.buf, this.failuresStart, this.failuresEnd, this.failuresCount, (buf, start, end) => new JobFailureReader().read(buf, start, end)); }
+  failuresAt(index: number): JobFailureReader { return new JobFailureReader().read(this.buf, this.failuresStart[index], this.failuresEnd[index]); }
+  get artifactsBytes(): Uint8Array[] { return mapRanges(this.buf, this.artifactsStart, this.artifactsEnd, this.artifactsCount, bytesAt); }
+  get artifactsText(): string[] { return mapRanges(this.buf, this.artifactsStart, this.artifactsEnd, this.artifactsCount, textAt); }
+  get codeqErrorBytes(): Uint8Array { return bytesAt(this.buf, this.codeqErrorStart, this.codeqErrorEnd); }
+  get codeqErrorText(): string { return textAt(this.buf, this.codeqErrorStart, this.codeqErrorEnd); }
+  get hasCodeqError(): boolean { return this.codeqErrorEnd > this.codeqErrorStart; }
+  get codeqResultJsonBytes(): Uint8Array { return bytesAt(this.buf, this.codeqResultJsonStart, this.codeqResultJsonEnd); }
+  get codeqResultJsonText(): string { return textAt(this.buf, this.codeqResultJsonStart, this.codeqResultJsonEnd); }
+  get hasCodeqResultJson(): boolean { return this.codeqResultJsonEnd > this.codeqResultJsonStart; }
+  get revisionNoteBytes(): Uint8Array { return bytesAt(this.buf, this.revisionNoteStart, this.revisionNoteEnd); }
+  get revisionNoteText(): string { return textAt(this.buf, this.revisionNoteStart, this.revisionNoteEnd); }
+  get hasRevisionNote(): boolean { return this.revisionNoteEnd > this.revisionNoteStart; }
+  get releaseReasonBytes(): Uint8Array { return bytesAt(this.buf, this.releaseReasonStart, this.releaseReasonEnd); }
+  get releaseReasonText(): string { return textAt(this.buf, this.releaseReasonStart, this.releaseReasonEnd); }
+  get hasReleaseReason(): boolean { return this.releaseReasonEnd > this.releaseReasonStart; }
+  get resultErrorBytes(): Uint8Array { return bytesAt(this.buf, this.resultErrorStart, this.resultErrorEnd); }
+  get resultErrorText(): string { return textAt(this.buf, this.resultErrorStart, this.resultErrorEnd); }
+  get hasResultError(): boolean { return this.resultErrorEnd > this.resultErrorStart; }
+  get parentStepBytes(): Uint8Array { return bytesAt(this.buf, this.parentStepStart, this.parentStepEnd); }
+  get parentStepText(): string { return textAt(this.buf, this.parentStepStart, this.parentStepEnd); }
+  get hasParentStep(): boolean { return this.parentStepEnd > this.parentStepStart; }
+  get holdsBytes(): Uint8Array { return bytesAt(this.buf, this.holdsStart, this.holdsEnd); }
+  get holdsText(): string { return textAt(this.buf, this.holdsStart, this.holdsEnd); }
+  get hasHolds(): boolean { return this.holdsEnd > this.holdsStart; }
+  get approvedStepBytes(): Uint8Array { return bytesAt(this.buf, this.approvedStepStart, this.approvedStepEnd); }
+  get approvedStepText(): string { return textAt(this.buf, this.approvedStepStart, this.approvedStepEnd); }
+  get hasApprovedStep(): boolean { return this.approvedStepEnd > this.approvedStepStart; }
+  get lineageBytes(): Uint8Array { return bytesAt(this.buf, this.lineageStart, this.lineageEnd); }
+  get lineageText(): string { return textAt(this.buf, this.lineageStart, this.lineageEnd); }
+  get hasLineage(): boolean { return this.lineageEnd > this.lineageStart; }
+  get exceededLimitsBytes(): Uint8Array { return bytesAt(this.buf, this.exceededLimitsStart, this.exceededLimitsEnd); }
+  get exceededLimitsText(): string { return textAt(this.buf, this.exceededLimitsStart, this.exceededLimitsEnd); }
+  get hasExceededLimits(): boolean { return this.exceededLimitsEnd > this.exceededLimitsStart; }
+  get totalsBytes(): Uint8Array { return bytesAt(this.buf, this.totalsStart, this.totalsEnd); }
+  get totalsText(): string { return textAt(this.buf, this.totalsStart, this.totalsEnd); }
+  get hasTotals(): boolean { return this.totalsEnd > this.totalsStart; }
+  get pointOfNoReturnBytes(): Uint8Array { return bytesAt(this.buf, this.pointOfNoReturnStart, this.pointOfNoReturnEnd); }
+  get pointOfNoReturnText(): string { return textAt(this.buf, this.pointOfNoReturnStart, this.pointOfNoReturnEnd); }
+  get hasPointOfNoReturn(): boolean { return this.pointOfNoReturnEnd > this.pointOfNoReturnStart; }
+  get undoingBytes(): Uint8Array { return bytesAt(this.buf, this.undoingStart, this.undoingEnd); }
+  get undoingText(): string { return textAt(this.buf, this.undoingStart, this.undoingEnd); }
+  get hasUndoing(): boolean { return this.undoingEnd > this.undoingStart; }
+  get retriedAsBytes(): Uint8Array { return bytesAt(this.buf, this.retriedAsStart, this.retriedAsEnd); }
+  get retriedAsText(): string { return textAt(this.buf, this.retriedAsStart, this.retriedAsEnd); }
+  get hasRetriedAs(): boolean { return this.retriedAsEnd > this.retriedAsStart; }
 }
 
 /** Tags of corvo.internal.v1.JobDocument for the put functions. */
@@ -1301,6 +1357,21 @@ export class StepFactsReader extends Reader {
     }
     return this;
   }
+  get childPinBytes(): Uint8Array { return bytesAt(this.buf, this.childPinStart, this.childPinEnd); }
+  get childPin(): string { return textAt(this.buf, this.childPinStart, this.childPinEnd); }
+  get hasChildPin(): boolean { return this.childPinEnd > this.childPinStart; }
+  get childErrorBytes(): Uint8Array { return bytesAt(this.buf, this.childErrorStart, this.childErrorEnd); }
+  get childError(): string { return textAt(this.buf, this.childErrorStart, this.childErrorEnd); }
+  get hasChildError(): boolean { return this.childErrorEnd > this.childErrorStart; }
+  get childResultJsonBytes(): Uint8Array { return bytesAt(this.buf, this.childResultJsonStart, this.childResultJsonEnd); }
+  get childResultJson(): string { return textAt(this.buf, this.childResultJsonStart, this.childResultJsonEnd); }
+  get hasChildResultJson(): boolean { return this.childResultJsonEnd > this.childResultJsonStart; }
+  get childObstacleBytes(): Uint8Array { return bytesAt(this.buf, this.childObstacleStart, this.childObstacleEnd); }
+  get childObstacle(): string { return textAt(this.buf, this.childObstacleStart, this.childObstacleEnd); }
+  get hasChildObstacle(): boolean { return this.childObstacleEnd > this.childObstacleStart; }
+  get skippedStepBytes(): Uint8Array { return bytesAt(this.buf, this.skippedStepStart, this.skippedStepEnd); }
+  get skippedStep(): string { return textAt(this.buf, this.skippedStepStart, this.skippedStepEnd); }
+  get hasSkippedStep(): boolean { return this.skippedStepEnd > this.skippedStepStart; }
 }
 
 /** Tags of corvo.internal.v1.StepFacts for the put functions. */
@@ -1546,6 +1617,18 @@ export class StoredUndoReader extends Reader {
     }
     return this;
   }
+  get holderBytes(): Uint8Array { return bytesAt(this.buf, this.holderStart, this.holderEnd); }
+  get holder(): string { return textAt(this.buf, this.holderStart, this.holderEnd); }
+  get hasHolder(): boolean { return this.holderEnd > this.holderStart; }
+  get requestBytes(): Uint8Array { return bytesAt(this.buf, this.requestStart, this.requestEnd); }
+  get requestText(): string { return textAt(this.buf, this.requestStart, this.requestEnd); }
+  get hasRequest(): boolean { return this.requestEnd > this.requestStart; }
+  get undoingBytes(): Uint8Array { return bytesAt(this.buf, this.undoingStart, this.undoingEnd); }
+  get undoingText(): string { return textAt(this.buf, this.undoingStart, this.undoingEnd); }
+  get hasUndoing(): boolean { return this.undoingEnd > this.undoingStart; }
+  get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
+  get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
 }
 
 /** Tags of corvo.internal.v1.StoredUndo for the put functions. */
@@ -1778,6 +1861,18 @@ export class IterationRecordReader extends Reader {
     }
     return this;
   }
+  get checkpointJsonBytes(): Uint8Array { return bytesAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get checkpointJsonText(): string { return textAt(this.buf, this.checkpointJsonStart, this.checkpointJsonEnd); }
+  get hasCheckpointJson(): boolean { return this.checkpointJsonEnd > this.checkpointJsonStart; }
+  get holdReasonBytes(): Uint8Array { return bytesAt(this.buf, this.holdReasonStart, this.holdReasonEnd); }
+  get holdReasonText(): string { return textAt(this.buf, this.holdReasonStart, this.holdReasonEnd); }
+  get hasHoldReason(): boolean { return this.holdReasonEnd > this.holdReasonStart; }
+  get resultJsonBytes(): Uint8Array { return bytesAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get resultJsonText(): string { return textAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get hasResultJson(): boolean { return this.resultJsonEnd > this.resultJsonStart; }
+  get usageBytes(): Uint8Array { return bytesAt(this.buf, this.usageStart, this.usageEnd); }
+  get usageText(): string { return textAt(this.buf, this.usageStart, this.usageEnd); }
+  get hasUsage(): boolean { return this.usageEnd > this.usageStart; }
 }
 
 /** Tags of corvo.internal.v1.IterationRecord for the put functions. */
@@ -2069,6 +2164,24 @@ export class JobFailureReader extends Reader {
     }
     return this;
   }
+  get errorBytes(): Uint8Array { return bytesAt(this.buf, this.errorStart, this.errorEnd); }
+  get errorText(): string { return textAt(this.buf, this.errorStart, this.errorEnd); }
+  get hasError(): boolean { return this.errorEnd > this.errorStart; }
+  get backtraceBytes(): Uint8Array { return bytesAt(this.buf, this.backtraceStart, this.backtraceEnd); }
+  get backtraceText(): string { return textAt(this.buf, this.backtraceStart, this.backtraceEnd); }
+  get hasBacktrace(): boolean { return this.backtraceEnd > this.backtraceStart; }
+  get workerIdBytes(): Uint8Array { return bytesAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get workerIdText(): string { return textAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get hasWorkerId(): boolean { return this.workerIdEnd > this.workerIdStart; }
+  get workerVersionBytes(): Uint8Array { return bytesAt(this.buf, this.workerVersionStart, this.workerVersionEnd); }
+  get workerVersionText(): string { return textAt(this.buf, this.workerVersionStart, this.workerVersionEnd); }
+  get hasWorkerVersion(): boolean { return this.workerVersionEnd > this.workerVersionStart; }
+  get errorTypeBytes(): Uint8Array { return bytesAt(this.buf, this.errorTypeStart, this.errorTypeEnd); }
+  get errorTypeText(): string { return textAt(this.buf, this.errorTypeStart, this.errorTypeEnd); }
+  get hasErrorType(): boolean { return this.errorTypeEnd > this.errorTypeStart; }
+  get stepBytes(): Uint8Array { return bytesAt(this.buf, this.stepStart, this.stepEnd); }
+  get stepText(): string { return textAt(this.buf, this.stepStart, this.stepEnd); }
+  get hasStep(): boolean { return this.stepEnd > this.stepStart; }
 }
 
 /** Tags of corvo.internal.v1.JobFailure for the put functions. */
@@ -2155,8 +2268,8 @@ export class ArchivedJobReader extends Reader {
   namespaceEnd = 0;
   jobFlags = -0;
   recordsCount = 0;
-  recordsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  recordsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  recordsStart: Int32Array<ArrayBuffer> = noItems;
+  recordsEnd: Int32Array<ArrayBuffer> = noItems;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -2559,6 +2672,27 @@ export class ArchivedJobReader extends Reader {
     }
     return this;
   }
+  get queueBytes(): Uint8Array { return bytesAt(this.buf, this.queueStart, this.queueEnd); }
+  get queueText(): string { return textAt(this.buf, this.queueStart, this.queueEnd); }
+  get hasQueue(): boolean { return this.queueEnd > this.queueStart; }
+  get requestBytes(): Uint8Array { return bytesAt(this.buf, this.requestStart, this.requestEnd); }
+  get requestText(): string { return textAt(this.buf, this.requestStart, this.requestEnd); }
+  get hasRequest(): boolean { return this.requestEnd > this.requestStart; }
+  get documentBytes(): Uint8Array { return bytesAt(this.buf, this.documentStart, this.documentEnd); }
+  get documentText(): string { return textAt(this.buf, this.documentStart, this.documentEnd); }
+  get hasDocument(): boolean { return this.documentEnd > this.documentStart; }
+  get workerIdBytes(): Uint8Array { return bytesAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get workerIdText(): string { return textAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get hasWorkerId(): boolean { return this.workerIdEnd > this.workerIdStart; }
+  get hostnameBytes(): Uint8Array { return bytesAt(this.buf, this.hostnameStart, this.hostnameEnd); }
+  get hostnameText(): string { return textAt(this.buf, this.hostnameStart, this.hostnameEnd); }
+  get hasHostname(): boolean { return this.hostnameEnd > this.hostnameStart; }
+  get namespaceBytes(): Uint8Array { return bytesAt(this.buf, this.namespaceStart, this.namespaceEnd); }
+  get namespaceText(): string { return textAt(this.buf, this.namespaceStart, this.namespaceEnd); }
+  get hasNamespace(): boolean { return this.namespaceEnd > this.namespaceStart; }
+  get recordsBytes(): Uint8Array[] { return mapRanges(this.buf, this.recordsStart, this.recordsEnd, this.recordsCount, bytesAt); }
+  get records(): OwnedRecordReader[] { return mapRanges(this.buf, this.recordsStart, this.recordsEnd, this.recordsCount, (buf, start, end) => new OwnedRecordReader().read(buf, start, end)); }
+  recordsAt(index: number): OwnedRecordReader { return new OwnedRecordReader().read(this.buf, this.recordsStart[index], this.recordsEnd[index]); }
 }
 
 /** Tags of corvo.internal.v1.ArchivedJob for the put functions. */
@@ -2703,6 +2837,9 @@ export class OwnedRecordReader extends Reader {
     }
     return this;
   }
+  get contentBytes(): Uint8Array { return bytesAt(this.buf, this.contentStart, this.contentEnd); }
+  get contentText(): string { return textAt(this.buf, this.contentStart, this.contentEnd); }
+  get hasContent(): boolean { return this.contentEnd > this.contentStart; }
 }
 
 /** Tags of corvo.internal.v1.OwnedRecord for the put functions. */

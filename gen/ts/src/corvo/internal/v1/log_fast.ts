@@ -6,7 +6,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, endMessage, grown, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
+import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.LogEntry. */
@@ -17,8 +17,8 @@ export class LogEntryReader extends Reader {
   logTimeMsLo = -0;
   logTimeMsHi = -0;
   commandsCount = 0;
-  commandsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  commandsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  commandsStart: Int32Array<ArrayBuffer> = noItems;
+  commandsEnd: Int32Array<ArrayBuffer> = noItems;
   clockStepMs = -0;
   clockStepMsLo = -0;
   clockStepMsHi = -0;
@@ -205,6 +205,9 @@ export class LogEntryReader extends Reader {
     }
     return this;
   }
+  get commandsBytes(): Uint8Array[] { return mapRanges(this.buf, this.commandsStart, this.commandsEnd, this.commandsCount, bytesAt); }
+  get commands(): CommandReader[] { return mapRanges(this.buf, this.commandsStart, this.commandsEnd, this.commandsCount, (buf, start, end) => new CommandReader().read(buf, start, end)); }
+  commandsAt(index: number): CommandReader { return new CommandReader().read(this.buf, this.commandsStart[index], this.commandsEnd[index]); }
 }
 
 /** Tags of corvo.internal.v1.LogEntry for the put functions. */
@@ -421,6 +424,21 @@ export class CommandReader extends Reader {
     }
     return this;
   }
+  get namespaceBytes(): Uint8Array { return bytesAt(this.buf, this.namespaceStart, this.namespaceEnd); }
+  get namespace(): string { return textAt(this.buf, this.namespaceStart, this.namespaceEnd); }
+  get hasNamespace(): boolean { return this.namespaceEnd > this.namespaceStart; }
+  get principalBytes(): Uint8Array { return bytesAt(this.buf, this.principalStart, this.principalEnd); }
+  get principal(): string { return textAt(this.buf, this.principalStart, this.principalEnd); }
+  get hasPrincipal(): boolean { return this.principalEnd > this.principalStart; }
+  get requestHashBytes(): Uint8Array { return bytesAt(this.buf, this.requestHashStart, this.requestHashEnd); }
+  get requestHashText(): string { return textAt(this.buf, this.requestHashStart, this.requestHashEnd); }
+  get hasRequestHash(): boolean { return this.requestHashEnd > this.requestHashStart; }
+  get bodyBytes(): Uint8Array { return bytesAt(this.buf, this.bodyStart, this.bodyEnd); }
+  get bodyText(): string { return textAt(this.buf, this.bodyStart, this.bodyEnd); }
+  get hasBody(): boolean { return this.bodyEnd > this.bodyStart; }
+  get queueScopeBytes(): Uint8Array { return bytesAt(this.buf, this.queueScopeStart, this.queueScopeEnd); }
+  get queueScope(): string { return textAt(this.buf, this.queueScopeStart, this.queueScopeEnd); }
+  get hasQueueScope(): boolean { return this.queueScopeEnd > this.queueScopeStart; }
 }
 
 /** Tags of corvo.internal.v1.Command for the put functions. */
@@ -456,63 +474,6 @@ export function encodeCommand(w: Writer, init: CommandInit): void {
   if (init.queueScope !== undefined && init.queueScope.length > 0) putStringOrBytes(w, 58, init.queueScope);
 }
 
-/** Reads corvo.internal.v1.LeadershipCommand. */
-export class LeadershipCommandReader extends Reader {
-  pauseMs = -0;
-  pauseMsLo = -0;
-  pauseMsHi = -0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.pauseMs = 0;
-    this.pauseMsLo = 0;
-    this.pauseMsHi = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.pauseMs = this.pauseMsLo = short >> 2;
-            this.pauseMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.pauseMs = this.hi * 4294967296 + this.lo;
-            this.pauseMsLo = this.lo;
-            this.pauseMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
-}
-
 /** Tags of corvo.internal.v1.LeadershipCommand for the put functions. */
 export const LeadershipCommandTag = {
   pauseMs: 8,
@@ -526,125 +487,6 @@ export interface LeadershipCommandInit {
 /** Writes the fields of corvo.internal.v1.LeadershipCommand, without a length before them. */
 export function encodeLeadershipCommand(w: Writer, init: LeadershipCommandInit): void {
   if (init.pauseMs !== undefined && init.pauseMs != 0) putInt64OrBigInt(w, 8, init.pauseMs);
-}
-
-/** Reads corvo.internal.v1.ContinueCallCommand. */
-export class ContinueCallCommandReader extends Reader {
-  jobIdStart = 0;
-  jobIdEnd = 0;
-  parentIdStart = 0;
-  parentIdEnd = 0;
-  stepStart = 0;
-  stepEnd = 0;
-  afterStepStart = 0;
-  afterStepEnd = 0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.jobIdStart = 0;
-    this.jobIdEnd = 0;
-    this.parentIdStart = 0;
-    this.parentIdEnd = 0;
-    this.stepStart = 0;
-    this.stepEnd = 0;
-    this.afterStepStart = 0;
-    this.afterStepEnd = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.jobIdEnd !== 0) this.hasUnknown = true;
-          this.jobIdStart = pos;
-          this.jobIdEnd = pos += n;
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.parentIdEnd !== 0) this.hasUnknown = true;
-          this.parentIdStart = pos;
-          this.parentIdEnd = pos += n;
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.stepEnd !== 0) this.hasUnknown = true;
-          this.stepStart = pos;
-          this.stepEnd = pos += n;
-          break;
-        }
-        case 4: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.afterStepEnd !== 0) this.hasUnknown = true;
-          this.afterStepStart = pos;
-          this.afterStepEnd = pos += n;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
 }
 
 /** Tags of corvo.internal.v1.ContinueCallCommand for the put functions. */
@@ -671,97 +513,6 @@ export function encodeContinueCallCommand(w: Writer, init: ContinueCallCommandIn
   if (init.afterStep !== undefined && init.afterStep.length > 0) putStringOrBytes(w, 34, init.afterStep);
 }
 
-/** Reads corvo.internal.v1.StateHashCommand. */
-export class StateHashCommandReader extends Reader {
-  index = -0;
-  indexLo = -0;
-  indexHi = -0;
-  hashLow = -0;
-  hashHigh = -0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.index = 0;
-    this.indexLo = 0;
-    this.indexHi = 0;
-    this.hashLow = 0;
-    this.hashHigh = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.index = this.indexLo = short >> 2;
-            this.indexHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.index = this.hi * 4294967296 + this.lo;
-            this.indexLo = this.lo;
-            this.indexHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2) !== 0) this.hasUnknown = true;
-          seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.hashLow = b;
-          } else {
-            this.pos = pos;
-            this.hashLow = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.hashHigh = b;
-          } else {
-            this.pos = pos;
-            this.hashHigh = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
-}
-
 /** Tags of corvo.internal.v1.StateHashCommand for the put functions. */
 export const StateHashCommandTag = {
   index: 8,
@@ -781,162 +532,6 @@ export function encodeStateHashCommand(w: Writer, init: StateHashCommandInit): v
   if (init.index !== undefined && init.index != 0) putInt64OrBigInt(w, 8, init.index);
   if (init.hashLow !== undefined && init.hashLow !== 0) putUint32(w, 16, init.hashLow);
   if (init.hashHigh !== undefined && init.hashHigh !== 0) putUint32(w, 24, init.hashHigh);
-}
-
-/** Reads corvo.internal.v1.PurgeCommand. */
-export class PurgeCommandReader extends Reader {
-  endedBeforeMs = -0;
-  endedBeforeMsLo = -0;
-  endedBeforeMsHi = -0;
-  retentionStart = 0;
-  retentionEnd = 0;
-  hasRetention = false;
-  forgetAfterMs = -0;
-  forgetAfterMsLo = -0;
-  forgetAfterMsHi = -0;
-  hasForgetAfterMs = false;
-  erase = false;
-  checkedDeletions = -0;
-  checkedDeletionsLo = -0;
-  checkedDeletionsHi = -0;
-  hasCheckedDeletions = false;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.endedBeforeMs = 0;
-    this.endedBeforeMsLo = 0;
-    this.endedBeforeMsHi = 0;
-    this.retentionStart = 0;
-    this.retentionEnd = 0;
-    this.hasRetention = false;
-    this.forgetAfterMs = 0;
-    this.forgetAfterMsLo = 0;
-    this.forgetAfterMsHi = 0;
-    this.hasForgetAfterMs = false;
-    this.erase = false;
-    this.checkedDeletions = 0;
-    this.checkedDeletionsLo = 0;
-    this.checkedDeletionsHi = 0;
-    this.hasCheckedDeletions = false;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.endedBeforeMs = this.endedBeforeMsLo = short >> 2;
-            this.endedBeforeMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.endedBeforeMs = this.hi * 4294967296 + this.lo;
-            this.endedBeforeMsLo = this.lo;
-            this.endedBeforeMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.retentionEnd !== 0) this.hasUnknown = true;
-          this.retentionStart = pos;
-          this.retentionEnd = pos += n;
-          this.hasRetention = true;
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2) !== 0) this.hasUnknown = true;
-          seen |= 2;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.forgetAfterMs = this.forgetAfterMsLo = short >> 2;
-            this.forgetAfterMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.forgetAfterMs = this.hi * 4294967296 + this.lo;
-            this.forgetAfterMsLo = this.lo;
-            this.forgetAfterMsHi = this.hi;
-            pos = this.pos;
-          }
-          this.hasForgetAfterMs = true;
-          break;
-        }
-        case 4: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.erase = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.erase = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 5: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8) !== 0) this.hasUnknown = true;
-          seen |= 8;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.checkedDeletions = this.checkedDeletionsLo = short >> 2;
-            this.checkedDeletionsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.checkedDeletions = this.hi * 4294967296 + this.lo;
-            this.checkedDeletionsLo = this.lo;
-            this.checkedDeletionsHi = this.hi;
-            pos = this.pos;
-          }
-          this.hasCheckedDeletions = true;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
 }
 
 /** Tags of corvo.internal.v1.PurgeCommand for the put functions. */
@@ -971,188 +566,6 @@ export function encodePurgeCommand(w: Writer, init: PurgeCommandInit): void {
   if (init.checkedDeletions !== undefined) putInt64OrBigInt(w, 40, init.checkedDeletions);
 }
 
-/** Reads corvo.internal.v1.ServerRetention. */
-export class ServerRetentionReader extends Reader {
-  completedMs = -0;
-  completedMsLo = -0;
-  completedMsHi = -0;
-  deadMs = -0;
-  deadMsLo = -0;
-  deadMsHi = -0;
-  cancelledMs = -0;
-  cancelledMsLo = -0;
-  cancelledMsHi = -0;
-  maxBytes = -0;
-  maxBytesLo = -0;
-  maxBytesHi = -0;
-  shardMaxBytes = -0;
-  shardMaxBytesLo = -0;
-  shardMaxBytesHi = -0;
-  generalMs = -0;
-  generalMsLo = -0;
-  generalMsHi = -0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.completedMs = 0;
-    this.completedMsLo = 0;
-    this.completedMsHi = 0;
-    this.deadMs = 0;
-    this.deadMsLo = 0;
-    this.deadMsHi = 0;
-    this.cancelledMs = 0;
-    this.cancelledMsLo = 0;
-    this.cancelledMsHi = 0;
-    this.maxBytes = 0;
-    this.maxBytesLo = 0;
-    this.maxBytesHi = 0;
-    this.shardMaxBytes = 0;
-    this.shardMaxBytesLo = 0;
-    this.shardMaxBytesHi = 0;
-    this.generalMs = 0;
-    this.generalMsLo = 0;
-    this.generalMsHi = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.completedMs = this.completedMsLo = short >> 2;
-            this.completedMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.completedMs = this.hi * 4294967296 + this.lo;
-            this.completedMsLo = this.lo;
-            this.completedMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2) !== 0) this.hasUnknown = true;
-          seen |= 2;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.deadMs = this.deadMsLo = short >> 2;
-            this.deadMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.deadMs = this.hi * 4294967296 + this.lo;
-            this.deadMsLo = this.lo;
-            this.deadMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.cancelledMs = this.cancelledMsLo = short >> 2;
-            this.cancelledMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.cancelledMs = this.hi * 4294967296 + this.lo;
-            this.cancelledMsLo = this.lo;
-            this.cancelledMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 4: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8) !== 0) this.hasUnknown = true;
-          seen |= 8;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.maxBytes = this.maxBytesLo = short >> 2;
-            this.maxBytesHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.maxBytes = this.hi * 4294967296 + this.lo;
-            this.maxBytesLo = this.lo;
-            this.maxBytesHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 5: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 16) !== 0) this.hasUnknown = true;
-          seen |= 16;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.shardMaxBytes = this.shardMaxBytesLo = short >> 2;
-            this.shardMaxBytesHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.shardMaxBytes = this.hi * 4294967296 + this.lo;
-            this.shardMaxBytesLo = this.lo;
-            this.shardMaxBytesHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 6: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 32) !== 0) this.hasUnknown = true;
-          seen |= 32;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.generalMs = this.generalMsLo = short >> 2;
-            this.generalMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.generalMs = this.hi * 4294967296 + this.lo;
-            this.generalMsLo = this.lo;
-            this.generalMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
-}
-
 /** Tags of corvo.internal.v1.ServerRetention for the put functions. */
 export const ServerRetentionTag = {
   completedMs: 8,
@@ -1183,63 +596,6 @@ export function encodeServerRetention(w: Writer, init: ServerRetentionInit): voi
   if (init.generalMs !== undefined && init.generalMs != 0) putInt64OrBigInt(w, 48, init.generalMs);
 }
 
-/** Reads corvo.internal.v1.ScheduleSlotsCommand. */
-export class ScheduleSlotsCommandReader extends Reader {
-  slotsCount = 0;
-  slotsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  slotsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.slotsCount = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          const i = this.slotsCount++;
-          if (i === this.slotsStart.length) {
-            this.slotsStart = grown(this.slotsStart);
-            this.slotsEnd = grown(this.slotsEnd);
-          }
-          this.slotsStart[i] = pos;
-          this.slotsEnd[i] = pos += n;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
-}
-
 /** Tags of corvo.internal.v1.ScheduleSlotsCommand for the put functions. */
 export const ScheduleSlotsCommandTag = {
   slots: 10,
@@ -1262,63 +618,6 @@ export function encodeScheduleSlotsCommand(w: Writer, init: ScheduleSlotsCommand
   }
 }
 
-/** Reads corvo.internal.v1.ScheduleSlot. */
-export class ScheduleSlotReader extends Reader {
-  atMs = -0;
-  atMsLo = -0;
-  atMsHi = -0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.atMs = 0;
-    this.atMsLo = 0;
-    this.atMsHi = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.atMs = this.atMsLo = short >> 2;
-            this.atMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.atMs = this.hi * 4294967296 + this.lo;
-            this.atMsLo = this.lo;
-            this.atMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
-}
-
 /** Tags of corvo.internal.v1.ScheduleSlot for the put functions. */
 export const ScheduleSlotTag = {
   atMs: 8,
@@ -1332,198 +631,6 @@ export interface ScheduleSlotInit {
 /** Writes the fields of corvo.internal.v1.ScheduleSlot, without a length before them. */
 export function encodeScheduleSlot(w: Writer, init: ScheduleSlotInit): void {
   if (init.atMs !== undefined && init.atMs != 0) putInt64OrBigInt(w, 8, init.atMs);
-}
-
-/** Reads corvo.internal.v1.ScheduleSlots. */
-export class ScheduleSlotsReader extends Reader {
-  serial = -0;
-  serialLo = -0;
-  serialHi = -0;
-  revision = -0;
-  afterMs = -0;
-  afterMsLo = -0;
-  afterMsHi = -0;
-  pastCount = 0;
-  pastStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  pastEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
-  pastTotal = -0;
-  untilMs = -0;
-  untilMsLo = -0;
-  untilMsHi = -0;
-  nextMs = -0;
-  nextMsLo = -0;
-  nextMsHi = -0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.serial = 0;
-    this.serialLo = 0;
-    this.serialHi = 0;
-    this.revision = 0;
-    this.afterMs = 0;
-    this.afterMsLo = 0;
-    this.afterMsHi = 0;
-    this.pastCount = 0;
-    this.pastTotal = 0;
-    this.untilMs = 0;
-    this.untilMsLo = 0;
-    this.untilMsHi = 0;
-    this.nextMs = 0;
-    this.nextMsLo = 0;
-    this.nextMsHi = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.serial = this.serialLo = short >> 2;
-            this.serialHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.serial = this.hi * 4294967296 + this.lo;
-            this.serialLo = this.lo;
-            this.serialHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2) !== 0) this.hasUnknown = true;
-          seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.revision = b;
-          } else {
-            this.pos = pos;
-            this.revision = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.afterMs = this.afterMsLo = short >> 2;
-            this.afterMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.afterMs = this.hi * 4294967296 + this.lo;
-            this.afterMsLo = this.lo;
-            this.afterMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 4: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          const i = this.pastCount++;
-          if (i === this.pastStart.length) {
-            this.pastStart = grown(this.pastStart);
-            this.pastEnd = grown(this.pastEnd);
-          }
-          this.pastStart[i] = pos;
-          this.pastEnd[i] = pos += n;
-          break;
-        }
-        case 5: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8) !== 0) this.hasUnknown = true;
-          seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.pastTotal = b;
-          } else {
-            this.pos = pos;
-            this.pastTotal = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 6: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 16) !== 0) this.hasUnknown = true;
-          seen |= 16;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.untilMs = this.untilMsLo = short >> 2;
-            this.untilMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.untilMs = this.hi * 4294967296 + this.lo;
-            this.untilMsLo = this.lo;
-            this.untilMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 7: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 32) !== 0) this.hasUnknown = true;
-          seen |= 32;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.nextMs = this.nextMsLo = short >> 2;
-            this.nextMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.nextMs = this.hi * 4294967296 + this.lo;
-            this.nextMsLo = this.lo;
-            this.nextMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
 }
 
 /** Tags of corvo.internal.v1.ScheduleSlots for the put functions. */
@@ -1575,11 +682,11 @@ export class FinishedJobCommandReader extends Reader {
   segment = -0;
   offset = -0;
   othersCount = 0;
-  othersStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  othersEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  othersStart: Int32Array<ArrayBuffer> = noItems;
+  othersEnd: Int32Array<ArrayBuffer> = noItems;
   valuesCount = 0;
-  valuesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  valuesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  valuesStart: Int32Array<ArrayBuffer> = noItems;
+  valuesEnd: Int32Array<ArrayBuffer> = noItems;
   damaged = false;
   lost = false;
 
@@ -1762,6 +869,18 @@ export class FinishedJobCommandReader extends Reader {
     }
     return this;
   }
+  get requestBytes(): Uint8Array { return bytesAt(this.buf, this.requestStart, this.requestEnd); }
+  get requestText(): string { return textAt(this.buf, this.requestStart, this.requestEnd); }
+  get hasRequest(): boolean { return this.requestEnd > this.requestStart; }
+  get archivedJobBytes(): Uint8Array { return bytesAt(this.buf, this.archivedJobStart, this.archivedJobEnd); }
+  get archivedJobText(): string { return textAt(this.buf, this.archivedJobStart, this.archivedJobEnd); }
+  get hasArchivedJob(): boolean { return this.archivedJobEnd > this.archivedJobStart; }
+  get othersBytes(): Uint8Array[] { return mapRanges(this.buf, this.othersStart, this.othersEnd, this.othersCount, bytesAt); }
+  get others(): FinishedJobFactReader[] { return mapRanges(this.buf, this.othersStart, this.othersEnd, this.othersCount, (buf, start, end) => new FinishedJobFactReader().read(buf, start, end)); }
+  othersAt(index: number): FinishedJobFactReader { return new FinishedJobFactReader().read(this.buf, this.othersStart[index], this.othersEnd[index]); }
+  get valuesBytes(): Uint8Array[] { return mapRanges(this.buf, this.valuesStart, this.valuesEnd, this.valuesCount, bytesAt); }
+  get values(): AttachedValueReader[] { return mapRanges(this.buf, this.valuesStart, this.valuesEnd, this.valuesCount, (buf, start, end) => new AttachedValueReader().read(buf, start, end)); }
+  valuesAt(index: number): AttachedValueReader { return new AttachedValueReader().read(this.buf, this.valuesStart[index], this.valuesEnd[index]); }
 }
 
 /** Tags of corvo.internal.v1.FinishedJobCommand for the put functions. */
@@ -1887,6 +1006,12 @@ export class AttachedValueReader extends Reader {
     }
     return this;
   }
+  get referenceBytes(): Uint8Array { return bytesAt(this.buf, this.referenceStart, this.referenceEnd); }
+  get referenceText(): string { return textAt(this.buf, this.referenceStart, this.referenceEnd); }
+  get hasReference(): boolean { return this.referenceEnd > this.referenceStart; }
+  get contentBytes(): Uint8Array { return bytesAt(this.buf, this.contentStart, this.contentEnd); }
+  get contentText(): string { return textAt(this.buf, this.contentStart, this.contentEnd); }
+  get hasContent(): boolean { return this.contentEnd > this.contentStart; }
 }
 
 /** Tags of corvo.internal.v1.AttachedValue for the put functions. */
@@ -2060,6 +1185,9 @@ export class FinishedJobFactReader extends Reader {
     }
     return this;
   }
+  get queueBytes(): Uint8Array { return bytesAt(this.buf, this.queueStart, this.queueEnd); }
+  get queueText(): string { return textAt(this.buf, this.queueStart, this.queueEnd); }
+  get hasQueue(): boolean { return this.queueEnd > this.queueStart; }
 }
 
 /** Tags of corvo.internal.v1.FinishedJobFact for the put functions. */

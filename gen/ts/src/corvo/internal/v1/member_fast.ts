@@ -5,65 +5,8 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { putInt64OrBigInt, Reader, shortVarint } from "../../fast/runtime.js";
+import { putInt64OrBigInt } from "../../fast/runtime.js";
 
-
-/** Reads corvo.internal.v1.RemoveMemberCommand. */
-export class RemoveMemberCommandReader extends Reader {
-  id = -0;
-  idLo = -0;
-  idHi = -0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.id = 0;
-    this.idLo = 0;
-    this.idHi = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.id = this.idLo = short >> 2;
-            this.idHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.id = this.hi * 4294967296 + this.lo;
-            this.idLo = this.lo;
-            this.idHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
-}
 
 /** Tags of corvo.internal.v1.RemoveMemberCommand for the put functions. */
 export const RemoveMemberCommandTag = {

@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
+import { bytesAt, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.OutputTail. */
@@ -177,6 +177,9 @@ export class OutputTailReader extends Reader {
     }
     return this;
   }
+  get entriesBytes(): Uint8Array { return bytesAt(this.buf, this.entriesStart, this.entriesEnd); }
+  get entriesText(): string { return textAt(this.buf, this.entriesStart, this.entriesEnd); }
+  get hasEntries(): boolean { return this.entriesEnd > this.entriesStart; }
 }
 
 /** Tags of corvo.internal.v1.OutputTail for the put functions. */

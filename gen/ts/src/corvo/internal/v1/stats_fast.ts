@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { putStringOrBytes, putUint32, Reader, truncated } from "../../fast/runtime.js";
+import { bytesAt, putStringOrBytes, putUint32, Reader, textAt, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.ErrorGroupText. */
@@ -143,6 +143,18 @@ export class ErrorGroupTextReader extends Reader {
     }
     return this;
   }
+  get queueBytes(): Uint8Array { return bytesAt(this.buf, this.queueStart, this.queueEnd); }
+  get queue(): string { return textAt(this.buf, this.queueStart, this.queueEnd); }
+  get hasQueue(): boolean { return this.queueEnd > this.queueStart; }
+  get wordsBytes(): Uint8Array { return bytesAt(this.buf, this.wordsStart, this.wordsEnd); }
+  get words(): string { return textAt(this.buf, this.wordsStart, this.wordsEnd); }
+  get hasWords(): boolean { return this.wordsEnd > this.wordsStart; }
+  get sampleBytes(): Uint8Array { return bytesAt(this.buf, this.sampleStart, this.sampleEnd); }
+  get sample(): string { return textAt(this.buf, this.sampleStart, this.sampleEnd); }
+  get hasSample(): boolean { return this.sampleEnd > this.sampleStart; }
+  get noteBytes(): Uint8Array { return bytesAt(this.buf, this.noteStart, this.noteEnd); }
+  get note(): string { return textAt(this.buf, this.noteStart, this.noteEnd); }
+  get hasNote(): boolean { return this.noteEnd > this.noteStart; }
 }
 
 /** Tags of corvo.internal.v1.ErrorGroupText for the put functions. */

@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, endMessage, grown, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
+import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.WebhookText. */
@@ -13,11 +13,11 @@ export class WebhookTextReader extends Reader {
   urlStart = 0;
   urlEnd = 0;
   eventsCount = 0;
-  eventsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  eventsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  eventsStart: Int32Array<ArrayBuffer> = noItems;
+  eventsEnd: Int32Array<ArrayBuffer> = noItems;
   queuesCount = 0;
-  queuesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  queuesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  queuesStart: Int32Array<ArrayBuffer> = noItems;
+  queuesEnd: Int32Array<ArrayBuffer> = noItems;
   secretStart = 0;
   secretEnd = 0;
   retryLimit = -0;
@@ -240,6 +240,21 @@ export class WebhookTextReader extends Reader {
     }
     return this;
   }
+  get urlBytes(): Uint8Array { return bytesAt(this.buf, this.urlStart, this.urlEnd); }
+  get url(): string { return textAt(this.buf, this.urlStart, this.urlEnd); }
+  get hasUrl(): boolean { return this.urlEnd > this.urlStart; }
+  get eventsBytes(): Uint8Array[] { return mapRanges(this.buf, this.eventsStart, this.eventsEnd, this.eventsCount, bytesAt); }
+  get events(): string[] { return mapRanges(this.buf, this.eventsStart, this.eventsEnd, this.eventsCount, textAt); }
+  get queuesBytes(): Uint8Array[] { return mapRanges(this.buf, this.queuesStart, this.queuesEnd, this.queuesCount, bytesAt); }
+  get queues(): string[] { return mapRanges(this.buf, this.queuesStart, this.queuesEnd, this.queuesCount, textAt); }
+  get secretBytes(): Uint8Array { return bytesAt(this.buf, this.secretStart, this.secretEnd); }
+  get secret(): string { return textAt(this.buf, this.secretStart, this.secretEnd); }
+  get hasSecret(): boolean { return this.secretEnd > this.secretStart; }
+  get lastErrorBytes(): Uint8Array { return bytesAt(this.buf, this.lastErrorStart, this.lastErrorEnd); }
+  get lastError(): string { return textAt(this.buf, this.lastErrorStart, this.lastErrorEnd); }
+  get hasLastError(): boolean { return this.lastErrorEnd > this.lastErrorStart; }
+  get healthBytes(): Uint8Array { return bytesAt(this.buf, this.healthStart, this.healthEnd); }
+  get health(): WebhookHealthReader { return new WebhookHealthReader().read(this.buf, this.healthStart, this.healthEnd); }
 }
 
 /** Tags of corvo.internal.v1.WebhookText for the put functions. */
@@ -783,6 +798,30 @@ export class WebhookDeliveryTextReader extends Reader {
     }
     return this;
   }
+  get typeBytes(): Uint8Array { return bytesAt(this.buf, this.typeStart, this.typeEnd); }
+  get type(): string { return textAt(this.buf, this.typeStart, this.typeEnd); }
+  get hasType(): boolean { return this.typeEnd > this.typeStart; }
+  get queueBytes(): Uint8Array { return bytesAt(this.buf, this.queueStart, this.queueEnd); }
+  get queue(): string { return textAt(this.buf, this.queueStart, this.queueEnd); }
+  get hasQueue(): boolean { return this.queueEnd > this.queueStart; }
+  get actorBytes(): Uint8Array { return bytesAt(this.buf, this.actorStart, this.actorEnd); }
+  get actor(): string { return textAt(this.buf, this.actorStart, this.actorEnd); }
+  get hasActor(): boolean { return this.actorEnd > this.actorStart; }
+  get reasonBytes(): Uint8Array { return bytesAt(this.buf, this.reasonStart, this.reasonEnd); }
+  get reason(): string { return textAt(this.buf, this.reasonStart, this.reasonEnd); }
+  get hasReason(): boolean { return this.reasonEnd > this.reasonStart; }
+  get dataJsonBytes(): Uint8Array { return bytesAt(this.buf, this.dataJsonStart, this.dataJsonEnd); }
+  get dataJson(): string { return textAt(this.buf, this.dataJsonStart, this.dataJsonEnd); }
+  get hasDataJson(): boolean { return this.dataJsonEnd > this.dataJsonStart; }
+  get workerIdBytes(): Uint8Array { return bytesAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get workerId(): string { return textAt(this.buf, this.workerIdStart, this.workerIdEnd); }
+  get hasWorkerId(): boolean { return this.workerIdEnd > this.workerIdStart; }
+  get lastErrorBytes(): Uint8Array { return bytesAt(this.buf, this.lastErrorStart, this.lastErrorEnd); }
+  get lastError(): string { return textAt(this.buf, this.lastErrorStart, this.lastErrorEnd); }
+  get hasLastError(): boolean { return this.lastErrorEnd > this.lastErrorStart; }
+  get urlBytes(): Uint8Array { return bytesAt(this.buf, this.urlStart, this.urlEnd); }
+  get url(): string { return textAt(this.buf, this.urlStart, this.urlEnd); }
+  get hasUrl(): boolean { return this.urlEnd > this.urlStart; }
 }
 
 /** Tags of corvo.internal.v1.WebhookDeliveryText for the put functions. */
@@ -839,89 +878,6 @@ export function encodeWebhookDeliveryText(w: Writer, init: WebhookDeliveryTextIn
   if (init.url !== undefined && init.url.length > 0) putStringOrBytes(w, 114, init.url);
 }
 
-/** Reads corvo.internal.v1.WebhookDeliveredCommand. */
-export class WebhookDeliveredCommandReader extends Reader {
-  outcomesCount = 0;
-  outcomesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  outcomesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
-  pacesCount = 0;
-  pacesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  pacesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.outcomesCount = 0;
-    this.pacesCount = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          const i = this.outcomesCount++;
-          if (i === this.outcomesStart.length) {
-            this.outcomesStart = grown(this.outcomesStart);
-            this.outcomesEnd = grown(this.outcomesEnd);
-          }
-          this.outcomesStart[i] = pos;
-          this.outcomesEnd[i] = pos += n;
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          const i = this.pacesCount++;
-          if (i === this.pacesStart.length) {
-            this.pacesStart = grown(this.pacesStart);
-            this.pacesEnd = grown(this.pacesEnd);
-          }
-          this.pacesStart[i] = pos;
-          this.pacesEnd[i] = pos += n;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
-}
-
 /** Tags of corvo.internal.v1.WebhookDeliveredCommand for the put functions. */
 export const WebhookDeliveredCommandTag = {
   outcomes: 10,
@@ -954,123 +910,6 @@ export function encodeWebhookDeliveredCommand(w: Writer, init: WebhookDeliveredC
   }
 }
 
-/** Reads corvo.internal.v1.WebhookPace. */
-export class WebhookPaceReader extends Reader {
-  webhook = -0;
-  webhookLo = -0;
-  webhookHi = -0;
-  revision = -0;
-  gone = false;
-  backoffUntilMs = -0;
-  backoffUntilMsLo = -0;
-  backoffUntilMsHi = -0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.webhook = 0;
-    this.webhookLo = 0;
-    this.webhookHi = 0;
-    this.revision = 0;
-    this.gone = false;
-    this.backoffUntilMs = 0;
-    this.backoffUntilMsLo = 0;
-    this.backoffUntilMsHi = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.webhook = this.webhookLo = short >> 2;
-            this.webhookHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.webhook = this.hi * 4294967296 + this.lo;
-            this.webhookLo = this.lo;
-            this.webhookHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2) !== 0) this.hasUnknown = true;
-          seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.revision = b;
-          } else {
-            this.pos = pos;
-            this.revision = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.gone = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.gone = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 4: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8) !== 0) this.hasUnknown = true;
-          seen |= 8;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.backoffUntilMs = this.backoffUntilMsLo = short >> 2;
-            this.backoffUntilMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.backoffUntilMs = this.hi * 4294967296 + this.lo;
-            this.backoffUntilMsLo = this.lo;
-            this.backoffUntilMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
-}
-
 /** Tags of corvo.internal.v1.WebhookPace for the put functions. */
 export const WebhookPaceTag = {
   webhook: 8,
@@ -1093,162 +932,6 @@ export function encodeWebhookPace(w: Writer, init: WebhookPaceInit): void {
   if (init.revision !== undefined && init.revision !== 0) putUint32(w, 16, init.revision);
   if (init.gone !== undefined && init.gone) putBool(w, 24, init.gone);
   if (init.backoffUntilMs !== undefined && init.backoffUntilMs != 0) putInt64OrBigInt(w, 32, init.backoffUntilMs);
-}
-
-/** Reads corvo.internal.v1.WebhookOutcome. */
-export class WebhookOutcomeReader extends Reader {
-  delivery = -0;
-  deliveryLo = -0;
-  deliveryHi = -0;
-  attempts = -0;
-  statusCode = -0;
-  errorStart = 0;
-  errorEnd = 0;
-  dead = false;
-  atMs = -0;
-  atMsLo = -0;
-  atMsHi = -0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.delivery = 0;
-    this.deliveryLo = 0;
-    this.deliveryHi = 0;
-    this.attempts = 0;
-    this.statusCode = 0;
-    this.errorStart = 0;
-    this.errorEnd = 0;
-    this.dead = false;
-    this.atMs = 0;
-    this.atMsLo = 0;
-    this.atMsHi = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.delivery = this.deliveryLo = short >> 2;
-            this.deliveryHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.delivery = this.hi * 4294967296 + this.lo;
-            this.deliveryLo = this.lo;
-            this.deliveryHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2) !== 0) this.hasUnknown = true;
-          seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.attempts = b;
-          } else {
-            this.pos = pos;
-            this.attempts = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.statusCode = b;
-          } else {
-            this.pos = pos;
-            this.statusCode = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 4: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.errorEnd !== 0) this.hasUnknown = true;
-          this.errorStart = pos;
-          this.errorEnd = pos += n;
-          break;
-        }
-        case 5: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8) !== 0) this.hasUnknown = true;
-          seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.dead = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.dead = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 6: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 16) !== 0) this.hasUnknown = true;
-          seen |= 16;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.atMs = this.atMsLo = short >> 2;
-            this.atMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.atMs = this.hi * 4294967296 + this.lo;
-            this.atMsLo = this.lo;
-            this.atMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
 }
 
 /** Tags of corvo.internal.v1.WebhookOutcome for the put functions. */
