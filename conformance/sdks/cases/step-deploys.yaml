@@ -50,11 +50,12 @@
     - reaches: waiting
     - *deploy
     - *pay
-    - *handedBack
+    - explain: { id: $job.id }
+      gives: { reasons: { 0: { code: handed_back, detail: "/expected while workers of two versions run/" } } }
+      eventually: true
     - { enqueue: { queue: =q, payload: 2 }, as: other }
     - reaches: { id: $other.id, state: waiting }
     - *new
-    - advance: 200
     - { reaches: completed, gives: { attempt: 1, errors: [] } }
     - { acted: {}, gives: [charge, vat, charge, ship] }
 

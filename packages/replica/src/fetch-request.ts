@@ -42,6 +42,13 @@ export function freeSlotsOf({ verb, body }: Command): number {
   return Math.max(1, r.hasFreeSlots ? Math.min(count, r.freeSlots) : count);
 }
 
+/** Returns the worker that has sent a fetch, or undefined if it has no free slot and only prefetches. */
+export function readyWorkerOf({ verb, body }: Command): { id: string; hostname: string } | undefined {
+  const r = (verb === Verb.LIFECYCLE ? frame : verb === Verb.FETCH ? single : batch).read(body, 0, body.length);
+  if ("freeSlots" in r && r.hasFreeSlots && r.freeSlots === 0) return undefined;
+  return { id: textOf(body, r.workerIdStart, r.workerIdEnd), hostname: textOf(body, r.hostnameStart, r.hostnameEnd) };
+}
+
 /**
  * Returns a copy of a fetch that asks for `count` jobs. The field is simply appended, because the last value of a
  * protobuf field wins. The copy keeps the original request's hash, so a retry of that request still finds the stored
@@ -84,8 +91,8 @@ export interface ChosenFetch {
 }
 
 /**
- * Chooses the queues for a fetch that uses a queue set. `arriving` counts, by queue, the new jobs in the entry that is
- * about to be proposed.
+ * Chooses the queues for a fetch that uses a queue set. `arriving` counts, by queue, the jobs that are not pending yet,
+ * but will be when the fetch is applied.
  */
 export function chooseQueues(
   command: Command,

@@ -29,6 +29,8 @@ interface Entry {
   freeSlots: number;
   wake: Wake;
   beforeWake: (() => void) | undefined;
+  /** Reports whether a queue has jobs that are only for some workers, and that this fetch could take. */
+  isOffered: ((queue: string) => boolean) | undefined;
   cancelTimer: () => void;
   done: boolean;
 }
@@ -90,8 +92,18 @@ export class FetchWaiters {
     beforeWake?: () => void,
     freeSlots = 1,
     place = ++this.lastPlace,
+    isOffered?: Entry["isOffered"],
   ): WaitingFetch {
-    const entry: Entry = { place, lines: [], freeSlots, wake, beforeWake, cancelTimer: () => {}, done: false };
+    const entry: Entry = {
+      place,
+      lines: [],
+      freeSlots,
+      wake,
+      beforeWake,
+      isOffered,
+      cancelTimer: () => {},
+      done: false,
+    };
     entry.cancelTimer = this.clock.after(waitMs, () => {
       if (this.stillWaits(entry)) this.finish(entry, true);
     });
@@ -135,10 +147,19 @@ export class FetchWaiters {
 
   /** Wakes fetches for `count` jobs of a queue, oldest first, and spreads the jobs over them. */
   wake(queue: string, count: number, isEarly = false): void {
+    this.wakeFirst(this.entriesFor(queue), count, isEarly);
+  }
+
+  /** Wakes the oldest fetch for which `isOffered` holds. */
+  wakeOffered(queue: string): void {
+    const entry = this.entriesFor(queue).find((one) => !one.done && one.isOffered?.(queue) && this.stillWaits(one));
+    if (entry !== undefined) this.finish(entry, false);
+  }
+
+  private entriesFor(queue: string): Entry[] {
     const lines = this.linesFor(queue);
-    const entries =
-      lines.length === 1 ? lines[0].entries : lines.flatMap((line) => line.entries).sort((a, b) => a.place - b.place);
-    this.wakeFirst(entries, count, isEarly);
+    if (lines.length === 1) return lines[0].entries;
+    return lines.flatMap((line) => line.entries).sort((a, b) => a.place - b.place);
   }
 
   private wakeFirst(entries: readonly Entry[], count: number, isEarly: boolean): void {

@@ -91,5 +91,6 @@ export class FetchWaker {
     const grantable = this.engine.fetchable([queue], this.clock.nowMs(), wanted);
     if (grantable > 0) this.waiters.wake(queue, grantable);
     else this.watchThrottles([queue]);
+    if (this.engine.hasPostponedJobs) this.waiters.wakeOffered(queue);
   }
 }

@@ -4,7 +4,15 @@ import type { Engine } from "@corvo/engine";
 import { isRefusal, type Refusal } from "@corvo/protocol";
 import type { Command, Reply } from "./commands.js";
 import type { FetchPermits } from "./fetch-permits.js";
-import { type ChosenFetch, chooseQueues, freeSlotsOf, releasesOf, requestKeyOf, withCount } from "./fetch-request.js";
+import {
+  type ChosenFetch,
+  chooseQueues,
+  freeSlotsOf,
+  readyWorkerOf,
+  releasesOf,
+  requestKeyOf,
+  withCount,
+} from "./fetch-request.js";
 import type { FetchQueues, FetchWaiters, WaitingFetch, Wake } from "./fetch-waiters.js";
 import { FetchWaker } from "./fetch-waker.js";
 import type { LogClock } from "./log-clock.js";
@@ -116,12 +124,14 @@ export class LongPolls {
       const refusal = this.host.notServing();
       if (refusal !== undefined) return rejected(refusal);
       const isEarly = place !== undefined;
+      const postponed = this.postponedJobsFor(own);
       const {
         command: chosen,
         queues,
         reporting,
-      } = this.choose(share === undefined ? own : withCount(own, share), wanted);
-      const hasJobs = isEarly || (isSelection ? queues.length : this.available(queues)) > 0;
+      } = this.choose(share === undefined ? own : withCount(own, share), wanted, postponed);
+      const hasPendingJobs = isEarly || (isSelection ? queues.length : this.available(queues)) > 0;
+      const hasJobs = hasPendingJobs || (postponed !== undefined && queues.some((queue) => postponed.has(queue)));
       if (hasJobs || this.mayBeRemembered(own, key))
         return this.submit(chosen, key, queues, reporting({ respond, reject: rejected }), reply.isGone);
       const budget = !isSelection && this.engine.refusesFetch(queues, this.clock.nowMs());
@@ -135,7 +145,9 @@ export class LongPolls {
       const refusal = this.host.notServing();
       if (refusal !== undefined) return reply.reject(refusal);
       this.waker.watchThrottles(watched());
-      const wait = (wake: Wake) => this.waiters.sleep(awaited, leftMs, wake, reply.beforeWake, freeSlotsOf(own), place);
+      const isOffered = (queue: string) => this.postponedJobsFor(own)?.has(queue) ?? false;
+      const wait = (wake: Wake) =>
+        this.waiters.sleep(awaited, leftMs, wake, reply.beforeWake, freeSlotsOf(own), place, isOffered);
       const copyEnded = (hasLeased: boolean) => (hasLeased ? attempt(false, undefined, undefined, true) : reply.none());
       const { cancel } = key === undefined ? wait(attempt) : this.waitAsCopy(key, wait, attempt, copyEnded);
       onSleep({ cancel, end: () => void (cancel() && endWithoutJobs()) });
@@ -163,8 +175,14 @@ export class LongPolls {
     this.host.submit(command, this.counted(command, requestKeyOf(command), reply, isGone));
   }
 
-  private choose(command: Command, queues: FetchQueues): ChosenFetch {
-    if ("choose" in queues) return chooseQueues(command, queues, this.clock.nowMs(), this.waker.arriving);
+  /** Counts, by queue, the workflows that other workers have handed back, and that this fetch could take. */
+  postponedJobsFor(command: Command): ReadonlyMap<string, number> | undefined {
+    const worker = this.engine.hasPostponedJobs ? readyWorkerOf(command) : undefined;
+    return worker && this.engine.postponedJobsFor(worker);
+  }
+
+  private choose(command: Command, queues: FetchQueues, postponed?: ReadonlyMap<string, number>): ChosenFetch {
+    if ("choose" in queues) return chooseQueues(command, queues, this.clock.nowMs(), this.waker.arriving ?? postponed);
     return { command, queues, reporting: (reply) => reply };
   }
 

@@ -235,8 +235,11 @@ export interface EngineHooks {
   admitFetch(s: State, fetch: FetchFields): Refusal | undefined;
   /** Returns true if fetches must skip this queue. Call `s.wake(queue)` when that changes. */
   blocksQueue(s: State, queue: Queue, nowMs: number): true | undefined;
-  /** Runs once for each queue of a fetch. It can return a check that sees each job before it is leased. */
-  beforeLease(s: State, queue: Queue, fetch: FetchFields): LeaseCheck | undefined;
+  /**
+   * Runs once for each queue of a fetch, whose worker can start `freeSlots` more jobs. It can return a check that sees each
+   * job before it is leased.
+   */
+  beforeLease(s: State, queue: Queue, fetch: FetchFields, freeSlots: number): LeaseCheck | undefined;
   /** An active job is being taken from its worker. Add to `lease` what must stay in use until the handler has stopped. */
   leaseRevoked(s: State, row: number, lease: RevokedLease): void;
   /** The handler of a revoked lease has stopped, or was given up. Its job may have finished, or may no longer exist. */

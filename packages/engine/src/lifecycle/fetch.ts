@@ -311,7 +311,7 @@ export function leaseJobs(s: State, r: FetchFields, countMax: number, write: (ro
   for (let i = 0; i < r.queuesCount && s.granted < countMax && work.leasedBytes < fetchBytesMax; i++) {
     const queue = findQueue(s, r.buf, r.queuesStart[i], r.queuesEnd[i]);
     if (queue === undefined) continue;
-    const check = leaseCheckFor(s, queue, r);
+    const check = leaseCheckFor(s, queue, r, Math.min(freeSlots, countMax) - s.granted);
     const defaults = defaultsOf(r, i);
     queue.askedMs = s.logTimeMs;
     if (queue.pending === 0 || s.hooks.blocksQueue.first(always, s, queue, s.logTimeMs)) continue;
@@ -349,11 +349,11 @@ export function leaseJobs(s: State, r: FetchFields, countMax: number, write: (ro
 }
 
 /** Combines the checks of all features for one queue. */
-function leaseCheckFor(s: State, queue: Queue, r: FetchFields): LeaseCheck | undefined {
+function leaseCheckFor(s: State, queue: Queue, r: FetchFields, freeSlots: number): LeaseCheck | undefined {
   let combined: LeaseCheck | undefined;
   for (const { run } of s.hooks.beforeLease.entries) {
     const earlier = combined;
-    const check = run(s, queue, r);
+    const check = run(s, queue, r, freeSlots);
     if (check !== undefined) combined = earlier === undefined ? check : (row) => earlier(row) ?? check(row);
   }
   return combined;

@@ -384,6 +384,5 @@ func invalidStep(name string, problem error) error {
 }
 
 func stepChanged(name, problem string) error {
-	const remedy = "restore the earlier code or guard the change with corvo.Patched, and then retry the job"
-	return &Misfit{fmt.Errorf("STEP_CHANGED: %q %s; %s", name, problem, remedy)}
+	return &Misfit{fmt.Errorf("STEP_CHANGED: %q %s; %s", name, problem, misfitAdvice)}
 }

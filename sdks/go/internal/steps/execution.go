@@ -33,6 +33,10 @@ const (
 // ErrInterrupted is corvo.ErrInterrupted.
 var ErrInterrupted = errors.New("corvo: the handler is interrupted and will run again if its job continues; return this error")
 
+// misfitAdvice fits both an old worker during a deploy, and new code that has broken its jobs.
+const misfitAdvice = "this is expected while workers of two versions run; " +
+	"if no worker can continue the job, deploy code that fits its steps, and guard changes with corvo.Patched"
+
 // Misfit is the error of an execution whose records do not fit the handler's code. Its job is handed back.
 type Misfit struct{ error }
 
@@ -355,8 +359,8 @@ func (e *Execution) historyChanged(instead string) error {
 	first := slices.MinFunc(slices.Collect(maps.Values(e.unreached)), func(a, b *Record) int {
 		return cmp.Compare(a.CreatedVersion, b.CreatedVersion)
 	})
-	err := fmt.Errorf("HISTORY_CHANGED: the job has recorded %q, but the handler %s before it got there; "+
-		"restore the earlier code or guard the change with corvo.Patched, and then retry the job", first.Name, instead)
+	err := fmt.Errorf("HISTORY_CHANGED: the job has recorded %q, but the handler %s before it got there; %s",
+		first.Name, instead, misfitAdvice)
 	if e.hasFailed {
 		return err
 	}

@@ -24,6 +24,10 @@ const interruptionsMax = 10_000;
 const inputChanged =
   "It was recorded with another input. Build the input from the payload and earlier steps, and generate values such as a random ID or the time in a step.";
 
+/** This fits both an old worker during a deploy, and new code that has broken its jobs. */
+const misfitAdvice =
+  "This is expected while workers of two versions run. If no worker can continue the job, deploy code that fits its steps, and guard changes with job.patched().";
+
 const release: Verdict = { call: "release", how: {} };
 const failure = (thrown: unknown): Verdict => ({ call: "fail", thrown, how: {} });
 
@@ -120,7 +124,7 @@ export class Execution {
     const call = [...this.names].find((name) => !this.journal.records.byName.has(name));
     const ending = this.handlerError ? `ended with the error "${describe(this.handlerError).error}"` : "ended";
     const instead = call === undefined ? (this.root.hasEnded ? ending : "went another way") : `called "${call}"`;
-    const message = `The job has recorded the step "${record}", but its handler ${instead} instead. Restore the old code, or guard the change with job.patched().`;
+    const message = `The job has recorded the step "${record}", but its handler ${instead} instead. ${misfitAdvice}`;
     this.fail(this.hasThrown ? replayError("HISTORY_CHANGED", message) : new Misfit("HISTORY_CHANGED", message));
   }
 
@@ -224,7 +228,7 @@ export class Execution {
   // What halts the execution.
 
   changed(name: string, difference: string): void {
-    const message = `The step "${name}" no longer fits its record. ${difference} Restore the old code, or guard the change with job.patched().`;
+    const message = `The step "${name}" no longer fits its record. ${difference} ${misfitAdvice}`;
     this.fail(new Misfit("STEP_CHANGED", message));
   }
 

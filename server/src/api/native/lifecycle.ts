@@ -364,7 +364,7 @@ class LifecycleStream implements BidiStream {
     const { replica, nowMs } = this.context;
     if (!mayFetch) return replica.submit(command, reply);
     if (!set) return replica.longPolls.fetchAtOnce(command, reply, this.isGone);
-    const chosen = chooseQueues(command, set.selection, nowMs());
+    const chosen = chooseQueues(command, set.selection, nowMs(), replica.longPolls.postponedJobsFor(command));
     replica.longPolls.fetchAtOnce(chosen.command, chosen.reporting(reply), this.isGone);
   }
 

@@ -2,9 +2,8 @@
 // steps hands the job back, and is not offered it again. If no other worker continues the job in time, it is parked.
 //
 // As in `lifecycle/crash-isolation.ts`, a fetch that may not take the next job postpones that job. It then blocks no job
-// behind it, and long polls need to know nothing about workers.
+// behind it. Any other worker can still take it at once (see `postponed.ts`).
 
-import { HandBacksSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { defineFeature, onTimer } from "../../core/feature.js";
 import type { FetchFields, JobRef, LeaseCheck, RetryOptions } from "../../core/hooks.js";
@@ -12,7 +11,6 @@ import { enter, leave } from "../../core/lists.js";
 import { type ExplainSubject, formatTime, listedMax, type Reason, ReasonCode } from "../../core/reasons.js";
 import { liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { defineTable, type RowIn } from "../../core/table.js";
 import { noBytes, numericKey, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { hashNumber } from "../../core/tables/hash-index.js";
@@ -22,6 +20,15 @@ import { type Queue, resumesAttempt } from "../../core/tables/queues.js";
 import { parkWithError } from "../steps/ending.js";
 import { liveRetryRefusal } from "../steps/retry.js";
 import { endingOf, findRun, findRunBySeq, usesSteps } from "../steps/tables.js";
+import {
+  forgetPostponed,
+  hasPostponedJobs,
+  notePostponed,
+  postponedJobsFor,
+  recallPostponed,
+  restorePostponed,
+} from "./postponed.js";
+import { findHandBacks, type HandBacks, handBackTable, keyOfWorker, refusersOf } from "./table.js";
 
 /** How long a job that was handed back waits for a worker that can continue it. */
 const patienceMs = 10 * 60_000;
@@ -31,26 +38,12 @@ const workersMax = 100;
 const postponeMsMin = 100;
 const postponeMsMax = 2_000;
 
-/**
- * The key is the job's sequence number. The timer parks the job, and runs only while the job makes no progress.
- *
- * - `fence` belongs to the latest lease that has handed the job back.
- * - `isOverdue` says that the timer has fired while yet another worker was trying the job.
- */
-const handBackTable = defineTable({
-  kind: 76,
-  owner: "namespace",
-  value: HandBacksSchema,
-  servingTimers: true,
-  numbers: ["seq", "fence"],
-  flags: ["isOverdue"],
-});
-type HandBacks = RowIn<typeof handBackTable>;
-
 export const handBacks = defineFeature({
   tables: [handBackTable],
   watchedFlags: [usesSteps],
   timers: [onTimer(handBackTable, giveUp)],
+  queries: { postponedJobsFor },
+  properties: { hasPostponedJobs },
   hooks: {
     handingBack,
     beforeLease: skipForWorker,
@@ -63,16 +56,12 @@ export const handBacks = defineFeature({
     iterationEnded: forget,
     jobRemoved: forget,
     explainJob,
+    restored: restorePostponed,
     check(s) {
       for (const { seq } of handBackTable.rows(s)) ensure(liveJobRow(s, seq) !== -1, `hand-backs outlive job ${seq}`);
     },
   },
 });
-
-function findHandBacks(s: State, row: number): HandBacks | undefined {
-  if (handBackTable.count(s) === 0 || !s.jobs.hasFlag(row, usesSteps)) return undefined;
-  return handBackTable.find(s, s.queueOfJob(row).namespace, numericKey(s.jobs.seq(row)));
-}
 
 function handingBack(s: State, row: number, reason: string): void {
   const { jobs } = s;
@@ -81,6 +70,7 @@ function handingBack(s: State, row: number, reason: string): void {
   const worker = s.workers.byNumber[jobs.worker(row)];
   const refuser = { id: textOf(worker?.id ?? noBytes), hostname: textOf(worker?.host ?? noBytes) };
   const record = handBackTable.findOrAdd(s, run.journal.namespace, numericKey(jobs.seq(row)));
+  forgetPostponed(s, record);
   record.seq = jobs.seq(row);
   record.fence = jobs.fence(row);
   record.save({ workers: [...record.load().workers, refuser].slice(-workersMax), reason });
@@ -98,15 +88,15 @@ function stopTimer(record: HandBacks): void {
   record.isOverdue = false;
 }
 
-function skipForWorker(s: State, _queue: Queue, fetch: FetchFields): LeaseCheck | undefined {
+function skipForWorker(s: State, queue: Queue, fetch: FetchFields, freeSlots: number): LeaseCheck | undefined {
   if (handBackTable.count(s) === 0) return undefined;
+  const id = textOf(fetch.buf, fetch.workerIdStart, fetch.workerIdEnd);
+  const hostname = textOf(fetch.buf, fetch.hostnameStart, fetch.hostnameEnd);
+  const worker = keyOfWorker({ id, hostname });
+  recallPostponed(s, queue, worker, freeSlots);
   return (row) => {
     const record = findHandBacks(s, row);
-    if (record === undefined) return undefined;
-    const id = textOf(fetch.buf, fetch.workerIdStart, fetch.workerIdEnd);
-    const hostname = textOf(fetch.buf, fetch.hostnameStart, fetch.hostnameEnd);
-    const hasRefused = record.load().workers.some((worker) => worker.id === id && worker.hostname === hostname);
-    return hasRefused ? () => postpone(s, row, record) : undefined;
+    return record && refusersOf(record).has(worker) ? () => postpone(s, row, record) : undefined;
   };
 }
 
@@ -120,6 +110,7 @@ function postpone(s: State, row: number, record: HandBacks): void {
   const jitterMs = hashNumber(record.seq, s.logTimeMs % patienceMs) % (leastMs + 1);
   s.jobs.setDueMs(row, s.logTimeMs + leastMs + jitterMs);
   enter(s, row, queue, JobState.scheduled);
+  notePostponed(s, record, queue, s.jobs.dueMs(row));
 }
 
 /** Reports whether a job waits for nothing but a worker, or for the end of its postponement. */
@@ -138,7 +129,10 @@ function giveUp(s: State, record: HandBacks): void {
 }
 
 function forget(s: State, row: number): undefined {
-  findHandBacks(s, row)?.remove();
+  const record = findHandBacks(s, row);
+  if (record === undefined) return;
+  forgetPostponed(s, record);
+  record.remove();
 }
 
 /** Offers a job to all workers again. Unless the job is pending, the steps or the lifecycle do the rest of the retry. */

@@ -60,12 +60,19 @@ def rejected(error: CorvoError) -> Parked:
     return Parked(_error("INVALID_STEP", str(error)))
 
 
+# This fits both an old worker during a deploy, and new code that has broken its jobs.
+_MISFIT_ADVICE = (
+    "This is expected while workers of two versions run. "
+    "If no worker can continue the job, deploy code that fits its steps"
+)
+
+
 def step_changed(record: pb.StepRecord, start: pb.StepStart) -> Misfit:
     """A call differs from its record."""
     old, new = (enum_word(pb.StepKind, "STEP_KIND_", one.kind) for one in (record, start))
     change = f"has the kind {new}, but was recorded with the kind {old}" if old != new else "has another input now"
     remedy = (
-        "Restore the earlier code, and build each input from the payload or from the results of earlier steps. "
+        f"{_MISFIT_ADVICE}, and build each input from the payload or from the results of earlier steps. "
         "Generated values, such as a default of uuid4, belong in a step."
     )
     return Misfit(_error("STEP_CHANGED", f'"{start.name}" {change}. {remedy}'))
@@ -81,7 +88,7 @@ def history_changed(unreached: str, new_calls: Sequence[str], error: BaseExcepti
     instead = f'called "{new_calls[-1]}"' if new_calls else "ended or waited"
     if error is not None:
         instead = f"raised an error ({described(Failed(error))[0]})"
-    remedy = "Restore the earlier code, guard changes with job.patched, and read changing data only inside steps."
+    remedy = f"{_MISFIT_ADVICE}, guard changes with job.patched, and read changing data only inside steps."
     changed = _error("HISTORY_CHANGED", f'"{unreached}" is recorded, but the handler {instead} instead. {remedy}')
     changed.__context__ = error
     return Failed(changed) if has_raised else Misfit(changed)
