@@ -33,7 +33,7 @@ const layers = {
     "codeq",
     "app",
   ],
-  "sdks/typescript/src/": ["core", "gen", "transport", "jobs", "client", "steps", "worker", "fakes", "nestjs|ai"],
+  "sdks/typescript/src/": ["core", "gen|where", "transport", "jobs", "client", "steps", "worker", "fakes", "nestjs|ai"],
 };
 
 /** Forbids each folder to import from the other folders of its own layer and from all higher layers. */

@@ -56,12 +56,19 @@ Conditions:
   waiting>1h           It has been waiting at a step for more than an hour.
   priority:high        The job has this priority.
   tag.tenant:acme      The job has the tag tenant=acme.
-  payload.user.id:42   The payload has this value. You can also use > >= < <=.
+  payload.user.id:42   The payload has 42 or "42" there. Also: > >= < <=
+  payload.zip:"1010"   In quotes, a value matches only a string.
+  payload."a b"[0]:x   Quote a field's name if it has a space, a dot or a colon.
   payload~"ada"        The payload contains this text.
   error~"timed out"    One of the job's errors contains this text.
   attempt>=3           The job has had at least 3 attempts. Also: > < <= :
   age>1d               The job was created more than a day ago.
   age<10m              The job was created in the last 10 minutes.
+  created>=TIME        The job was created at this time or later. Also: > < <=
+                       Write 2026-05-01T09:30Z or 2026-05-01T11:30+02:00.
+  started<TIME         Its latest attempt started before this time.
+  completed<TIME       It was completed before this time.
+  scheduled<TIME       It is scheduled, or will be retried, before this time.
   id:job_18a3          The job's ID starts with this text.
   key:KEY              The job has this unique key.
   idempotency:KEY      The job has this idempotency key.
@@ -77,6 +84,7 @@ Conditions:
 
 Examples:
   corvo list --where 'state:dead tag.tenant:acme age>1d'
+  corvo list --where 'created>=2026-05-01T09:30Z created<2026-05-01T10:00Z'
   corvo bulk retry --where 'queue:emails.* state:dead error~"timed out"'
 `,
   output: `Choose an output format with -o FORMAT:

@@ -162,7 +162,7 @@ test("--where: one line of conditions becomes the server's filter", async () => 
     queue_prefix: "emails.",
     state: ["dead", "held"],
     tags: { tenant: "acme" },
-    payload_jq: ".user.id == 42",
+    payload_jq: '.user.id | IN(42, "42")',
     attempt_min: 3,
     created_before: "2026-01-01T12:00:00.000Z",
     error_contains: 'timed "out"',

@@ -31,3 +31,26 @@ test("the conditions on waiting steps keep a pattern's asterisk, and reject an u
   });
   expect(() => whereFilter("waiting_for:singal", 0)).toThrow('unknown kind of wait "singal"');
 });
+
+test("a time means the same instant in every zone, whenever the query runs", () => {
+  expect(whereFilter("created>2026-05-01T09:30+05:30 started<2026-05-01T09:30:15.5Z", 123)).toEqual({
+    created_after: "2026-05-01T04:00:00.000Z",
+    started_before: "2026-05-01T09:30:15.500Z",
+  });
+});
+
+test.each([
+  ["created>2026-05-01T09:30", "needs a time zone", "created>2026-05-01T09:30Z"],
+  ["created<2026-05-01", "needs a time zone", "created<2026-05-01T00:00Z"],
+  ["created>2026-02-30T09:30Z", "is not a time", "for example"],
+  ["created>0000-01-01T00:00Z", "out of range", ""],
+  ["age>99999999999d", "out of range", ""],
+  ["completed>1h", "is not a time", "for example"],
+  ["created:2026-05-01T09:30Z", "needs the operator", "created>="],
+  ["age<1h created>2026-05-01T09:30Z", "two conditions", "remove"],
+  ["payload.to~ada", "needs the operator", "payload~"],
+  ["payload.a..b:1", "is not a path", "payload.user.id"],
+])("%s is refused", (query, message, hint) => {
+  const refusal = { message: expect.stringContaining(message), hint: expect.stringContaining(hint) };
+  expect(() => whereFilter(query, 0)).toThrow(expect.objectContaining(refusal));
+});

@@ -2,22 +2,15 @@
 // `@corvo/sdk/where`, which also has other helpers that the CLI and the dashboard share. The published package leaves it out.
 import { parseDurationMs, parsePeriodMs, periodText } from "./core/duration.js";
 import { closest } from "./core/similar.js";
+import { payloadCondition } from "./where/payload.js";
+import { type Term, termsOf, unquoted, WhereError } from "./where/terms.js";
+import { ageBound, timeBound } from "./where/times.js";
 
 export { retentionLosses } from "./core/retention-losses.js";
 export { flagWords, remedyCommand, shellQuoted } from "./core/shell.js";
 export { parseSize, sizeText } from "./core/size.js";
-export { closest, parseDurationMs, parsePeriodMs, periodText };
-
-/** An invalid search condition. `message` says what is wrong, and `hint` says what to write instead. */
-export class WhereError extends Error {
-  constructor(
-    message: string,
-    readonly hint = "",
-  ) {
-    super(message);
-    this.name = "WhereError";
-  }
-}
+export { startsWithCondition } from "./where/terms.js";
+export { closest, parseDurationMs, parsePeriodMs, periodText, type Term, termsOf, unquoted, WhereError };
 
 const states = [
   "pending",
@@ -51,16 +44,7 @@ const holdKinds = [
   "undeleted",
 ];
 
-/** A condition: name, operator and value. */
-export interface Term {
-  name: string;
-  sign: string;
-  value: string;
-  /** True if the value was in quotes, where `*` is not a wildcard. */
-  isQuoted: boolean;
-  /** The condition's original text. */
-  text: string;
-}
+const times = ["created", "started", "completed", "scheduled"];
 
 /** Names of conditions. `tag.` and `payload.` need a key or a path. */
 const names = [
@@ -87,6 +71,7 @@ const names = [
   "agent",
   "attempt",
   "age",
+  ...times,
   "error",
   "payload",
 ] as const;
@@ -106,7 +91,6 @@ const plain: Readonly<Record<string, string>> = {
   limit: "limit_name",
   limit_key: "limit_key",
 };
-const example = `state:dead tag.tenant:acme attempt>=3 age>1h error~"timed out"`;
 
 /**
  * Converts a query such as `state:dead tag.tenant:acme age>1d` to a filter with the REST API's field names. The CLI's
@@ -132,26 +116,26 @@ function addTerm(
   filter: Record<string, unknown>,
   set: (name: string, value: unknown) => void,
 ): void {
-  const { name, sign, value } = term;
+  const { name, value } = term;
   // A tag, a payload field or a limit's key can be empty. The server ignores every other condition that is empty.
   if (value === "" && !name.includes(".") && name !== "limit_key")
     throw new WhereError(`${name} is empty, which would match every job`, "give it a value, or remove the condition");
   if (name.startsWith("tag.")) {
     needSign(term, ":");
     const tags = (filter.tags ?? {}) as Record<string, string>;
-    const key = name.slice("tag.".length);
+    const key = unquoted(name.slice("tag.".length));
     // The server rejects this key, because older versions of protobuf-es drop it, which would widen the filter.
     if (key === "__proto__") throw new WhereError(`you cannot filter jobs by ${name}`);
     if (Object.hasOwn(tags, key)) throw new WhereError(`there are two conditions for ${name}`, "remove one of them");
     filter.tags = { ...tags, [key]: value };
-  } else if (name.startsWith("payload."))
-    set("payload_jq", `.${name.slice("payload.".length)} ${sign === ":" ? "==" : sign} ${literal(value)}`);
+  } else if (name.startsWith("payload.")) set("payload_jq", payloadCondition(term));
   else if (name === "payload" || name === "error") {
     needSign(term, "~");
     set(`${name}_contains`, value);
   } else if (name === "attempt") attempts(term, set);
-  else if (name === "age") age(term, nowMs, "created", set);
-  else if (name === "waiting") age(term, nowMs, "waiting_since", set);
+  else if (name === "age") set(...ageBound(term, nowMs, "created"));
+  else if (name === "waiting") set(...ageBound(term, nowMs, "waiting_since"));
+  else if (times.includes(name)) set(...timeBound(term));
   else if (name === "state") {
     needSign(term, ":");
     set(
@@ -213,47 +197,6 @@ function attempts({ name, sign, value }: Term, set: (name: string, value: unknow
   if (sign !== "<" && sign !== "<=") set("attempt_min", sign === ">" ? n + 1 : n);
   if (sign === "<" && n === 0) throw new WhereError("attempt<0 cannot match any job");
   if (sign !== ">" && sign !== ">=") set("attempt_max", sign === "<" ? n - 1 : n);
-}
-
-/** `age>1d`: the time `field` is more than a day ago. Days are valid here, because the server does not parse this text. */
-function age(
-  { name, sign, value }: Term,
-  nowMs: number,
-  field: string,
-  set: (name: string, value: unknown) => void,
-): void {
-  const days = /^(\d+)d$/.exec(value);
-  const ms = days ? Number(days[1]) * 86_400_000 : parseDurationMs(value);
-  if (ms === undefined)
-    throw new WhereError(`${name}${sign}${value} needs a duration`, `for example ${name}>10m, ${name}<2h, ${name}>7d`);
-  if (sign === ":") throw new WhereError(`${name} needs the operator < or >`, `write ${name}>${value}`);
-  set(sign.startsWith(">") ? `${field}_before` : `${field}_after`, new Date(nowMs - ms).toISOString());
-}
-
-/** The value for a comparison with the payload: JSON, otherwise text. */
-function literal(value: string): string {
-  return /^(-?\d+(\.\d+)?([eE][+-]?\d+)?|true|false|null)$/.test(value) ? value : JSON.stringify(value);
-}
-
-/** Splits a text into its conditions. Throws a WhereError. */
-export function termsOf(given: string): Term[] {
-  const pattern = /\s*([A-Za-z_][^\s:~<>="]*)(>=|<=|[:~<>])(?:"((?:[^"\\]|\\.)*)"|([^\s"]+))(?=\s|$)/y;
-  const terms: Term[] = [];
-  while (pattern.lastIndex < given.trimEnd().length) {
-    const at = pattern.lastIndex;
-    const match = pattern.exec(given);
-    if (!match) throw new WhereError(`"${given.slice(at).trim()}" is not a condition`, `for example ${example}`);
-    terms.push({
-      name: match[1],
-      sign: match[2],
-      value: match[3]?.replace(/\\(.)/g, "$1") ?? match[4],
-      isQuoted: match[3] !== undefined,
-      text: match[0].trim(),
-    });
-  }
-  if (terms.length === 0)
-    throw new WhereError("the search query is empty; add at least one condition", `for example ${example}`);
-  return terms;
 }
 
 /** Returns a known word, ignoring case. */
