@@ -4,7 +4,7 @@
 import { mkdirSync } from "node:fs";
 import { root, withDemo } from "./demo-server.mjs";
 
-const desktop = { viewport: { width: 1440, height: 900 } };
+const desktop = { viewport: { width: 1280, height: 800 } };
 const phone = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true };
 const [folder, ...only] = process.argv.slice(2);
 
@@ -53,7 +53,7 @@ await withDemo(async (url, browser) => {
     // The documentation shows the dashboard as it looks with authentication turned on.
     if (folder === undefined) await page.locator(".banner").evaluate((banner) => (banner.style.display = "none"));
     await page.waitForTimeout(800);
-    await page.screenshot({ path });
+    await page.screenshot({ path, fullPage: folder !== undefined });
   };
   if (folder === undefined) {
     for (const [name, height] of Object.entries({ overview: 820, run: 820, workflows: 440 })) {

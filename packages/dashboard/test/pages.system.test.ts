@@ -76,6 +76,11 @@ it.each(routes.map(([pattern]) => pattern))("/ui/%s loads without a fault and is
   await page.waitForFunction(() => document.querySelector("[aria-busy=true]") === null);
   await expectAccessible(page, { bothThemes: true });
   expect.soft(await cutOff(page)).toEqual([]);
+  // Beside the sidebar's labels, pages have the least room at these widths.
+  for (const width of [1366, 1280, 1100]) {
+    await expectFits(page, width);
+    expect.soft({ width, cut: await cutOff(page) }).toEqual({ width, cut: [] });
+  }
   expect(await moving(page, "no-preference")).not.toEqual([]);
   expect(await moving(page, "reduce")).toEqual([]);
   // These are the widths of a small laptop, of 200 % zoom, of a phone, and of 400 % zoom.
@@ -85,8 +90,9 @@ it.each(routes.map(([pattern]) => pattern))("/ui/%s loads without a fault and is
 
 it("lists every page for an admin, so each names a method that exists", async () => {
   const { page } = await open(ui);
+  await page.getByRole("button", { name: "Find a job, queue or page" }).click();
   for (const { label } of navigation.flatMap(({ pages }) => pages))
-    await page.getByRole("navigation").getByRole("link", { name: label }).first().waitFor();
+    await page.getByRole("option", { name: label }).first().waitFor();
 });
 
 it("leads from the addresses of Corvo v0.3 to their successors", async () => {

@@ -1,4 +1,5 @@
 // The navigation, as a sidebar on large screens and as a bottom bar on phones.
+import { useState } from "react";
 import { Icon } from "../components/icon.js";
 import { useServerFact } from "../live/use-polled.js";
 import { Link } from "../router/link.js";
@@ -6,9 +7,18 @@ import { exact } from "../words/numbers.js";
 import { type Shown, useDestinations } from "./destinations.js";
 import { Logo } from "./logo.js";
 import { onPhones } from "./navigation.js";
+import { useUsedFeatures } from "./used-features.js";
 
 export function Rail() {
-  const groups = useDestinations();
+  const used = useUsedFeatures();
+  const [showsUnused, setShowsUnused] = useState(false);
+  const isUsed = ({ feature, current }: Shown): boolean =>
+    feature === undefined || current !== undefined || used.includes(feature);
+  const destinations = useDestinations();
+  const groups = destinations
+    .map(({ title, pages }) => ({ title, pages: pages.filter(isUsed) }))
+    .filter(({ pages }) => pages.length > 0);
+  const unused = destinations.flatMap(({ pages }) => pages).filter((page) => !isUsed(page));
   const version = useServerFact("serverVersion");
   const node = useServerFact("leaderId");
   const index = useServerFact("logIndex") ?? 0n;
@@ -20,16 +30,26 @@ export function Rail() {
       </Link>
       {groups.map(({ title, pages }) => (
         <div key={title}>
-          {title !== "" && <h2>{title}</h2>}
+          <h2>{title}</h2>
           {pages.map((page) => (
-            <Link key={page.to} to={page.to} aria-current={page.current} title={page.label}>
-              <Icon name={page.icon} />
-              <span className="label">{page.label}</span>
-              <Count page={page} />
-            </Link>
+            <Entry key={page.to} page={page} />
           ))}
         </div>
       ))}
+      {unused.length > 0 && (
+        <div className="unused">
+          <button
+            type="button"
+            aria-expanded={showsUnused}
+            title={`Not in use yet: ${unused.map(({ label }) => label).join(", ")}`}
+            onClick={() => setShowsUnused(!showsUnused)}
+          >
+            <Icon name={showsUnused ? "down" : "right"} />
+            <span className="label">More features</span>
+          </button>
+          {showsUnused && unused.map((page) => <Entry key={page.to} page={page} />)}
+        </div>
+      )}
       {version && (
         <footer>
           {version}
@@ -42,9 +62,14 @@ export function Rail() {
   );
 }
 
-function Count({ page: { count, hot } }: { page: Shown }) {
-  if (!count) return null;
-  return <span className={`count ${hot ? "hot" : ""}`}>{count}</span>;
+function Entry({ page: { to, label, icon, current, count, hot } }: { page: Shown }) {
+  return (
+    <Link to={to} aria-current={current} title={label}>
+      <Icon name={icon} />
+      <span className="label">{label}</span>
+      {count ? <span className={`count ${hot ? "hot" : ""}`}>{count}</span> : null}
+    </Link>
+  );
 }
 
 /** The navigation bar that replaces the sidebar on phones. */
