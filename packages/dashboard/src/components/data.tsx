@@ -69,7 +69,7 @@ export function Ago({ since }: { since: number | undefined }) {
 export function Bar({ share, tone }: { share: number; tone?: StateName }) {
   return (
     <svg className={`bar ${tone ? `s-${tone}` : ""}`} aria-hidden>
-      <rect width={`${Math.min(100, Math.max(0, share * 100))}%`} height="4" />
+      <rect width={`${Math.min(100, Math.max(0, share * 100))}%`} height="100%" />
     </svg>
   );
 }

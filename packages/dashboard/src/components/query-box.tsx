@@ -19,7 +19,8 @@ export interface QueryBoxProps {
   suggestions: readonly { text: string; note: string }[];
   typed: string;
   onType(typed: string): void;
-  onAdd(typed: string): void;
+  /** Returns false if the text is refused. It then stays in the field, where the user can correct it. */
+  onAdd(typed: string): boolean;
   onRemove(index: number): void;
   onClear(): void;
 }
@@ -33,13 +34,16 @@ export function QueryBox(props: QueryBoxProps) {
   const list = useId();
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.key === "Enter" && typed.trim() !== "") {
-      onAdd(typed);
-      setTyped("");
+      if (onAdd(typed)) setTyped("");
     } else if (event.key === "Backspace" && typed === "" && chips.length > 0) {
       event.preventDefault();
       setTyped(chips.at(-1)!.text);
       onRemove(chips.length - 1);
     }
+  };
+  const clear = (): void => {
+    setTyped("");
+    onClear();
   };
   return (
     <>
@@ -48,7 +52,9 @@ export function QueryBox(props: QueryBoxProps) {
         {chips.map((chip, i) => (
           <span key={chip.text} className="chip">
             <span className="k">{chip.name}</span>
-            {chip.value}
+            <span className="v" title={chip.value}>
+              {chip.value}
+            </span>
             <button type="button" aria-label={`Remove ${chip.name}`} onClick={() => onRemove(i)}>
               <Icon name="close" small />
             </button>
@@ -72,7 +78,7 @@ export function QueryBox(props: QueryBoxProps) {
           ))}
         </datalist>
         {(chips.length > 0 || fault) && (
-          <Button kind="quiet" onClick={onClear}>
+          <Button kind="quiet" onClick={clear}>
             Clear
           </Button>
         )}

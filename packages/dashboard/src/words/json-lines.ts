@@ -1,3 +1,6 @@
+// Splits a JSON document into the lines of its tree view.
+import { keyText } from "./conditions.js";
+
 /** One line of a JSON document as people read it. Values are parts of the original text, so numbers of any size stay exact. */
 export interface JsonLine {
   depth: number;
@@ -5,7 +8,7 @@ export interface JsonLine {
   key?: string;
   value: string;
   comma: boolean;
-  /** The path of the value, like `invoice.items[0].id`. */
+  /** The path of the value as a search takes it, like `invoice.items[0].id`. */
   path: string;
   /** For a line that opens an object or an array, the line of its closing bracket. */
   end?: number;
@@ -31,7 +34,7 @@ export function jsonLines(text: string): JsonLine[] {
     if (parent !== undefined) {
       const items = (lines[parent.line].items ?? 0) + 1;
       lines[parent.line].items = items;
-      path = parent.isList ? `${path}[${items - 1}]` : `${path}${path && "."}${key?.slice(1, -1) ?? ""}`;
+      path = parent.isList ? `${path}[${items - 1}]` : `${path}${path && "."}${keyText(JSON.parse(key!))}`;
     }
     const line: JsonLine = { depth: open.length, key, value, comma: false, path };
     lines.push(line);

@@ -8,7 +8,7 @@ import { Link } from "../../router/link.js";
 import { at, withQuery } from "../../router/location.js";
 import { jobsWhere, limitAt } from "../../words/addresses.js";
 import { attemptsText } from "../../words/attempts.js";
-import { inQuotes } from "../../words/conditions.js";
+import { inQuotes, keyText } from "../../words/conditions.js";
 import { keyName, modeName } from "../../words/flow.js";
 import { duration, exact, money } from "../../words/numbers.js";
 import { priorityNames } from "../../words/states.js";
@@ -130,7 +130,7 @@ function Tag({ name, value }: { name: string; value: unknown }) {
   );
   if (typeof value === "object") return <span className="chip plain">{words}</span>;
   return (
-    <Link className="chip plain" to={jobsWhere(`tag.${name}:${inQuotes(String(value))}`)}>
+    <Link className="chip plain" to={jobsWhere(`tag.${keyText(name)}:${inQuotes(String(value))}`)}>
       {words}
     </Link>
   );

@@ -15,6 +15,7 @@ import { at, navigate } from "../../router/location.js";
 import type { PageProps } from "../../router/match.js";
 import { jobsWhere } from "../../words/addresses.js";
 import { attemptsOf, attemptsText } from "../../words/attempts.js";
+import { payloadIs } from "../../words/conditions.js";
 import { eventWords } from "../../words/events.js";
 import { bytes, exact } from "../../words/numbers.js";
 import { stateName } from "../../words/states.js";
@@ -122,7 +123,7 @@ function Details({ job, events }: { job: Job; events: readonly SubscribeEvent[] 
             title === "Payload"
               ? {
                   label: "Find jobs with this value",
-                  act: (path, value) => navigate(jobsWhere(`payload.${path}:${value}`)),
+                  act: (path, value) => navigate(jobsWhere(payloadIs(path, value))),
                 }
               : undefined
           }

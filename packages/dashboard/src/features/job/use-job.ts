@@ -33,8 +33,10 @@ export function useJob(id: string) {
   const differs = found.data !== undefined && summary?.state !== found.data.job?.state;
   useReadAgain(found, isOld ? latest.seq : undefined);
   useReadAgain(found, differs ? summary : undefined);
-  const isDeleted = found.data !== undefined && isNotFound(found.error);
+  // The list has only the first events, so once it is full, it no longer tells when the job reports progress.
   const hasAllEvents = events.length < eventsShown;
+  useReadAgain(found, !hasAllEvents && summary?.state === JobState.ACTIVE ? history.dataUpdatedAt : undefined);
+  const isDeleted = found.data !== undefined && isNotFound(found.error);
   return { found, explained, events, hasAllEvents, isDeleted, job: isDeleted ? undefined : found.data?.job };
 }
 

@@ -31,6 +31,7 @@ import { resumeKey } from "../limits/calls.js";
 import { resume } from "../queue/calls.js";
 import { OpenSteps, UnreadSignals } from "../steps/open-steps.js";
 import type { JobSteps } from "../steps/use-steps.js";
+import { JobProgress } from "./progress.js";
 import { RelatedJobs } from "./relations.js";
 
 interface WhyProps extends Omit<JobSteps, "cursor"> {
@@ -63,6 +64,7 @@ export function Why({ job, explained, steps, unreadSignals }: WhyProps) {
           <b>{clock(start, now)}</b>, {dueIn(start - now)}.
         </p>
       )}
+      <JobProgress job={job} />
       <RootCauseContext value={rootCause?.jobId}>
         <ol>
           {holds.map((hold) => (

@@ -1,12 +1,11 @@
 // The page for searching jobs.
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { useMemo, useState } from "react";
+import { useEffect, useMemo, useState } from "react";
 import { call, inNamespace } from "../../api/call.js";
 import { serverNow } from "../../api/server-status.js";
 import { corvo, flag } from "../../api/shell.js";
 import { ActionButton, Button } from "../../components/button.js";
-import { Choice } from "../../components/choice.js";
 import { copyText } from "../../components/copy.js";
 import { PageHead } from "../../components/page-head.js";
 import { QueryBox } from "../../components/query-box.js";
@@ -17,19 +16,11 @@ import { ColumnsDialog, useChosenColumns } from "./column-choice.js";
 import { useExport } from "./export.js";
 import { FacetSheet, Facets } from "./facets.js";
 import { JobList } from "./list.js";
-import { addTerm, readQuery, removeTerm, withoutTerm } from "./query.js";
+import { addTerm, readQuery, removeTerm } from "./query.js";
 import { SavedViews } from "./saved-views.js";
 import { useSuggestions } from "./suggestions.js";
+import { TimeMenu } from "./time-menu.js";
 import { useJobs } from "./use-jobs.js";
-
-/** Conditions on the time since a job was added. */
-const ages = [
-  { value: "", label: "Any time" },
-  { value: "age<15m", label: "Last 15 minutes" },
-  { value: "age<1h", label: "Last hour" },
-  { value: "age<1d", label: "Last 24 hours" },
-  { value: "age<7d", label: "Last 7 days" },
-];
 
 const exportCommand = (where: string): string =>
   `${inNamespace(corvo("list", ...flag("where", where), ...flag("o", "ndjson")))} > jobs.ndjson`;
@@ -45,11 +36,16 @@ export default function JobsPage() {
   const query = useMemo(() => readQuery(text, serverNow()), [text]);
   const jobs = useJobs(query.request, text);
   const save = useExport(query.request);
-  const change = (next: string): void => {
+  const change = (next: string): boolean => {
     const { fault } = readQuery(next, query.nowMs);
     setTypedError(fault);
     if (fault === undefined) setText(next);
+    return fault === undefined;
   };
+  // An invalid query from a link has no chips, so it goes into the field, where the user can correct it.
+  useEffect(() => {
+    if (query.fault) setTyping(text);
+  }, [query, text]);
   const { facts } = jobs;
   const sample = jobs.list.data?.pages[0].jobs;
   return (
@@ -78,12 +74,7 @@ export default function JobsPage() {
           )
         }
       >
-        <Choice
-          label="Enqueue time"
-          value={query.terms.find(({ name }) => name === "age")?.text ?? ""}
-          choices={ages}
-          onChoose={(age) => change(`${withoutTerm(query, "age")} ${age}`.trim())}
-        />
+        <TimeMenu query={query} onChange={change} />
         <Button className="phone" icon="filter" onClick={() => setDialog("facets")}>
           Filters
         </Button>
@@ -108,8 +99,9 @@ export default function JobsPage() {
         suggestions={suggestions}
         onAdd={(typed) => {
           const id = /^job_\w{20,}$/.exec(typed.trim())?.[0];
-          if (id !== undefined) navigate(`jobs/${id}`);
-          else change(addTerm(text, typed));
+          if (id === undefined) return change(addTerm(query.fault ? "" : text, typed));
+          navigate(`jobs/${id}`);
+          return true;
         }}
         onRemove={(index) => change(removeTerm(query, query.terms[index]))}
         onClear={() => change("")}

@@ -1,7 +1,7 @@
 // Parses and edits the queries of the job search.
 import { fromJson, type JsonObject, type MessageInitShape } from "@bufbuild/protobuf";
 import { type SearchJobsRequest, SearchJobsRequestSchema } from "@corvo/gen/corvo/v1/search_pb.js";
-import { type Term, termsOf, WhereError, whereFilter } from "@corvo/sdk/where";
+import { startsWithCondition, type Term, termsOf, unquoted, WhereError, whereFilter } from "@corvo/sdk/where";
 import { exactly } from "../../words/conditions.js";
 import { objectOf } from "../../words/untrusted.js";
 
@@ -33,8 +33,7 @@ export function readQuery(text: string, nowMs: number): Query {
 /** Adds what the user has typed. A bare word is an id, or text in the payload. */
 export function addTerm(text: string, typed: string): string {
   const word = typed.trim();
-  const isCondition = /^[A-Za-z_][^\s:~<>="]*(>=|<=|[:~<>])/.test(word);
-  const term = isCondition ? word : word.startsWith("job_") ? `id:${word}` : `payload~${exactly(word)}`;
+  const term = startsWithCondition(word) ? word : word.startsWith("job_") ? `id:${word}` : `payload~${exactly(word)}`;
   return `${text} ${term}`.trim();
 }
 
@@ -71,7 +70,8 @@ export function removeTerm(query: Query, gone: Term): string {
 export function countedField(name: string): string {
   if (name === "hold") return "hold_kind";
   if (name === "step") return "waiting_step";
-  return name === "worker" ? "worker_id" : name.replace(/^tag\./, "tags.");
+  if (name.startsWith("tag.")) return `tags.${unquoted(name.slice("tag.".length))}`;
+  return name === "worker" ? "worker_id" : name;
 }
 
 const tagsShown = 3;
