@@ -6,6 +6,8 @@ import { root, withDemo } from "./demo-server.mjs";
 
 const desktop = { viewport: { width: 1280, height: 800 } };
 const phone = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true };
+/** Long lists are cut off here. */
+const heightMax = 2000;
 const [folder, ...only] = process.argv.slice(2);
 
 /** Returns the path below `/ui/` of each page, by name. */
@@ -34,6 +36,7 @@ async function allPages(url) {
     "limited-job": await job({ limit_name: "tenant", limit_key: "acme", state: ["pending"] }),
     job: await job({ queue: "emails.send", state: ["completed"] }, ({ attempt }) => attempt > 1),
     run: await job({ queue: "orders.fulfil" }),
+    "running-job": await job({ state: ["active"], queue: "videos.encode" }),
     "dead-job": await job({ state: ["dead"] }),
     "blocked-job": await job({ queue: "reports.generate" }, ({ payload }) => payload.part === "all"),
     batch: `batches/${(await api("batches")).batches[0].id}`,
@@ -53,7 +56,14 @@ await withDemo(async (url, browser) => {
     // The documentation shows the dashboard as it looks with authentication turned on.
     if (folder === undefined) await page.locator(".banner").evaluate((banner) => (banner.style.display = "none"));
     await page.waitForTimeout(800);
-    await page.screenshot({ path, fullPage: folder !== undefined });
+    const size = page.viewportSize();
+    if (folder !== undefined) {
+      // The option `fullPage` would end the emulation of touch, and draw the phone's bar in the middle of the page.
+      const height = await page.evaluate(() => document.documentElement.scrollHeight);
+      await page.setViewportSize({ ...size, height: Math.min(height, heightMax) });
+    }
+    await page.screenshot({ path });
+    await page.setViewportSize(size);
   };
   if (folder === undefined) {
     for (const [name, height] of Object.entries({ overview: 820, run: 820, workflows: 440 })) {

@@ -185,6 +185,7 @@ it("sets the limits of a queue and a budget, with every field as it was typed", 
   const [queue] = (await own.rpc.queue.listQueues({})).queues;
   expect(queue).toMatchObject({ maxConcurrency: 3, rateLimit: 5, rateWindowMs: 1000, maxDepth: 70 });
 
+  await page.getByRole("button", { name: "More features" }).click();
   await page.getByRole("link", { name: "Cost and budgets" }).click();
   await page.getByRole("button", { name: "Add budget" }).click();
   await dialog.getByRole("combobox").first().selectOption("tag");

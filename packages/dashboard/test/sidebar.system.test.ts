@@ -31,3 +31,26 @@ it("a laptop's sidebar has labels in groups, and lists a feature's page once the
   expect(await readable()).toContain("Schedules");
   expect(faults).toEqual([]);
 });
+
+it("a phone lists all pages under More, without opening the keyboard", async () => {
+  const { url } = await serveInRealTime();
+  const { page } = await open(`${url}/ui/`, { viewport: { width: 390, height: 844 } });
+  await page.getByRole("button", { name: "More", exact: true }).click();
+  const sheet = page.getByRole("dialog", { name: "All pages" });
+  await sheet.waitFor();
+  await expectAccessible(page);
+  expect(await sheet.locator("input").count()).toBe(0);
+  await sheet.getByRole("link", { name: "Webhooks" }).click();
+  await page.getByRole("heading", { level: 1, name: "Webhooks" }).waitFor();
+  expect(await sheet.count()).toBe(0);
+});
+
+it("a cell that has no room for its text shows all of it in a tooltip", async () => {
+  const { rest, url } = await serveInRealTime();
+  const queue = "a.queue.whose.name.is.much.longer.than.its.column";
+  await rest.add(queue);
+  const { page } = await open(`${url}/ui/jobs`, { viewport: { width: 1280, height: 720 } });
+  const cell = page.getByRole("cell", { name: queue, exact: true });
+  await cell.hover({ force: true });
+  expect(await page.locator("[title]:hover").last().getAttribute("title")).toBe(queue);
+});

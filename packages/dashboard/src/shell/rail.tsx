@@ -32,7 +32,7 @@ export function Rail() {
         <div key={title}>
           <h2>{title}</h2>
           {pages.map((page) => (
-            <Entry key={page.to} page={page} />
+            <PageEntry key={page.to} page={page} />
           ))}
         </div>
       ))}
@@ -47,7 +47,7 @@ export function Rail() {
             <Icon name={showsUnused ? "down" : "right"} />
             <span className="label">More features</span>
           </button>
-          {showsUnused && unused.map((page) => <Entry key={page.to} page={page} />)}
+          {showsUnused && unused.map((page) => <PageEntry key={page.to} page={page} />)}
         </div>
       )}
       {version && (
@@ -62,9 +62,10 @@ export function Rail() {
   );
 }
 
-function Entry({ page: { to, label, icon, current, count, hot } }: { page: Shown }) {
+export function PageEntry({ page, onClick }: { page: Shown; onClick?(): void }) {
+  const { to, label, icon, current, count, hot } = page;
   return (
-    <Link to={to} aria-current={current} title={label}>
+    <Link to={to} aria-current={current} title={label} onClick={onClick}>
       <Icon name={icon} />
       <span className="label">{label}</span>
       {count ? <span className={`count ${hot ? "hot" : ""}`}>{count}</span> : null}

@@ -6,7 +6,9 @@ import { Dialog } from "../components/dialog.js";
 import { Icon } from "../components/icon.js";
 import { Toasts } from "../components/toast.js";
 import { usePath, useQueryParameter } from "../router/location.js";
+import { AllPages } from "./all-pages.js";
 import { Banners } from "./banners.js";
+import { explainCutText } from "./cut-text.js";
 import { keyHelp, useKeys } from "./keys.js";
 import { LiveBadge } from "./live-badge.js";
 import { Palette } from "./palette.js";
@@ -19,7 +21,7 @@ const findKey = /Mac|iPhone|iPad/.test(navigator.userAgent) ? "⌘K" : "Ctrl K";
 
 /** Lays out the sidebar, the top bar and the current page. */
 export function AppShell({ children }: { children: ReactNode }) {
-  const [floating, setFloating] = useState<"palette" | "help">();
+  const [floating, setFloating] = useState<"palette" | "help" | "pages">();
   const open = useMemo(() => ({ palette: () => setFloating("palette"), help: () => setFloating("help") }), []);
   const close = (): void => setFloating(undefined);
   // On a phone, one decision fills the window.
@@ -40,13 +42,14 @@ export function AppShell({ children }: { children: ReactNode }) {
       </a>
       <Rail />
       <TopBar onFind={open.palette} />
-      <main id="main" tabIndex={-1}>
+      <main id="main" tabIndex={-1} onPointerMove={explainCutText}>
         <Banners />
         {children}
       </main>
-      <PhoneBar onMore={open.palette} />
+      <PhoneBar onMore={() => setFloating("pages")} />
       <Toasts />
       {floating === "palette" && <Palette onClose={close} />}
+      {floating === "pages" && <AllPages onClose={close} />}
       {floating === "help" && <KeyHelp onClose={close} />}
     </div>
   );
@@ -56,6 +59,7 @@ function TopBar({ onFind }: { onFind(): void }) {
   const { who } = useSession();
   return (
     <header className="top">
+      <span className="ns-label muted">Namespace</span>
       <NamespaceMenu />
       <button type="button" className="find" onClick={onFind}>
         <Icon name="search" />

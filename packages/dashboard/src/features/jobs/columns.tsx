@@ -75,7 +75,7 @@ const upTo = (pixels: number): string => `minmax(0, ${pixels}px)`;
 
 /** The columns that the list of all jobs can show after the ID. */
 const choices: readonly Column<ListedJob>[] = [
-  { ...queue, width: upTo(128) },
+  { ...queue, width: upTo(148) },
   { ...state, width: "96px" },
   { ...why, width: "minmax(80px, 1fr)" },
   { ...payload, width: "minmax(0, 1fr)" },

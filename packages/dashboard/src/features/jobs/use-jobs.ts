@@ -73,9 +73,9 @@ export function useJobs(request: MessageInitShape<typeof SearchJobsRequestSchema
   };
 }
 
-/** A search that has stopped early has counted only its own matches, and further pages have found more. */
+/** A search that has stopped early without an exact total has counted only its own matches, and further pages have found more. */
 function factsOf(latest: SearchJobsResponse | undefined, pages: readonly SearchJobsResponse[], loaded: number) {
-  if (!latest?.partial || pages.length === 0) return latest;
+  if (!(latest?.partial && latest.totalAtLeast) || pages.length === 0) return latest;
   const durationMs = pages.reduce((sum, page) => sum + page.durationMs, 0n);
   return { total: BigInt(loaded), totalAtLeast: pages.at(-1)!.hasMore, durationMs };
 }
