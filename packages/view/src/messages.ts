@@ -49,6 +49,7 @@ export type ViewQuery =
   | { ask: "page"; query: PageQuery }
   | { ask: "count"; query: CountQuery }
   | { ask: "compare"; group: string; queue: string }
+  | { ask: "runTimes"; queue: string }
   | { ask: "select"; filter: JobFilter; max: number; before: number | undefined }
   | { ask: "fulltext"; q: string; limit: number; onlyQueues: readonly string[] | undefined };
 

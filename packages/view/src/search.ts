@@ -19,6 +19,7 @@ import { allWordsTest, anywhereTest } from "./fulltext.js";
 import { addNumberFunction, type Condition } from "./jq.js";
 import { addTextFunctions } from "./json-text.js";
 import { type PayloadReader, textOf } from "./payloads.js";
+import { runTimesOf } from "./run-times.js";
 import { Scanner, type ScanOptions, type Visited } from "./scan.js";
 import { type Db, fact } from "./schema.js";
 import { damagedJobsMax, type SelectedRow, type Selection, selectedColumns, selectionOf } from "./selection.js";
@@ -206,6 +207,11 @@ export class Searcher {
     return this.reading(deadlineMs, (index) =>
       compareGroup({ db: this.db, payloads: this.payloads, checkTime: () => this.checkTime() }, group, queue, index),
     );
+  }
+
+  /** See `runTimesOf`. */
+  runTimes(queue: string, deadlineMs: number): Uint8Array {
+    return this.reading(deadlineMs, () => runTimesOf(this.db, queue));
   }
 
   /** See `findExamples`. */

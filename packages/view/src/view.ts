@@ -496,6 +496,10 @@ export class View {
   async compare(group: string, queue: string, timeMs: number, by: Requester): Promise<Uint8Array> {
     return (await this.ask({ ask: "compare", group, queue }, timeMs, by)).bytes!;
   }
+  /** Returns an encoded RunTimes. `queue` is a full name. */
+  async runTimes(queue: string, timeMs: number, by: Requester): Promise<Uint8Array> {
+    return (await this.ask({ ask: "runTimes", queue }, timeMs, by)).bytes!;
+  }
   /** Returns the latest error of each group that still has jobs. */
   async examples(query: ExampleQuery, timeMs: number, by: Requester): Promise<Examples> {
     return (await this.ask({ ask: "examples", query }, timeMs, by)).examples!;

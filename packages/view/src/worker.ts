@@ -221,6 +221,8 @@ function read(): void {
         return { bytes: searcher.count(question.query, deadlineMs) };
       case "compare":
         return { bytes: searcher.compare(question.group, question.queue, deadlineMs) };
+      case "runTimes":
+        return { bytes: searcher.runTimes(question.queue, deadlineMs) };
       case "select":
         return { selection: searcher.select(question.filter, question.max, deadlineMs, question.before) };
       case "fulltext":

@@ -51,6 +51,11 @@ export function followerLags({ nodes }: Membership, raft: RaftNode): Map<string,
   return lags;
 }
 
+/** Returns `followerLags` for this node's report, so that the other nodes can show the lags too. */
+export function reportedLags(membership: Membership, raft: RaftNode): Record<string, bigint> {
+  return Object.fromEntries(Array.from(followerLags(membership, raft), ([name, lag]) => [name, BigInt(lag)]));
+}
+
 /**
  * A node counts as unreachable if no message has arrived from it for this long. Healthy nodes send a report every
  * second.

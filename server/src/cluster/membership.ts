@@ -32,6 +32,7 @@ import { type ClusterFile, ClusterFileStore, clusterKeys } from "./cluster-file.
 import { CorruptionRecovery } from "./corruption-recovery.js";
 import { canTakeOver, handOverWhileDrained } from "./drain.js";
 import { Elections } from "./elections.js";
+import { reportedLags } from "./group-facts.js";
 import type { Neighbor } from "./identity.js";
 import { Lag } from "./lag.js";
 import { LeaderHealth } from "./leader-health.js";
@@ -526,6 +527,7 @@ export class Membership implements Cluster {
       ...this.reports.own(appliedIndex, this.options.clock.nowMs()),
       stateHashes: this.agreement?.hashes(),
       acknowledged: this.acknowledgements?.report(),
+      lags: opened && this.clusterNodes && reportedLags(this, opened.raft),
       engineLevel: this.self.engineLevel,
       engineLevelMax: this.self.engineLevelMax,
       diskFull: this.stores.space.pressure !== "none",

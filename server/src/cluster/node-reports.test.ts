@@ -68,3 +68,9 @@ it("measures its own disk", async () => {
   reports.ofSelf(1, clock.nowMs());
   await expect.poll(() => reports.ofSelf(1, clock.nowMs()).diskBytes).toBeGreaterThan(0n);
 });
+
+it("knows the lags that a leader has reported", () => {
+  const reports = new NodeReports(tmpdir(), clock);
+  reports.observe(2, create(PeerReportSchema, { lags: { "node-3": 40n } }), clock.nowMs());
+  expect([reports.lagsFrom(2), reports.lagsFrom(0)]).toEqual([new Map([["node-3", 40]]), new Map()]);
+});

@@ -198,6 +198,12 @@ export class NodeReports {
     return this.nodes.get(id)?.report.conditions ?? [];
   }
 
+  /** Returns how far each node is behind, by its name, as the leader with this ID has last reported. */
+  lagsFrom(leaderId: number): Map<string, number> {
+    const lags = this.nodes.get(leaderId)?.report.lags ?? {};
+    return new Map(Object.entries(lags).map(([name, lag]) => [name, Number(lag)]));
+  }
+
   /** Returns the status fields of another node, or an empty object if it has not reported. */
   of(id: number): NodeFacts {
     const known = this.nodes.get(id);

@@ -3,6 +3,7 @@
 import { sleep } from "@corvo/protocol";
 import { rejected } from "@corvo/transport";
 import { toRpcError } from "../util/messages.js";
+import { isReachable } from "./group-facts.js";
 import type { Membership } from "./membership.js";
 import { requestRemoval } from "./membership-changes.js";
 
@@ -22,7 +23,8 @@ export async function removeNode(membership: Membership | undefined, name: strin
 /** Makes another node the leader. If `name` is empty, it chooses the node with the longest log. */
 export async function transferLeadership(membership: Membership | undefined, name: string) {
   const { nodes } = withPeers(membership);
-  if (name !== "" && !nodes.all().some((node) => node.name === name))
+  const chosen = nodes.all().find((node) => node.name === name);
+  if (name !== "" && chosen === undefined)
     throw rejected(
       "NOT_FOUND",
       `The cluster has no node named ${name}. Run \`corvo cluster status\` to list the nodes.`,
@@ -31,6 +33,11 @@ export async function transferLeadership(membership: Membership | undefined, nam
   if (name !== "" && nodes.leader?.name === name) return { status: "ok", leaderId: name };
   if (membership?.isDrained(name))
     throw rejected("WRONG_STATE", `Node ${name} is drained. Run \`corvo cluster undrain ${name}\` first.`, {
+      field: "node_id",
+    });
+  // Writes would pause for the whole attempt.
+  if (chosen !== undefined && !isReachable(withPeers(membership), chosen.id))
+    throw rejected("TRANSFER_FAILED", `Node ${name} is not reachable. Start it, or choose another node.`, {
       field: "node_id",
     });
   if (!(await nodes.handOver(name || undefined)))

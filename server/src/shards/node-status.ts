@@ -9,6 +9,9 @@ import { timestamp } from "../util/messages.js";
 import type { NodeDeps } from "./deps.js";
 import type { Shard } from "./shard.js";
 
+/** What cannot be known about a node that does not respond. A new leader has not even seen the end of its log. */
+const unmeasured = { lag: 0n, entriesPerSecond: 0, roundTripUs: 0n, syncP50Us: 0n, syncP99Us: 0n, clockOffsetMs: 0n };
+
 /** Reports whether a condition holds for the named node in the Raft groups of all shards. */
 function isEverywhere(groups: readonly GroupFacts[], name: string, holds: (node: NodeInGroup) => boolean): boolean {
   return groups.every(({ nodes }) => {
@@ -39,7 +42,10 @@ export function nodeRows(
     return [{ id: options.nodeId, voter, role: state, self: true, reachable: true, engineLevelMax, ...own }];
   }
   const groups = membership.inAllShards.map(groupFacts);
-  const lags = membership.inAllShards.map((one, shard) => followerLags(one, deps.shards[shard].raft));
+  const lags = membership.inAllShards.map((one, shard) => {
+    const group = deps.shards[shard].raft;
+    return group.role === "leader" ? followerLags(one, group) : one.reports.lagsFrom(group.leaderId);
+  });
   return nodes.map((node) => {
     const { id, name, clientUrl, version, engineLevelMax } = node;
     const self = id === membership.self.id;
@@ -66,6 +72,7 @@ export function nodeRows(
       drained: node.drained,
       lag,
       ...facts,
+      ...(!reachable && unmeasured),
     };
   });
 }

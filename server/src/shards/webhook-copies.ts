@@ -27,3 +27,11 @@ export function withCopies(shards: readonly Shard[], hook: WebhookRecord): Webho
   merged.enabled &&= !merged.gone;
   return merged;
 }
+
+/** Returns since when an event that has failed is waiting for a webhook of `shard`, or for one of its copies. */
+export function failingSinceMs(shards: readonly Shard[], shard: Shard, hook: WebhookRecord): number | undefined {
+  const times = [{ shard, hook }, ...copiesOf(shards, hook)]
+    .filter((one) => one.hook.pending > 0)
+    .flatMap((one) => one.shard.replica.engine.webhookFailingSinceMs(one.hook.serial) ?? []);
+  return times.length === 0 ? undefined : Math.min(...times);
+}

@@ -108,7 +108,10 @@ function printStatus(session: Session, cluster: GetClusterStatusResponse): void 
       paint: (shown: string) => (shown === "no" ? session.colors.red(shown) : shown),
     },
     ...(groups.length > 0 ? [{ title: "LEADS SHARDS", value: ({ id }: ClusterNode) => led(id) || "-" }] : []),
-    { title: "LAG", value: ({ lag }: ClusterNode) => lag ?? 0 },
+    {
+      title: "LAG",
+      value: ({ lag, reachable }: ClusterNode) => (reachable === false || leader === "" ? "-" : (lag ?? 0)),
+    },
     {
       title: "SYNC P99",
       value: ({ sync_p99_us: us }: ClusterNode) => (us ? `${(us / 1000).toFixed(1)}ms` : "-"),

@@ -42,11 +42,10 @@ const listErrors = rpcCommand("listErrorGroups", {
       { title: "CAUSE", value: titleOf },
     ],
   }),
-  after({ groups, total }, { session }) {
-    if (groups.length < total)
-      session.note(
-        `note: only the latest ${groups.length} of ${total} groups are shown; use --queue for a single queue`,
-      );
+  omit: ["ids"],
+  after({ groups, total }, { session, request }) {
+    const end = Number(request.offset ?? 0) + groups.length;
+    if (end < total) session.note(`note: ${groups.length} of ${total} groups are shown; continue with --offset ${end}`);
   },
 });
 

@@ -37,9 +37,10 @@ const listWebhooks = rpcCommand("listWebhooks", {
   }),
 });
 
-function enabledText(hook: { enabled: boolean; gone?: boolean; backoff_until?: string }): string {
+function enabledText(hook: { enabled: boolean; gone?: boolean; failing?: boolean; backoff_until?: string }): string {
   if (!hook.enabled) return hook.gone ? "no (status 410)" : "no";
-  return hook.backoff_until ? "yes (backing off)" : "yes";
+  if (hook.backoff_until) return "yes (backing off)";
+  return hook.failing ? "yes (failing)" : "yes";
 }
 
 /** The error does not repeat the secret. */

@@ -18,7 +18,11 @@ export const listWorkers = rpcCommand("listWorkers", {
     columns: [
       { title: "ID", value: (worker) => worker.id },
       { title: "HOSTNAME", value: (worker) => worker.hostname || "-" },
-      { title: "LAST HEARTBEAT", value: (worker) => session.time(worker.last_heartbeat) },
+      {
+        title: "LAST HEARTBEAT",
+        value: (worker) => `${session.time(worker.last_heartbeat)}${worker.offline ? " (offline)" : ""}`,
+        paint: (text, worker) => (worker.offline ? session.colors.red(text) : text),
+      },
       { title: "ACTIVE", value: (worker) => worker.active },
       { title: "SLOTS", value: (worker) => worker.slots },
       {
@@ -52,11 +56,13 @@ function queuesOf(worker: Worker): string {
 
 /** The maximum number of running jobs that `worker show` lists. */
 const shownJobs = 20;
+/** The events with which an attempt ends. An attempt whose lease has expired has failed too. */
+const endsOfAttempts = ["completed", "failed"];
 
 export const showWorker: CommandSpec = {
   name: "show",
   args: "<id>",
-  summary: "show a worker and the jobs it is running",
+  summary: "show a worker, its running jobs and its latest attempts",
   watch: true,
   examples: ["corvo worker show w-1", "corvo worker show w-1 -o name"],
   async run(session, [id]) {
@@ -65,16 +71,24 @@ export const showWorker: CommandSpec = {
       throw new Failure(exitCodes.notFound, `worker "${id}" not found`, { hint: "corvo worker list" });
     const { jobs } = (await session.client.call("searchJobs", { worker_id: id, state: ["active"], limit: shownJobs }))
       .body;
-    if (session.object({ workers: found, jobs })) return;
+    const request = { worker_id: id, types: endsOfAttempts, newest_first: true, limit: shownJobs };
+    const { events } = (await session.client.call("listEvents", request)).body;
+    if (session.object({ workers: found, jobs, events })) return;
     if (session.output === "name") return session.lines(found.map((worker) => worker.id));
     for (const worker of found) print(session, worker);
     for (const job of jobs ?? []) session.line(`  ${job.id}  ${job.queue}  attempt ${attempts(job)}`);
+    const running = found.reduce((sum, worker) => sum + Number(worker.active ?? 0), 0);
+    if (running > shownJobs) session.line(`  and ${running - shownJobs} more`);
+    if (events.length > 0) session.line("latest attempts:");
+    for (const { job_id, queue, type, reason } of events)
+      session.line(`  ${job_id}  ${queue}  ${type}${reason ? `: ${reason.split("\n", 1)[0]}` : ""}`);
   },
 };
 
 function print(session: Session, worker: Worker): void {
   const { id, hostname, order, active, slots, sdk, sdk_version } = worker;
-  session.line(`Worker ${id}${hostname ? ` on ${hostname}` : ""}: ${order ? session.colors.yellow(order) : "working"}`);
+  const status = worker.offline ? session.colors.red("offline") : order ? session.colors.yellow(order) : "working";
+  session.line(`Worker ${id}${hostname ? ` on ${hostname}` : ""}: ${status}`);
   session.line(
     `jobs: ${active ?? 0}${slots ? ` of ${slots}` : ""}   queues: ${queuesOf(worker)}   sdk: ${[sdk, sdk_version].filter(Boolean).join(" ") || "-"}`,
   );

@@ -3,7 +3,7 @@
 import { formatJobId } from "@corvo/protocol";
 import { always, type QueueSettings } from "../core/hooks.js";
 import type { Reason, SlotsOf } from "../core/reasons.js";
-import { canAccess, isVisible } from "../core/resolve.js";
+import { canAccess } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { textOf } from "../core/tables/bytes.js";
 import { type Activity, measuredQueuesMax, otherQueues, QueueTotals } from "../core/tables/queue-metrics.js";
@@ -164,22 +164,6 @@ export function pendingTrend(s: State, queue: Queue, nowMs: number, minutes: num
   for (; at >= 0; at--) trend[at] = pending;
   const created = Math.floor(queue.createdMs / minuteMs) - first;
   return trend.map((jobs, i) => (i <= created ? 0 : jobs));
-}
-
-/** Returns the IDs of up to `max` of a tenant's held jobs, taking from each queue those that have been held the longest. */
-export function heldJobs(s: State, tenant: Tenant, max: number): string[] {
-  const queues = [...s.queues.bySerial.values()].filter((queue) => queue.held > 0 && canAccess(tenant, queue));
-  const each = Math.max(1, Math.floor(max / Math.max(1, queues.length)));
-  const found: string[] = [];
-  for (const queue of queues) {
-    let left = each;
-    for (let row = queue.head[List.held]; row !== -1 && left > 0 && found.length < max; row = s.jobs.next(row)) {
-      if (!isVisible(s, row)) continue;
-      found.push(s.jobId(row));
-      left--;
-    }
-  }
-  return found;
 }
 
 /** The lists of a queue, by the state of their jobs. See `listOf`. */

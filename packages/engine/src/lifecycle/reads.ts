@@ -1,7 +1,6 @@
 // Read access to jobs, queues, workers and events between two log entries. The leader uses it before it proposes a
 // command, and so do API handlers and metrics. `Reads` adds the queries of the features to this class.
 
-import { timestampMs } from "@bufbuild/protobuf/wkt";
 import { CancelJobRequestReader } from "@corvo/gen/corvo/v1/job_fast.js";
 import { formatJobId, type Refusal, Verb } from "@corvo/protocol";
 import { staleLookup } from "../core/command.js";
@@ -55,8 +54,8 @@ import {
 } from "./damaged-jobs.js";
 import { type Explanation, explain } from "./explain.js";
 import { textBytes } from "./fetch.js";
-import { holdsOf } from "./holds.js";
 import { takeValuesAhead } from "./read-ahead.js";
+import { type HeldJob, type HeldPage, heldJobs, heldQueues } from "./read-held.js";
 import {
   archivedQueue,
   archivedRecord,
@@ -68,7 +67,6 @@ import {
   traceparentOf,
 } from "./read-jobs.js";
 import {
-  heldJobs,
   type MeasuredQueue,
   measuredQueues,
   oldestPendingMs,
@@ -410,13 +408,6 @@ export class JobReads {
   traceparentOfLive(id: ParsedId): Uint8Array | undefined {
     const row = this.rowOf(id);
     return row < 0 ? undefined : traceparentOf(this.state, row);
-  }
-
-  /** Returns when the oldest hold of a job began, in Unix milliseconds, or 0 if it is not held. */
-  heldSinceMs(id: ParsedId): number {
-    const row = this.rowOf(id);
-    const since = row < 0 ? undefined : holdsOf(this.state, row).at(-1)?.createdAt;
-    return since === undefined ? 0 : timestampMs(since);
   }
 
   /** Returns the queue of an unfinished job, without reading the whole job. */
@@ -824,9 +815,14 @@ export class JobReads {
     return named === undefined ? [] : pendingTrend(this.state, named, Math.max(nowMs, this.state.logTimeMs), minutes);
   }
 
-  /** Returns up to `max` held jobs, taking from each queue those that have been held the longest. */
-  heldJobs(max: number): string[] {
-    return heldJobs(this.state, this.tenant, max);
+  /** Returns a page of the held jobs, those that have waited longest first. */
+  heldJobs(page: HeldPage): HeldJob[] {
+    return heldJobs(this.state, this.tenant, page);
+  }
+
+  /** Returns the queues that have held jobs, with the number of those jobs. */
+  heldQueues(): { queue: string; jobs: number }[] {
+    return heldQueues(this.state, this.tenant);
   }
 
   /** Whether `default` is the only namespace that has ever been used. */

@@ -13,9 +13,12 @@ export class AccessCache<Value> {
     private readonly keptMs: number,
   ) {}
 
-  /** Returns the kept value if there is one and the caller allows it. Otherwise it reads a new value and keeps that. */
-  async get(call: Call, allowCached: boolean, read: () => Value | Promise<Value>): Promise<Value> {
-    const key = accessKey(call);
+  /**
+   * Returns the kept value if there is one and the caller allows it. Otherwise it reads a new value and keeps that.
+   * `variant` tells apart the values that the same caller can ask for.
+   */
+  async get(call: Call, allowCached: boolean, read: () => Value | Promise<Value>, variant = ""): Promise<Value> {
+    const key = `${accessKey(call)} ${variant}`;
     const kept = this.entries.get(key);
     if (allowCached && kept !== undefined) return kept.value;
     const value = await read();

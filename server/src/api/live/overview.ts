@@ -37,13 +37,20 @@ export async function readOverview(deps: LiveDeps, call: Call, read: LongRead) {
     conditions.push(...found.map(({ condition }) => condition));
     await read.end();
   }
-  const openGroups = parts.includes("errors") ? recentErrorGroups(deps, call).filter(isOpen) : [];
+  const groups = parts.includes("errors") ? recentErrorGroups(deps, call, errorGroupsMax + 1) : [];
+  const openGroups = groups.slice(0, errorGroupsMax).filter(isOpen);
   const { total: openErrorGroups } = await withExamples({ deps, call, read }, openGroups, { max: 0 });
   // Conditions of one kind are next to each other after sorting.
   const shown = conditions.sort(bySeverity).filter(({ kind }, i, all) => all[i - conditionsPerKindMax]?.kind !== kind);
   await quoteDeadJobs({ deps, call, read }, shown);
   return {
-    totals: { ...totalsOf(queues), ...waits(deps, call, nowMs), openErrorGroups: BigInt(openErrorGroups) },
+    totals: {
+      ...totalsOf(queues),
+      ...waits(deps, call, nowMs),
+      openErrorGroups: BigInt(openErrorGroups),
+      hasOlderErrors: groups.length > errorGroupsMax,
+      omittedConditions: conditions.length - shown.length,
+    },
     conditions: shown,
     // Everybody needs to know that there is no leader, which `/healthz` tells anybody anyway.
     serverConditions: deps.conditions
@@ -70,8 +77,8 @@ async function quoteDeadJobs(reading: Reading, conditions: readonly Condition[])
   }
 }
 
-export function recentErrorGroups({ replica }: LiveDeps, call: Call): ErrorGroupRecord[] {
-  return replica.engine.errorGroups(errorGroupsMax, knownQueues(principalOf(call)));
+export function recentErrorGroups({ replica }: LiveDeps, call: Call, max = errorGroupsMax): ErrorGroupRecord[] {
+  return replica.engine.errorGroups(max, knownQueues(principalOf(call)));
 }
 
 function isOpen({ dead, state }: ErrorGroupRecord): boolean {
@@ -98,18 +105,25 @@ function totalsOf(queues: readonly QueueRow[]): MessageInitShape<typeof LiveTota
 
 /**
  * Returns the median and the 95th percentile of how long jobs have recently waited to start, in milliseconds. Both
- * values come from a histogram, so they are rounded up to a bucket boundary.
+ * values come from a histogram, so they are rounded up to a bucket boundary. The last bucket has none.
  */
 function waits(deps: LiveDeps, call: Call, nowMs: number): MessageInitShape<typeof LiveTotalsSchema> {
   const buckets = new Array<number>(histogramBoundsMs.length + 1).fill(0);
   for (const { wait } of readsOf(deps, call).counts("", nowMs - waitSpanMs, nowMs))
     for (const [i, jobs] of wait.entries()) buckets[i] += jobs;
   const total = buckets.reduce((sum, jobs) => sum + jobs, 0);
-  const bound = (share: number): bigint => {
-    if (total === 0) return 0n;
+  if (total === 0) return {};
+  const bound = (share: number): { ms: bigint; isLonger: boolean } => {
     let seen = 0;
     const at = buckets.findIndex((jobs) => (seen += jobs) >= share * total);
-    return BigInt(histogramBoundsMs[Math.min(at, histogramBoundsMs.length - 1)]);
+    const isLonger = at === histogramBoundsMs.length;
+    return { ms: BigInt(histogramBoundsMs[isLonger ? at - 1 : at]), isLonger };
   };
-  return { waitMedianMs: bound(0.5), waitP95Ms: bound(0.95) };
+  const [median, p95] = [bound(0.5), bound(0.95)];
+  return {
+    waitMedianMs: median.ms,
+    waitMedianIsLonger: median.isLonger,
+    waitP95Ms: p95.ms,
+    waitP95IsLonger: p95.isLonger,
+  };
 }

@@ -28,7 +28,8 @@ export function liveService(deps: LiveDeps): Handlers<typeof LiveService> {
   );
   const costs = new AccessCache<number>(deps.clock, costKeptMs);
   return {
-    poll({ topics: wanted, jobIds, allowCached }, context) {
+    poll(request, context) {
+      const { topics: wanted, jobIds, allowCached } = request;
       // A namespace runs one long read at a time, so polls that arrive together read a topic only once.
       return longRead(deps, callOf(context), async (read) => {
         // The caller's access may change during the read, and must not differ from that of the cache's other users.
@@ -37,8 +38,8 @@ export function liveService(deps: LiveDeps): Handlers<typeof LiveService> {
         const parts: UnknownField[][] = [];
         for (const topic of new Set(wanted.flatMap((number) => topics[number] ?? []))) {
           requireAccess(call, topic.method, "topics");
-          const readTopic = () => encodeTopic(topic, { deps, call, read, spentUsd });
-          parts.push(await caches.get(topic)!.get(call, allowCached, readTopic));
+          const readTopic = () => encodeTopic(topic, { deps, call, read, request, spentUsd });
+          parts.push(await caches.get(topic)!.get(call, allowCached, readTopic, topic.variant?.(request)));
         }
         if (jobIds.length > 0) requireAccess(call, SearchService.method.searchJobs, "job_ids");
         const jobs: JobSummary[] = [];

@@ -2,7 +2,8 @@
 
 import type { DescField, DescMethod, UnknownField } from "@bufbuild/protobuf";
 import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
-import { LiveTopic, PollResponseSchema } from "@corvo/gen/corvo/v1/live_pb.js";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
+import { LiveTopic, type PollRequest, PollResponseSchema } from "@corvo/gen/corvo/v1/live_pb.js";
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
@@ -13,6 +14,7 @@ import { withExamples } from "../../features/error-groups/examples.js";
 import { readsOf } from "../../rpc/context.js";
 import type { LongRead } from "../../rpc/read-turns.js";
 import { encode, encodedField } from "../../util/messages.js";
+import { firstReason } from "../services/explain.js";
 import { jobSummary } from "../services/job.js";
 import { queueMessage, queueRows } from "../services/queue.js";
 import { errorGroupMessage } from "../services/stats.js";
@@ -24,6 +26,8 @@ import { unusedFeatures } from "./unused-features.js";
 export interface Topic {
   /** The method that returns the same data. Its permission also protects the topic. */
   readonly method: DescMethod;
+  /** Returns the parts of a request that change what is read, if there are any. */
+  variant?(request: PollRequest): string;
   /** Yields the topic's messages, each with the field of `PollResponse` that it belongs in. */
   read(source: Source): AsyncIterable<[DescField, object]>;
 }
@@ -32,6 +36,7 @@ interface Source {
   deps: LiveDeps;
   call: Call;
   read: LongRead;
+  request: PollRequest;
   spentUsd(): Promise<number>;
 }
 
@@ -69,12 +74,18 @@ export const topics: Partial<Record<LiveTopic, Topic>> = {
   },
   [LiveTopic.INBOX]: {
     method: SearchService.method.searchJobs,
-    async *read({ deps, call }) {
+    variant: ({ heldOffset, heldQueue }) => `${heldOffset} ${heldQueue}`,
+    async *read({ deps, call, request: { heldOffset, heldQueue } }) {
       const reads = readsOf(deps, call);
-      for (const id of reads.heldJobs(heldMax)) {
+      const page = reads.heldJobs({ queue: heldQueue, offset: heldOffset, max: heldMax });
+      for (const { queue, jobs } of reads.heldQueues()) yield [field.heldQueues, { queue, jobs: BigInt(jobs) }];
+      for (const { id } of page) {
         const record = reads.findLive(parseJobId(id)!);
         // The job may have been approved since it was listed.
-        if (record?.holds.length) yield [field.heldJobs, jobSummary(record, deps.replica.engine.level)];
+        if (!record?.holds.length) continue;
+        const summary = jobSummary(record, deps.replica.engine.level);
+        if (record.holds[0].kind === HoldKind.QUESTION) summary.why = firstReason(deps, call, id);
+        yield [field.heldJobs, summary];
       }
     },
   },

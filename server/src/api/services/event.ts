@@ -1,7 +1,7 @@
 // Lists past events page by page. Streams of new events are served by `../native/subscribe.ts`.
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { type EventRecord, eventTypes } from "@corvo/engine";
+import { type EventLog, type EventRecord, eventTypes } from "@corvo/engine";
 import type { EventService, ListEventsRequest, ListEventsResponseSchema } from "@corvo/gen/corvo/v1/event_pb.js";
 import type { SubscribeEventSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { formatJobId, pageSize } from "@corvo/protocol";
@@ -16,7 +16,7 @@ import type { ServiceDeps } from "./deps.js";
 
 /**
  * One `ListEvents` request scans at most this many events. If that does not fill the page, the client can continue from
- * the response's `next_after_seq`.
+ * the response's `next_after_seq` or `next_before_seq`.
  */
 const scannedEventsMax = 100_000;
 
@@ -27,8 +27,8 @@ export const eventService = (deps: ServiceDeps): Handlers<typeof EventService> =
 type EventMessage = MessageInitShape<typeof SubscribeEventSchema>;
 
 /**
- * Returns one page of the matching events that follow `after_seq`. If the stored events do not continue from that
- * position, the page starts with a `gap` event.
+ * Returns one page of the matching events between `after_seq` and `before_seq`. If the stored events do not continue
+ * from `after_seq`, a page that lists the oldest first starts with a `gap` event.
  */
 function listEvents(
   { replica }: ServiceDeps,
@@ -42,23 +42,47 @@ function listEvents(
   const filter = new EventFilter(query, view);
   const log = replica.engine.events;
   const limit = pageSize(request.limit, 100);
+  const isOfWorker = workerTest(log, request.workerId);
   const events: EventMessage[] = [];
+  const addIfMatching = (seq: number): void => {
+    const at = log.slot(seq);
+    const type = log.typeAt(at);
+    const queue = log.queueAt(at)?.name ?? "";
+    if (isOfWorker(at) && filter.passes(type, log.jobSeqAt(at), queue))
+      events.push(eventMessage(log.record(seq), eventTypes[type], view));
+  };
+  const stored = { firstSeq: BigInt(log.firstSeq), lastSeq: BigInt(log.lastSeq) };
+  const newest = request.beforeSeq === 0n ? log.lastSeq : Math.min(log.lastSeq, Number(request.beforeSeq) - 1);
   let after = Math.min(Number(request.afterSeq), Number.MAX_SAFE_INTEGER);
+  if (request.newestFirst) {
+    const oldest = Math.max(log.firstSeq, after + 1);
+    const last = Math.max(oldest, newest - scannedEventsMax + 1);
+    let seq = newest;
+    for (; seq >= last && events.length < limit; seq--) addIfMatching(seq);
+    const nextBeforeSeq = seq < oldest ? 0n : BigInt(seq + 1);
+    return { events, nextAfterSeq: BigInt(newest), nextBeforeSeq, ...stored };
+  }
   if (after < log.firstSeq - 1 || after > log.lastSeq) {
     const to = log.firstSeq - 1;
     const dataJson = JSON.stringify(gapData(log, after, to));
     if (after > 0) events.push({ seq: BigInt(to), type: gapType, dataJson });
     after = to;
   }
-  const last = Math.min(log.lastSeq, after + scannedEventsMax);
-  for (; after < last && events.length < limit; after++) {
-    const at = log.slot(after + 1);
-    const type = log.typeAt(at);
-    const queue = log.queueAt(at)?.name ?? "";
-    if (!filter.passes(type, log.jobSeqAt(at), queue)) continue;
-    events.push(eventMessage(log.record(after + 1), eventTypes[type], view));
-  }
-  return { events, nextAfterSeq: BigInt(after), firstSeq: BigInt(log.firstSeq), lastSeq: BigInt(log.lastSeq) };
+  const last = Math.min(newest, after + scannedEventsMax);
+  for (; after < last && events.length < limit; after++) addIfMatching(after + 1);
+  return { events, nextAfterSeq: BigInt(after), ...stored };
+}
+
+/** Returns a function that tells whether the event in a slot names this worker. An empty ID matches every event. */
+function workerTest(log: EventLog, workerId: string): (slot: number) => boolean {
+  if (workerId === "") return () => true;
+  const id = Buffer.from(workerId);
+  return (slot) => {
+    const worker = log.workerAt(slot);
+    if (worker?.idBytes !== id.length) return false;
+    for (let i = id.length - 1; i >= 0; i--) if (worker.name[i] !== id[i]) return false;
+    return true;
+  };
 }
 
 /**

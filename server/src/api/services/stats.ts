@@ -5,7 +5,7 @@ import type { Reads } from "@corvo/engine";
 import { histogramBoundsMs } from "@corvo/engine";
 import * as pb from "@corvo/gen/corvo/v1/stats_pb.js";
 import { type Clock, pageSize, toMessage } from "@corvo/protocol";
-import { rejected } from "@corvo/transport";
+import { type Call, RpcError, rejected } from "@corvo/transport";
 import { fullName, ownName } from "../../auth/names.js";
 import { type Principal, principalOf } from "../../auth/principal.js";
 import { type DescribedGroup, type Reading, withExamples } from "../../features/error-groups/examples.js";
@@ -21,7 +21,11 @@ const minuteMs = 60_000;
 
 export const statsService = (deps: ServiceDeps): Handlers<typeof pb.StatsService> => ({
   getThroughput: (_request, context) => throughput(deps.clock, readsOf(deps, callOf(context))),
-  getStats: (request, context) => stats(deps.clock, readsOf(deps, callOf(context)), request),
+  async getStats(request, context) {
+    const call = callOf(context);
+    const runTimes = request.runTimes ? await runTimesOf(deps, call, request) : undefined;
+    return { ...stats(deps.clock, readsOf(deps, call), request), runTimes };
+  },
   listErrorGroups(request, context) {
     const call = callOf(context);
     return longRead(deps, call, (read) => errorGroups({ deps, call, read, isPatient: true }, request));
@@ -80,15 +84,45 @@ function stats(
   };
 }
 
+/** Returns undefined if the search index is off, behind or busy, because the other statistics do not need it. */
+async function runTimesOf(
+  deps: ServiceDeps,
+  call: Call,
+  { queue, minIndex }: pb.GetStatsRequest,
+): Promise<pb.RunTimes | undefined> {
+  if (queue === "")
+    throw rejected("INVALID_VALUE", 'Run times are measured for one queue. Set "queue" too.', { field: "run_times" });
+  const name = fullName(principalOf(call), queue);
+  if (deps.view === undefined || deps.view.opening) return undefined;
+  try {
+    const found = await querySearchIndex(deps, call, Number(minIndex), (view, timeMs, by) =>
+      view.runTimes(name, timeMs, by),
+    );
+    return fromBinary(pb.RunTimesSchema, found);
+  } catch (cause) {
+    if (cause instanceof RpcError) return undefined;
+    throw cause;
+  }
+}
+
 async function errorGroups(
   reading: Reading,
-  { queue, limit }: pb.ListErrorGroupsRequest,
+  { queue, limit, offset, ids }: pb.ListErrorGroupsRequest,
 ): Promise<MessageInitShape<typeof pb.ListErrorGroupsResponseSchema>> {
   const { deps, call } = reading;
   const principal = principalOf(call);
   const wanted = fullName(principal, queue);
-  const found = readsOf(deps, call).errorGroups(Infinity, (name) => queue === "" || name === wanted);
-  const { groups, total } = await withExamples(reading, found, { max: pageSize(limit, 100) });
+  const reads = readsOf(deps, call);
+  const isWanted = (name: string): boolean => queue === "" || name === wanted;
+  const found =
+    ids.length === 0
+      ? reads.errorGroups(Infinity, isWanted)
+      : [...new Set(ids)]
+          .flatMap((id) => reads.errorGroup(id) ?? [])
+          .filter((group) => isWanted(group.queue))
+          .sort((a, b) => b.lastMs - a.lastMs);
+  const described = await withExamples(reading, found, { max: offset + pageSize(limit, 100) });
+  const [groups, total] = [described.groups.slice(offset), described.total];
   deps.guard.checkUnchanged(call);
   return { groups: groups.map((group) => errorGroupMessage(principal, group)), total: BigInt(total) };
 }

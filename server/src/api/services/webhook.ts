@@ -25,7 +25,7 @@ import { commands, validated } from "../../rpc/commands.js";
 import { readsOf } from "../../rpc/context.js";
 import type { Handlers } from "../../rpc/service.js";
 import { type Shard, sumOver } from "../../shards/shard.js";
-import { copiesOf, withCopies } from "../../shards/webhook-copies.js";
+import { copiesOf, failingSinceMs, withCopies } from "../../shards/webhook-copies.js";
 import { callOf } from "../../util/call-context.js";
 import { toRpcError } from "../../util/messages.js";
 import type { ServiceDeps } from "./deps.js";
@@ -38,7 +38,7 @@ export const webhookService = (deps: ServiceDeps): Handlers<typeof WebhookServic
     listWebhooks: (_request, context) => ({
       webhooks: readsOf(deps, callOf(context))
         .webhooks()
-        .map((hook) => webhookMessage(withCopies(deps.shards, hook))),
+        .map((hook) => webhookMessage(deps, withCopies(deps.shards, hook))),
     }),
     async setWebhook(request, context) {
       assertMayChange(deps, callOf(context), request.id);
@@ -83,17 +83,20 @@ export const webhookService = (deps: ServiceDeps): Handlers<typeof WebhookServic
       const { secret } = await changes.revealCallbackSecret(proposal, context);
       return { secret, standardSecret: secret && standardSpelling(secret) };
     },
-    listWebhookDeliveries({ id, state, limit }, context) {
+    listWebhookDeliveries({ id, state, limit, offset }, context) {
       const hook = webhookOf(deps, callOf(context), id);
       const who = principalOf(callOf(context));
       const dead = state === "" ? undefined : state === "dead";
-      const max = pageSize(limit, 100);
+      const max = offset + pageSize(limit, 100);
       const copies = copiesOf(deps.shards, hook);
       const all = [{ shard: deps.shard, hook }, ...copies].flatMap((one) =>
         one.shard.replica.engine.webhookDeliveries(one.hook.serial, dead, max),
       );
       if (copies.length > 0) all.sort((a, b) => a.atMs - b.atMs).splice(max);
-      const shown = who?.ownsServerSettings ? all : all.filter(({ queue }) => queue === "" || mayKnowQueue(who, queue));
+      const page = all.slice(offset);
+      const shown = who?.ownsServerSettings
+        ? page
+        : page.filter(({ queue }) => queue === "" || mayKnowQueue(who, queue));
       return { deliveries: shown.map((delivery) => deliveryMessage(hook, delivery)) };
     },
   };
@@ -123,12 +126,13 @@ function differingSpelling({ secret, validateOnly }: SetWebhookRequest): string 
 }
 
 /** Builds the API message for a webhook. The message never includes the webhook's signing secret. */
-export function webhookMessage(hook: WebhookRecord): Webhook {
+export function webhookMessage({ shard, shards }: ServiceDeps, hook: WebhookRecord): Webhook {
   const { secret, lastStatus, lastMs, ...shown } = hook;
   return toMessage(WebhookSchema, {
     ...shown,
     version: undefined,
     hasSecret: secret !== "" || hook.url === "",
+    failing: failingSinceMs(shards, shard, hook) !== undefined,
     lastStatusCode: lastStatus,
     lastDeliveryMs: lastMs,
   });

@@ -21,9 +21,13 @@ export interface WorkerRow extends WorkerRecord {
   /** The command that an operator has given the worker, such as "stop", or an empty string if there is none. */
   order: string;
   patterns: readonly string[];
+  offline: boolean;
 }
 
-type RowWithoutCommand = Omit<WorkerRow, "order" | "patterns">;
+type RowWithoutCommand = Omit<WorkerRow, "order" | "patterns" | "offline">;
+
+/** A worker that has made no request for this long is offline. Workers send a sign of life more often. */
+const silentMsMax = 60_000;
 
 /**
  * Returns the workers that the caller may see, most recently seen first. An API key that is restricted to certain
@@ -38,6 +42,7 @@ export async function workerRows(
 ): Promise<WorkerRow[]> {
   const who = principalOf(call);
   const reported = deps.workers.all();
+  const onlineSinceMs = deps.clock.nowMs() - silentMsMax;
   const rows: WorkerRow[] = [];
   const described = new Map<QueueSelection, Pick<WorkerRow, "queues" | "patterns">>();
   const add = (row: RowWithoutCommand): void => {
@@ -50,8 +55,9 @@ export async function workerRows(
       queues = [...new Set([...set.queues, ...queues])];
       patterns = [...new Set([...set.patterns, ...patterns])];
     }
-    if (queues.length + patterns.length > 0)
-      rows.push({ ...row, queues, patterns, order: deps.replica.engine.workerOrder(row.namespace, row.id) });
+    if (queues.length + patterns.length === 0) return;
+    const order = deps.replica.engine.workerOrder(row.namespace, row.id);
+    rows.push({ ...row, queues, patterns, order, offline: row.lastHeartbeatMs < onlineSinceMs });
   };
   for (const w of readsOf(deps, call).eachWorker(withJobs)) {
     const key = workerKey(w.namespace === defaultNamespace ? "" : w.namespace, w.id, w.hostname);
@@ -106,21 +112,19 @@ export function workerMessage({ registered, ...w }: WorkerRow): MessageInitShape
     version: registered?.facts.version,
     jobIds: [...w.jobIds],
     patterns: [...w.patterns],
+    offline: w.offline,
   };
 }
 
-const currentMs = 60_000;
-
-/** Returns the number of workers for each queue, counting only workers that were seen within the last minute. */
+/** Returns the number of workers for each queue, without those that are offline. */
 export async function workersByQueue(
   deps: WorkerServiceDeps,
   call: Call,
   read: LongRead,
 ): Promise<ReadonlyMap<string, number>> {
-  const afterMs = deps.clock.nowMs() - currentMs;
   const counts = new Map<string, number>();
-  for (const { queues, lastHeartbeatMs } of await workerRows(deps, call, read, false)) {
-    if (lastHeartbeatMs < afterMs) break;
+  for (const { queues, offline } of await workerRows(deps, call, read, false)) {
+    if (offline) break;
     for (const queue of new Set(queues)) counts.set(queue, (counts.get(queue) ?? 0) + 1);
     await read.end();
   }

@@ -38,7 +38,6 @@ function healthy(): Server {
     budgets: () => data.budgets,
     webhooks: () => data.webhooks,
     heldJobs: () => data.held,
-    heldSinceMs: () => nowMs - 2 * dayMs,
     pendingTrend: () => data.trend,
   };
   const engine = { errorGroups: () => data.groups, reads: () => reads };
@@ -164,7 +163,7 @@ const cases: [Kind, fault: (server: Server) => unknown, says: string][] = [
     (s) => s.data.webhooks.push({ id: "w", dropped: 7, droppedMs: s.clock.nowMs() }),
     "webhook w has dropped events within the last day (7 in all)",
   ],
-  [Kind.HELD_TOO_LONG, (s) => s.data.held.push(jobId), "1 held job has"],
+  [Kind.HELD_TOO_LONG, (s) => s.data.held.push({ id: jobId, sinceMs: s.nowMs - 2 * dayMs }), "1 held job has"],
 ];
 
 it("has one row and a case for each kind", () => {

@@ -2,7 +2,7 @@
 import { ReasonCode } from "@corvo/engine";
 import { ConditionKind as Kind } from "@corvo/gen/corvo/v1/condition_pb.js";
 import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
-import { parseJobId, plural, shortDuration } from "@corvo/protocol";
+import { plural, shortDuration } from "@corvo/protocol";
 import { error, type JobsRow, type Queue, warning } from "./row.js";
 import { webhookRows } from "./webhooks.js";
 
@@ -179,10 +179,11 @@ export const namespaceRows: readonly JobsRow[] = [
     needs: "jobs",
     find({ reads, nowMs }) {
       const times = reads
-        .heldJobs(heldSearched)
-        .map((id) => reads.heldSinceMs(parseJobId(id)!))
-        .filter((ms) => ms !== 0 && ms < nowMs - heldMsMax);
-      const message = `${plural(times.length, "held job has", "held jobs have")} been waiting for approval for more than a day`;
+        .heldJobs({ max: heldSearched })
+        .map(({ sinceMs }) => sinceMs)
+        .filter((ms) => ms < nowMs - heldMsMax);
+      const atLeast = times.length === heldSearched ? "at least " : "";
+      const message = `${atLeast}${plural(times.length, "held job has", "held jobs have")} been waiting for approval for more than a day`;
       return times.length > 0 && { message, sinceMs: Math.min(...times), jobs: times.length };
     },
     remedy: "approve or reject the jobs in the dashboard's inbox",

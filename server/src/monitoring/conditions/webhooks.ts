@@ -2,11 +2,11 @@
 import type { WebhookRecord } from "@corvo/engine";
 import { ConditionKind as Kind } from "@corvo/gen/corvo/v1/condition_pb.js";
 import { plural } from "@corvo/protocol";
-import { withCopies } from "../../shards/webhook-copies.js";
+import { failingSinceMs, withCopies } from "../../shards/webhook-copies.js";
 import { type Found, type Jobs, type JobsRow, warning } from "./row.js";
 
-/** A shorter backoff is usually a deploy of the receiver. */
-const backoffMsMax = 60_000;
+/** A shorter failure is usually a deploy of the receiver. */
+const failingMsMax = 60_000;
 const dayMs = 86_400_000;
 
 /** Shard 0 reports a server-wide webhook for all its copies. */
@@ -17,7 +17,7 @@ function webhooksOf({ reads, shard, shards }: Jobs): WebhookRecord[] {
     .map((hook) => withCopies(shards, hook));
 }
 
-function failure(hook: WebhookRecord, nowMs: number): Found | undefined {
+function failure(hook: WebhookRecord, { nowMs, shard, shards }: Jobs): Found | undefined {
   const { id, pending, dead, backoffSinceMs, lastMs } = hook;
   const about = { subject: id, example: hook.lastError, sinceMs: lastMs };
   const waiting = plural(pending, "event is", "events are");
@@ -29,14 +29,19 @@ function failure(hook: WebhookRecord, nowMs: number): Found | undefined {
       remedy: `repair the receiver and run corvo webhook enable ${id}, ${orDelete}`,
     };
   if (!hook.enabled) return undefined;
-  if (pending > 0 && backoffSinceMs > 0 && nowMs - backoffSinceMs >= backoffMsMax)
+  if (pending > 0 && backoffSinceMs > 0 && nowMs - backoffSinceMs >= failingMsMax)
     return {
       ...about,
       message: `webhook ${id} is backing off, and ${waiting} waiting`,
       remedy: `repair the receiver, ${orDelete}`,
       sinceMs: backoffSinceMs,
     };
-  if (dead === 0) return undefined;
+  if (dead === 0) {
+    const sinceMs = failingSinceMs(shards, shard, hook) ?? nowMs;
+    if (nowMs - sinceMs < failingMsMax) return undefined;
+    const message = `deliveries to webhook ${id} are failing, and ${waiting} waiting`;
+    return { ...about, message, remedy: `repair the receiver, ${orDelete}`, sinceMs };
+  }
   return { ...about, message: `${plural(dead, "delivery", "deliveries")} to webhook ${id} failed permanently` };
 }
 
@@ -46,7 +51,7 @@ export const webhookRows: JobsRow[] = [
     severity: warning,
     area: "webhooks",
     needs: "webhooks",
-    find: (jobs) => webhooksOf(jobs).flatMap((hook) => failure(hook, jobs.nowMs) ?? []),
+    find: (jobs) => webhooksOf(jobs).flatMap((hook) => failure(hook, jobs) ?? []),
     remedy: "repair the receiver, and then retry or delete the failed deliveries",
   },
   {

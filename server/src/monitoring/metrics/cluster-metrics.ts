@@ -1,7 +1,7 @@
 // Registers the metrics of the cluster, its nodes and its shards.
 
 import { Counter, Gauge, type Registry } from "prom-client";
-import { isReachable } from "../../cluster/group-facts.js";
+import { followerLags, isReachable } from "../../cluster/group-facts.js";
 import type { Membership } from "../../cluster/membership.js";
 import { nodeRows } from "../../shards/node-status.js";
 import { sumOver } from "../../shards/shard.js";
@@ -101,7 +101,13 @@ export function clusterMetrics(registry: Registry, membership: Membership, deps:
     collect() {
       this.reset();
       if (deps.shards.every((shard) => shard.facts().role !== "leader")) return;
-      for (const { id = "", self, lag = 0n } of rows()) if (!self) this.set({ node: id }, Number(lag));
+      const lags = membership.inAllShards.map((one, shard) => followerLags(one, deps.shards[shard].raft));
+      for (const { id = "", self } of rows())
+        if (!self)
+          this.set(
+            { node: id },
+            sumOver(lags, (ofShard) => ofShard.get(id) ?? 0),
+          );
     },
   });
 }

@@ -51,6 +51,7 @@ import {
 } from "../../core/tenant.js";
 import { resultErrorOf } from "../../lifecycle/finish.js";
 import { sharedSettingChanged, sharedSettingsRefusal } from "../shards/index.js";
+import { failingDelivery } from "./failing.js";
 import { healthAt, recordPace, resumptions } from "./health.js";
 import { addDelivery, flushOutbox, outbox, refreshSubscriptions } from "./outbox.js";
 import { deadLettersOf, deadSerials, recordOutcome, reviveDeadLetters } from "./outcomes.js";
@@ -133,6 +134,11 @@ export const webhooks = defineFeature({
         .take(dead ? 0 : Math.min(max, webhook.pending));
       const found = [...deadLetters, ...pending].sort((a, b) => a.serial - b.serial);
       return found.slice(0, max).map((delivery) => readDelivery(s, delivery));
+    },
+    /** Returns when the event of a webhook's failing delivery happened, or undefined if no pending delivery has failed. */
+    webhookFailingSinceMs(s, _tenant, serial: number): number | undefined {
+      const delivery = failingDelivery(s, serial);
+      return delivery && readDelivery(s, delivery).atMs;
     },
     webhookDelivery(s, _tenant, serial: number): WebhookDeliveryRecord | undefined {
       const delivery = deliveryTable.bySerial(s, serial);

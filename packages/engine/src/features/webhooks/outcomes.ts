@@ -5,6 +5,7 @@ import type { WebhookOutcome } from "@corvo/gen/corvo/internal/v1/webhook_pb.js"
 import { perEngine } from "../../core/feature.js";
 import type { State } from "../../core/state.js";
 import { replaceField, textOf } from "../../core/tables/bytes.js";
+import { noteAttempt } from "./failing.js";
 import { endBackoff, noteDrop } from "./health.js";
 import { closeGapIfRoom, dropEvents, outbox } from "./outbox.js";
 import {
@@ -33,6 +34,7 @@ export function recordOutcome(s: State, outcome: WebhookOutcome): void {
   webhook.lastMs = Number(outcome.atMs);
   const { buf, lastErrorStart, lastErrorEnd } = webhook.read(webhookReader);
   if (textOf(buf, lastErrorStart, lastErrorEnd) !== error) webhook.save({ ...webhook.load(), lastError: error });
+  noteAttempt(s, delivery, error === "" || outcome.dead);
   if (error === "") {
     delivery.remove();
     webhook.pending--;

@@ -3,6 +3,7 @@
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import { noBytes } from "../../core/tables/bytes.js";
+import { forgetFailures } from "./failing.js";
 import { resumptions } from "./health.js";
 import { refreshSubscriptions } from "./outbox.js";
 import { deadSerials } from "./outcomes.js";
@@ -23,6 +24,7 @@ export function removeWebhook(s: State, webhook: WebhookRow): void {
   removeDeliveries(s, serial, namespace, undefined);
   webhook.remove();
   deadSerials(s).delete(serial);
+  forgetFailures(s, serial);
   resumptions(s).delete(serial);
   refreshSubscriptions(s);
 }
