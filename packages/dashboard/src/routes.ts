@@ -30,6 +30,7 @@ export const routes: readonly (readonly [pattern: string, page: Page])[] = [
   ["batches", page(() => import("./features/batches/batches.js"))],
   ["batches/:id", page(() => import("./features/batches/batch.js"))],
   ["workers", page(() => import("./features/workers/workers.js"))],
+  ["workers/:id", page(() => import("./features/workers/worker.js"))],
   ["tail", page(() => import("./features/tail/tail.js"))],
   ["inbox", page(() => import("./features/inbox/inbox.js"))],
   ["cost", page(() => import("./features/cost/cost.js"))],

@@ -7,6 +7,8 @@ beforeAll(async () => {
   nodes = await threeVoters(undefined, [`${documented[0]} --retention 30d`, ...documented.slice(1)]);
 });
 
+const nameOf = ({ command }: ClusterNode): string => command.match(/--node-id (\S+)/)![1];
+
 it("shows the flags that differ between nodes", async () => {
   const { page } = await open(`${nodes[1].url}/ui/cluster`);
   await page
@@ -35,6 +37,14 @@ it("transfers the leadership to the chosen node", async () => {
   const changes = async () => (await asked.rest.get("cluster/status")).json.leader_changes;
   await expect.poll(changes).toContainEqual(expect.objectContaining({ leader_id: chosen }));
   await page.getByText(`${chosen} became leader after`).first().waitFor();
+});
+
+it("marks the node that the browser is connected to", async () => {
+  const leader = await leaderOf(nodes);
+  const follower = nodes.find((node) => node !== leader)!;
+  const { page } = await open(`${follower.url}/ui/cluster`);
+  const marked = page.locator("[data-row]", { hasText: "(this node)" });
+  expect(await marked.getAttribute("data-row")).toBe(nameOf(follower));
 });
 
 it("drains a node and undrains it again", async () => {
@@ -95,13 +105,28 @@ it("the live tail misses no event when the leader is killed, and the pages tell 
   await expect.poll(known).toEqual(added);
   await page.getByText("No events were skipped").waitFor();
   await page.getByRole("link", { name: "Cluster" }).click();
-  await page.getByText(`${leader.command.match(/--node-id (\S+)/)![1]} is unreachable.`).waitFor();
+  await page.getByText(`${nameOf(leader)} is unreachable.`).waitFor();
   const status = async () => (await others[0].rest.get("cluster/status")).json;
   const named = page.locator("dl", { has: page.getByText("Leader", { exact: true }) });
   await expect.poll(async () => named.getByText((await status()).leader_id || "?", { exact: true }).count()).toBe(1);
   const isReached = (node: { round_trip_us?: number }) => (node.round_trip_us ?? 0) > 0;
   await expect.poll(async () => (await status()).nodes.some(isReached)).toBe(true);
   await expect.poll(() => page.getByText("cannot reach a leader").count()).toBe(0);
+
+  // The dead node has no measurements, and cannot be chosen to lead.
+  const dead = page.locator(`[data-row="${nameOf(leader)}"]`);
+  await expect.poll(() => dead.innerText()).toContain("unreachable");
+  expect(await dead.innerText()).not.toMatch(/\d ms|behind/);
+  const reported = (await (await leaderOf(others)).rest.get("cluster/status")).json.nodes;
+  const { lag, round_trip_us } = reported.find(({ id }: { id: string }) => id === nameOf(leader));
+  expect([lag ?? 0, round_trip_us ?? 0]).toEqual([0, 0]);
+  await page.getByRole("button", { name: "Transfer leadership" }).click();
+  await expect.poll(() => page.getByRole("option").count()).toBe(2);
+  expect(await page.getByRole("option").allInnerTexts()).not.toContain(nameOf(leader));
+  await page.keyboard.press("Escape");
+  const refused = await others[0].rest.post("cluster/transfer", { node_id: nameOf(leader) });
+  expect(refused.text).toContain("is not reachable");
+
   await others[1].kill();
   await page.getByRole("alert").getByText("cannot reach a leader").waitFor();
 });

@@ -13,7 +13,9 @@ beforeAll(async () => {
   ui = demo.ui;
   const dead = (await demo.rest.post("jobs/search", { state: ["dead"], limit: 1 })).json.jobs[0].id;
   const [batch] = (await demo.rest.get("batches")).json.batches;
+  const [worker] = (await demo.rest.get("workers")).json;
   examples = {
+    "workers/:id": `workers/${worker.id}`,
     "queues/:name": "queues/emails.send",
     "limits/:name": "limits/tenant",
     "jobs/:id": `jobs/${dead}`,

@@ -1,7 +1,7 @@
 // A heat map that shows the distribution of durations over time.
 import { heatOf } from "../words/heat.js";
 import { duration, exact } from "../words/numbers.js";
-import { quantile, type Range } from "../words/series.js";
+import { quantileText, type Range } from "../words/series.js";
 import { ChartFrame, chartHeight, chartWidth } from "./chart.js";
 
 export interface HeatProps {
@@ -22,10 +22,7 @@ export interface HeatProps {
 export function HeatChart({ title, histograms, boundsMs, summary, endMs, stepMs, range, isLoading }: HeatProps) {
   const { cells, rows, edges } = heatOf(histograms, boundsMs);
   const [stepX, stepY] = [chartWidth / Math.max(1, histograms.length), chartHeight / rows];
-  const below = (share: number) => (step: number) => {
-    const ms = quantile(histograms[step], boundsMs, share);
-    return ms === undefined ? undefined : duration(ms);
-  };
+  const below = (share: number) => (step: number) => quantileText(histograms[step], boundsMs, share);
   return (
     <ChartFrame
       title={title}

@@ -84,6 +84,9 @@ function statusFromNumbers(queue: Queue, nowMs: number): Label {
   return { text: isIdle ? "idle" : "healthy", rank: 0 };
 }
 
+/** Several hosts can use the same worker ID. */
+export const workerKey = ({ id, hostname }: Worker): string => (hostname === "" ? id : `${id} on ${hostname}`);
+
 /** A worker names its queues as a JSON array. */
 export function queuesOf({ queues }: Worker): readonly string[] {
   try {

@@ -24,7 +24,7 @@ async function poll(request: MessageInitShape<typeof PollRequestSchema>, signal:
   return response;
 }
 
-type Part = "totals" | "conditions" | "serverConditions" | "queues" | "workers" | "cluster" | "heldJobs" | "errors";
+type Part = "totals" | "conditions" | "serverConditions" | "queues" | "workers" | "cluster" | "errors";
 type Source = readonly [LiveTopic, DescMethod];
 
 const overview: Source = [LiveTopic.OVERVIEW, StatsService.method.getStats];
@@ -37,19 +37,29 @@ const sources: Record<Part, Source> = {
   queues: [LiveTopic.QUEUES, QueueService.method.listQueues],
   workers: [LiveTopic.WORKERS, ClusterService.method.listWorkers],
   cluster: [LiveTopic.CLUSTER, ClusterService.method.getClusterStatus],
-  heldJobs: [LiveTopic.INBOX, SearchService.method.searchJobs],
   errors: [LiveTopic.ERRORS, StatsService.method.listErrorGroups],
 };
 
-function useTopics<Data>(topics: LiveTopic[], isAllowed: boolean, select: (response: PollResponse) => Data) {
+/** The part of the held jobs that the inbox shows. */
+interface HeldPage {
+  heldQueue: string;
+  heldOffset: number;
+}
+
+function useTopics<Data>(
+  topics: LiveTopic[],
+  isAllowed: boolean,
+  select: (response: PollResponse) => Data,
+  page?: HeldPage,
+) {
   const { mayPoll } = useSession();
   return useQuery({
-    queryKey: ["poll", topics],
+    queryKey: ["poll", topics, page],
     queryFn({ client, queryKey, signal }) {
       // Only a routine poll may come from the server's cache. The first one, and the one after an action, must show
       // what the user has just done.
       const { data, isInvalidated } = client.getQueryState(queryKey)!;
-      return poll({ topics, allowCached: data !== undefined && !isInvalidated }, signal);
+      return poll({ topics, ...page, allowCached: data !== undefined && !isInvalidated }, signal);
     },
     select,
     enabled: mayPoll && isAllowed,
@@ -66,6 +76,11 @@ function useTopics<Data>(topics: LiveTopic[], isAllowed: boolean, select: (respo
 export function usePolled<Name extends Part>(part: Name): PollResponse[Name] | undefined {
   const [topic, method] = sources[part];
   return useTopics([topic], useSession().may(method), (response) => response[part]);
+}
+
+/** Polls a page of the held jobs, and the number of held jobs in each queue. */
+export function usePolledInbox(page: HeldPage): Pick<PollResponse, "heldJobs" | "heldQueues"> | undefined {
+  return useTopics([LiveTopic.INBOX], useSession().may(SearchService.method.searchJobs), (response) => response, page);
 }
 
 /** Polls a fact that every response has. It comes with the overview, which the navigation needs anyway. */

@@ -23,7 +23,7 @@ export function useStats(range: Range, queue: string, everyMs: number): Stats {
   const now = useNow();
   const [fromMs] = periodOf(range, now);
   const to = range.toMs === undefined ? undefined : timestampFromMs(range.toMs - 1);
-  const request = { queue, from: timestampFromMs(fromMs), to };
+  const request = { queue, from: timestampFromMs(fromMs), to, runTimes: queue !== "" };
   const { data, dataUpdatedAt, error, isPlaceholderData } = useLive(StatsService.method.getStats, request, {
     everyMs: Math.max(everyMs, range.stepMs / 10),
   });

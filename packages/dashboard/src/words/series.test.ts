@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { StatsPointSchema } from "@corvo/gen/corvo/v1/stats_pb.js";
 import { expect, it } from "vitest";
-import { addUp, eachStep, perMinute, quantile, roundUp, sumOf } from "./series.js";
+import { addUp, eachStep, perMinute, quantile, quantileText, roundUp, sumOf } from "./series.js";
 
 it("fills intervals in which nothing happened, and counts those that go on by their length so far", () => {
   const at = (minute: number) =>
@@ -39,4 +39,10 @@ it("finds quantiles in histograms", () => {
   expect(quantile([0n, 0n, 0n, 0n], bounds, 0.5)).toBeUndefined();
   expect(addUp([[1n, 2n], [3n, 4n], []])).toEqual([4n, 6n]);
   expect([0, 0.3, 7, 41, 100, 101].map(roundUp)).toEqual([1, 0.4, 10, 50, 100, 200]);
+});
+
+it("says no more about a quantile than its bucket", () => {
+  const bounds = [5n, 60_000n, 300_000n];
+  const histograms = [[1n, 0n, 0n, 0n], [0n, 1n, 4n, 0n], [0n, 0n, 0n, 2n], []];
+  expect(histograms.map((each) => quantileText(each, bounds, 0.5))).toEqual(["≤ 5 ms", "1m–5m", "> 5m", undefined]);
 });

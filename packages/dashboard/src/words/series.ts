@@ -1,5 +1,6 @@
 // The time ranges of charts, and calculations on their data.
 import type { StatsPoint } from "@corvo/gen/corvo/v1/stats_pb.js";
+import { duration } from "./numbers.js";
 import { msOf } from "./time.js";
 
 const minuteMs = 60_000;
@@ -65,8 +66,24 @@ export function perMinute(step: Step, of: (point: StatsPoint) => bigint): number
 }
 
 /**
- * Returns a quantile of a histogram, for example 0.95, or undefined if the histogram is empty. It assumes that the
- * values within a bucket are evenly spread.
+ * Says what a histogram knows about a quantile, which is the bucket that it lies in, like `1m–5m`. Returns undefined if
+ * the histogram is empty.
+ */
+export function quantileText(
+  buckets: readonly bigint[],
+  boundsMs: readonly bigint[],
+  share: number,
+): string | undefined {
+  let left = share * buckets.reduce((sum, each) => sum + Number(each), 0);
+  if (left === 0) return undefined;
+  const at = buckets.findIndex((size) => (left -= Number(size)) <= 0);
+  const bound = (i: number): string => duration(Number(boundsMs[i])).replace(/ 00[ms]$/, "");
+  if (at === 0) return `≤ ${bound(0)}`;
+  return at < boundsMs.length ? `${bound(at - 1)}–${bound(at)}` : `> ${bound(at - 1)}`;
+}
+
+/**
+ * Estimates a quantile of a histogram, for example 0.95. It assumes that the values within a bucket are evenly spread.
  */
 export function quantile(buckets: readonly bigint[], bounds: readonly bigint[], share: number): number | undefined {
   const total = buckets.reduce((sum, each) => sum + Number(each), 0);

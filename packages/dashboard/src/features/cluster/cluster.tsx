@@ -10,7 +10,7 @@ import { call } from "../../api/call.js";
 import { useNow } from "../../api/server-status.js";
 import { corvo } from "../../api/shell.js";
 import { useAct } from "../../components/act.js";
-import { ActionButton } from "../../components/button.js";
+import { ActionButton, Button } from "../../components/button.js";
 import { Chart } from "../../components/chart.js";
 import { ConditionList } from "../../components/condition-list.js";
 import { copyText } from "../../components/copy.js";
@@ -20,6 +20,7 @@ import { PageHead } from "../../components/page-head.js";
 import { LoadingLive } from "../../components/panel-state.js";
 import { Stat } from "../../components/stat.js";
 import { type Column, DataTable } from "../../components/table.js";
+import { useLive } from "../../live/use-live.js";
 import { usePolled, useServerFact } from "../../live/use-polled.js";
 import { namespaceList, needsAttention, problemsText, toleranceText } from "../../words/cluster.js";
 import { age, amount, bytes, duration, exact, rate } from "../../words/numbers.js";
@@ -32,6 +33,8 @@ const backup = corvo("backup", "create", "corvo.backup");
 
 export default function ClusterPage() {
   const cluster = usePolled("cluster");
+  // The leader answers polls, so a node's `self` does not mean the node that the browser is connected to.
+  const connectedId = useLive(getClusterStatus, {}, { everyMs: 30_000 }).data?.nodeId;
   const [asks, setAsks] = useState(false);
   const [asksToDrain, setAsksToDrain] = useState(false);
   return (
@@ -67,7 +70,16 @@ export default function ClusterPage() {
           <ConditionList conditions={cluster.conditions} isDetailed />
           <Numbers cluster={cluster} />
           <Lanes cluster={cluster} />
-          <DataTable label="Nodes" layout="t-nodes" columns={columns} rows={cluster.nodes} idOf={({ id }) => id} />
+          <DataTable
+            label="Nodes"
+            layout="t-nodes"
+            columns={nodeColumns(cluster, connectedId)}
+            rows={cluster.nodes}
+            idOf={({ id }) => id}
+          />
+          {cluster.nodes.length > 1 && (
+            <p className="table-note">Round trips and clock skew are measured from {cluster.nodeId}.</p>
+          )}
           {cluster.groups.length > 0 && (
             <DataTable
               label="Shards"
@@ -143,7 +155,8 @@ function BackupStat({ cluster }: { cluster: GetClusterStatusResponse }) {
 
 /** How far each node is in the log. */
 function Lanes({ cluster }: { cluster: GetClusterStatusResponse }) {
-  if (cluster.nodes.length < 2) return null;
+  // Only a leader knows how far the others are.
+  if (cluster.nodes.length < 2 || cluster.leaderId === "") return null;
   const worst = Math.max(1000, ...cluster.nodes.map(({ lag }) => Number(lag)));
   return (
     <section className="band" aria-labelledby="lanes">
@@ -183,9 +196,11 @@ function Lanes({ cluster }: { cluster: GetClusterStatusResponse }) {
   );
 }
 
-const columns: Column<ClusterNode>[] = [
+const unknown = <span className="zero">–</span>;
+
+const nodeColumns = ({ leaderId }: GetClusterStatusResponse, connectedId?: string): Column<ClusterNode>[] => [
   { title: "Node", phone: 1, className: "name", cell: ({ id }) => id },
-  { title: "Role", phone: 2, cell: (node) => <Role node={node} /> },
+  { title: "Role", phone: 2, cell: (node) => <Role node={node} isConnected={node.id === connectedId} /> },
   {
     title: "Address",
     className: "muted",
@@ -198,11 +213,14 @@ const columns: Column<ClusterNode>[] = [
     title: "Lag",
     phone: 4,
     number: true,
-    cell: ({ lag }) => (
-      <span className={lag === 0n ? "zero" : undefined}>
-        {exact(lag)} <span className="phone">behind</span>
-      </span>
-    ),
+    cell: ({ lag, reachable }) =>
+      !reachable || leaderId === "" ? (
+        unknown
+      ) : (
+        <span className={lag === 0n ? "zero" : undefined}>
+          {exact(lag)} <span className="phone">behind</span>
+        </span>
+      ),
   },
   { title: "Round trip", number: true, cell: ({ roundTripUs }) => <Micros us={roundTripUs} /> },
   { title: "Fsync (p99)", number: true, cell: ({ syncP99Us }) => <Micros us={syncP99Us} /> },
@@ -219,7 +237,8 @@ const columns: Column<ClusterNode>[] = [
     number: true,
     low: true,
     className: "muted",
-    cell: ({ clockOffsetMs: ms }) => `${ms < 0n ? "−" : "+"}${exact(ms < 0n ? -ms : ms)} ms`,
+    cell: ({ clockOffsetMs: ms, reachable }) =>
+      reachable ? `${ms < 0n ? "−" : "+"}${exact(ms < 0n ? -ms : ms)} ms` : unknown,
   },
 ];
 
@@ -252,7 +271,7 @@ function Version({ node: { version, self } }: { node: ClusterNode }) {
 const trip = (ms: number): string => (ms < 10 ? `${ms.toFixed(1)} ms` : duration(ms));
 
 function Micros({ us }: { us: bigint }) {
-  return us === 0n ? <span className="zero">–</span> : trip(Number(us) / 1000);
+  return us === 0n ? unknown : trip(Number(us) / 1000);
 }
 
 /** The server keeps no history of commit times, so this has the worst of each minute since the page was opened. */
@@ -276,9 +295,12 @@ function CommitChart({ p99Us }: { p99Us: bigint }) {
   );
 }
 
+const changesShown = 5;
+
 /** Shows the cluster's configuration and its past leaders. */
 function Facts({ cluster }: { cluster: GetClusterStatusResponse }) {
   const now = useNow();
+  const [showsAll, setShowsAll] = useState(false);
   const { snapshot, leaderChanges, sqliteMirror: view } = cluster;
   const rows = [
     ["Unfinished jobs", amount(cluster.liveJobs)],
@@ -299,7 +321,7 @@ function Facts({ cluster }: { cluster: GetClusterStatusResponse }) {
       <CommitChart p99Us={cluster.commitP99Us} />
       <div className="w2">
         <div className="cap">
-          <h2>Details</h2>
+          <h2>Details of {cluster.nodeId}</h2>
         </div>
         <dl className="facts">
           {rows.map(([name, value]) => (
@@ -315,10 +337,10 @@ function Facts({ cluster }: { cluster: GetClusterStatusResponse }) {
           <h2>Leader changes</h2>
         </div>
         {leaderChanges.length === 0 ? (
-          <p className="muted">None since this node started.</p>
+          <p className="muted">None since {cluster.nodeId} started.</p>
         ) : (
           <ul className="log">
-            {leaderChanges.slice(0, 5).map(({ at, leaderId, gapMs }) => (
+            {leaderChanges.slice(0, showsAll ? undefined : changesShown).map(({ at, leaderId, gapMs }) => (
               <li key={String(msOf(at))}>
                 <span className="muted">{clock(msOf(at) ?? 0, now)}</span>
                 <span>
@@ -328,13 +350,18 @@ function Facts({ cluster }: { cluster: GetClusterStatusResponse }) {
             ))}
           </ul>
         )}
+        {!showsAll && leaderChanges.length > changesShown && (
+          <Button kind="quiet" onClick={() => setShowsAll(true)}>
+            Show {leaderChanges.length - changesShown} more
+          </Button>
+        )}
       </div>
     </section>
   );
 }
 
-function Disk({ node: { diskBytes, diskFreeBytes } }: { node: ClusterNode }) {
-  if (diskBytes === 0n) return <span className="zero">–</span>;
+function Disk({ node: { diskBytes, diskFreeBytes, reachable } }: { node: ClusterNode }) {
+  if (diskBytes === 0n || !reachable) return unknown;
   const used = 1 - Number(diskFreeBytes) / Number(diskBytes);
   return (
     <span className="disk">
@@ -344,21 +371,36 @@ function Disk({ node: { diskBytes, diskFreeBytes } }: { node: ClusterNode }) {
   );
 }
 
-function Role({ node: { role, voter, self, reachable, drained } }: { node: ClusterNode }) {
+function Role({
+  node: { role, voter, self, reachable, drained },
+  isConnected,
+}: {
+  node: ClusterNode;
+  isConnected: boolean;
+}) {
   if (!reachable && !self) return <StateMark state="dead" icon="offline" word="unreachable" />;
   const name = role === "" ? "node" : role.toLowerCase();
-  return `${name}${voter ? "" : ", non-voting"}${drained ? ", drained" : ""}${self ? " (this node)" : ""}`;
+  return `${name}${voter ? "" : ", non-voting"}${drained ? ", drained" : ""}${isConnected ? " (this node)" : ""}`;
 }
 
 function TransferDialog({ cluster, onClose }: { cluster: GetClusterStatusResponse; onClose(): void }) {
   const act = useAct();
-  const others = cluster.nodes.filter((node) => node.voter && !node.drained && node.role !== "Leader");
+  const others = cluster.nodes.filter(
+    (node) => node.voter && node.reachable && !node.drained && node.role === "Follower",
+  );
   const [nodeId, setNodeId] = useState("");
   const transfer = call(transferLeadership, { nodeId }, corvo("cluster", "transfer", nodeId));
   return (
     <Dialog
       title="Transfer leadership"
       action="Transfer"
+      blocked={
+        others.length === 0
+          ? "No other node can take over"
+          : nodeId !== "" && !others.some(({ id }) => id === nodeId)
+            ? `${nodeId} can no longer take over`
+            : undefined
+      }
       call={transfer}
       onAct={() => act(transfer, { done: "Leadership transferred" })}
       onClose={onClose}

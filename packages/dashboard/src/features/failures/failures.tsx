@@ -6,6 +6,7 @@ import { corvo } from "../../api/shell.js";
 import { Choice } from "../../components/choice.js";
 import { Age, Amount, SparkBars } from "../../components/data.js";
 import { PageHead } from "../../components/page-head.js";
+import { offsetOf, Pager } from "../../components/pager.js";
 import { Empty, LoadingLive } from "../../components/panel-state.js";
 import { type Column, DataTable, useStableOrder } from "../../components/table.js";
 import { usePolled } from "../../live/use-polled.js";
@@ -15,6 +16,7 @@ import { count, exact } from "../../words/numbers.js";
 import { msOf } from "../../words/time.js";
 import { Cause } from "./cause.js";
 import { CauseText } from "./cause-text.js";
+import { groupsPerPage, useGroup, useGroups } from "./use-groups.js";
 
 /** Errors seen within this time count as ongoing. */
 const recentMs = 10 * 60_000;
@@ -41,8 +43,13 @@ const periods = [
 ];
 
 export default function FailuresPage() {
-  const groups = usePolled("errors")?.toSorted(mostImportant);
+  const [from, setFrom] = useQueryParameter("from", "0");
+  const offset = offsetOf(from);
+  const page = useGroups(offset);
   const [chosen] = useQueryParameter("group");
+  const isUnlisted = page.groups?.every(({ id }) => id !== chosen);
+  const unlisted = useGroup(isUnlisted ? chosen : "");
+  const groups = page.groups?.concat(unlisted ?? []).sort(mostImportant);
   const [state, setState] = useQueryParameter("state", "open");
   const [within, setWithin] = useQueryParameter("within");
   const now = useNow();
@@ -56,11 +63,25 @@ export default function FailuresPage() {
       <PageHead
         title="Failures"
         call={call(StatsService.method.listErrorGroups, {}, corvo("error", "list"))}
-        summary={groups && <Summary groups={groups} />}
+        summary={groups && offset === 0 && <Summary groups={groups} />}
       >
         <Choice label="Error state" value={state} choices={states} onChoose={setState} />
         <Choice label="Last seen" value={within} choices={periods} onChoose={setWithin} />
       </PageHead>
+      {page.groups && page.total !== undefined && (
+        <Pager
+          offset={offset}
+          rows={page.groups.length}
+          total={page.total}
+          pageSize={groupsPerPage}
+          onTurn={(next) => setFrom(String(next), true)}
+        />
+      )}
+      {unlisted === null && (
+        <p className="table-note">
+          <b>The error that you have opened no longer has any jobs.</b>
+        </p>
+      )}
       {groups === undefined || shown === undefined ? (
         <LoadingLive needs={[StatsService.method.listErrorGroups]} />
       ) : groups.length === 0 ? (
@@ -70,7 +91,7 @@ export default function FailuresPage() {
           Change the state or time filter to see {count(groups.length, "other error")}.
         </Empty>
       ) : (
-        <Causes key={state + within} groups={shown} chosen={chosen} />
+        <Causes key={state + within + from} groups={shown} chosen={chosen} />
       )}
     </>
   );
@@ -78,7 +99,8 @@ export default function FailuresPage() {
 
 function Causes({ groups, chosen }: { groups: readonly ErrorGroup[]; chosen: string }) {
   const rows = useStableOrder(groups, ({ id }) => id, "importance");
-  const current = rows.find(({ id }) => id === chosen) ?? rows[0];
+  // Another error must never take the place of the chosen one, because its Retry would run other jobs.
+  const current = chosen === "" ? rows[0] : rows.find(({ id }) => id === chosen);
   return (
     <>
       <DataTable
@@ -87,9 +109,9 @@ function Causes({ groups, chosen }: { groups: readonly ErrorGroup[]; chosen: str
         columns={columns}
         rows={rows}
         idOf={({ id }) => id}
-        selected={new Set([current.id])}
+        selected={new Set([current?.id ?? ""])}
       />
-      <Cause key={current.id} group={current} isChosen={current.id === chosen} />
+      {current && <Cause key={current.id} group={current} isChosen={current.id === chosen} />}
     </>
   );
 }

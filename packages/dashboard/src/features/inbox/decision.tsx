@@ -27,16 +27,15 @@ const { getJob } = JobService.method;
 
 export interface DecisionProps {
   job: JobSummary;
-  /** The job's position in the inbox, starting at 1. */
-  place: number;
-  total: number;
+  /** The link that leads back to the list on a phone. */
+  back: { to: string; text: string };
   /** When the decision is due. */
   dueMs?: number;
   onDecided(): void;
 }
 
 /** Shows everything that an operator needs in order to decide on a job's first hold. Use that hold's ID as the key. */
-export function Decision({ job: summary, place, total, dueMs, onDecided }: DecisionProps) {
+export function Decision({ job: summary, back, dueMs, onDecided }: DecisionProps) {
   const { id: jobId, queue, createdAt, heldAt, holds } = summary;
   const [hold, ...otherHolds] = holds;
   // What was read during an earlier hold of the job is out of date.
@@ -59,9 +58,9 @@ export function Decision({ job: summary, place, total, dueMs, onDecided }: Decis
     <article className="decision" aria-labelledby="ask">
       <header className="page-head">
         <div>
-          <Link className="phone back" to="inbox">
+          <Link className="phone back" to={back.to}>
             <Icon name="left" />
-            Inbox, {place} of {total}
+            {back.text}
           </Link>
           <h2 id="ask" className="title question">
             {isQuestion(hold) ? hold.reason : approvalRequestText(summary)}

@@ -9,7 +9,6 @@ import { Icon } from "../../components/icon.js";
 import { LongText } from "../../components/long-text.js";
 import { Empty } from "../../components/panel-state.js";
 import { useLive } from "../../live/use-live.js";
-import { usePolled } from "../../live/use-polled.js";
 import { Link } from "../../router/link.js";
 import { withQuery } from "../../router/location.js";
 import type { Attempt, Outcome } from "../../words/attempts.js";
@@ -19,6 +18,7 @@ import { clock } from "../../words/time.js";
 import { withoutLibraryFrames } from "../../words/trace.js";
 import { firstLine } from "../../words/why.js";
 import { failureWords } from "../../words/workflows.js";
+import { useGroup } from "../failures/use-groups.js";
 
 /** Lists every attempt with its worker, duration and error, newest first. */
 export function Attempts({ job, attempts }: { job: Job; attempts: readonly Attempt[] }) {
@@ -43,8 +43,8 @@ function SameCause({ jobId }: { jobId: string }) {
   const request = { jobIdPrefix: jobId, limit: 1 };
   const found = useLive(SearchService.method.searchJobs, request, { everyMs: false });
   const id = found.data?.jobs[0]?.errorGroup;
-  const group = usePolled("errors")?.find((each) => each.id === id);
-  if (group === undefined || group.dead < 2n) return null;
+  const group = useGroup(id ?? "");
+  if (!group || group.dead < 2n) return null;
   return (
     <p className="same-cause">
       <Icon name="info" small />

@@ -11,10 +11,14 @@ import { JobCard, RelatedJob } from "../../components/related-job.js";
 import { useLive } from "../../live/use-live.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
+import { jobsWhere } from "../../words/addresses.js";
+import { exact } from "../../words/numbers.js";
 import { BatchGraph } from "../batches/batch-graph.js";
 import { ChainGraph } from "./chain-graph.js";
 
 const everyMs = 5000;
+/** The server returns no more dependents than this. */
+const dependentsMax = 1000;
 
 export function Relations({ job: { id: jobId, chainId, batchId, parentId } }: { job: Job }) {
   const dependencies = useLive(BatchService.method.getDependencies, { jobId }, { everyMs });
@@ -28,12 +32,19 @@ export function Relations({ job: { id: jobId, chainId, batchId, parentId } }: { 
             before: dependsOn.map((each) => each.jobId),
             after: dependents,
             labels: ["Dependency", "Dependent"],
+            rest:
+              dependents.length === dependentsMax && `Only the first ${exact(dependentsMax)} dependents are listed.`,
           },
           {
             title: "Parent and children",
             before: parentId === "" ? [] : [parentId],
             after: children.data?.jobs.map(({ id }) => id) ?? [],
             labels: ["Parent", "Child"],
+            rest: children.data?.cursor && (
+              <Link className="link" to={jobsWhere(`parent:${jobId}`)}>
+                View all {exact(children.data.total)} children
+              </Link>
+            ),
           },
         ].filter(({ before, after }) => before.length + after.length > 0);
         if (lists.length === 0 && chainId === "" && batchId === "")
@@ -42,9 +53,10 @@ export function Relations({ job: { id: jobId, chainId, batchId, parentId } }: { 
           <>
             {chainId !== "" && <InChain chainId={chainId} jobId={jobId} />}
             {batchId !== "" && <InBatch batchId={batchId} />}
-            {lists.map((list) => (
+            {lists.map(({ rest, ...list }) => (
               <Section key={list.title} title={list.title}>
                 <NeighbourGraph jobId={jobId} {...list} />
+                {rest && <p className="muted">{rest}</p>}
               </Section>
             ))}
           </>

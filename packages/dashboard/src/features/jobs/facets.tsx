@@ -94,7 +94,8 @@ export function FacetSheet(props: Sample & { text: string; onChange(text: string
 /** The most frequent values of a field, of which one can be chosen. */
 function Values({ name, title, query, onChange }: FacetProps & { name: string; title: string }) {
   const chosen = termValue(query, name);
-  const counts = useCounts(query, name).filter(({ value }) => value !== "");
+  const all = useCounts(query, name);
+  const counts = all.filter(({ value }) => value !== "");
   const steady = useStableOrder(counts, ({ value }) => value, withoutTerm(query, name) || "all");
   return (
     <fieldset>
@@ -111,6 +112,7 @@ function Values({ name, title, query, onChange }: FacetProps & { name: string; t
           <span className="n">{count}</span>
         </label>
       ))}
+      {all.length === valuesShown && <p className="t-12 muted">Search for {name}:… to find rarer values.</p>}
     </fieldset>
   );
 }

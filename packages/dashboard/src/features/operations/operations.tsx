@@ -29,12 +29,15 @@ export default function OperationsPage() {
       <Loaded query={tasks}>
         {({ tasks: all }) =>
           all.length === 0 ? (
-            <Empty title="No bulk operations yet">
+            <Empty title="No bulk operations in the last 24 hours">
               When you retry, move or delete all jobs that match a search, the progress appears here. The operation
               continues if you close this page.
             </Empty>
           ) : (
-            <DataTable label="Operations" layout="t-operations" columns={columns} rows={all} idOf={({ id }) => id} />
+            <>
+              <DataTable label="Operations" layout="t-operations" columns={columns} rows={all} idOf={({ id }) => id} />
+              <p className="table-note">A finished operation is listed for 24 hours.</p>
+            </>
           )
         }
       </Loaded>

@@ -12,6 +12,7 @@ import { useLive } from "../../live/use-live.js";
 import { usePolled } from "../../live/use-polled.js";
 import { Link } from "../../router/link.js";
 import { at, withQuery } from "../../router/location.js";
+import { jobsWhere } from "../../words/addresses.js";
 import { exact } from "../../words/numbers.js";
 import { msOf } from "../../words/time.js";
 import { CauseText } from "../failures/cause-text.js";
@@ -84,13 +85,25 @@ const columns: Column<Row>[] = [
   { title: "Dead", number: true, cell: ({ queue }) => <Amount value={queue.dead} tone="dead" /> },
 ];
 
+/** The heading of a list that has only its first rows. */
+function ViewAll({ title, to }: { title: string; to: string }) {
+  return (
+    <>
+      {title} ·{" "}
+      <Link className="link" to={to} aria-label={`View all: ${title}`}>
+        View all
+      </Link>
+    </>
+  );
+}
+
 /** The most recent errors that left dead jobs. */
 export function RecentErrors() {
   const errors = usePolled("errors");
-  const groups = (errors ?? [])
+  const all = (errors ?? [])
     .filter((group) => group.dead > 0n)
-    .sort((a, b) => (msOf(b.lastAt) ?? 0) - (msOf(a.lastAt) ?? 0))
-    .slice(0, 4);
+    .sort((a, b) => (msOf(b.lastAt) ?? 0) - (msOf(a.lastAt) ?? 0));
+  const groups = all.slice(0, 4);
   if (errors !== undefined && groups.length === 0) return <p className="pad muted">No jobs have died recently.</p>;
   return (
     <DataTable
@@ -101,6 +114,7 @@ export function RecentErrors() {
       columns={[
         {
           title: "Recent errors",
+          head: all.length > groups.length ? <ViewAll title="Recent errors" to="failures?state=all" /> : undefined,
           phone: 1,
           cell: (group) => (
             <Link className="state s-dead" to={withQuery("failures", { group: group.id })}>
@@ -137,6 +151,7 @@ export function RunningLongest() {
       columns={[
         {
           title: "Longest-running jobs",
+          head: data?.hasMore ? <ViewAll title="Longest-running jobs" to={jobsWhere("state:active")} /> : undefined,
           phone: 1,
           cell: ({ id, queue, workerId }) => (
             <Link to={at("jobs", id)}>

@@ -28,6 +28,7 @@ export default function OverviewPage() {
   const attention = usePolled("conditions");
   const ofServer = usePolled("serverConditions") ?? [];
   const held = Number(totals?.held ?? 0);
+  const omitted = totals?.omittedConditions ?? 0;
   // The numbers are painted first.
   const showsLowerPanels = useDeferredValue(queues !== undefined && attention !== undefined, false);
   if (queues === undefined || attention === undefined)
@@ -45,7 +46,7 @@ export default function OverviewPage() {
         call={call(StatsService.method.getStats, {}, corvo("status"))}
         summary={
           <>
-            <b>{problemsText(alerts.length)}</b>{" "}
+            <b>{problemsText(alerts.length + omitted)}</b>{" "}
             {held > 0 && `${count(held, "job is", "jobs are")} waiting for approval.`}
           </>
         }
@@ -53,6 +54,14 @@ export default function OverviewPage() {
         <RangeMenu />
       </PageHead>
       <ConditionList conditions={alerts} />
+      {omitted > 0 && (
+        <p className="table-note">
+          The list leaves out {count(omitted, "problem")} of the same kinds.{" "}
+          <Link className="link" to="queues">
+            View all queues
+          </Link>
+        </p>
+      )}
       {totals && <Numbers totals={totals} queues={queues} />}
       {showsLowerPanels ? <LowerPanels queues={queues} /> : <Loading />}
     </>
@@ -104,12 +113,13 @@ function Numbers({ totals, queues }: { totals: LiveTotals; queues: readonly Queu
           </>
         }
       />
-      {/* The server knows only the upper bound of a histogram's bucket, and the buckets for long waits are wide. */}
       <Stat
         title="Wait time (p95)"
-        value={totals.waitP95Ms > 0n ? `≤ ${duration(Number(totals.waitP95Ms))}` : undefined}
+        value={totals.waitP95Ms > 0n ? boundText(totals.waitP95Ms, totals.waitP95IsLonger) : undefined}
         note={
-          totals.waitMedianMs > 0n ? `median ≤ ${duration(Number(totals.waitMedianMs))}` : "no jobs started recently"
+          totals.waitMedianMs > 0n
+            ? `median ${boundText(totals.waitMedianMs, totals.waitMedianIsLonger)}`
+            : "no jobs started recently"
         }
       />
       <Stat
@@ -120,6 +130,9 @@ function Numbers({ totals, queues }: { totals: LiveTotals; queues: readonly Queu
     </section>
   );
 }
+
+/** The server knows only a bound of a histogram's bucket, and the buckets for long waits are wide. */
+const boundText = (ms: bigint, isLonger: boolean): string => `${isLonger ? ">" : "≤"} ${duration(Number(ms))}`;
 
 function Charts() {
   const range = useRange();
@@ -154,7 +167,7 @@ function Charts() {
         ]}
       />
       <Chart
-        title="Wait time"
+        title="Wait time (estimated)"
         isLoading={isLoading}
         endMs={lastStepMs(now, range)}
         stepMs={range.stepMs}

@@ -11,11 +11,12 @@ import { useSession } from "../../api/session.js";
 import { corvo, flag } from "../../api/shell.js";
 import { ActionButton } from "../../components/button.js";
 import { Chart } from "../../components/chart.js";
-import { Age, Slots } from "../../components/data.js";
+import { Age, Slots, StateMark } from "../../components/data.js";
 import { HeatChart } from "../../components/heat-chart.js";
 import { PageHead } from "../../components/page-head.js";
+import { Pager } from "../../components/pager.js";
 import { Empty, Failed, Loaded, LoadingLive } from "../../components/panel-state.js";
-import { queueStatus, queuesOf } from "../../components/queue-texts.js";
+import { queueStatus, queuesOf, workerKey } from "../../components/queue-texts.js";
 import { RangeMenu, useRange } from "../../components/range.js";
 import { Stat } from "../../components/stat.js";
 import { type Column, DataTable } from "../../components/table.js";
@@ -29,7 +30,7 @@ import type { PageProps } from "../../router/match.js";
 import { jobsWhere, queueSettings } from "../../words/addresses.js";
 import { inQuotes } from "../../words/conditions.js";
 import { amount, count, duration, exact, rate } from "../../words/numbers.js";
-import { addUp, eachStep, lastStepMs, quantile, type Range, sumOf } from "../../words/series.js";
+import { addUp, eachStep, lastStepMs, quantileText, type Range, sumOf } from "../../words/series.js";
 import { msOf } from "../../words/time.js";
 import { auditColumns } from "../audit/columns.js";
 import { EnqueueDialog } from "../enqueue/enqueue-dialog.js";
@@ -44,13 +45,13 @@ import { Storage } from "./storage.js";
 
 export default function QueuePage({ params: { name } }: PageProps) {
   const queues = usePolled("queues");
-  const workers = usePolled("workers") ?? [];
+  const workers = usePolled("workers");
   const [adds, setAdds] = useState(false);
   const showsSettings = useQueryParameter("tab")[0] === "settings";
   const now = useNow();
   const { menu, pause, resumeItem, dialog } = useQueueActions(() => navigate("queues"));
   const queue = queues?.find((each) => each.name === name);
-  const own = workers.filter((worker) => queuesOf(worker).includes(name));
+  const own = workers?.filter((worker) => queuesOf(worker).includes(name));
   const heading = (
     <div className="crumbs">
       <Link className="back" to="queues">
@@ -150,14 +151,14 @@ function Settings({ queue }: { queue: Queue }) {
   );
 }
 
-function Activity({ queue, workers }: { queue: Queue; workers: readonly Worker[] }) {
+function Activity({ queue, workers }: { queue: Queue; workers: readonly Worker[] | undefined }) {
   const range = useRange();
   const session = useSession();
   const stats = useStats(range, queue.name, 5000);
-  const slots = workers.reduce((sum, worker) => sum + worker.slots, 0);
+  const slots = workers?.reduce((sum, worker) => (worker.offline ? sum : sum + worker.slots), 0) ?? 0;
   return (
     <>
-      <Numbers queue={queue} stats={stats.data} workers={workers.length} slots={slots} />
+      <Numbers queue={queue} stats={stats.isLoading ? undefined : stats.data} slots={slots} />
       <section className="band" aria-label="Jobs and limits">
         <div className="w4 flush">
           <Tabs
@@ -200,7 +201,7 @@ function Activity({ queue, workers }: { queue: Queue; workers: readonly Worker[]
         )}
         <div className="w2 flush">
           <Demand queue={queue.name} />
-          <Workers workers={workers} />
+          {workers && <Workers workers={workers} />}
         </div>
       </section>
       <WorkflowChart queue={queue} stats={stats} range={range} />
@@ -211,16 +212,10 @@ function Activity({ queue, workers }: { queue: Queue; workers: readonly Worker[]
 interface NumbersProps {
   queue: Queue;
   stats?: GetStatsResponse;
-  workers: number;
   slots: number;
 }
 
-function Numbers({ queue, stats, workers, slots }: NumbersProps) {
-  const runs = addUp(stats?.points.map(({ run }) => run) ?? []);
-  const at = (share: number): string | undefined => {
-    const ms = stats && quantile(runs, stats.boundsMs, share);
-    return ms === undefined ? undefined : duration(ms);
-  };
+function Numbers({ queue, stats, slots }: NumbersProps) {
   const oldest = msOf(queue.oldestPendingAt);
   return (
     <section className="band stats" aria-label="Current statistics">
@@ -241,11 +236,11 @@ function Numbers({ queue, stats, workers, slots }: NumbersProps) {
         title="Running"
         value={exact(queue.active)}
         unit={queue.maxConcurrency > 0 ? `of ${exact(queue.maxConcurrency)}` : undefined}
-        note={`${count(workers, "worker")}${slots > 0 ? ` with ${count(slots, "slot")}` : ""}`}
+        note={`${count(queue.workers, "worker")}${slots > 0 ? ` with ${count(slots, "slot")}` : ""}`}
       />
       <Stat title="Enqueued" value={rate(queue.inPerSecond)} unit="/s" note="new jobs" />
       <Stat title="Started" value={rate(queue.outPerSecond)} unit="/s" note="including retries" />
-      <Stat title="Run time (median)" value={at(0.5)} note={at(0.95) && `p95 ${at(0.95)}`} />
+      <RunTime stats={stats} />
       <Stat
         title="Dead"
         value={exact(queue.dead)}
@@ -261,13 +256,26 @@ function Numbers({ queue, stats, workers, slots }: NumbersProps) {
   );
 }
 
+/** Without completed jobs or without the search index, only the buckets of the histogram are known. */
+function RunTime({ stats }: { stats?: GetStatsResponse }) {
+  const title = "Run time (median)";
+  if (stats?.runTimes?.jobs) {
+    const { jobs, medianMs, p95Ms } = stats.runTimes;
+    const note = `p95 ${duration(Number(p95Ms))}, last ${count(jobs, "job")}`;
+    return <Stat title={title} value={duration(Number(medianMs))} note={note} />;
+  }
+  const runs = addUp(stats?.points.map(({ run }) => run) ?? []);
+  const [median, p95] = [0.5, 0.95].map((share) => quantileText(runs, stats?.boundsMs ?? [], share));
+  return <Stat title={title} value={median} note={p95 && `p95 ${p95}`} />;
+}
+
 function Charts({ stats: { data: stats, atMs: now, isLoading }, range }: { stats: Stats; range: Range }) {
   const points = stats?.points ?? [];
   const perSecond = (of: "enqueued" | "completed") =>
     eachStep(points, now, range, (step) => sumOf(step, (point) => point[of]) / step.seconds);
   const runs = eachStep(points, now, range, (step) => addUp(step.points.map(({ run }) => run)));
   const bounds = stats?.boundsMs ?? [];
-  const median = quantile(addUp(runs), bounds, 0.5);
+  const median = quantileText(addUp(runs), bounds, 0.5);
   return (
     <>
       <Chart
@@ -287,7 +295,7 @@ function Charts({ stats: { data: stats, atMs: now, isLoading }, range }: { stats
         isLoading={isLoading}
         histograms={runs}
         boundsMs={bounds}
-        summary={median === undefined ? "no jobs have finished" : `half of the jobs took less than ${duration(median)}`}
+        summary={median === undefined ? "no jobs have finished" : `the median is ${median}`}
         endMs={lastStepMs(now, range)}
         stepMs={range.stepMs}
         range={range}
@@ -371,22 +379,35 @@ function JobsIn({ queue, states }: { queue: string; states: string }) {
   );
 }
 
+const changesShown = 20;
+
 /** Shows who changed the queue, and how. */
 function Changes({ queue }: { queue: string }) {
-  const logs = useLive(AuthService.method.listAuditLogs, { subject: queue, limit: 20 }, { everyMs: 10_000 });
+  const [offset, setOffset] = useState(0);
+  const request = { subject: queue, offset, limit: changesShown };
+  const logs = useLive(AuthService.method.listAuditLogs, request, { everyMs: 10_000 });
   return (
     <Loaded query={logs}>
-      {({ auditLogs }) =>
-        auditLogs.length === 0 ? (
+      {({ auditLogs, total }) =>
+        auditLogs.length === 0 && offset === 0 ? (
           <Empty title="No audit log entries" />
         ) : (
-          <DataTable
-            label="Audit log, newest first"
-            layout="t-qaudit"
-            columns={auditColumns.filter(({ title }) => title !== "Role")}
-            rows={auditLogs}
-            idOf={({ id }) => String(id)}
-          />
+          <>
+            <DataTable
+              label="Audit log, newest first"
+              layout="t-qaudit"
+              columns={auditColumns.filter(({ title }) => title !== "Role")}
+              rows={auditLogs}
+              idOf={({ id }) => String(id)}
+            />
+            <Pager
+              offset={offset}
+              rows={auditLogs.length}
+              total={Number(total)}
+              pageSize={changesShown}
+              onTurn={setOffset}
+            />
+          </>
         )
       }
     </Loaded>
@@ -394,17 +415,30 @@ function Changes({ queue }: { queue: string }) {
 }
 
 const workerColumns: Column<Worker>[] = [
-  { title: "Worker", phone: 1, cell: ({ id }) => <b title={id}>{id}</b> },
+  {
+    title: "Worker",
+    phone: 1,
+    cell: ({ id }) => (
+      <Link to={at("workers", id)} title={id}>
+        <b>{id}</b>
+      </Link>
+    ),
+  },
   { title: "Version", phone: 2, className: "muted", cell: ({ version }) => version || "–" },
   {
     title: "Running",
     number: true,
     phone: 3,
-    cell: ({ active, slots }) => <Slots used={Number(active)} limit={slots} unlimited="" />,
+    cell: ({ offline, active, slots }) =>
+      offline ? (
+        <StateMark state="dead" icon="offline" word="offline" />
+      ) : (
+        <Slots used={Number(active)} limit={slots} unlimited="" />
+      ),
   },
 ];
 
 function Workers({ workers }: { workers: readonly Worker[] }) {
   if (workers.length === 0) return <Empty title="No workers">No worker is fetching jobs from this queue.</Empty>;
-  return <DataTable label="Workers" layout="t-qworkers" columns={workerColumns} rows={workers} idOf={({ id }) => id} />;
+  return <DataTable label="Workers" layout="t-qworkers" columns={workerColumns} rows={workers} idOf={workerKey} />;
 }

@@ -238,8 +238,9 @@ function StatusText({ status }: { status: QueueStatus }) {
 /** Shows the workers of several queues. It does not add them up, because one worker can fetch from many queues. */
 function Workers({ rows }: { rows: readonly Row[] }) {
   const names = new Set(rows.map(nameOf));
-  const workers = usePolled("workers")?.filter((worker) => queuesOf(worker).some((name) => names.has(name)));
-  return <Amount value={workers?.length ?? 0} />;
+  const online = usePolled("workers")?.filter(({ offline }) => !offline);
+  const workers = online?.filter((worker) => queuesOf(worker).some((name) => names.has(name)));
+  return workers && <Amount value={workers.length} />;
 }
 
 function Sums({ rows }: { rows: readonly Row[] }) {
@@ -281,12 +282,17 @@ function Sums({ rows }: { rows: readonly Row[] }) {
 /** Says in one sentence for which queues the server has a condition. */
 function QueuesSummary({ rows }: { rows: readonly { queue: Queue; status: QueueStatus }[] }) {
   const bad = rows.filter(({ status }) => status.needsAttention);
+  const atLeast = usePolled("totals")?.omittedConditions ? "At least " : "";
   if (rows.length === 0) return null;
   if (bad.length === 0) return <b>No queue needs attention.</b>;
   const worst = bad.slice(0, 3).map(({ queue }) => queue.name);
   return (
     <>
-      <b>{count(bad.length, "queue needs", "queues need")} attention:</b> {worst.join(", ")}
+      <b>
+        {atLeast}
+        {count(bad.length, "queue needs", "queues need")} attention:
+      </b>{" "}
+      {worst.join(", ")}
       {bad.length > worst.length ? " and others" : ""}.
     </>
   );

@@ -8,6 +8,7 @@ import { corvo } from "../../api/shell.js";
 import { useAct } from "../../components/act.js";
 import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
+import { Secret } from "./secret.js";
 
 interface CallbackSecretProps {
   current: RevealCallbackSecretResponse;
@@ -33,11 +34,11 @@ export function CallbackSecretDialog({ current, onClose }: CallbackSecretProps) 
       onClose={onClose}
     >
       <p>Corvo signs the callbacks of this namespace's jobs with this secret.</p>
-      <pre className="secret">{current.secret}</pre>
+      <Secret text={current.secret} />
       {current.standardSecret !== current.secret && (
         <>
           <p>Standard Webhooks libraries need this spelling:</p>
-          <pre className="secret">{current.standardSecret}</pre>
+          <Secret text={current.standardSecret} label="Copy this spelling" />
         </>
       )}
       <p>Before you replace it, make sure that your endpoint accepts the new secret.</p>

@@ -15,6 +15,12 @@ export const readWebhook = async ({ id }: Webhook) =>
 export const test = (id: string) => call(method.testWebhook, { id }, corvo("webhook", "test", id));
 export const enable = (id: string, url: string) =>
   call(method.setWebhook, { id, url, enabled: true }, corvo("webhook", "enable", id));
+export const replaceSecret = (id: string, url: string) =>
+  call(
+    method.setWebhook,
+    { id, url, generateSecret: true },
+    corvo("webhook", "set", url, ...flag("id", id), ...flag("generate-secret", true)),
+  );
 export const remove = (id: string) =>
   call(method.deleteWebhook, { id }, corvo("webhook", "delete", id, ...flag("y", true)));
 /** Sends events again that were given up: these, or all. */

@@ -1,23 +1,28 @@
 // The list of a webhook's pending and failed deliveries.
 import { type Webhook, type WebhookDelivery, WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
+import { useState } from "react";
 import { useSession } from "../../api/session.js";
 import { useAct } from "../../components/act.js";
 import { ActionButton, missingPermission } from "../../components/button.js";
 import { Age, StateMark } from "../../components/data.js";
 import { JobLink } from "../../components/job-link.js";
+import { Pager } from "../../components/pager.js";
 import { Empty, Loaded } from "../../components/panel-state.js";
 import { type Column, DataTable } from "../../components/table.js";
 import { useLive } from "../../live/use-live.js";
-import { count, exact } from "../../words/numbers.js";
+import { count } from "../../words/numbers.js";
 import { msOf } from "../../words/time.js";
 import { redeliver } from "./calls.js";
 
-const shown = 100;
+const pageSize = 100;
+const offsetMax = 10_000;
 
 /** The events that a webhook has not got: those that wait, and those that were given up. */
 export function Deliveries({ webhook: { id, dead, pending, namespace } }: { webhook: Webhook }) {
   const blocked = missingPermission(useSession().lacksFor({ namespace }));
-  const deliveries = useLive(WebhookService.method.listWebhookDeliveries, { id, limit: shown }, { everyMs: 3000 });
+  const [offset, setOffset] = useState(0);
+  const request = { id, offset, limit: pageSize };
+  const deliveries = useLive(WebhookService.method.listWebhookDeliveries, request, { everyMs: 3000 });
   const act = useAct();
   const again = redeliver(id);
   return (
@@ -25,7 +30,7 @@ export function Deliveries({ webhook: { id, dead, pending, namespace } }: { webh
       <div className="w6 flush">
         <Loaded query={deliveries}>
           {({ deliveries: rows }) =>
-            rows.length === 0 ? (
+            rows.length === 0 && offset === 0 ? (
               <Empty title="No undelivered events">Pending and failed deliveries for this webhook appear here.</Empty>
             ) : (
               <>
@@ -52,11 +57,16 @@ export function Deliveries({ webhook: { id, dead, pending, namespace } }: { webh
                   rows={rows}
                   idOf={({ eventId, state }) => `${eventId} ${state}`}
                 />
-                {dead + pending > BigInt(rows.length) && (
-                  <p className="list-end">
-                    Showing the oldest {exact(rows.length)} of {exact(dead + pending)}
-                  </p>
-                )}
+                <Pager
+                  offset={offset}
+                  rows={rows.length}
+                  // The counts are older or newer than the rows, and a page that is not full is the last.
+                  total={rows.length < pageSize ? offset + rows.length : Number(dead + pending)}
+                  pageSize={pageSize}
+                  offsetMax={offsetMax}
+                  beyond="The others appear when these have been delivered."
+                  onTurn={setOffset}
+                />
               </>
             )
           }

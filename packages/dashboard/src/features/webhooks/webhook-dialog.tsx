@@ -9,6 +9,7 @@ import { Dialog } from "../../components/dialog.js";
 import { useEdit } from "../../components/edit.js";
 import { TextField } from "../../components/form.js";
 import { readWebhook } from "./calls.js";
+import { NewSecretDialog } from "./secret.js";
 
 /** The names in a field. Stored names can contain commas and spaces, so they stay as long as the field is unchanged. */
 function namesIn(text: string, stored: string[] = []): string[] {
@@ -69,15 +70,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
     setSecret(given);
     return false;
   };
-  if (secret !== "")
-    return (
-      <Dialog title="Webhook signing secret" onClose={onClose}>
-        <p>
-          Use this secret to verify the signature of each delivery. Copy it now, because it will not be shown again.
-        </p>
-        <pre className="secret">{secret}</pre>
-      </Dialog>
-    );
+  if (secret !== "") return <NewSecretDialog secret={secret} onClose={onClose} />;
   return (
     <Dialog
       title={webhook ? "Edit webhook" : "Add webhook"}

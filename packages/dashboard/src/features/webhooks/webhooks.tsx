@@ -20,6 +20,7 @@ import { msOf } from "../../words/time.js";
 import { CallbackSecretDialog } from "./callback-secret-dialog.js";
 import * as calls from "./calls.js";
 import { Deliveries } from "./deliveries.js";
+import { ReplaceSecretDialog } from "./secret.js";
 import { WebhookDialog } from "./webhook-dialog.js";
 
 const { listWebhooks, revealCallbackSecret, setWebhook, testWebhook } = WebhookService.method;
@@ -28,6 +29,7 @@ export default function WebhooksPage() {
   const webhooks = useLive(listWebhooks, {}, { everyMs: 5000 });
   const [edited, setEdited] = useState<Webhook | "new">();
   const [toDelete, setToDelete] = useState<Webhook>();
+  const [toRenew, setToRenew] = useState<Webhook>();
   const [secret, setSecret] = useState<RevealCallbackSecretResponse>();
   const act = useAct();
   const reveal = () =>
@@ -39,8 +41,9 @@ export default function WebhooksPage() {
     });
   const all = webhooks.data?.webhooks;
   const [chosen] = useQueryParameter("id");
-  const current = all?.find(({ id }) => id === chosen) ?? all?.[0];
-  const failing = all?.filter((webhook) => webhook.dead > 0n || webhook.gone || webhook.backoffUntil).length ?? 0;
+  const current = all?.find(({ id }) => id === chosen) ?? all?.find(hasFailures) ?? all?.[0];
+  const failing = all?.filter(hasFailures).length ?? 0;
+  const dropped = all?.reduce((sum, webhook) => sum + webhook.dropped, 0n) ?? 0n;
   return (
     <>
       <PageHead
@@ -49,11 +52,14 @@ export default function WebhooksPage() {
         count={all && String(all.length)}
         summary={
           all && (
-            <b>
-              {failing === 0
-                ? "No deliveries have failed."
-                : `${failing} ${failing === 1 ? "webhook has" : "webhooks have"} failed deliveries.`}
-            </b>
+            <>
+              <b>
+                {failing === 0
+                  ? "No deliveries are failing."
+                  : `${count(failing, "webhook has", "webhooks have")} failed deliveries.`}
+              </b>{" "}
+              {dropped > 0n && `${count(dropped, "event was", "events were")} dropped.`}
+            </>
           )
         }
       >
@@ -88,6 +94,7 @@ export default function WebhooksPage() {
                       <Actions
                         webhook={webhook}
                         onEdit={() => setEdited(webhook)}
+                        onRenew={() => setToRenew(webhook)}
                         onDelete={() => setToDelete(webhook)}
                       />
                     ),
@@ -100,6 +107,7 @@ export default function WebhooksPage() {
         }
       </Loaded>
       {edited && <WebhookDialog webhook={edited === "new" ? undefined : edited} onClose={() => setEdited(undefined)} />}
+      {toRenew && <ReplaceSecretDialog webhook={toRenew} onClose={() => setToRenew(undefined)} />}
       {secret && <CallbackSecretDialog current={secret} onClose={() => setSecret(undefined)} />}
       {toDelete && (
         <Dialog
@@ -120,6 +128,9 @@ export default function WebhooksPage() {
   );
 }
 
+const hasFailures = ({ failing, dead, gone, backoffUntil }: Webhook): boolean =>
+  failing || dead > 0n || gone || backoffUntil !== undefined;
+
 const columns: Column<Webhook>[] = [
   {
     title: "URL",
@@ -139,11 +150,16 @@ const columns: Column<Webhook>[] = [
   { title: "Failed", number: true, cell: ({ dead }) => <Amount value={dead} tone="dead" /> },
 ];
 
-function Status({ webhook: { enabled, gone, backoffUntil, lastError, lastDeliveryAt } }: { webhook: Webhook }) {
+function Status({
+  webhook: { enabled, gone, failing, backoffUntil, lastError, lastDeliveryAt },
+}: {
+  webhook: Webhook;
+}) {
   if (gone) return <StateMark state="dead" icon="pause" word="disabled by status 410" />;
   if (!enabled) return <StateMark state="pending" icon="pause" word="disabled" />;
   if (backoffUntil) return <StateMark state="retrying" word={`backing off: ${lastError}`} />;
   if (lastError !== "") return <StateMark state="dead" icon="warn" word={lastError} />;
+  if (failing) return <StateMark state="retrying" word="retrying some events" />;
   return lastDeliveryAt ? (
     <StateMark state="completed" word="healthy" />
   ) : (
@@ -154,10 +170,11 @@ function Status({ webhook: { enabled, gone, backoffUntil, lastError, lastDeliver
 interface ActionsProps {
   webhook: Webhook;
   onEdit(): void;
+  onRenew(): void;
   onDelete(): void;
 }
 
-function Actions({ webhook, onEdit, onDelete }: ActionsProps) {
+function Actions({ webhook, onEdit, onRenew, onDelete }: ActionsProps) {
   const { id, url, dead, namespace, enabled, backoffUntil } = webhook;
   const needs = useSession().lacksFor({ namespace });
   const act = useAct();
@@ -186,6 +203,7 @@ function Actions({ webhook, onEdit, onDelete }: ActionsProps) {
         ]
       : []),
     { label: "Edit", icon: "edit", method: setWebhook, act: onEdit },
+    { label: "Create a new secret", icon: "lock", method: setWebhook, act: onRenew },
     { label: "Delete", icon: "trash", call: calls.remove(id), act: onDelete },
   ];
   // The built-in webhook for callbacks has no URL to test, and no settings.

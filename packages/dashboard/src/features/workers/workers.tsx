@@ -3,35 +3,29 @@
 import { ClusterService, type Worker } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { shortQueueList } from "@corvo/sdk/where";
 import { call } from "../../api/call.js";
-import { useNow } from "../../api/server-status.js";
 import { corvo } from "../../api/shell.js";
 import { useAct } from "../../components/act.js";
 import { Age, Slots, StateMark } from "../../components/data.js";
 import { Menu, type MenuItem } from "../../components/menu.js";
 import { PageHead } from "../../components/page-head.js";
 import { Empty, LoadingLive } from "../../components/panel-state.js";
-import { queuesOf } from "../../components/queue-texts.js";
+import { queuesOf, workerKey } from "../../components/queue-texts.js";
 import { type Column, DataTable, useStableOrder } from "../../components/table.js";
 import { usePolled } from "../../live/use-polled.js";
 import { Link } from "../../router/link.js";
-import { jobsWhere } from "../../words/addresses.js";
-import { inQuotes } from "../../words/conditions.js";
+import { at } from "../../router/location.js";
 
 const { quietWorker, stopWorker, resumeWorker, listWorkers } = ClusterService.method;
 const quiet = (id: string) => call(quietWorker, { id }, corvo("worker", "quiet", id));
 const stop = (id: string) => call(stopWorker, { id }, corvo("worker", "stop", id));
 const resumeCall = (id: string) => call(resumeWorker, { id }, corvo("worker", "resume", id));
 
-/** Workers send a sign of life more often than this. */
-const silentMs = 60_000;
-
 export default function WorkersPage() {
   const all = usePolled("workers");
-  const now = useNow();
   const silentFirst = (a: Worker, b: Worker): number =>
-    Number(isSilent(b, now)) - Number(isSilent(a, now)) || a.id.localeCompare(b.id);
-  const rows = useStableOrder(all?.toSorted(silentFirst) ?? [], ({ id }) => id, "silence");
-  const silent = all?.filter((worker) => isSilent(worker, now)).length ?? 0;
+    Number(b.offline) - Number(a.offline) || a.id.localeCompare(b.id);
+  const rows = useStableOrder(all?.toSorted(silentFirst) ?? [], workerKey, "silence");
+  const silent = all?.filter(({ offline }) => offline).length ?? 0;
   return (
     <>
       <PageHead
@@ -57,20 +51,22 @@ export default function WorkersPage() {
           A worker appears here as soon as it starts fetching jobs.
         </Empty>
       ) : (
-        <DataTable label="Workers" layout="t-workers" columns={columns} rows={rows} idOf={({ id }) => id} />
+        <WorkerTable workers={rows} />
       )}
     </>
   );
 }
 
-const isSilent = ({ lastHeartbeat }: Worker, now: number): boolean => now - Date.parse(lastHeartbeat) > silentMs;
+export function WorkerTable({ workers }: { workers: readonly Worker[] }) {
+  return <DataTable label="Workers" layout="t-workers" columns={columns} rows={workers} idOf={workerKey} />;
+}
 
 const columns: Column<Worker>[] = [
   {
     title: "Worker",
     phone: 1,
     className: "name",
-    cell: ({ id }) => <Link to={jobsWhere(`worker:${inQuotes(id)}`)}>{id}</Link>,
+    cell: ({ id }) => <Link to={at("workers", id)}>{id}</Link>,
   },
   { title: "Status", phone: 3, cell: (worker) => <Status worker={worker} /> },
   { title: "Host", className: "muted", cell: ({ hostname }) => hostname || "–" },
@@ -92,18 +88,17 @@ const columns: Column<Worker>[] = [
     phone: 4,
     cell: ({ lastHeartbeat }) => <Age since={Date.parse(lastHeartbeat)} />,
   },
-  { title: "Uptime", number: true, low: true, cell: (worker) => <Uptime worker={worker} /> },
+  {
+    title: "Uptime",
+    number: true,
+    low: true,
+    cell: ({ offline, startedAt }) => <Age since={offline ? undefined : Date.parse(startedAt)} />,
+  },
   { title: "Actions", quiet: true, className: "row-more", cell: (worker) => <Actions worker={worker} /> },
 ];
 
-function Uptime({ worker }: { worker: Worker }) {
-  const now = useNow();
-  return <Age since={isSilent(worker, now) ? undefined : Date.parse(worker.startedAt)} />;
-}
-
 function Status({ worker }: { worker: Worker }) {
-  const now = useNow();
-  if (isSilent(worker, now)) return <StateMark state="dead" icon="offline" word="offline" />;
+  if (worker.offline) return <StateMark state="dead" icon="offline" word="offline" />;
   if (worker.order !== "")
     return <StateMark state="held" icon="pause" word={worker.order === "stop" ? "stopping" : "quiet"} />;
   return worker.active > 0n ? <StateMark state="active" word="has jobs" /> : <span className="faint">idle</span>;

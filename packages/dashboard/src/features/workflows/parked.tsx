@@ -41,9 +41,12 @@ export function Parked({ queue, parked }: { queue: string; parked: bigint }) {
   const [retried, setRetried] = useState<string>();
   const request = { filter: { queue, state: ["parked"] }, by: ["error_group"], limit: 100 };
   const counted = useLive(countJobs, parked > 0n && session.may(countJobs) ? request : skipToken);
-  const listed = useLive(listErrorGroups, parked > 0n && session.may(listErrorGroups) ? { limit: 1000 } : skipToken);
+  const counts = counted.data?.counts ?? [];
+  const ids = counts.map(({ value }) => value).sort();
+  const listed = useLive(listErrorGroups, ids.length > 0 && session.may(listErrorGroups) ? { ids } : skipToken);
+  const others = counts.reduce((left, { count: jobs }) => left - jobs, counted.data?.total ?? 0n);
   const all = `state:parked${queue && ` queue:${exactly(queue)}`}`;
-  const groups = (counted.data?.counts ?? []).map(({ value, count: jobs }) => ({
+  const groups = counts.map(({ value, count: jobs }) => ({
     jobs,
     query: `${all} error_group:${value}`,
     group: listed.data?.groups.find(({ id }) => id === value),
@@ -87,6 +90,15 @@ export function Parked({ queue, parked }: { queue: string; parked: bigint }) {
               rows={rows}
               idOf={({ query }) => query}
             />
+          )}
+          {(others > 0n || counted.data?.atLeast) && (
+            <p className="table-note">
+              {counted.data?.atLeast && `Only the first ${count(counted.data.total, "job")} were counted. `}
+              {others > 0n && `The list leaves out ${count(others, "job")} with other errors. `}
+              <Link className="link" to={jobsWhere(all)}>
+                View all parked jobs
+              </Link>
+            </p>
           )}
         </section>
       )}

@@ -23,6 +23,8 @@ import { Parked, useParkedCount } from "./parked.js";
 
 const { listWaitingSteps } = QueueService.method;
 const stepsShown = 200;
+/** The most that the server returns. */
+const stepsMax = 1000;
 const bulkActions: readonly BulkAction[] = ["retry", "hold", "move", "cancel", "delete"];
 
 /** For each kind of wait, its word in a search, its label and its icon. */
@@ -45,7 +47,8 @@ function queryOf({ queue, step, waitingFor }: WaitingStep): string {
 
 export default function WorkflowsPage() {
   const [queue, setQueue] = useQueryParameter("queue");
-  const found = useLive(listWaitingSteps, { queue, limit: stepsShown });
+  const [limit, setLimit] = useState(stepsShown);
+  const found = useLive(listWaitingSteps, { queue, limit });
   const parked = useParkedCount(queue);
   const [sorting, setSorting] = useState<Sorting>({ title: "Jobs", down: true });
   const [plan, setPlan] = useState<{ action: BulkAction; query: string }>();
@@ -108,6 +111,14 @@ export default function WorkflowsPage() {
               />
               <p className="table-note">
                 {omitted > 0 && <b>The list leaves out {count(omitted, "step")} with fewer jobs. </b>}
+                {omitted > 0 &&
+                  (limit < stepsMax ? (
+                    <>
+                      <Button onClick={() => setLimit(stepsMax)}>Show more</Button>{" "}
+                    </>
+                  ) : (
+                    queue === "" && "Choose a queue to see its steps. "
+                  ))}
                 In a step's name, * stands for a number or an ID. A job that is waiting at several steps counts in each
                 of their rows.
               </p>
