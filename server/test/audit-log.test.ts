@@ -95,7 +95,7 @@ describe("the audit log", () => {
     }
     expect(ofDefault.audit_logs[0]).toMatchObject({ principal: "colleague" });
     expect(ofDefault.total).toBe(ofDefault.audit_logs.length);
-    expect(ofUmbrella.audit_logs).toMatchObject([{ role: "admin", subject: "own" }]);
+    expect(ofUmbrella.audit_logs).toMatchObject([{ role: "admin", subject: "own" }, { subject_name: "neighbour" }]);
   });
 
   it("has the role with which a call was made, also if the call changes it", async () => {

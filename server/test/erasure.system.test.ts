@@ -202,6 +202,27 @@ test("what error groups have kept of deleted jobs before an upgrade is erased af
   expect(filesWith(server, "zqj has moved")).toEqual([]);
 });
 
+test("the names of approved steps that the audit log got before an upgrade are erased after it", async () => {
+  const old = await serve(smallFiles, undefined, { levels: { max: 1, neededBy: () => 1, waitMs: 0 } });
+  await old.rest.post("budgets", { scope: "queue", target: "mail", daily_usd: 5 });
+  const id = await old.rest.add("mail");
+  const start = [{ name: 'ask "zqj", $1)', kind: "run", reserve_usd: 6 }];
+  const { fence } = await old.rest.take("mail");
+  await old.rest.post("steps", { updates: [{ job_id: id, fence, start, suspend: {} }] });
+  const [hold] = (await old.rest.job(id)).holds;
+  await old.rest.post(`jobs/${id}/approve`, { hold_id: hold.id });
+  await old.rest.delete(`jobs/${id}`);
+  await pass(old, 12, 5 * minuteMs);
+  expect(filesWith(old, "zqj")).not.toEqual([]);
+  await old.stop();
+
+  const server = await serve(smallFiles, old.dir);
+  await pass(server, 5, 1000);
+  await pass(server, 12, 5 * minuteMs);
+  expect(filesWith(server, "zqj")).toEqual([]);
+  expect((await server.rest.get("audit-logs")).text).toContain(`approved ${hold.id} (kind reservation, $6)`);
+});
+
 test("the space of a drained backlog comes back within a minute, although a few old jobs stay", async () => {
   const server = await serve({ ...smallFiles, "read-view": "false", "retention-completed": "5s" });
   const { rest } = server;

@@ -51,7 +51,7 @@ it("answers no question and grants no reservation in bulk", async () => {
   const [{ id }] = (await rest.job(reservation)).holds;
   expect((await rest.post(`jobs/${reservation}/approve`, { hold_id: id })).json).toEqual({ status: "pending" });
   expect((await rest.get(`audit-logs?subject=${reservation}`)).json.audit_logs).toMatchObject([
-    { decision: `approved ${id} (kind reservation, step "draft", $6)` },
+    { decision: `approved ${id} (kind reservation, $6)` },
   ]);
 });
 

@@ -115,6 +115,8 @@ it("records the action, the filter and the number of jobs of a bulk action, but 
   const matching = 'matching {"queue":"bulky","tags":{"customer":"***"},"payload_contains":"***"}';
   expect(await decisionOf({ action: "cancel", job_ids: [id] })).toBe("cancel 1 job by ID: 1 changed");
   expect(await decisionOf({ action: "cancel", filter })).toBe(`cancel 2 jobs ${matching}: 1 changed`);
+  const ofCustomer = { group: "c42", sequence: "c42", limit_name: "api", limit_key: "c42", chain_id: "c42" };
+  expect(await decisionOf({ action: "cancel", filter: ofCustomer })).toMatch(/^cancel 0 jobs matching (?!.*c42)/);
   const { token } = (await rest.post("jobs/bulk/preview", { action: "delete", filter })).json;
   expect(await decisionOf({ action: "delete", token, async: true })).toContain(`delete 2 jobs ${matching}: task bulk_`);
 });

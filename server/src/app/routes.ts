@@ -59,6 +59,8 @@ import { stepService } from "../api/services/step.js";
 import { undeleteService } from "../api/services/undelete.js";
 import { webhookService } from "../api/services/webhook.js";
 import { workerMethods } from "../api/services/worker.js";
+import { settingChanges } from "../api/settings/interceptor.js";
+import { settingVersions } from "../api/settings/versions.js";
 import { operationService } from "../codeq/operations.js";
 import { shortFields } from "../codeq/short-fields.js";
 import { producerStream } from "../codeq/streams/producer.js";
@@ -125,7 +127,9 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
     readTurns(rpc),
     unknownQueues(rpc),
   ];
-  const ofAccess = [...interceptors, oneChange(rpc)];
+  const settings = [settingChanges(services, ofServer.rpc), settingVersions];
+  const ofAccess = [...interceptors, oneChange(rpc), ...settings];
+  const ofOthers = [...interceptors, ...settings];
   const ofCodeq = [shortFields, ...interceptors];
   const traced = (routes: Route[]): Route[] => traces?.wrap(routes) ?? routes;
   const ownRoutes = [
@@ -165,7 +169,7 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
       handWritten.get(method.parent)?.[method.localName] ??
       deriveMethod(belongsToServer(method) ? ofServer.rpc : rpc, method);
     const changesAccess = method.parent === AuthService || method.parent === NamespaceService;
-    return methodRoute(clock, method, implementation, changesAccess ? ofAccess : interceptors);
+    return methodRoute(clock, method, implementation, changesAccess ? ofAccess : ofOthers);
   };
   return [
     ...corvoServices.flatMap((service) => service.methods).map(route),

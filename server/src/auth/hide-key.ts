@@ -4,11 +4,3 @@
 export function withoutKey(path: string): string {
   return path.replace(/\/auth\/keys\/.+?(\/roles(?:\/[^/]*)?)?$/s, "/auth/keys/{key_hash}$1");
 }
-
-/**
- * Removes API keys and tokens from a query string. This also covers a job token that was sent by mistake to a route
- * that does not accept tokens.
- */
-export function withoutKeyIn(query: string): string {
-  return query.replace(/(^|&)((?:api_?)?key|token)=[^&]*/gi, "$1$2=");
-}

@@ -5,6 +5,7 @@ import { create, type DescMessage, type MessageInitShape, toBinary } from "@bufb
 import { type Refusal, requestHash, type Verb } from "@corvo/protocol";
 import type { Command, Reply } from "@corvo/replica";
 import type { Call } from "@corvo/transport";
+import type { ChangedJobs, ChangedSetting } from "../auth/audit-log.js";
 import { principalOf } from "../auth/principal.js";
 import { toRpcError } from "../util/messages.js";
 import { callerOf } from "./context.js";
@@ -22,6 +23,12 @@ const counts = new WeakMap<Call, { commands: number }>();
  * their response message has no `decision` field to carry the description.
  */
 export const decisions = new WeakMap<Call, string>();
+
+/** The old and new values of the settings that a call has changed, for its audit record. */
+export const changedSettings = new WeakMap<Call, readonly ChangedSetting[]>();
+
+/** The jobs that a call's bulk action has changed or selected, for its audit record. */
+export const changedJobs = new WeakMap<Call, ChangedJobs>();
 
 /**
  * Starts counting the Raft commands that a call submits. Returns a function that reports whether the call may have

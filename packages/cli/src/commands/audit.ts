@@ -11,12 +11,26 @@ const filters = new RequestFlags(methods.listAuditLogs.fields, {
   overrides: { path_prefix: "path", namespace: "of-namespace <name>", since: "since <time>", until: "until <time>" },
 });
 
+/** Two keys can have the same name, so a key is shown with the start of its hash. */
+function subjectOf({ subject = "", subject_name: name }: AuditLog): string {
+  if (name === undefined) return subject;
+  return /^[0-9a-f]{64}$/.test(subject) ? `${name} (${subject.slice(0, 8)})` : name;
+}
+
+function changeOf({ decision, changes = [], omitted_changes: omitted }: AuditLog): string {
+  const values = changes.map(
+    ({ part, field, before, after }) => `${part ? `${part} ` : ""}${field}: ${before || "none"} -> ${after || "none"}`,
+  );
+  return [decision, ...values, omitted && `and ${omitted} more`].filter(Boolean).join("; ");
+}
+
 export const auditLog: CommandSpec = {
   name: "audit",
   summary: "show the audit log of changes, newest first",
   watch: true,
   list: true,
   examples: ["corvo audit", "corvo audit --principal ada --limit 20", "corvo audit --path /api/v1/queues -o json"],
+  notes: ["To see which jobs a bulk action changed, find its entry with -o wide, and run corvo audit --id ID -o json."],
   flags: [
     ...filters.specs,
     limitFlag(100),
@@ -36,14 +50,17 @@ export const auditLog: CommandSpec = {
       name: (row) => String(row.id),
       empty: "No changes",
       columns: [
+        { title: "ID", value: (row) => row.id, wide: true },
         { title: "TIME", value: (row) => session.time(row.created_at) },
         { title: "PRINCIPAL", value: (row) => row.principal },
+        { title: "KEY", value: (row) => row.key_hash_prefix, wide: true },
         { title: "ROLE", value: (row) => row.role, wide: true },
         { title: "NAMESPACE", value: (row) => row.namespace },
         { title: "STATUS", value: (row) => row.status_code },
         { title: "CALL", value: (row) => `${row.method} ${row.path}`, cut: true },
+        { title: "SUBJECT", value: subjectOf, cut: true },
+        { title: "CHANGE", value: changeOf, cut: true },
         { title: "NOTE", value: (row) => row.note ?? "", spare: true },
-        { title: "DECISION", value: (row) => row.decision ?? "", spare: true },
       ],
     });
   },

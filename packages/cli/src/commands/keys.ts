@@ -9,6 +9,8 @@ import { type Invocation, rpcCommand } from "./rpc-command.js";
 
 const builtInRoles = ["readonly", "worker", "app", "operator", "admin"];
 
+const rolesOf = ({ role, roles = [] }: ApiKey): string => [role, ...roles].join(", ");
+
 const listKeys = rpcCommand("listApiKeys", {
   command: "list",
   summary: "list API keys, without their secrets",
@@ -18,7 +20,7 @@ const listKeys = rpcCommand("listApiKeys", {
     empty: "No keys. Create the first: corvo key create admin --role admin",
     columns: [
       { title: "NAME", value: (key) => key.name },
-      { title: "ROLE", value: (key) => key.role },
+      { title: "ROLE", value: rolesOf },
       { title: "NAMESPACE", value: (key) => key.namespace },
       { title: "QUEUES", value: (key) => key.queue_scope || "*" },
       {
@@ -108,7 +110,7 @@ async function resolveKey(
   const named = generatedKey.test(given) ? [] : keys.filter((key) => key.name === given);
   if (named.length > 1)
     throw new Failure(exitCodes.notFound, `${named.length} keys have the name "${given}"`, {
-      detail: named.map((key) => `  ${key.key_hash}  ${key.role}  ${key.created_at}`),
+      detail: named.map((key) => `  ${key.key_hash}  ${rolesOf(key)}  ${key.created_at}`),
       hint: "use the hash instead",
     });
   return { hash: named[0]?.key_hash ?? given, known: named.length === 1, keys };

@@ -168,7 +168,15 @@ async function setLimit(session: Session, name: string, changes: Capacity, flags
     period_ms: rate ? period_ms : undefined,
     burst: burst_is_set ? burst : undefined,
   };
-  const request = { name, queues, patterns, ...withChanges(current, changes), request_id: flags.requestId };
+  const capacity = withChanges(current, changes);
+  const request = {
+    name,
+    queues,
+    patterns,
+    ...capacity,
+    expected_version: before?.version,
+    request_id: flags.requestId,
+  };
   const response = await session.client.call("putLimit", request);
   const done = `Limit ${name} ${before ? "updated" : "created"}`;
   session.printChange(
@@ -195,7 +203,8 @@ async function findLimit(session: Session, name: string): Promise<Limit | undefi
 
 async function setKey(session: Session, name: string, key: string, changes: Capacity, flags: Flags): Promise<void> {
   const before = flags.reset ? undefined : (await session.client.call("listLimitKeys", { name, key })).body.keys[0];
-  const request = { name, key, ...withChanges(before?.own ?? {}, changes), request_id: flags.requestId };
+  const capacity = withChanges(before?.own ?? {}, changes);
+  const request = { name, key, ...capacity, expected_version: before?.version, request_id: flags.requestId };
   const response = await session.client.call("setLimitKey", request);
   const origin = response.body.overridden ? "" : ", like the limit's other keys";
   session.printChange(response, name, `${keyText(name, key)}: ${capacityText(response.body)}${origin}`);

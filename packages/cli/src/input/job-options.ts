@@ -200,8 +200,9 @@ export const scheduleFlags = new RequestFlags(methods.putSchedule.fields, {
 async function currentSettings(session: Session, name: string): Promise<Record<string, RawJson>> {
   try {
     const { text } = await session.client.call("getSchedule", { name });
-    const { timezone, overlap, catch_up, jitter, description, job } = rawFields(text);
-    return { timezone, overlap, catch_up, jitter, description, job };
+    const { timezone, overlap, catch_up, jitter, description, job, version } = rawFields(text);
+    // With the version, the kept settings cannot overwrite a change that someone makes in between.
+    return { timezone, overlap, catch_up, jitter, description, job, expected_version: version };
   } catch (error) {
     if (error instanceof ServerError && error.exitCode === exitCodes.notFound) return {};
     throw error;

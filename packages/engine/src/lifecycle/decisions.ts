@@ -74,7 +74,7 @@ function decide(s: State, c: Command, r: DecisionRequest, decision: Decision): R
   if (refusal !== undefined || !s.needsResponse) return refusal;
   respond(s, decision === "approved" ? ApproveJobResponseSchema : RejectJobResponseSchema, {
     status: settledState(s, row, JobState.dead),
-    decision: describeDecision(decision, hold),
+    decision: describeDecision(s, decision, hold),
   });
   return undefined;
 }
@@ -114,11 +114,11 @@ function notHeld(job: TargetJob): Refusal {
 }
 
 /** The audit log outlives the job, so this leaves out the texts that may contain a customer's data. */
-function describeDecision(decision: Decision, hold: Hold): string {
+function describeDecision(s: State, decision: Decision, hold: Hold): string {
   const { id, step, policy, amountUsd } = hold;
   const details = [
     `kind ${eventDataOf(hold).kind}`,
-    step && `step ${quoted(step)}`,
+    s.level < 2 && step && `step ${quoted(step)}`, // A step's name can contain such data too.
     policy && `policy ${quoted(policy)}`,
   ];
   return `${decision} ${id} (${[...details, amountUsd && `$${amountUsd}`].filter(Boolean).join(", ")})`;

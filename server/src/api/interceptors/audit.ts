@@ -1,14 +1,14 @@
 // The interceptor that adds an audit record for each change that an administrator makes.
 
 import { type DescMethod, isMessage } from "@bufbuild/protobuf";
-import type { Interceptor } from "@connectrpc/connect";
+import type { Interceptor, StreamResponse, UnaryResponse } from "@connectrpc/connect";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { DeclareSchedulesResponseSchema } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { accessOf, type Call, methodPath, restBindings, restExtensions, Scope } from "@corvo/transport";
 import type { Guard } from "../../auth/guard.js";
 import { defaultNamespace, frozen, Principal, principalOf, sees } from "../../auth/principal.js";
 import { restStatusOf } from "../../auth/refusals.js";
-import { decisions, watchChanges } from "../../rpc/changes.js";
+import { changedJobs, changedSettings, decisions, watchChanges } from "../../rpc/changes.js";
 import { callIn } from "../../util/call-context.js";
 
 /**
@@ -43,7 +43,7 @@ export const audit =
     try {
       const response = await next(request);
       isRoutine = !response.stream && repeatsDeclaration(response.message);
-      decision = (response.message as { decision?: string }).decision;
+      decision = (response.message as { decision?: string }).decision ?? decisions.get(call) ?? countsIn(response);
       return response;
     } catch (thrown) {
       status = restStatusOf(thrown);
@@ -63,8 +63,12 @@ export const audit =
         (status < 400 || status >= 500 || hasChanged()) &&
         validateOnly !== true &&
         !isRoutine
-      )
-        await guard.audit.add(principal, place, status, startedMs, { subject, note, decision });
+      ) {
+        const details = { subject, note, decision, jobs: changedJobs.get(call) };
+        const settings = changedSettings.get(call)?.filter(({ changes }) => changes.length > 0) ?? [];
+        const records = settings.length === 0 ? [details] : settings.map((one) => ({ ...details, ...one }));
+        await Promise.all(records.map((record) => guard.audit.add(principal, place, status, startedMs, record)));
+      }
     }
   };
 
@@ -76,6 +80,19 @@ function repeatsDeclaration(response: unknown): boolean {
   return (
     isMessage(response, DeclareSchedulesResponseSchema) && response.created + response.updated + response.deleted === 0
   );
+}
+
+/** The fields in which responses say how many jobs, queues or events a request has affected. */
+const countFields = ["matched", "deleted", "kept", "completed", "dead", "cancelled", "redelivered", "restored_jobs"];
+
+/** Returns a text such as `3 matched, 259 deleted`. */
+function countsIn({ method, message }: UnaryResponse | StreamResponse): string {
+  return method.output.fields
+    .filter(({ name }) => countFields.includes(name))
+    .map(({ name, localName }) => [message[localName as keyof typeof message] as unknown, name.replace("_", " ")])
+    .filter(([count]) => (typeof count === "number" || typeof count === "bigint") && count > 0)
+    .map((words) => words.join(" "))
+    .join(", ");
 }
 
 const withoutUrl = ({ method, rest }: Call): Pick<Call, "method" | "rest"> => ({

@@ -8,6 +8,7 @@ import { limits, nodeRequestIdPrefix, queueScopeFault, Verb } from "@corvo/proto
 import { type Call, rejected } from "@corvo/transport";
 import type { Guard } from "../../auth/guard.js";
 import { generatedKeyPattern, keyHashPattern } from "../../auth/key-directory.js";
+import { assertKeyLeavesAdmin } from "../../auth/last-admin.js";
 import { defaultNamespace, frozen, type Principal, sees } from "../../auth/principal.js";
 import type { KeyRecord } from "../../auth/records.js";
 import { forbidden, mustExistHeader, noNamespace } from "../../auth/refusals.js";
@@ -32,6 +33,8 @@ export const apiKeyMethods = (deps: RpcDeps): Handlers<typeof AuthService> => ({
         name: command.name,
         namespace: command.namespace,
         role: command.role,
+        roles: [...(deps.guard.directory.identityOf(command.keyHash)?.roles ?? [])],
+        callerId: deps.guard.directory.identityOf(command.keyHash)?.callerId,
         queueScope: command.queueScope,
         enabled: !command.disabled,
         createdAt: timestamp(createdMs),
@@ -72,10 +75,12 @@ export const apiKeyMethods = (deps: RpcDeps): Handlers<typeof AuthService> => ({
     const enabled = request.enabled ?? !before?.disabled;
     guard.granting.assertMayGrantRoles(who, [role]);
     guard.granting.assertMayGrantReach(who, { namespace, queueScope, expiresAtMs });
-    if (guard.directory.open && enabled) checkFirstKey({ role, namespace, queueScope, expiresAtMs }, deps.nowMs());
+    if (guard.directory.open && enabled) checkFirstKey({ role, namespace, queueScope, expiresAtMs });
     if (hash !== undefined) {
       checkChosenKey(guard, who, given, hash);
       if (request.namespace === "") checkNamespaceIsKept(guard, hash, namespace);
+      const after = enabled ? { role, namespace, queueScope, expiresAtMs } : undefined;
+      assertKeyLeavesAdmin(guard.directory, who, hash, after, deps.nowMs());
     }
     if (before?.namespace !== namespace && guard.directory.wasDeleted(namespace))
       throw invalid(
@@ -121,6 +126,8 @@ export const apiKeyMethods = (deps: RpcDeps): Handlers<typeof AuthService> => ({
     const hash = byName === "" ? resolveKeyHash(guard, who, request.keyHash) : request.keyHash;
     if (byName !== "" && guard.directory.hasSecret) checkName(guard, who, request.keyHash, byName);
     if (hash !== undefined) assertMayRevoke(guard, who, hash);
+    if (hash !== undefined && reachable(guard, who, hash))
+      assertKeyLeavesAdmin(guard.directory, who, hash, undefined, deps.nowMs());
     const revoke = command(deps, AuthService.method.deleteApiKey);
     if (request.validateOnly) return revoke(request, context);
     if (hash !== undefined && hash !== request.keyHash && isAdmin(who)) limitGuesses(guard, who, hash);
@@ -214,10 +221,7 @@ function checkScopes({ directory }: Guard, namespace: string, keyHash: string, s
  * The first enabled key turns on authentication permanently, so it must be an unrestricted admin key. Otherwise nobody
  * could create further keys.
  */
-function checkFirstKey(
-  key: { role: string; namespace: string; queueScope: string; expiresAtMs: number },
-  nowMs: number,
-): void {
+function checkFirstKey(key: { role: string; namespace: string; queueScope: string; expiresAtMs: number }): void {
   const refuse = (field: string, wanted: string): never => {
     throw invalid(
       field,
@@ -227,7 +231,7 @@ function checkFirstKey(
   if (key.role !== "admin") refuse("role", '"admin"');
   if (key.namespace !== defaultNamespace) refuse("namespace", `"${defaultNamespace}"`);
   if (key.queueScope !== "") refuse("queue_scope", "empty");
-  if (key.expiresAtMs !== 0 && key.expiresAtMs <= nowMs) refuse("expires_at", "in the future, or empty");
+  if (key.expiresAtMs !== 0) refuse("expires_at", "empty");
 }
 
 /** Parses an RFC 3339 time to Unix milliseconds. Returns undefined if the text is invalid. */

@@ -2,12 +2,19 @@
 
 import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import { AuditEntrySchema } from "@corvo/gen/corvo/internal/v1/auth_pb.js";
-import type { ListAuditLogsRequest, ListAuditLogsResponseSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
-import { pageSize, quoted } from "@corvo/protocol";
+import {
+  AuditChangeSchema,
+  type ListAuditLogsRequest,
+  type ListAuditLogsResponseSchema,
+} from "@corvo/gen/corvo/v1/auth_pb.js";
+import { formatJobId, pageSize, quoted, readBulkBlock } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { defaultNamespace } from "../../auth/principal.js";
 import type { RpcDeps } from "../../rpc/deps.js";
 import { invalid, principal } from "./auth-checks.js";
+
+/** A list has this many job IDs for each entry, so that its size stays small. */
+const listedJobsMax = 10;
 
 export function listAuditLogs(
   { replica }: RpcDeps,
@@ -27,6 +34,8 @@ export function listAuditLogs(
     method: method.toUpperCase(),
     pathPrefix,
     subject,
+    fullSubject: subject && `${namespace}::${subject}`,
+    serial: request.id === 0n ? undefined : Number(request.id),
     // Hide admins' records from callers who may see only the `default` namespace. Server-wide admins belong to that
     // namespace, so its audit log can reveal what they did in other namespaces.
     exceptRole: namespace === defaultNamespace && !who.seesAll ? "admin" : "",
@@ -36,6 +45,8 @@ export function listAuditLogs(
   const { total, rows } = own ? replica.engine.auditRecords({ ...query, offset, limit }) : { total: 0, rows: [] };
   const auditLogs = rows.map(({ serial, createdMs, entry }) => {
     const row = fromBinary(AuditEntrySchema, entry);
+    const { seqs, times } = readBulkBlock(row.jobs);
+    const listed = request.id === 0n ? seqs.slice(0, listedJobsMax) : seqs;
     return {
       id: BigInt(serial),
       namespace: row.namespace,
@@ -49,6 +60,12 @@ export function listAuditLogs(
       subject: row.subject,
       note: row.note,
       decision: row.decision,
+      changes: row.changes.map((bytes) => fromBinary(AuditChangeSchema, bytes)),
+      omittedChanges: row.omittedChanges,
+      subjectName: row.subjectName,
+      keyHashPrefix: row.keyHashPrefix,
+      jobIds: listed.map((seq, i) => formatJobId(times[i], seq)),
+      jobCount: BigInt(row.jobCount),
     };
   });
   return { auditLogs, total: BigInt(total), limit, offset };

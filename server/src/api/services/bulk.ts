@@ -49,7 +49,7 @@ import { type Action, countDryRun, eligibility } from "../../features/bulk/dry-r
 import { Previews, previewMs } from "../../features/bulk/previews.js";
 import { progressOf, taskMessage } from "../../features/bulk/progress.js";
 import { frequentErrorMessages } from "../../features/error-groups/messages.js";
-import { decisions, submitChecked } from "../../rpc/changes.js";
+import { changedJobs, decisions, submitChecked } from "../../rpc/changes.js";
 import { commands } from "../../rpc/commands.js";
 import { type Caller, callerOf, clientOfCall, principalName, readsOf } from "../../rpc/context.js";
 import { warnOfDamage } from "../../rpc/find-job.js";
@@ -155,6 +155,7 @@ async function bulk(deps: BulkContext, call: Call, request: pb.BulkRequest): Pro
   const started = await (isTask ? startTask : rememberSelection)(deps, call, request, chosen);
   if (started.immediate !== undefined) return runRemembered(deps, call, request, started);
   decisions.set(call, `${decisions.get(call)}: task ${started.id}`);
+  changedJobs.set(call, chosen);
   // The background task contains only jobs that exist, so unknown job IDs are reported in this response instead.
   const skipped: Record<string, bigint> = chosen.unknown > 0 ? { not_found: BigInt(chosen.unknown) } : {};
   return { ...queued(call, started, chosen.seqs.length), skipped, damagedJobIds: chosen.damagedJobIds };
@@ -248,6 +249,8 @@ async function runBlocks(
   const counts = new Map<number, number>();
   const count = (outcome: number, by = 1): void => void counts.set(outcome, (counts.get(outcome) ?? 0) + by);
   const log = { engine: deps.replica.engine, call: (command: Command) => submitChecked(deps, call, command) };
+  const changed = { seqs: [] as number[], times: [] as number[] };
+  changedJobs.set(call, changed);
   if (chosen.unknown > 0) count(Outcome.notFound, chosen.unknown);
   for (let from = 0; from < chosen.seqs.length; from += bulkBlockJobs) {
     const places = Array.from({ length: Math.min(bulkBlockJobs, chosen.seqs.length - from) }, (_, i) => from + i);
@@ -264,7 +267,12 @@ async function runBlocks(
       request: once && { ...once, id: `${once.id}/${from}` },
       caller: { ...callerOf(call), client: clientOfCall(call) },
     };
-    for (const outcome of (await runChunk(log, deps.replica.archive, work)).values()) count(outcome);
+    const outcomes = await runChunk(log, deps.replica.archive, work);
+    for (const outcome of outcomes.values()) count(outcome);
+    for (const place of places.filter((one) => outcomes.get(one) === Outcome.done)) {
+      changed.seqs.push(chosen.seqs[place]);
+      changed.times.push(chosen.times[place]);
+    }
   }
   const affected = counts.get(Outcome.done) ?? 0;
   counts.delete(Outcome.done);

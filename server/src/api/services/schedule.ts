@@ -55,6 +55,11 @@ export const scheduleService = (deps: RpcDeps): Handlers<typeof pb.ScheduleServi
     },
     async declareSchedules(request, context) {
       const call = callOf(context);
+      const versioned = request.schedules.findIndex(({ expectedVersion }) => expectedVersion !== "");
+      if (versioned !== -1)
+        throw rejected("INVALID_VALUE", 'A set replaces its schedules as a whole. Remove "expected_version".', {
+          field: `schedules[${versioned}].expected_version`,
+        });
       const version = versionOf(request.schedules);
       const repeatAfterMs = limits.scheduleSetRepeatMs;
       // Every worker declares its schedules again at regular intervals. If the schedules are unchanged, we respond

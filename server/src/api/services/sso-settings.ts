@@ -5,6 +5,7 @@ import { create, fromBinary } from "@bufbuild/protobuf";
 import * as pb from "@corvo/gen/corvo/v1/auth_pb.js";
 import { toMessage } from "@corvo/protocol";
 import { rejected } from "@corvo/transport";
+import { assertSsoLeavesAdmin } from "../../auth/last-admin.js";
 import type { Principal } from "../../auth/principal.js";
 import { forbidden } from "../../auth/refusals.js";
 import { issuerFault, readGrant, readGroupRolesJson, type SsoSettings, withStored } from "../../config/sso-settings.js";
@@ -49,6 +50,8 @@ export const ssoMethods = (deps: RpcDeps): Handlers<typeof pb.AuthService> => ({
     const record = deps.replica.engine.ssoSettings();
     const before = record === undefined ? create(pb.SetSsoSettingsRequestSchema) : stored(record.bytes);
     assertMayChange(deps, who, before, request);
+    const { directory, sso } = deps.guard;
+    assertSsoLeavesAdmin(directory, sso.settings, withStored(deps.options.sso, request), deps.nowMs());
     const store = command(deps, pb.AuthService.method.setSsoSettings);
     if (request.validateOnly) return store(request, context);
     // Skip the write if nothing has changed, because saving the settings signs out all users of single sign-on.

@@ -13,6 +13,10 @@ const maskedFields = [
   "uniqueKey",
   "idempotencyKey",
   "waitingStep",
+  "group",
+  "sequence",
+  "limitKey",
+  "chainId",
 ] as const;
 
 /**

@@ -2,7 +2,7 @@
 // most. Roles come before principals, because a caller that may create keys has any number of names.
 
 import { AuditEntryReader } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
-import { Verb } from "@corvo/protocol";
+import { formatJobId, parseJobId, readBulkBlock, Verb } from "@corvo/protocol";
 import { defineFeature, perEngine, rawCommand } from "../../core/feature.js";
 import type { State } from "../../core/state.js";
 import { defineTable } from "../../core/table.js";
@@ -17,7 +17,11 @@ export interface AuditQuery {
   principal: string;
   method: string;
   pathPrefix: string;
+  /** A job's ID also matches the bulk actions that list the job. */
   subject: string;
+  /** The same subject with its namespace in front, as the server's admins write it. */
+  fullSubject?: string;
+  serial?: number;
   /** Entries of callers with this role are left out. */
   exceptRole: string;
   /** The time range in Unix milliseconds, including both ends. */
@@ -84,22 +88,35 @@ function dropOne(s: State, isCandidate: (namespace: number) => boolean): void {
  * because there can be 20,000.
  */
 function auditRecords(s: State, _tenant: Tenant, query: AuditQuery): { total: number; rows: AuditRecord[] } {
-  const [namespace, principal, method, path, subject, exceptRole] = [
+  const [namespace, principal, method, path, subject, exceptRole, fullSubject] = [
     ...[query.namespace, query.principal, query.method, query.pathPrefix, query.subject, query.exceptRole],
+    query.fullSubject ?? query.subject,
   ].map((text) => encodeUtf8(text));
   const is = (wanted: Uint8Array, start: number, end: number): boolean =>
     wanted.length === 0 || sameBytes(reader.buf, start, end, wanted, 0, wanted.length);
+  const job = parseJobId(query.subject);
+  const listsJob = ({ buf, jobsStart, jobsEnd }: AuditEntryReader): boolean => {
+    if (job === undefined || jobsEnd === jobsStart) return false;
+    const { seqs, times } = readBulkBlock(buf.subarray(jobsStart, jobsEnd));
+    return times.some((ms, i) => ms === job.createdMs && formatJobId(ms, seqs[i]) === query.subject);
+  };
+  const hasSubject = (r: AuditEntryReader): boolean =>
+    is(subject, r.subjectStart, r.subjectEnd) ||
+    is(fullSubject, r.subjectStart, r.subjectEnd) ||
+    is(subject, r.subjectNameStart, r.subjectNameEnd) ||
+    listsJob(r);
   const rows: AuditRecord[] = [];
   let total = 0;
   for (const row of auditTable.newestFirst(s)) {
     const { createdMs } = row;
     if (createdMs < query.fromMs || createdMs > query.toMs) continue;
+    if (query.serial !== undefined && row.serial !== query.serial) continue;
     const r = row.read(reader);
     if (
       !is(namespace, r.namespaceStart, r.namespaceEnd) ||
       !is(principal, r.principalStart, r.principalEnd) ||
       !is(method, r.methodStart, r.methodEnd) ||
-      !is(subject, r.subjectStart, r.subjectEnd)
+      !hasSubject(r)
     )
       continue;
     if (!is(path, r.pathStart, Math.min(r.pathEnd, r.pathStart + path.length))) continue;

@@ -139,6 +139,13 @@ export const budgets = defineFeature({
         .map((budget) => readBudget(s, tenant, budget, Math.max(nowMs, s.logTimeMs)))
         .sort((a, b) => (order(a) < order(b) ? -1 : 1));
     },
+    /** Returns which budget a request means, with that budget if it exists. */
+    requestedBudget(s, tenant, request: SetBudgetRequest | DeleteBudgetRequest, nowMs: number) {
+      const key = requestedBudget(s, request);
+      if (isRefusal(key)) return undefined;
+      const budget = findBudget(s, key);
+      return { key, budget: budget && readBudget(s, tenant, budget, Math.max(nowMs, s.logTimeMs)) };
+    },
     /**
      * Counts the tenant's jobs among `rows` holds, starting at the hold with this serial or at 0. `next` is 0 at the end.
      * Returns undefined if that hold no longer exists.

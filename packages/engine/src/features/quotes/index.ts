@@ -35,6 +35,8 @@ export const quotes = defineFeature({
         const row = auditTable.bySerial(s, Number(serial));
         if (row === undefined) continue;
         row.bytes = replaceField(row.bytes, AuditEntryTag.note, "");
+        const decision = decisionWithoutStep(s, row.read(auditReader));
+        if (decision !== undefined) row.bytes = replaceField(row.bytes, AuditEntryTag.decision, decision);
         // The job may be from another shard, whose erasure is due now. This makes it due here too.
         s.archive.deletedSinceMs = 1;
       }
@@ -43,19 +45,37 @@ export const quotes = defineFeature({
   queries: {
     /** Returns the creation time of each job that an event or a delivery quotes, by the job's sequence number. */
     quotedJobs: (s) => new Map(Array.from(allQuotes(s), ({ seq, createdMs }) => [seq, createdMs])),
-    /** Returns the audit records that have a note about one job. */
+    /** Returns the audit records that have a note about one job, or the name of its step. */
     auditedJobNotes(s) {
       const found = [];
       for (const row of auditTable.rows(s)) {
         const r = row.read(auditReader);
-        const jobId = r.noteEnd > r.noteStart ? textOf(r.buf, r.subjectStart, r.subjectEnd) : "";
+        const isQuoting = r.noteEnd > r.noteStart || decisionWithoutStep(s, r) !== undefined;
+        const jobId = isQuoting ? textOf(r.buf, r.subjectStart, r.subjectEnd) : "";
         if (parseJobId(jobId)) found.push({ serial: row.serial, namespace: s.namespaceNames[row.namespace], jobId });
       }
       return found;
     },
   },
   properties: { deletions: (s): number => s.archive.deletions },
+  hooks: {
+    /** Makes an erasure due, because the jobs whose steps the audit log has named may be gone already. */
+    levelReached(s) {
+      const namesStep = auditTable.rows(s).some((row) => decisionWithoutStep(s, row.read(auditReader)) !== undefined);
+      if (namesStep) s.archive.deletedSinceMs = 1;
+    },
+  },
 });
+
+/**
+ * At engine level 1, a decision named its step: `approved hold_1 (kind reservation, step "draft", $6)`. Returns such a
+ * text without the step, and undefined for any other.
+ */
+function decisionWithoutStep(s: State, r: AuditEntryReader): string | undefined {
+  const text = s.level >= 2 ? textOf(r.buf, r.decisionStart, r.decisionEnd) : "";
+  const parts = /^(\w+ \S+ \(kind \w+), step .*?((?:, \$[\d.e+-]+)?\))$/s.exec(text);
+  return parts === null ? undefined : parts[1] + parts[2];
+}
 
 /** The data of these events comes from the handler, or names one of its steps or signals. */
 const quotingTypes = ["progress", "signalled", "held", "approved", "rejected", "revised", "completed"] as const;

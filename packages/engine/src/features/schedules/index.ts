@@ -33,7 +33,7 @@ import {
   scheduleTable,
   startTiming,
 } from "./schedule.js";
-import { declareSchedules, deleteScheduleSet, isScheduleSetAt, setTable } from "./sets.js";
+import { declareSchedules, deleteScheduleSet, isScheduleSetAt, schedulesOfSet, setTable } from "./sets.js";
 
 const { method } = ScheduleService;
 const addedBySchedule = jobFlag(9);
@@ -133,6 +133,7 @@ export const schedules = defineFeature({
     },
     schedules: listSchedules,
     isScheduleSetAt,
+    schedulesOfSet,
     /** Returns the schedules that need slots from the leader, the longest waiting first, except the serials in `without`. */
     schedulesAwaitingSlots(s, _tenant, max: number, without: ReadonlySet<number>): ScheduleAwaitingSlots[] {
       const found: ScheduleAwaitingSlots[] = [];

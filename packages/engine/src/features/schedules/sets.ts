@@ -16,7 +16,7 @@ import { addNamed, canAccessRow, findNamed, nameRefusal, qualifierEnd } from "..
 import type { State } from "../../core/state.js";
 import { type AnyRow, defineTable } from "../../core/table.js";
 import { encode, encodeUtf8, textOf } from "../../core/tables/bytes.js";
-import type { Tenant } from "../../core/tenant.js";
+import { type Tenant, writtenNameFor } from "../../core/tenant.js";
 import { addSchedule, removeSchedule, replaceSchedule, scheduleQuotaRefusal, scheduleToReplace } from "./put.js";
 import { parseContent, type ScheduleRow, scheduleTable } from "./schedule.js";
 
@@ -171,6 +171,12 @@ export function isScheduleSetAt(s: State, tenant: Tenant, name: string, version:
   if (set === undefined || setScopeRefusal(s, set, tenant) !== undefined) return false;
   const { current, rollback } = readSet(set);
   return current === version && rollback === undefined;
+}
+
+/** Returns the names of a set's schedules, as the tenant writes them. */
+export function schedulesOfSet(s: State, tenant: Tenant, name: string): string[] {
+  const set = findNamed(s, setTable, name, tenant);
+  return set === undefined ? [] : readSet(set).names.map((key) => writtenNameFor(s, tenant, set.namespace, key));
 }
 
 /** A key with a queue scope must not replace or delete schedules that it cannot access one by one. */

@@ -1,0 +1,128 @@
+// The interceptor for methods that change settings. The leader runs the changes of one setting one at a time, and
+// reads the setting before and after each. So it can reject a change that is based on an outdated version, and tell the
+// audit log the old and new values. The engine takes no part in this.
+
+import { type DescMethod, type Message, toBinary } from "@bufbuild/protobuf";
+import type { Interceptor, UnaryRequest } from "@connectrpc/connect";
+import { findVerb, quoted } from "@corvo/protocol";
+import { type Call, rejected } from "@corvo/transport";
+import type { ChangedSetting } from "../../auth/audit-log.js";
+import { frozen, principalOf } from "../../auth/principal.js";
+import { changedSettings, checkAccessUnchanged } from "../../rpc/changes.js";
+import { callerOf, readsOf } from "../../rpc/context.js";
+import type { RpcDeps } from "../../rpc/deps.js";
+import { belongsToServer } from "../../shards/methods.js";
+import { callIn } from "../../util/call-context.js";
+import type { ServiceDeps } from "../services/deps.js";
+import { assertNamesNoPattern } from "./queue-names.js";
+import { type Reader, type Setting, targets } from "./targets.js";
+import { actualText, shownText, type Values, valuesOf, versionOf } from "./values.js";
+
+/** The `expected_version` of a setting that must not exist yet. */
+const noVersion = "none";
+
+export function settingChanges(deps: ServiceDeps, ofServer: RpcDeps): Interceptor {
+  /** For each setting that is being changed, a promise that resolves when its last waiting change has ended. */
+  const lastChanges = new Map<string, Promise<void>>();
+
+  async function inTurn<T>(key: string, change: () => Promise<T>): Promise<T> {
+    const earlier = lastChanges.get(key);
+    const { promise, resolve } = Promise.withResolvers<void>();
+    lastChanges.set(key, promise);
+    try {
+      if (earlier !== undefined) await earlier;
+      return await change();
+    } finally {
+      if (lastChanges.get(key) === promise) lastChanges.delete(key);
+      resolve();
+    }
+  }
+
+  return (next) => (request) => {
+    const read = targets.get(request.method);
+    if (read === undefined || request.stream) return next(request);
+    const call = callIn(request.contextValues);
+    const who = principalOf(call);
+    if (who === undefined) return next(request);
+    const reader: Reader = { deps, ofServer, call, who: frozen(who), reads: readsOf(deps, call) };
+    // The engine never gets the version, so this also works while older nodes are still in the cluster.
+    const expected = takeExpectedVersion(request);
+
+    const change = async () => {
+      checkAccessUnchanged(deps, call);
+      const owner = belongsToServer(request.method) ? ofServer : deps;
+      if (isRetry(owner, call, request.method, request.message)) return next(request);
+      assertNamesNoPattern(reader.reads, request.method, request.message);
+      const before = read(reader, request.message) ?? [];
+      if (expected !== "") assertVersion(before[0], expected);
+      const response = await next(request);
+      // The change can have given the caller's namespace its number, so the engine is asked for the tenant again.
+      const after = read({ ...reader, reads: readsOf(deps, call) }, request.message, response.message as Message);
+      changedSettings.set(call, differences(before, after ?? []));
+      return response;
+    };
+
+    const settings = read(reader, request.message);
+    if (settings === undefined) return next(request);
+    return settings.length === 0 ? change() : inTurn(keyOf(settings[0]), change);
+  };
+}
+
+function takeExpectedVersion({ message }: UnaryRequest): string {
+  if (!("expectedVersion" in message)) return "";
+  const expected = String(message.expectedVersion);
+  message.expectedVersion = "";
+  return expected;
+}
+
+/** A request that was executed before gets its first response again, although it has outdated its own version. */
+function isRetry({ replica }: RpcDeps, call: Call, method: DescMethod, request: Message): boolean {
+  const verb = findVerb(method);
+  if (verb === undefined || !(request as { requestId?: string }).requestId) return false;
+  return replica.engine.remembers(verb, callerOf(call).namespace, toBinary(method.input, request));
+}
+
+function assertVersion(setting: Setting | undefined, expected: string): void {
+  const current = setting?.message === undefined ? noVersion : versionOf(setting.message);
+  if (current === expected) return;
+  const kind = setting?.kind ?? "setting";
+  const field = { field: "expected_version" };
+  if (expected === noVersion)
+    throw rejected(
+      "ALREADY_EXISTS",
+      `The ${kind} ${quoted(setting?.subject ?? "")} already exists. Edit it instead.`,
+      field,
+    );
+  const message =
+    current === noVersion
+      ? `Not saved: this ${kind} was deleted while you were editing.`
+      : `Not saved: this ${kind} was changed while you were editing. Review its new values, and edit it again.`;
+  throw rejected("SETTING_CHANGED", message, field);
+}
+
+/** Identifies a setting, whether or not its name was written with its namespace. */
+function keyOf({ kind, namespace, subject, part }: Setting): string {
+  const prefix = `${namespace}::`;
+  return JSON.stringify([kind, namespace, subject.startsWith(prefix) ? subject.slice(prefix.length) : subject, part]);
+}
+
+function allValues(setting: Setting | undefined): Values {
+  return { ...(setting?.message && valuesOf(setting.message)), ...setting?.values };
+}
+
+/**
+ * Returns the changes in each namespace. There is only one, except that a key which moves is removed from one namespace
+ * and added to another.
+ */
+function differences(before: readonly Setting[], after: readonly Setting[]): ChangedSetting[] {
+  const [old, current] = [before, after].map((settings) => new Map(settings.map((one) => [keyOf(one), one])));
+  const byNamespace = new Map<string, ChangedSetting>();
+  for (const [key, { namespace, subject, subjectName, part }] of new Map([...old, ...current])) {
+    const [from, to] = [allValues(old.get(key)), allValues(current.get(key))];
+    const changes = Object.keys({ ...from, ...to })
+      .filter((field) => actualText(from[field]) !== actualText(to[field]))
+      .map((field) => ({ field, part, before: shownText(from[field]), after: shownText(to[field]) }));
+    byNamespace.getOrInsert(namespace, { namespace, subject, subjectName, changes: [] }).changes.push(...changes);
+  }
+  return [...byNamespace.values()];
+}

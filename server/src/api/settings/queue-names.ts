@@ -1,0 +1,30 @@
+// Rejects a pattern where a setting takes the name of one queue. A queue can be configured before its first job, so
+// such a request would otherwise succeed, and apply to nothing. A queue whose name really contains `*` can be
+// configured once it exists.
+
+import type { DescMethod, DescService, Message } from "@bufbuild/protobuf";
+import type { Reads } from "@corvo/engine";
+import { BudgetService, type SetBudgetRequest } from "@corvo/gen/corvo/v1/budget_pb.js";
+import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
+import { SchedulingService } from "@corvo/gen/corvo/v1/scheduling_pb.js";
+import { StorageService } from "@corvo/gen/corvo/v1/storage_pb.js";
+import { quoted } from "@corvo/protocol";
+import { rejected } from "@corvo/transport";
+
+/** The settings of these services belong to the queue in the request's `name`. */
+const queueServices = new Set<DescService>([QueueService, SchedulingService, StorageService]);
+
+export function assertNamesNoPattern(reads: Reads, method: DescMethod, request: Message): void {
+  const check = (field: string, name: string, remedy: string): void => {
+    if (!name.includes("*") || reads.hasQueue(name)) return;
+    const message = `There is no queue named ${quoted(name)}, and * is not a wildcard here. ${remedy}`;
+    throw rejected("INVALID_VALUE", message, { field });
+  };
+  if (method === BudgetService.method.setBudget) {
+    const { scope, target } = request as SetBudgetRequest;
+    if (scope === "queue") check("target", target, "Set a budget for each queue, or for a tag that their jobs share.");
+  } else if (queueServices.has(method.parent)) {
+    const remedy = "Name one queue. Only limits, and pausing, clearing or deleting queues, have a pattern option.";
+    check("name", (request as Message & { name: string }).name, remedy);
+  }
+}

@@ -1,0 +1,139 @@
+// What the audit log says about a change: the old and new values, the namespace, and never a secret.
+import { describe, expect, it } from "vitest";
+import { AuthServer, admin, as } from "./auth-server.js";
+import { withoutSearch } from "./small-files.js";
+import { apart, oneShard } from "./tenant-layouts.js";
+
+interface Change {
+  part?: string;
+  field: string;
+  before: string;
+  after: string;
+}
+
+describe.each([oneShard, apart])("$name", (layout) => {
+  const { call, newKey } = new AuthServer({ ...withoutSearch, "webhook-allow-private": "true" }, layout);
+  const inAcme = { ...admin, "X-Corvo-Namespace": "acme" };
+  const entries = async (query = "", who = admin) =>
+    (await call("GET", `/audit-logs?${query}`, undefined, who)).json.audit_logs;
+
+  /** Sends a request, and returns its audit entry with each change as a text. */
+  async function audited(method: string, path: string, body?: object, who: Record<string, string> = inAcme) {
+    const { status, json } = await call(method, path, body, who);
+    expect(status, JSON.stringify(json)).toBeLessThan(300);
+    const [entry] = await entries("limit=1");
+    const text = ({ part, field, before, after }: Change) => `${part ? `${part} ` : ""}${field}: ${before} > ${after}`;
+    return { ...entry, changes: entry.changes?.map(text), response: json };
+  }
+  const changes = async (...request: Parameters<typeof audited>) => (await audited(...request)).changes;
+
+  it("has the old and new values of budgets, limits and queues", async () => {
+    const budget = { scope: "queue", target: "research" };
+    await audited("POST", "/budgets", { ...budget, daily_usd: 5 });
+    expect(await audited("POST", "/budgets", { ...budget, daily_usd: 50 })).toMatchObject({
+      namespace: "acme",
+      subject_name: "queue research",
+      changes: ["daily_usd: 5 > 50"],
+    });
+    expect(await entries("subject=research", inAcme)).toHaveLength(2);
+    expect(await changes("DELETE", "/budgets/queue/research")).toEqual(["daily_usd: 50 > ", "on_exceed: hold > "]);
+
+    await audited("PUT", "/limits/api", { queues: ["a"], concurrency: 2 });
+    expect(await changes("PUT", "/limits/api", { queues: ["a", "b"] })).toEqual([
+      "queues: a > a, b",
+      "concurrency: 2 > ",
+    ]);
+    expect(await changes("POST", "/limits/api/keys", { key: "k", concurrency: 9 })).toEqual(["k concurrency:  > 9"]);
+    expect(await changes("POST", "/limits/api/pause", { key: "k" })).toEqual(["k paused: false > true"]);
+
+    expect(await changes("POST", "/queues/q/concurrency", { max: 3 })).toEqual(["max_concurrency:  > 3"]);
+    expect(await changes("POST", "/queues/q/retention", { dead_ms: 0 })).toEqual(["retention.dead_ms:  > 0"]);
+    expect(await changes("POST", "/queues/q/weight", { group: "g", weight: 4 })).toEqual(["g weight: 1 > 4"]);
+    expect(await changes("POST", "/queues/q/pause", {})).toEqual(["paused: false > true"]);
+    expect(await changes("POST", "/queues/q/pause", {})).toBeUndefined();
+  });
+
+  it("follows concurrent changes of one setting from value to value", async () => {
+    await Promise.all([1, 2, 3, 4, 5].map((max) => call("POST", "/queues/raced/concurrency", { max }, inAcme)));
+    const steps: Change[] = (await entries("subject=raced"))
+      .reverse()
+      .flatMap((one: { changes: Change[] }) => one.changes);
+    expect(steps).toHaveLength(5);
+    expect(steps.map(({ before }) => before)).toEqual(["", ...steps.slice(0, -1).map(({ after }) => after)]);
+  });
+
+  it("says that a secret has changed, but never stores it", async () => {
+    const hook = { url: "http://127.0.0.1:9/zqj-path?token=zqj-token", secret: "zqj-secret", enabled: false };
+    const { id } = (await audited("POST", "/webhooks", hook)).response;
+    expect(await changes("POST", "/webhooks", { id, url: `${hook.url}2`, secret: "zqj-other" })).toEqual([
+      "url: http://127.0.0.1:9/(hidden) > http://127.0.0.1:9/(hidden)",
+      "secret: (hidden) > (hidden)",
+    ]);
+    await audited("DELETE", `/webhooks/${id}?request_id=zqj-request`);
+    await audited("POST", "/webhooks/callback-secret/set", { secret: "zqj-callback" });
+
+    const job = { queue: "q", payload: "zqj-payload", tags: { a: "zqj-tag" }, callback_url: hook.url };
+    await audited("POST", "/schedules", { name: "nightly", cron: "@daily", job });
+    const changed = { name: "nightly", cron: "@weekly", job: { ...job, payload: "zqj-new", max_retries: 2 } };
+    expect(await changes("POST", "/schedules", changed)).toEqual([
+      "cron: @daily > @weekly",
+      "job.payload: (hidden) > (hidden)",
+      "job.max_retries:  > 2",
+    ]);
+    const declare = (cron: string) => changes("PUT", "/schedule-sets/app", { schedules: [{ name: "s", cron, job }] });
+    await declare("@daily");
+    expect(await declare("@hourly")).toEqual(["s cron: @daily > @hourly"]);
+
+    const key = "zqj-key-of-sixteen-letters";
+    await audited("POST", "/auth/keys", { name: "chosen", key });
+    await audited("DELETE", "/auth/keys", { key_hash: key });
+    expect(JSON.stringify(await entries("limit=1000"))).not.toContain("zqj");
+  });
+
+  it("names a key, shows its changes in its own namespace, and tells callers with one name apart", async () => {
+    const key = await newKey({ name: "mailer", role: "worker", namespace: "acme" });
+    const promoted = await audited(
+      "POST",
+      "/auth/keys",
+      { name: "mailer", key, namespace: "acme", role: "app" },
+      admin,
+    );
+    expect(promoted.changes).toEqual(["role: worker > app"]);
+    const hash = promoted.response.key_hash;
+
+    const role = (...actions: string[]) => ({ name: "triage", permissions: [{ resource: "jobs", actions }] });
+    await audited("POST", "/auth/roles", role("read"), admin);
+    expect(await changes("POST", "/auth/roles", role("read", "delete"), admin)).toEqual([
+      "permissions.jobs: read > delete, read",
+    ]);
+    expect(await changes("POST", `/auth/keys/${hash}/roles`, { role: "triage" }, admin)).toEqual(["roles:  > triage"]);
+    expect((await call("GET", "/auth/keys", undefined, inAcme)).json).toContainEqual(
+      expect.objectContaining({ name: "mailer", role: "app", roles: ["triage"] }),
+    );
+
+    await audited("DELETE", "/auth/keys", { key_hash: hash }, admin);
+    const twins = [];
+    for (const _ of [1, 2]) twins.push(as(await newKey({ name: "twin", role: "operator", namespace: "acme" })));
+    const [revoked] = await entries("method=DELETE&subject=mailer", twins[0]);
+    expect(revoked).toMatchObject({ namespace: "acme", principal: "admin", subject: hash, subject_name: "mailer" });
+
+    const callers = [];
+    for (const twin of twins) callers.push((await audited("POST", "/queues/t/pause", {}, twin)).key_hash_prefix);
+    const listed = (await call("GET", "/auth/keys", undefined, twins[1])).json.slice(0, 2).reverse();
+    expect(callers).toEqual(listed.map(({ key_hash }: { key_hash: string }) => key_hash.slice(0, 8)));
+    expect((await call("GET", "/auth/whoami", undefined, twins[1])).json.caller_id).toBe(listed[1].caller_id);
+  });
+
+  it("lists the jobs that a bulk action changed, and finds the action by a job", async () => {
+    const jobs = Array.from({ length: 600 }, () => ({ queue: "orders" }));
+    const { job_ids } = (await call("POST", "/enqueue/batch", { jobs }, inAcme)).json;
+    const [skipped, ...held] = job_ids;
+    await audited("POST", "/jobs/bulk", { action: "hold", job_ids: held });
+    const approval = await audited("POST", "/jobs/bulk", { action: "approve", job_ids });
+    expect(approval).toMatchObject({ job_count: 599, job_ids: held.slice(0, 10) });
+    expect(await entries(`id=${approval.id}`)).toMatchObject([{ job_ids: held }]);
+    expect(await entries(`subject=${held.at(-1)}`)).toMatchObject([{ id: approval.id }, {}]);
+    expect(await entries(`subject=${skipped}`)).toEqual([]);
+    expect((await audited("POST", "/queues/-/patterns/ord*/pause", {})).decision).toBe("1 matched");
+  });
+});
