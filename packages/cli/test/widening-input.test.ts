@@ -76,7 +76,7 @@ test("webhook set changes only what it names", async () => {
   await corvo(`webhook set https://example.com/a --id w ${settings}`);
   const before = await webhook();
   await corvo("webhook set https://example.com/b --id w");
-  expect(await webhook()).toEqual({ ...before, url: "https://example.com/b" });
+  expect(await webhook()).toEqual({ ...before, url: "https://example.com/b", version: expect.any(String) });
   await corvo("webhook set https://example.com/b --id w --event '*' --all-queues --enabled --remove-secret");
   const { events, enabled, queues = [], has_secret = false } = await webhook();
   expect([events, enabled, queues, has_secret]).toEqual([["*"], true, [], false]);

@@ -40,7 +40,10 @@ type Methods = {
     ? never
     : CamelCase<Lowercase<K & string>>]: MethodOf<(typeof LogVerb)[K]>;
 };
-type RequestOf<V extends keyof Methods> = Omit<PlainMessage<Methods[V]["input"]>, "requestId" | "validateOnly">;
+type RequestOf<V extends keyof Methods> = Omit<
+  PlainMessage<Methods[V]["input"]>,
+  "requestId" | "validateOnly" | "expectedVersion"
+>;
 export type ResponseOf<V> = V extends keyof Methods ? PlainMessage<Methods[V]["output"]> : never;
 
 export const jobStates = [

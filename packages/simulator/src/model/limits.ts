@@ -299,6 +299,7 @@ export function keyRecord(state: State, key: Key): LimitKeyRecord {
     pending: jobsOf(state, key).filter((job) => job.state === "pending").length + sharedPending(state, key),
     holders: holders.length < 10 ? holders.sort() : [],
     own: key.own,
+    version: "", // The server adds versions to what the engine returns.
   };
 }
 
@@ -317,5 +318,6 @@ export function limitRecord(state: State, limit: Limit): LimitRecord {
     pausedKeys: count("paused"),
     starts: limit.starts,
     burstIsSet: limit.settings.burst > 0,
+    version: "",
   };
 }
