@@ -143,15 +143,14 @@ describe("an open server", () => {
       key_hash: string;
     }[];
     const key_hash = keys.find(({ name }) => name === "first")?.key_hash;
-    expect((await call("DELETE", "/auth/keys", { key_hash }, as(key), open.url)).status).toBe(200);
-    for (const headers of [{}, as(key)])
-      expect((await call("GET", "/queues", undefined, headers, open.url)).status).toBe(401);
     await open.stop();
-    const again = await serve(withoutSearch, open.dir);
-    expect((await call("GET", "/queues", undefined, {}, again.url)).status).toBe(401);
-    await again.stop();
+    // Only a server with a password lets its last admin key go.
     const withPassword = await serve({ ...withoutSearch, "admin-password": "way in" }, open.dir);
-    expect((await call("GET", "/queues", undefined, as("way in"), withPassword.url)).status).toBe(200);
+    expect((await call("DELETE", "/auth/keys", { key_hash }, as("way in"), withPassword.url)).status).toBe(200);
+    await withPassword.stop();
+    const again = await serve(withoutSearch, open.dir);
+    for (const headers of [{}, as(key)])
+      expect((await call("GET", "/queues", undefined, headers, again.url)).status).toBe(401);
   });
 });
 

@@ -261,12 +261,12 @@ function scheduleSet(reader: Reader, { name }: Named): Setting[] {
   return [set, ...members.map(({ subject, message }) => ({ ...set, part: subject, message }))];
 }
 
-function webhook({ reads }: Reader, id: string): Setting[] {
+function webhook({ deps, reads }: Reader, id: string): Setting[] {
   return (id === "" ? [] : reads.webhooks().filter((one) => one.id === id)).map((found) => ({
     kind: "webhook",
     namespace: found.namespace || defaultNamespace,
     subject: id,
-    message: webhookMessage(found),
+    message: webhookMessage(deps, found),
     values: { secret: hidden(found.secret), all_namespaces: found.namespace === "" || undefined },
   }));
 }
