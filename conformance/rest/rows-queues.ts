@@ -2,10 +2,10 @@ import { aJob, aQueue, unreadable } from "./given.js";
 import type { Row } from "./row.js";
 import { bool, int, listWith, maybe, time } from "./shape.js";
 
-const verb = (name: string, status: string): Row => ({
+const verb = (name: string, status: string, more = {}): Row => ({
   method: "POST",
   path: `/queues/{name}/${name}`,
-  cases: [{ what: "done", given: aQueue, at: `/queues/{queue}/${name}`, status: 200, answers: { status } }],
+  cases: [{ what: "done", given: aQueue, at: `/queues/{queue}/${name}`, status: 200, answers: { status, ...more } }],
 });
 
 /** The routes that read and manage queues. */
@@ -64,7 +64,7 @@ export const queueRows: readonly Row[] = [
   },
   verb("pause", "paused"),
   verb("resume", "resumed"),
-  verb("clear", "cleared"),
+  verb("clear", "cleared", { deleted: int }),
   verb("drain", "draining"),
   {
     method: "POST",

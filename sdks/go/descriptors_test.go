@@ -34,7 +34,9 @@ var notOffered = map[string][]string{
 	"the server sets it":           {"OutputEntry.seq", "OutputEntry.at", "OutputEntry.attempt", "OutputEntry.state"},
 	"it is for the dashboard or the command line": {
 		"ListQueuesRequest.trend", "GetQueueRequest.trend", "SearchJobsRequest.why", "DeleteApiKeyRequest.by_name",
-		"DeclareSchedulesRequest.take_over", "ListQueuesRequest.pattern",
+		"DeclareSchedulesRequest.take_over", "ListQueuesRequest.pattern", "RetryJobRequest.seen", "MoveJobRequest.seen",
+		"DeleteJobRequest.seen", "BulkRequest.seen", "ClearQueueRequest.token", "ClearQueuesRequest.token",
+		"DestroyQueueRequest.token", "DeleteSignalsRequest.max_signals",
 	},
 	"only package client creates chains": {"EnqueueRequest.chain"},
 	"only a worker sets it": {

@@ -224,7 +224,8 @@ func WithForce() CallOption { return fieldOption{"WithForce", "force", true} }
 
 // WithIfState makes [Client.Retry], [Client.Cancel], [Client.Hold] and [Client.Delete] fail with [WrongState] unless the job
 // is in one of these states. A running job is retried only if you list [StateActive], and starts again when its handler
-// has stopped.
+// has stopped. Search.Bulk in package admin skips the listed jobs in other states, and retries a completed job only if
+// you list [StateCompleted].
 func WithIfState(states ...JobState) CallOption {
 	return fieldOption{"WithIfState", "if_state", states}
 }

@@ -93,7 +93,7 @@ it("finds, counts and previews jobs by their kinds of hold", async () => {
   const scheduled = { action: "delete", filter: { queue, state: ["scheduled"] } };
   expect((await rest.post("jobs/bulk/preview", scheduled)).json.sample).toEqual([delayed]);
 
-  expect((await rest.post(`queues/${queue}/clear`)).json).toEqual({ status: "cleared", kept: 1 });
+  expect((await rest.post(`queues/${queue}/clear`)).json).toEqual({ status: "cleared", kept: 1, deleted: 1 });
   expect(await found({ state: ["scheduled", "waiting"] })).toEqual([waits]);
   await rest.post(`queues/${queue}/clear`, { include_workflows: true });
   expect(await found({ state: ["scheduled", "waiting"] })).toEqual([]);

@@ -44,7 +44,6 @@ it("says what would be refused, changes nothing, and can be said in body and que
     ["POST", `jobs/${id}/cancel?validate_only=true`, undefined, 200],
     ["DELETE", `jobs/${id}?validate_only=true`, undefined, 200],
     ["POST", "queues/kept/pause?validate_only=true", undefined, 200],
-    ["DELETE", "queues/kept?validate_only=true", undefined, 200],
     ["POST", "queues/kept/throttle", { rate: 0, window_ms: 5, validate_only: true }, 400],
     ["POST", "queues/kept/throttle", { rate: 5, window_ms: 5, validate_only: true }, 200],
     ["POST", "queues/kept/weight", { group: "g", weight: 2, validate_only: true }, 200],
@@ -64,6 +63,7 @@ it("says what would be refused, changes nothing, and can be said in body and que
     expect(answer.headers["corvo-validate-only"], path).toBe("true");
     expect(answer.text, path).toBe(status === 204 ? "" : "{}\n");
   }
+  expect((await rest.delete("queues/kept?validate_only=true")).json).toMatchObject({ would_delete: 2 });
   expect(await seen()).toEqual(before);
   expect((await rest.job(id)).state).toBe("pending");
   expect((await rest.job(held)).state).toBe("held");
@@ -112,10 +112,11 @@ it("counts the jobs that clearing a queue would delete and keep", async () => {
     matched: 1,
     would_delete: 2,
     kept: 1,
+    token: expect.any(String),
   });
   expect((await rest.delete("queues/-/patterns/count*?confirm=count*&validate_only=true")).json).toEqual({
     matched: 1,
   });
-  expect(await clear({})).toEqual({ status: "cleared" });
+  expect(await clear({})).toEqual({ status: "cleared", deleted: 3 });
   expect(await clear({ validate_only: true })).toMatchObject({ would_delete: 0 });
 });

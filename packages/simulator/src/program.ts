@@ -277,7 +277,14 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
       if (queue === "mail")
         return {
           do: "command",
-          command: { verb: "clearQueues", pattern, confirm: pattern, includeWorkflows: false, keepDelayed: false },
+          command: {
+            verb: "clearQueues",
+            pattern,
+            confirm: pattern,
+            includeWorkflows: false,
+            keepDelayed: false,
+            token: "",
+          },
         };
       return {
         do: "command",

@@ -139,6 +139,7 @@ type BulkTarget struct {
 	// Force makes [BulkCancel] stop jobs with steps at once. Default: their handlers can undo their steps first.
 	Force bool
 	// Unchanged skips the jobs that have started, finished or changed their state since the preview. Jobs must be a preview.
+	// A retry always skips them, and so does a filter with one state.
 	Unchanged bool
 	// Spread distributes the action evenly over this time, at most 24h, in the background. Default: as fast as possible.
 	Spread time.Duration

@@ -53,7 +53,8 @@ type BulkRequest struct {
 	// The number of jobs that you expect to select. If the actual number differs, the request fails with `SCOPE_CHANGED`.
 	ExpectedCount *int64 `protobuf:"varint,101,opt,name=expected_count,json=expectedCount,proto3,oneof" json:"expected_count,omitempty"`
 	// Skips jobs that have changed state, started or finished since the preview, so that no job runs twice by accident.
-	// They are counted as `wrong_state`. This option requires `token`. It is always on if the filter names states.
+	// They are counted as `wrong_state`. This option requires `token`. It is always on for `retry`, `requeue`,
+	// `approve` and `reject`, and if the filter names states of which at most one is unfinished.
 	Unchanged bool `protobuf:"varint,102,opt,name=unchanged,proto3" json:"unchanged,omitempty"`
 	// Spreads the action evenly over this many milliseconds, as a background task. Use it to avoid a burst of retries. By
 	// default the action runs as fast as possible.

@@ -2601,7 +2601,7 @@ type DeleteJobRequest struct {
 	Force bool `protobuf:"varint,159,opt,name=force,proto3" json:"force,omitempty"`
 	// Deletes the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise.
 	IfState []string `protobuf:"bytes,125,rep,name=if_state,json=ifState,proto3" json:"if_state,omitempty"`
-	// Deletes the job only if it is still as you saw it, and fails with `WRONG_STATE` otherwise.
+	// Deletes the job only if it is still as you saw it, and fails with `WRONG_STATE` otherwise. Over REST, use `if_state`.
 	Seen          *SeenJob `protobuf:"bytes,255,opt,name=seen,proto3" json:"seen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3277,15 +3277,15 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12&\n" +
 	"\x04seen\x18\xff\x01 \x01(\v2\x11.corvo.v1.SeenJobR\x04seen:\x06\x9a\xb5\x18\x02\b\x01\"1\n" +
 	"\x0fMoveJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xe5\x02\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xed\x02\n" +
 	"\x10DeleteJobRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x15\n" +
 	"\x05force\x18\x9f\x01 \x01(\bR\x05force\x12\x9c\x01\n" +
-	"\bif_state\x18} \x03(\tB\x80\x01\x8a\xb5\x18|h\x10\xa2\x01tX\x01\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\x8a\x01\awaiting\x8a\x01\frolling_back\x8a\x01\x06parked\xe8\x01\x01R\aifState\x12&\n" +
-	"\x04seen\x18\xff\x01 \x01(\v2\x11.corvo.v1.SeenJobR\x04seen:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
+	"\bif_state\x18} \x03(\tB\x80\x01\x8a\xb5\x18|h\x10\xa2\x01tX\x01\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\x8a\x01\awaiting\x8a\x01\frolling_back\x8a\x01\x06parked\xe8\x01\x01R\aifState\x12.\n" +
+	"\x04seen\x18\xff\x01 \x01(\v2\x11.corvo.v1.SeenJobB\x06\x8a\xb5\x18\x02 \x01R\x04seen:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
 	"\x11DeleteJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x80\x01\n" +
 	"\x11RequeueJobRequest\x12\x1d\n" +

@@ -1,6 +1,8 @@
 // Clears a queue. Its lists are unlinked as a whole, and `sweepGarbage` frees the rows later. The jobs that it
 // keeps are taken out of the lists first and put back afterwards, so the cost depends on them and not on the backlog.
+// Only a request with a token walks through the backlog, to find the jobs that are newer than the token.
 
+import type { Refusal } from "@corvo/protocol";
 import { always } from "../core/hooks.js";
 import { link, rowsInList, unlink } from "../core/lists.js";
 import { findQueueNamed, isVisible, queuesMatching } from "../core/resolve.js";
@@ -9,6 +11,7 @@ import { EventType } from "../core/tables/event-types.js";
 import { List, listOf, parkedList, priorities, type Queue, schedulerList } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import type { Tenant } from "../core/tenant.js";
+import { moreThanCounted, readToken, tokenOf } from "./counted-jobs.js";
 import { workflowJobsIn } from "./workflow-jobs.js";
 
 const clearedLists = [
@@ -21,13 +24,34 @@ const clearedLists = [
   List.parked,
 ];
 
-/** Deletes the jobs of queues that have one of the `clearedStates`, and returns how many of them it has kept. */
-export function clear(s: State, queues: readonly Queue[], includeWorkflows: boolean, keepDelayed: boolean): number {
-  const byQueue = keptJobs(s, queues, includeWorkflows, keepDelayed);
-  return queues.reduce((kept, queue) => kept + clearQueue(s, queue, byQueue.get(queue.number)!, includeWorkflows), 0);
+interface ClearOptions {
+  includeWorkflows: boolean;
+  keepDelayed: boolean;
+  /** See `counted-jobs.ts`. */
+  token: string;
 }
 
-type ClearRequest = ({ name: string } | { pattern: string }) & { includeWorkflows: boolean; keepDelayed: boolean };
+/** Deletes the jobs of queues that are in one of the `clearedLists`, and counts those that it has kept and deleted. */
+export function clear(
+  s: State,
+  queues: readonly Queue[],
+  options: ClearOptions,
+): { kept: number; deleted?: number } | Refusal {
+  const byQueue = keptJobs(s, queues, options);
+  const { wouldDelete } = countJobs(queues, byQueue);
+  const counted = readToken(options.token);
+  if (counted !== undefined) {
+    // A workflow cannot be kept while those around it are deleted, because it may be the child of one of them.
+    const workflows = options.includeWorkflows ? workflowJobsIn(s, queues) : [];
+    const hasNewWorkflow = workflows.some((row) => s.jobs.seq(row) > counted.lastSeq);
+    if (hasNewWorkflow || wouldDelete > counted.jobs) return moreThanCounted(counted);
+  }
+  let kept = 0;
+  for (const queue of queues) kept += clearQueue(s, queue, byQueue.get(queue.number)!, options.includeWorkflows);
+  return { kept, deleted: s.level >= 2 ? wouldDelete : undefined };
+}
+
+type ClearRequest = ({ name: string } | { pattern: string }) & ClearOptions;
 
 /** Counts the jobs that `clear` would keep and delete. */
 export function previewClear(s: State, tenant: Tenant, request: ClearRequest) {
@@ -35,7 +59,13 @@ export function previewClear(s: State, tenant: Tenant, request: ClearRequest) {
     "pattern" in request
       ? queuesMatching(s, tenant, request.pattern)
       : [findQueueNamed(s, tenant, request.name)].filter((queue) => queue !== undefined);
-  const byQueue = keptJobs(s, queues, request.includeWorkflows, request.keepDelayed);
+  const counts = countJobs(queues, keptJobs(s, queues, request));
+  return { ...counts, token: request.token || tokenOf(s, counts.wouldDelete) };
+}
+
+type JobsByList = (number[] | undefined)[];
+
+function countJobs(queues: readonly Queue[], byQueue: ReadonlyMap<number, JobsByList>) {
   const counts = { kept: 0, wouldDelete: 0 };
   for (const queue of queues)
     for (const list of clearedLists) {
@@ -46,13 +76,16 @@ export function previewClear(s: State, tenant: Tenant, request: ClearRequest) {
   return counts;
 }
 
-type JobsByList = (number[] | undefined)[];
-
 /** Returns the jobs to keep, by the number of their queue. */
-function keptJobs(s: State, queues: readonly Queue[], includeWorkflows: boolean, keepDelayed: boolean) {
+function keptJobs(s: State, queues: readonly Queue[], { includeWorkflows, keepDelayed, token }: ClearOptions) {
   const byQueue = new Map<number, JobsByList>(queues.map(({ number }) => [number, []]));
-  for (const row of includeWorkflows ? [] : workflowJobsIn(s, queues))
-    (byQueue.get(s.jobs.queue(row))![listOf(s.jobs, row, s.jobs.state(row))] ??= []).push(row);
+  const lastSeq = readToken(token)?.lastSeq;
+  const rows = new Set(includeWorkflows ? [] : workflowJobsIn(s, queues));
+  if (lastSeq !== undefined)
+    for (const queue of queues)
+      for (const list of clearedLists)
+        for (const row of rowsInList(s, queue, list)) if (s.jobs.seq(row) > lastSeq) rows.add(row);
+  for (const row of rows) (byQueue.get(s.jobs.queue(row))![listOf(s.jobs, row, s.jobs.state(row))] ??= []).push(row);
   for (const queue of keepDelayed ? queues : [])
     byQueue.get(queue.number)![List.scheduled] = [...rowsInList(s, queue, List.scheduled)];
   return byQueue;

@@ -18,7 +18,7 @@ import { heartbeat } from "./heartbeat.js";
 import { checkHolds } from "./holds.js";
 import { jobCommands } from "./job-commands.js";
 import { leaderCommands } from "./leader-commands.js";
-import { queueCommands } from "./queue-commands.js";
+import { previewDestroy, queueCommands } from "./queue-commands.js";
 import { release } from "./release.js";
 import { previewPurge, retentionCommands } from "./retention.js";
 import { parkedFlag, suspendedFlag } from "./suspension.js";
@@ -29,7 +29,7 @@ export const lifecycle = defineFeature({
   jobFlags: [hasRecordsFlag, suspendedFlag, parkedFlag, inStartedWorkflow, partOfUndo, cancellingFlag],
   holds: lifecycleHolds,
   hooks: { check: checkHolds, restored: restoreMarkedRows },
-  queries: { previewClear, previewPurge },
+  queries: { previewClear, previewDestroy, previewPurge },
   commands: [
     rawCommand(Verb.ENQUEUE, enqueue),
     rawCommand(Verb.FETCH, fetch),

@@ -15,10 +15,13 @@ import { EventType } from "../core/tables/event-types.js";
 import { JobState } from "../core/tables/job-table.js";
 import { listsPerQueue, type Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
+import type { Tenant } from "../core/tenant.js";
 import { clear } from "./clear.js";
+import { moreThanCounted, readToken, tokenOf } from "./counted-jobs.js";
 import { clearActiveSuspects } from "./crash-isolation.js";
 import { addTombstone, announceEnd, freeJob } from "./finish.js";
 import { interruptWorker } from "./leases.js";
+import { queueRecord } from "./read-queues.js";
 import { neededRecords } from "./retention.js";
 import { workflowJobsIn } from "./workflow-jobs.js";
 
@@ -34,16 +37,15 @@ export const queueCommands = [
     method.resumeQueue,
     (s, { name }) => resumeRefusal(s, name) ?? changeIfExists(s, name, resume) ?? { status: "resumed" },
   ),
-  command(method.clearQueue, (s, { name, includeWorkflows, keepDelayed }) => {
-    const queue = existingQueue(s, name);
-    return isRefusal(queue)
-      ? queue
-      : { status: "cleared", kept: queue && clear(s, [queue], includeWorkflows, keepDelayed) };
+  command(method.clearQueue, (s, request) => {
+    const queue = existingQueue(s, request.name);
+    const counts = isRefusal(queue) ? queue : clear(s, queue ? [queue] : [], request);
+    return isRefusal(counts) ? counts : { status: "cleared", ...counts };
   }),
-  command(
-    method.destroyQueue,
-    (s, { name }) => changeIfExists(s, name, (_, queue) => destroy(s, [queue])) ?? { status: "deleted" },
-  ),
+  command(method.destroyQueue, (s, { name, token }) => {
+    const refusal = changeIfExists(s, name, (_, queue) => growthRefusal(s, queue, token) ?? destroy(s, [queue]));
+    return refusal ?? { status: "deleted" };
+  }),
 ];
 
 function changeIfExists(
@@ -89,6 +91,23 @@ function resume(s: State, queue: Queue): undefined {
   s.hash.mix(Hashed.paused, queue.serial, 0);
   if (queue.pending > 0) s.wake(queue);
   s.emitQueueEvent(EventType.queueResumed, queue);
+}
+
+/** Counts the jobs that the deletion of a queue would delete. */
+export function previewDestroy(s: State, tenant: Tenant, name: string) {
+  const queue = findQueueNamed(s, tenant, name);
+  const wouldDelete = queue ? queueRecord(s, tenant, queue).enqueued : 0;
+  return { wouldDelete, token: tokenOf(s, wouldDelete) };
+}
+
+function growthRefusal(s: State, queue: Queue, token: string): Refusal | undefined {
+  const counted = readToken(token);
+  if (counted === undefined) return undefined;
+  if (queueRecord(s, s.tenant, queue).enqueued > counted.jobs) return moreThanCounted(counted);
+  for (let list = 0; list < listsPerQueue; list++)
+    for (const row of rowsInList(s, queue, list))
+      if (s.jobs.seq(row) > counted.lastSeq) return moreThanCounted(counted);
+  return undefined;
 }
 
 /** Deletes queues with their settings and all their jobs, unless one of those is part of an unfinished workflow. */

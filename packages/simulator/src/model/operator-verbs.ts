@@ -235,15 +235,14 @@ const queueSteps: Record<QueueVerb, (state: State, name: string) => string> = {
 };
 
 function clearQueue(state: State, { name, keepDelayed }: CommandOf<"clearQueue">): Outcome {
-  return { kind: "done", status: "cleared", fields: { kept: clear(state, name, keepDelayed) } };
+  return { kind: "done", status: "cleared", fields: clear(state, [name], keepDelayed) };
 }
 
-function clear(state: State, name: string, keepDelayed = false): number {
-  let kept = 0;
-  for (const job of state.jobsOf(name, "pending", "scheduled"))
-    if (keepDelayed && job.state === "scheduled") kept++;
-    else state.remove(job, true);
-  return kept;
+function clear(state: State, names: readonly string[], keepDelayed = false): { kept: number; deleted: number } {
+  const waiting = names.flatMap((name) => state.jobsOf(name, "pending", "scheduled"));
+  const deleted = waiting.filter((job) => !keepDelayed || job.state !== "scheduled");
+  for (const job of deleted) state.remove(job, true);
+  return { kept: waiting.length - deleted.length, deleted: deleted.length };
 }
 
 const stillPausedError: Outcome = { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
@@ -267,8 +266,7 @@ function resumeQueues(state: State, { pattern }: CommandOf<"resumeQueues">): Out
 
 function clearQueues(state: State, { pattern, keepDelayed }: CommandOf<"clearQueues">): Outcome {
   const names = matching(state, pattern);
-  const kept = names.reduce((sum, name) => sum + clear(state, name, keepDelayed), 0);
-  return { kind: "done", status: "", fields: { matched: names.length, kept } };
+  return { kind: "done", status: "", fields: { matched: names.length, ...clear(state, names, keepDelayed) } };
 }
 
 function destroyQueues(state: State, { pattern }: CommandOf<"destroyQueues">): Outcome {

@@ -8,14 +8,16 @@ import { SearchBase } from "../gen/calls.gen.js";
 import {
   checkedInteger,
   checkedLimit,
+  checkedList,
   checkedObject,
   checkedPriority,
   checkedType,
   checkedWord,
+  notEmpty,
   withoutUndefined,
 } from "../gen/conversions.js";
 import { decodeBulkResult, decodeFoundJobs, encodeJobFilter } from "../gen/converters.gen.js";
-import type { BulkAction, BulkResult, FoundJob, FoundJobs, JobFilter, Priority } from "../gen/types.gen.js";
+import type { BulkAction, BulkResult, FoundJob, FoundJobs, JobFilter, JobState, Priority } from "../gen/types.gen.js";
 
 /** The options of `client.search.page`. */
 export interface PageOptions extends CallOptions {
@@ -54,6 +56,8 @@ export interface BulkOptions extends ChangeOptions {
   async?: boolean;
   /** Makes `cancel` stop jobs with steps at once. By default their handlers can undo their steps first. */
   force?: boolean;
+  /** Skips the listed jobs that are in none of these states. A retry skips completed jobs unless you name that state. */
+  ifState?: readonly JobState[];
 }
 
 /** The jobs of a bulk action: a filter, a list of IDs, or the result of `preview`. */
@@ -75,6 +79,7 @@ const bulkNames: OptionNames<BulkOptions> = {
   expectedCount: true,
   async: true,
   force: true,
+  ifState: true,
 };
 
 /** Searches for jobs, changes many jobs at once, and reports on errors and queue activity. Use it as `client.search`. */
@@ -130,7 +135,7 @@ export class Search extends SearchBase {
   async bulk(action: BulkAction, which: Selection, options: BulkOptions = {}): Promise<BulkResult> {
     checkOptions("bulk", options, bulkNames);
     if (!Array.isArray(which)) checkedObject("filter", which);
-    const { moveToQueue, priority, expectedCount, async = false, force = false } = options;
+    const { moveToQueue, priority, expectedCount, async = false, force = false, ifState } = options;
     const request = {
       action,
       moveToQueue,
@@ -139,6 +144,7 @@ export class Search extends SearchBase {
         expectedCount === undefined ? undefined : BigInt(checkedInteger("expectedCount", expectedCount, 0)),
       async: checkedType("async", async, "boolean"),
       force: checkedType("force", force, "boolean"),
+      ifState: ifState === undefined ? [] : notEmpty("ifState", [...checkedList("ifState", ifState)]),
       ...selection(which),
     };
     const response = await this.caller.change(options, (call, requestId) =>

@@ -1,5 +1,5 @@
 // Looks up jobs by ID or by key, both unfinished jobs in memory and finished jobs in the archive. RPCs that change a job go
-// directly to the engine, so they have no handlers in this file.
+// directly to the engine, some after a check that the job is still as the caller saw it.
 
 import { copiedOptions, type JobRecord, payloadLengthOf, readOptions } from "@corvo/engine";
 import {
@@ -7,7 +7,7 @@ import {
   type Job,
   JobErrorSchema,
   JobSchema,
-  type JobService,
+  JobService,
   JobState,
 } from "@corvo/gen/corvo/v1/job_pb.js";
 import { type JobSummary, JobSummarySchema } from "@corvo/gen/corvo/v1/search_pb.js";
@@ -28,6 +28,7 @@ import { readsOf } from "../../rpc/context.js";
 import { findWholeJob, isDataLost, jobNotFound, warnOfDamage } from "../../rpc/find-job.js";
 import { applied, setLogIndex } from "../../rpc/index-waits.js";
 import { LongRead } from "../../rpc/read-turns.js";
+import { commandIfAsSeen } from "../../rpc/seen-jobs.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
 import { serverStopping, toRpcError } from "../../util/messages.js";
@@ -36,6 +37,9 @@ import { dependencies } from "./dependencies.js";
 import type { ServiceDeps } from "./deps.js";
 
 export const jobService = (deps: ServiceDeps): Handlers<typeof JobService> => ({
+  retryJob: commandIfAsSeen(deps, JobService.method.retryJob),
+  moveJob: commandIfAsSeen(deps, JobService.method.moveJob),
+  deleteJob: commandIfAsSeen(deps, JobService.method.deleteJob),
   async getJob({ jobId }, context) {
     const call = callOf(context);
     const record = await findWholeJob(deps, call, jobId);

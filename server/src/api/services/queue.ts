@@ -83,7 +83,7 @@ function queueCommands(deps: ServiceDeps) {
     resumeQueue: warning(plain.resumeQueue),
     drainQueue: warning(plain.drainQueue),
     clearQueue: warning(previewing(plain.clearQueue, (reads, request) => reads.previewClear(request))),
-    destroyQueue: warning(plain.destroyQueue),
+    destroyQueue: warning(previewing(plain.destroyQueue, (reads, { name }) => reads.previewDestroy(name))),
     setConcurrency: warning(plain.setConcurrency),
     setDepthLimit: warning(plain.setDepthLimit),
     setThrottle: warning(plain.setThrottle),

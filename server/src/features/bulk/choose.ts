@@ -1,7 +1,7 @@
 // Validates a bulk request and selects its jobs, which are given as IDs, as the token of a preview, or as a search
 // filter.
 
-import { JobState, jobStateNames } from "@corvo/engine";
+import { jobStateNames } from "@corvo/engine";
 import type { BulkRequest } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import type { SearchFilter } from "@corvo/gen/corvo/v1/search_pb.js";
 import { bulkActions, quoted } from "@corvo/protocol";
@@ -20,6 +20,7 @@ import {
 } from "../search/queries.js";
 import { type Chosen, chosenByIds } from "./by-ids.js";
 import { describeFilter } from "./describe.js";
+import { expectedStates, skipsChangedJobs } from "./expected-states.js";
 import type { Previews } from "./previews.js";
 import type { BulkRunner } from "./runner.js";
 
@@ -42,19 +43,10 @@ export function whoSeesThis(call: Call): string {
   return who === undefined || who.seesAll ? "" : JSON.stringify([who.namespace, who.identity.queueScope]);
 }
 
-/**
- * Selects the jobs of a bulk action. `approve` and `reject` must not affect a job that was put on hold after the jobs
- * were selected. For these two actions, the result therefore includes `since`, the position in the Raft log at the time
- * of the selection.
- */
+/** Selects the jobs of a bulk action. If it must skip jobs that change, the result has their `states` and `since`. */
 export async function choose(deps: BulkContext, call: Call, request: BulkRequest): Promise<Chosen> {
-  if (request.action !== "approve" && request.action !== "reject") return chooseJobs(deps, call, request);
-  const { lastFence: fence, appliedIndex: index } = deps.replica.engine;
-  const chosen = await chooseJobs(deps, call, { ...request, unchanged: true });
-  return { states: new Uint8Array(chosen.seqs.length).fill(JobState.held), since: { fence, index }, ...chosen };
-}
-
-async function chooseJobs(deps: BulkContext, call: Call, request: BulkRequest): Promise<Chosen> {
+  const { lastFence: fence, appliedIndex } = deps.replica.engine;
+  checkConditionsOfIds(request);
   if (request.jobIds.length > bulkJobsMax)
     throw rejected("TOO_LARGE", `job_ids has more than ${bulkJobsMax} jobs. Split the IDs into several requests.`, {
       field: "job_ids",
@@ -62,7 +54,10 @@ async function chooseJobs(deps: BulkContext, call: Call, request: BulkRequest): 
   if (request.jobIds.length > 0) {
     // A forced deletion counts a job that is gone as its own work, so it must not select one that was gone before.
     const mustExist = request.action === "delete" && request.force;
-    return chosenByIds(call, readsOf(deps, call), deps.replica.archive, request.jobIds, mustExist);
+    const [reads, { archive }] = [readsOf(deps, call), deps.replica];
+    const chosen = await chosenByIds(call, reads, archive, request.jobIds, mustExist);
+    const states = await expectedStates(call, reads, archive, request, chosen);
+    return { ...chosen, ...(states && { states, since: { fence, index: appliedIndex } }) };
   }
   if (request.token !== "") {
     const selection = deps.previews.find(request.token, whoSeesThis(call), deps.clock.nowMs());
@@ -71,13 +66,13 @@ async function chooseJobs(deps: BulkContext, call: Call, request: BulkRequest): 
       const message = `This token is from a preview of "${selection.action}". Preview "${request.action}" instead.`;
       throw rejected("INVALID_VALUE", message, { field: "token" });
     }
-    const { seqs, created: times, states, lastFence, index, filter } = selection;
+    const { seqs, created: times, states, lastFence, index, filter, skipsChanged } = selection;
     return {
       seqs,
       times,
       unknown: 0,
       filter,
-      ...(request.unchanged && { states, since: { fence: lastFence, index } }),
+      ...((request.unchanged || skipsChanged) && { states, since: { fence: lastFence, index } }),
     };
   }
   if (request.filter === undefined) return { seqs: [], times: [], unknown: 0 };
@@ -94,7 +89,19 @@ async function chooseJobs(deps: BulkContext, call: Call, request: BulkRequest): 
     unknown: 0,
     filter: selection.filter,
     damagedJobIds: selection.damagedJobIds,
+    ...(selection.skipsChanged && { states: selection.states, since: { fence, index: selection.index } }),
   };
+}
+
+/** Rejects a condition that would silently apply to no job. */
+function checkConditionsOfIds({ jobIds, ifState, seen, filter, token }: BulkRequest): void {
+  if (ifState.length > 0 && jobIds.length === 0 && (filter !== undefined || token !== ""))
+    throw required('The field "if_state" needs "job_ids". Name the states in the filter instead.', "job_ids");
+  checkStateNames(ifState, "if_state");
+  const ids = new Set(seen.length > 0 ? jobIds : []);
+  const stray = seen.find(({ id }) => !ids.has(id));
+  if (stray !== undefined)
+    throw required(`The job ${quoted(stray.id)} in "seen" must also be listed in "job_ids".`, "job_ids");
 }
 
 export async function select(deps: BulkContext, call: Call, action: string, given: SearchFilter, minIndex = 0) {
@@ -127,7 +134,7 @@ export async function select(deps: BulkContext, call: Call, action: string, give
     throw rejected("TOO_LARGE", `The filter matches more than ${bulkJobsMax} jobs. Add conditions to narrow it down.`, {
       field: "filter",
     });
-  return { ...selection, filter: describeFilter(given) };
+  return { ...selection, filter: describeFilter(given), skipsChanged: skipsChangedJobs(action, given.state) };
 }
 
 function checkStates(action: string, states: readonly string[]): void {
@@ -136,11 +143,15 @@ function checkStates(action: string, states: readonly string[]): void {
       'A retry by filter must name the states, such as "dead", because it would otherwise run completed jobs again.',
       "filter.state",
     );
+  checkStateNames(states, "filter.state");
+}
+
+function checkStateNames(states: readonly string[], field: string): void {
   const known: string[] = jobStateNames.slice(1);
   const unknown = states.find((state) => !known.includes(state));
   if (unknown === undefined) return;
-  const message = `Invalid state ${quoted(unknown)} in the filter: use one of ${known.join(", ")}.`;
-  throw rejected("INVALID_VALUE", message, { field: "filter.state", restCode: "VALIDATION_ERROR" });
+  const message = `Invalid state ${quoted(unknown)} in ${field === "if_state" ? field : "the filter"}: use one of ${known.join(", ")}.`;
+  throw rejected("INVALID_VALUE", message, { field, restCode: "VALIDATION_ERROR" });
 }
 
 export function checkAction(action: string, queue: string, priority: string): void {

@@ -2,11 +2,11 @@
 // job's state, its holds, and whether it is a workflow whose work the action would leave in place.
 
 import { JobState, type Reads } from "@corvo/engine";
-import { bulkBlockJobs, bulkFits, formatJobId, parseJobId } from "@corvo/protocol";
+import { bulkFits } from "@corvo/protocol";
 import type { FinishedJobs } from "@corvo/replica";
-import { type Call, Turn } from "@corvo/transport";
-import { principalOf } from "../../auth/principal.js";
+import type { Call } from "@corvo/transport";
 import type { Chosen } from "./by-ids.js";
+import { eachJob } from "./each-job.js";
 
 /**
  * The bulk actions for which a dry run must look at why a job is on hold. The job's state alone does not tell whether
@@ -31,40 +31,15 @@ function allows(reads: Reads, { action, force }: Action, seq: number, state: num
   return force || (action !== "cancel" && action !== "delete") || !reads.needsForce(seq, action);
 }
 
-export async function countDryRun(
-  call: Call,
-  reads: Reads,
-  archive: FinishedJobs,
-  action: Action,
-  { seqs, times, states, unknown }: Chosen,
-) {
+export async function countDryRun(call: Call, reads: Reads, archive: FinishedJobs, action: Action, chosen: Chosen) {
+  const { seqs, states, unknown } = chosen;
   const isEligible = eligibility(reads, action);
   let found = 0;
   let affected = 0;
-  const count = (i: number, state: number): void => {
+  await eachJob(call, reads, archive, chosen, ({ state }, i) => {
     found++;
     if (isEligible(seqs[i], state) && (states === undefined || states[i] === state)) affected++;
-  };
-  const turn = new Turn(principalOf(call));
-  for (let from = 0; from < seqs.length && !call.aborted; from += bulkBlockJobs) {
-    const indexBySeq = new Map<number, number>();
-    for (let i = from; i < Math.min(from + bulkBlockJobs, seqs.length); i++) {
-      const id = parseJobId(formatJobId(times[i], seqs[i]))!;
-      const live = reads.findLive(id);
-      if (live !== undefined) count(i, live.state);
-      else if (reads.finishedSeq(id) !== undefined) indexBySeq.set(seqs[i], i);
-      await turn.end();
-    }
-    await archive.findEach(
-      [...indexBySeq.keys()],
-      ({ seq, bytes, place }) => {
-        const i = indexBySeq.get(seq)!;
-        const job = reads.readArchived(bytes, place);
-        if (job?.id === formatJobId(times[i], seq)) count(i, job.state);
-      },
-      () => {}, // A damaged job counts as not found.
-    );
-  }
+  });
   const skipped = Object.entries({ not_found: unknown + seqs.length - found, wrong_state: found - affected });
   return {
     affected: BigInt(affected),

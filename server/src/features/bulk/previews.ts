@@ -23,6 +23,8 @@ export interface Previewed extends Selection {
   lastFence: number;
   /** A description of the search filter that selected the jobs, for the audit log. */
   filter?: string;
+  /** Whether the action skips the jobs that have changed since the preview, even if the request does not ask for that. */
+  skipsChanged?: boolean;
 }
 
 interface Preview {

@@ -93,7 +93,8 @@ export type BulkRequest = Message<"corvo.v1.BulkRequest"> & {
 
   /**
    * Skips jobs that have changed state, started or finished since the preview, so that no job runs twice by accident.
-   * They are counted as `wrong_state`. This option requires `token`. It is always on if the filter names states.
+   * They are counted as `wrong_state`. This option requires `token`. It is always on for `retry`, `requeue`,
+   * `approve` and `reject`, and if the filter names states of which at most one is unfinished.
    *
    * @generated from field: bool unchanged = 102;
    */

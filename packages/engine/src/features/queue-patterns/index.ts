@@ -37,11 +37,11 @@ export const queuePatterns = defineFeature({
       (s, request) => patternRefusal(s.tenant, request.pattern, "change") ?? pause(s, request),
     ),
     command(method.resumeQueues, (s, { pattern }) => patternRefusal(s.tenant, pattern, "change") ?? resume(s, pattern)),
-    command(method.clearQueues, (s, { pattern, confirm, includeWorkflows, keepDelayed }) => {
-      const queues = confirmedQueues(s, pattern, confirm);
-      return isRefusal(queues)
-        ? queues
-        : { matched: queues.length, kept: clear(s, queues, includeWorkflows, keepDelayed) };
+    command(method.clearQueues, (s, request) => {
+      const queues = confirmedQueues(s, request.pattern, request.confirm);
+      if (isRefusal(queues)) return queues;
+      const counts = clear(s, queues, request);
+      return isRefusal(counts) ? counts : { matched: queues.length, ...counts };
     }),
     command(method.destroyQueues, (s, { pattern, confirm }) => {
       const queues = confirmedQueues(s, pattern, confirm);

@@ -112,7 +112,7 @@ function unreadRefusal(s: State, row: number, request: SignalJobRequest, valueBy
   return refuse("QUOTA_EXCEEDED", message, { field: "name" });
 }
 
-export function deleteSignals(s: State, { name }: DeleteSignalsRequest): { deleted: number } | Refusal {
+export function deleteSignals(s: State, { name, maxSignals }: DeleteSignalsRequest): { deleted: number } | Refusal {
   const job = findTargetJob(s, s.command);
   if (isRefusal(job)) return job;
   if (job.state === 0) return jobNotFound(job);
@@ -122,6 +122,10 @@ export function deleteSignals(s: State, { name }: DeleteSignalsRequest): { delet
   }
   const run = findRun(s, job.row);
   const signals = signalsNamed(run, name);
+  if (maxSignals !== undefined && signals.length > maxSignals) {
+    const message = `No signal was deleted, because job "${job.id}" has ${signals.length} of this name instead of ${maxSignals}.`;
+    return refuse("SCOPE_CHANGED", message, { field: "max_signals" });
+  }
   for (const signal of signals) {
     s.jobs.keep(job.row);
     releaseValues(s, job.row, referencesOfOwnedRecord(signalTable, signal));

@@ -5,7 +5,7 @@ from typing import Literal, get_args
 
 from corvo.v1 import bulk_pb2, search_pb2 as pb
 
-from .._core.conversions import items, one_of, whole, without_none
+from .._core.conversions import items, not_empty, one_of, whole, without_none
 from .._core.errors import report_damaged
 from .._gen.calls_gen import SearchBase
 from .._gen.types_gen import (
@@ -18,7 +18,7 @@ from .._gen.types_gen import (
     decode_found_jobs,
     encode_job_filter,
 )
-from .._gen.words_gen import BulkAction, Priority
+from .._gen.words_gen import BulkAction, JobState, Priority
 
 _ALL_JOBS = JobFilter()
 
@@ -83,6 +83,7 @@ class Search(SearchBase):
         expected_count: int | None = None,
         background: bool = False,
         force: bool = False,
+        if_state: Sequence[JobState] | None = None,
         request_id: str | None = None,
     ) -> BulkResult:
         """Applies an action to many jobs. More than 10,000 are processed in the background; see `task`.
@@ -98,6 +99,8 @@ class Search(SearchBase):
             background: True runs the action in the background even if only a few jobs match.
             force: True makes the action `cancel` stop jobs with steps at once. By default their handlers can undo
                 their steps first.
+            if_state: Skips the listed jobs that are in none of these states. A retry skips completed jobs unless you
+                name that state.
         """
         if isinstance(which, Mapping):
             raise TypeError('which must not be a dict; write a filter as corvo.admin.JobFilter(queue="emails")')
@@ -105,6 +108,7 @@ class Search(SearchBase):
             action=action,
             move_to_queue=move_to,
             force=force,
+            if_state=None if if_state is None else items("if_state", not_empty("if_state", if_state)),
             priority=None if priority is None else one_of("priority", priority, get_args(Priority)),
             expected_count=None if expected_count is None else whole("expected_count", expected_count, 0, 2**31 - 1),
             filter=encode_job_filter(without_none(which)) if isinstance(which, JobFilter) else None,
