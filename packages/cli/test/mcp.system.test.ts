@@ -122,9 +122,10 @@ test("with the flags, an agent operates jobs and queues, and gets a job's result
   const client = await connect(overStdio("--allow-writes", "--tools", toolsFile));
   const { job_id } = JSON.parse(await call(client, "enqueue", { queue: "orders", payload: { id: 7 } }));
   expect(await call(client, "signal_job", { job_id, name: "paid" })).toContain(JSON.stringify({ job_id }));
-  await call(client, "cancel_job", { job_id });
+  expect(await call(client, "cancel_job", { job_id })).toMatch(/^error: .*if_state/s);
+  await call(client, "cancel_job", { job_id, if_state: ["pending"] });
   expect(await call(client, "signal_job", { job_id, name: "paid" })).toMatch(/^error: /);
-  await call(client, "retry_job", { job_id });
+  await call(client, "retry_job", { job_id, if_state: ["cancelled"] });
   await call(client, "pause_queue", { name: "orders" });
   expect(await call(client, "explain_job", { job_id })).toContain("queue_paused");
   await call(client, "resume_queue", { name: "orders" });
@@ -132,7 +133,8 @@ test("with the flags, an agent operates jobs and queues, and gets a job's result
   expect(taken).toMatchObject({ job_id, payload: { id: 7 } });
   await completeStep(rest, { job_id, fence }, "charge");
   await rest.post(`ack/${job_id}`, { fence });
-  expect(await call(client, "retry_job", { job_id })).toMatch(/^error: .*has completed.*as.new/);
+  const completed = { job_id, if_state: ["completed"] };
+  expect(await call(client, "retry_job", completed)).toMatch(/^error: .*has completed.*as.new/);
 
   expect(await call(client, "research", {})).toMatch(/^error: .*topic/s);
   const result = call(client, "research", { topic: "crows" });

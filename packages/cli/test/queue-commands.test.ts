@@ -140,14 +140,15 @@ test("verbs over queues", async () => {
 });
 
 test("on a terminal: questions before deleting, and a slip in a queue's name is caught; scripts and -y go on", async () => {
+  server.on("POST /api/v1/queues/emails.send/clear", 200, { would_delete: 1207 });
   const no = await corvo("clear emails.send", { tty: true, typed: "n", env: { NO_COLOR: "1" } });
   expect(no).toMatchObject({
     code: 1,
     out: "",
     err: "nothing was changed\n",
-    asked: ["Delete the 1204 pending and 3 scheduled jobs of queue emails.send, except for started workflows? [y/N] "],
+    asked: ["Delete 1207 waiting jobs of queue emails.send, except for started workflows? [y/N] "],
   });
-  expect(calls().filter((call) => call.startsWith("POST"))).toEqual([]);
+  expect(calls().filter((call) => call.startsWith("POST"))).toEqual([expect.stringContaining('"validate_only":true')]);
   expect(await corvo("clear emails.send", { tty: true, typed: "y" })).toMatchObject({ code: 0 });
   expect(await corvo("clear emails.send -y", { tty: true })).toMatchObject({ code: 0, asked: [] });
   expect(await corvo("clear emails.send", { tty: true, env: { CORVO_NO_PROMPT: "1" } })).toMatchObject({

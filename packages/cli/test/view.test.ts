@@ -46,7 +46,8 @@ test("bulk takes ids or the JSON of a search", async () => {
   expect(sent()).toEqual({ action: "retry", job_ids: [jobA, jobB] });
   const json = (await corvo("search")).out;
   await corvo("bulk move --to slow", { stdin: json });
-  expect(sent()).toEqual({ action: "move", job_ids: [jobA, jobB], move_to_queue: "slow" });
+  const seen = [jobA, jobB].map((id) => ({ id, state: "dead" }));
+  expect(sent()).toEqual({ action: "move", job_ids: [jobA, jobB], seen, move_to_queue: "slow" });
   expect(await corvo("bulk retry")).toMatchObject({
     code: 2,
     err: expect.stringContaining("no job IDs provided (pipe from search or use --filter)"),

@@ -5,16 +5,19 @@ import type { PreviewBulkResponse } from "@corvo/gen/corvo/rest-types.js";
 import type { ApiRequest, ApiResponse } from "../core/client.js";
 import { type CommandSpec, durationFlagMs, type Flags, flagValue, requestIdFlag } from "../core/command.js";
 import { exitCodes, Failure, ServerError, usageFailure } from "../core/failure.js";
+import { withSeen } from "../core/seen-job.js";
 import type { Session } from "../core/session.js";
 import { checkFilter, filterFlags, readFilter } from "../input/filters.js";
 import { jobIdsOnStdin } from "../input/jobs.js";
 import { readJsonObject } from "../input/json-input.js";
-import { integerFlag, parseChoice, priorities } from "../input/values.js";
+import { integerFlag, jobStates, parseChoice, priorities } from "../input/values.js";
 import { encodeObject, RawJson } from "../text/json.js";
 import { type BulkEnd, reportSkipped, watchOperation } from "./bulk-operations.js";
 
 /** The maximum number of job IDs per request. About 500,000 would fit. */
 const idsPerCall = 400_000;
+/** The same for jobs that are sent with what a search has shown of them. */
+const seenJobsPerCall = 10_000;
 /** The maximum number of queue and state groups that a preview prints. */
 const groupsShown = 8;
 /** Each try gives the search index five seconds to catch up with a deletion. */
@@ -28,7 +31,7 @@ export const bulk: CommandSpec = {
   summary: "retry, cancel, move or delete many jobs at once",
   mutates: true,
   examples: [
-    "corvo search --state dead --output-json | corvo bulk retry",
+    "corvo search --state dead | corvo bulk retry",
     "corvo bulk retry --state parked --yes",
     "corvo bulk cancel --queue emails.send --state pending --yes",
     "corvo bulk move --where 'queue:emails.* age>1d' --to emails.slow --yes",
@@ -49,6 +52,11 @@ export const bulk: CommandSpec = {
       flags: "--force",
       description: "cancel or delete workflows at once, and leave their work in place instead of undoing it",
     },
+    {
+      flags: "--if-state <state>",
+      repeated: true,
+      description: "skip the jobs on standard input that are in another state (can be repeated)",
+    },
     { flags: "--expect <n>", description: "change nothing unless exactly this many jobs are selected" },
     { flags: "--max <n>", description: "change nothing if more than this many jobs are selected" },
     {
@@ -65,10 +73,10 @@ export const bulk: CommandSpec = {
     requestIdFlag,
   ],
   notes: [
-    "The action is retry, delete, cancel, move, requeue, change_priority, hold, approve or reject. Jobs whose state does not allow the action are skipped. The filter of a retry must name the states.",
+    "The action is retry, delete, cancel, move, requeue, change_priority, hold, approve or reject. Jobs whose state does not allow the action are skipped. The filter of a retry must name the states, and a retry of listed jobs skips completed ones unless --if-state names that state.",
     "If you select jobs with a filter, Corvo first shows how many match. It then changes exactly those jobs, even if more start to match in the meantime. Use --dry-run to see the matches without changing them.",
     "On a terminal, you are asked to confirm before the matching jobs are changed, unless you pass --yes. A script must pass --yes to delete jobs by filter, or to cancel or reject jobs by a filter that names no queue. If you saved this server with corvo context set --production, a script needs --yes for every filter.",
-    "Without a filter, the jobs are read from standard input: either one ID per line, or the output of corvo search.",
+    "Without a filter, the jobs are read from standard input: either one ID per line, or the output of corvo search. A job that has changed since that search is skipped.",
     "The exit code is 7 if any job was skipped, or if jobs still match the filter after a deletion.",
   ],
   async run(session, [named], flags) {
@@ -89,7 +97,10 @@ export const bulk: CommandSpec = {
       spread_ms: spread === undefined ? undefined : durationFlagMs("--spread", spread),
       note: flagValue(flags, "note"),
       async: flags.async || flags.detach,
+      if_state: (flags.ifState as string[] | undefined)?.map((state) => parseChoice("--if-state", state, jobStates)),
     };
+    if (filter !== undefined && change.if_state !== undefined)
+      throw usageFailure("--if-state is for jobs on standard input", "in a filter, use --state");
     if (filter === undefined) {
       const ids = await jobIdsOnStdin(session);
       if (ids === undefined) throw usageFailure("no job IDs provided (pipe from search or use --filter)");
@@ -118,9 +129,13 @@ export const bulk: CommandSpec = {
 
 async function executeByIds(session: Session, change: ApiRequest<"bulk">, ids: string[], flags: Flags) {
   let worst: number = exitCodes.ok;
-  for (let at = 0; at < ids.length; at += idsPerCall) {
-    const request = { ...change, job_ids: ids.slice(at, at + idsPerCall) };
-    const { exitCode } = await execute(session, request, flags, at / idsPerCall);
+  const perCall = session.seenJobs.size > 0 ? seenJobsPerCall : idsPerCall;
+  for (let at = 0; at < ids.length; at += perCall) {
+    const job_ids = ids.slice(at, at + perCall);
+    const shown = job_ids.flatMap((id) => session.seenJobs.get(id) ?? []);
+    const { exitCode } = await withSeen(shown.length > 0 ? shown : undefined, (seen) =>
+      execute(session, { ...change, job_ids, seen }, flags, at / perCall),
+    );
     if (exitCode === exitCodes.interrupted) return exitCode;
     worst ||= exitCode;
   }

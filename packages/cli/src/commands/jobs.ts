@@ -4,6 +4,7 @@
 import { remedyCommand } from "@corvo/sdk/where";
 import { type CommandSpec, requestIdFlag } from "../core/command.js";
 import { usageFailure } from "../core/failure.js";
+import { withSeen } from "../core/seen-job.js";
 import { jobIds } from "../input/jobs.js";
 import { guardQueueName } from "../input/queues.js";
 import { jobStates } from "../input/values.js";
@@ -22,14 +23,16 @@ export const retry = rpcCommand("retryJob", {
   summary: "run jobs again",
   examples: [`corvo retry ${exampleId}`, `corvo retry ${exampleId} --as-new --dry-run`, "corvo retry - < ids.txt"],
   notes: [
-    "A finished job becomes pending again with a full set of attempts. It keeps its result and errors, and its checkpoint unless it was completed. A scheduled or retrying job becomes pending immediately. A running job is asked to stop, and then starts again. In scripts, use --if-state to retry only jobs in the states that you expect.",
+    "A finished job becomes pending again with a full set of attempts. It keeps its result and errors, and its checkpoint unless it was completed. A scheduled or retrying job becomes pending immediately. A running job is asked to stop, and then starts again. If you pass several jobs or -, completed and running jobs are left alone unless --if-state names their state.",
     "A parked, dead or cancelled workflow continues where it stopped, together with its child jobs. If an undo has failed or is undecided, that undo runs first, unless you give it up with --skip-undo.",
     "A workflow that has completed or rolled back can only run again as a new job, with --as-new. Its steps then repeat their side effects, so the command lists them first, and asks for confirmation on a terminal. Add --from-step to keep the results of the earlier steps.",
     "If you retry a rejected job, it is held again until someone approves it. The same applies to a job that finished while it was waiting for a decision, for example because it was cancelled.",
   ],
-  prepare({ request }) {
-    // Runbooks use this command to free a stuck active job, which the server does only if it is asked to.
-    request.if_state ??= jobStates;
+  prepare({ request, given }) {
+    // Runbooks use this command to free a stuck active job, which the server does only if it is asked to. A list of jobs
+    // is like a bulk retry, unless --as-new shows and confirms the work that it repeats.
+    const isList = (given.length > 1 || given.includes("-")) && !request.as_new;
+    request.if_state ??= jobStates.filter((state) => !isList || (state !== "completed" && state !== "active"));
   },
   confirm: confirmRetry,
   success: ({ new_job_id }, { jobs, request }) =>
@@ -79,7 +82,10 @@ export const move: CommandSpec = {
     return await eachJob(
       session,
       ids,
-      (id) => session.client.call("moveJob", { job_id: id, queue, request_id: requestId }),
+      (id) =>
+        withSeen(session.seenJobs.get(id), (seen) =>
+          session.client.call("moveJob", { job_id: id, queue, seen, request_id: requestId }),
+        ),
       (id, response) => session.printChange(response, id, `${subject(ids, id)} moved to ${queue}`),
     );
   },

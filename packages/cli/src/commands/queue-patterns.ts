@@ -68,29 +68,42 @@ export const clearingPatterns = byPattern(
   "clear all matching queues; scripts must also pass --yes",
   " --yes",
   async (session, pattern, flags) => {
-    const totals = session.canAsk ? (await session.client.call("countQueues", { pattern })).body : undefined;
-    const jobs = totals
-      ? `${totals.pending} pending and ${totals.scheduled} scheduled jobs of ${matching(pattern, totals.matched)}`
-      : `pending and scheduled jobs of all queues matching ${pattern}`;
     const include_workflows = flags.includeWorkflows === true;
     const keep_delayed = flags.keepDelayed === true;
-    if (
-      !(await session.confirm(
-        `Delete the ${jobs}, ${include_workflows ? "including" : "except for"} started workflows?${keep_delayed ? " Delayed jobs are kept." : ""}`,
-      ))
-    )
-      return exitCodes.failed;
-    const request = { pattern, confirm: pattern, include_workflows, keep_delayed, request_id: flags.requestId };
+    const choices = { pattern, confirm: pattern, include_workflows, keep_delayed };
+    const dryRun = { ...choices, validate_only: true };
+    const counted = asksFirst(session) ? (await session.client.call("clearQueues", dryRun)).body : undefined;
+    const queues = counted ? matching(pattern, counted.matched) : `all queues matching ${pattern}`;
+    if (!(await session.confirm(clearQuestion(counted, queues, choices)))) return exitCodes.failed;
+    const request = { ...choices, token: counted?.token, request_id: flags.requestId };
     const response = await session.client.call("clearQueues", request);
     session.printChange(
       response,
       pattern,
-      `Cleared ${matching(pattern, response.body.matched)}${keptText(response.body.kept, keep_delayed)}`,
+      `Cleared ${matching(pattern, response.body.matched)}${keptText(response.body.kept, request)}`,
       clearForecast(response.body),
     );
+    noteDeleted(session, response.body.deleted);
     return session.dryRun ? exitCodes.ok : clearExitCode(response.body.kept, keep_delayed);
   },
 );
+
+export const asksFirst = (session: Session): boolean => session.canAsk && !session.dryRun;
+
+export function clearQuestion(
+  counted: { would_delete?: number } | undefined,
+  queues: string,
+  { include_workflows, keep_delayed }: Record<string, unknown>,
+): string {
+  const jobs = counted ? plural(counted.would_delete ?? 0, "waiting job") : "the pending and scheduled jobs";
+  const workflows = `${include_workflows ? "including" : "except for"} started workflows`;
+  return `Delete ${jobs} of ${queues}, ${workflows}?${keep_delayed ? " Delayed jobs are kept." : ""}`;
+}
+
+/** The count is a note, because scripts for Corvo 0.3 expect the line on standard output as it is. */
+export function noteDeleted(session: Session, deleted: number | undefined): void {
+  if (deleted !== undefined) session.note(`Deleted ${plural(deleted, "job")}`);
+}
 
 export function clearForecast({ would_delete = 0, kept = 0 }: { would_delete?: number; kept?: number }): string {
   return `would delete ${plural(would_delete, "job")} and keep ${kept}`;
@@ -101,8 +114,9 @@ export function clearExitCode(kept: number | undefined, keepsDelayed: boolean): 
   return kept && !keepsDelayed ? exitCodes.partly : exitCodes.ok;
 }
 
-export function keptText(kept: number | undefined, keepsDelayed: boolean): string {
-  if (keepsDelayed) return `. Kept ${plural(kept ?? 0, "job")}.`;
+export function keptText(kept: number | undefined, { keep_delayed, token }: Record<string, unknown>): string {
+  if (keep_delayed) return `. Kept ${plural(kept ?? 0, "job")}.`;
+  if (kept && token) return `. Kept ${plural(kept, "job")} of started workflows, or from after the question.`;
   return kept ? `. Kept ${plural(kept, "job")} of started workflows, which --include-workflows would delete.` : "";
 }
 

@@ -10,7 +10,7 @@ import { deadlineMs } from "../input/values.js";
 import { noteIfSharded } from "../output/shards.js";
 import type { Column } from "../output/table.js";
 import { byteText, plural, shortDuration } from "../text/format.js";
-import { clearExitCode, clearForecast, keptText } from "./queue-patterns.js";
+import { asksFirst, clearExitCode, clearForecast, clearQuestion, keptText, noteDeleted } from "./queue-patterns.js";
 import { rpcCommand } from "./rpc-command.js";
 import { retentionText } from "./storage.js";
 
@@ -162,19 +162,19 @@ export const clear = rpcCommand("clearQueue", {
   ],
   notes: [
     "Only pending and scheduled jobs are deleted. Jobs that have recorded a step, and the child jobs of steps, are kept unless you pass --include-workflows. If any are kept and you did not pass --keep-delayed, the exit code is 7.",
-    "On a terminal, you are asked to confirm unless you pass --yes.",
+    "On a terminal, you are asked to confirm unless you pass --yes. Jobs that arrive while you are asked are kept.",
   ],
-  async confirm({ session, request: { name, include_workflows, keep_delayed } }) {
-    const queue = session.canAsk ? (await listQueues(session)).find((each) => each.name === name) : undefined;
-    const jobs = queue ? `${queue.pending} pending and ${queue.scheduled} scheduled` : "pending and scheduled";
-    const delayed = keep_delayed ? " Delayed jobs are kept." : "";
-    const workflows = `${include_workflows ? "including" : "except for"} started workflows`;
-    return await session.confirm(`Delete the ${jobs} jobs of queue ${name}, ${workflows}?${delayed}`, {
-      inScripts: true,
-    });
+  omit: ["token"],
+  async confirm({ session, request }) {
+    const { name, include_workflows, keep_delayed } = request;
+    const dryRun = { name, include_workflows, keep_delayed, validate_only: true };
+    const counted = asksFirst(session) ? (await session.client.call("clearQueue", dryRun)).body : undefined;
+    request.token = counted?.token;
+    return await session.confirm(clearQuestion(counted, `queue ${name}`, request), { inScripts: true });
   },
   forecast: clearForecast,
-  success: ({ kept }, { request }) => `Queue ${request.name} cleared${keptText(kept, request.keep_delayed === true)}`,
+  success: ({ kept }, { request }) => `Queue ${request.name} cleared${keptText(kept, request)}`,
+  after: ({ deleted }, { session }) => noteDeleted(session, deleted),
   exitCode: ({ kept }, { request }) => clearExitCode(kept, request.keep_delayed === true),
 });
 

@@ -9,6 +9,7 @@ import type { Responses } from "@corvo/gen/corvo/rest-types.js";
 import type { ApiRequest, ApiResponse, MethodName } from "../core/client.js";
 import { type CommandSpec, type FlagSpec, type Flags, requestIdFlag } from "../core/command.js";
 import { exitCodes, usageFailure } from "../core/failure.js";
+import { type SeenJob, withSeen } from "../core/seen-job.js";
 import type { Session } from "../core/session.js";
 import { isJobKey, jobIds, jobsNote, rememberJob, singleJobId } from "../input/jobs.js";
 import { guardQueueName, rejectWildcard } from "../input/queues.js";
@@ -45,6 +46,8 @@ export interface Invocation {
   flags: Flags;
   /** The jobs that the user named, if the command has a `job` argument. */
   jobs: readonly string[];
+  /** The command's arguments as the user has typed them. */
+  given: readonly string[];
 }
 
 export interface RpcCommand<M extends MethodName>
@@ -89,7 +92,8 @@ export function rpcCommand<M extends MethodName>(name: M, command: RpcCommand<M>
     return { shown, field: method.fields.find(({ name }) => name === field)!, isVariadic: one.includes("...") };
   });
   const paging = command.table && method.paging;
-  const omit = [...(command.omit ?? []), ...args.map(({ field }) => field.name)];
+  // `seen` comes from standard input, and a person cannot type it.
+  const omit = ["seen", ...(command.omit ?? []), ...args.map(({ field }) => field.name)];
   if (paging) omit.push("limit", paging.cursorField);
   const requestFlags = () => new RequestFlags(method.fields, { ...command, omit });
   const hasJob = args[0]?.shown === "job";
@@ -113,7 +117,7 @@ export function rpcCommand<M extends MethodName>(name: M, command: RpcCommand<M>
         ...(await requestFlags().read(session, flags)),
       };
       request.request_id = flags.requestId;
-      const invocation: Invocation = { session, request, flags, jobs: [] };
+      const invocation: Invocation = { session, request, flags, jobs: [], given };
       await command.prepare?.(invocation);
       if (isDecision(method) && request.hold_id === undefined && given.some(isJobKey))
         throw usageFailure("a decision by key needs --hold-id, because the key may have passed to another job");
@@ -138,13 +142,25 @@ export function rpcCommand<M extends MethodName>(name: M, command: RpcCommand<M>
         await report(response, given[0] ?? "");
         return session.dryRun ? exitCodes.ok : command.exitCode?.(response.body, invocation);
       }
-      const call = (id: string) => session.client.call(name, { job_id: id, ...request } as ApiRequest<M>);
+      const call = (id: string) => {
+        const { seen, ...expected } = expectationsOf(method, request, session.seenJobs.get(id));
+        const fields = (seen?: SeenJob): object => ({ job_id: id, ...request, ...expected, seen });
+        return withSeen(seen, (seen) => session.client.call(name, fields(seen) as ApiRequest<M>));
+      };
       return await eachJob(session, invocation.jobs, call, (id, response) => report(response, id, id));
     },
   };
 }
 
 const isDecision = ({ fields }: Method): boolean => fields.some((field) => field.name === "hold_id");
+
+/** Returns the fields with which a method applies only to a job as it was seen, unless the user has set them. */
+function expectationsOf({ fields }: Method, request: Record<string, unknown>, seen: SeenJob | undefined) {
+  const has = (name: string): boolean => fields.some((field) => field.name === name);
+  if (seen === undefined) return {};
+  if (has("hold_id")) return { hold_id: request.hold_id ?? seen.hold_id };
+  return has("seen") ? { seen } : has("if_state") ? { if_state: request.if_state ?? [seen.state] } : {};
+}
 
 async function readArguments(session: Session, args: readonly Argument[], given: readonly string[]) {
   const request: Record<string, unknown> = {};

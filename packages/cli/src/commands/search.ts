@@ -50,7 +50,7 @@ export const search: CommandSpec = {
   watch: true,
   examples: [
     "corvo search --queue emails.send --state dead,held",
-    "corvo search --state dead --error-contains timeout --output-json | corvo bulk retry",
+    "corvo search --state dead --error-contains timeout | corvo bulk retry",
     "corvo search --tag tenant=acme --payload-jq '.user.id == 42' -o json",
   ],
   flags: searchFlags,

@@ -12,6 +12,7 @@ import { durationFlagMs } from "./command.js";
 import type { Context } from "./contexts.js";
 import { exitCodes, Failure, usageFailure } from "./failure.js";
 import type { Io } from "./io.js";
+import type { SeenJob } from "./seen-job.js";
 import { Tokens } from "./sign-ins.js";
 
 /** The flags that every command accepts. A flag that the user did not pass is undefined. */
@@ -43,6 +44,8 @@ export type Colors = ReturnType<typeof pc.createColors>;
 
 /** The state of one command invocation: its common flags, its API client and its output methods. */
 export class Session {
+  /** The jobs that the JSON on standard input has shown, by their IDs. */
+  readonly seenJobs = new Map<string, SeenJob>();
   readonly output: Output;
   /** True if `--output-json` was passed, which prints the response as indented JSON. */
   readonly outputJson: boolean;

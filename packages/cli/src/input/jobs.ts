@@ -5,12 +5,14 @@ import type { JobSummary } from "@corvo/gen/corvo/rest-types.js";
 import { savedTextDecoder } from "@corvo/protocol/saved-text";
 import { contextFilePath } from "../core/contexts.js";
 import { exitCodes, Failure, ServerError, usageFailure } from "../core/failure.js";
+import type { SeenJob } from "../core/seen-job.js";
 import type { Session } from "../core/session.js";
 import { age } from "../text/format.js";
+import { jobStates } from "./values.js";
 
 /** Help text for commands that accept jobs. */
 export const jobsNote =
-  "You can identify a job by its ID, by a unique prefix of its ID (job_ plus at least 6 characters), by its dashboard URL, or by its key as idempotency:KEY or unique:QUEUE=KEY. Use @last for the job that you most recently enqueued from this machine. Use - to read jobs from standard input, either one ID per line or the output of corvo search.";
+  "You can identify a job by its ID, by a unique prefix of its ID (job_ plus at least 6 characters), by its dashboard URL, or by its key as idempotency:KEY or unique:QUEUE=KEY. Use @last for the job that you most recently enqueued from this machine. Use - to read jobs from standard input, either one ID per line or the output of corvo search. A job that has changed since that search is left alone.";
 
 const wholeId = /^job_[0-9a-f]{26}$/;
 /** The ID of a codeQ task is a UUID with the digits of its job. */
@@ -65,6 +67,7 @@ async function onStdin(session: Session): Promise<string[] | undefined> {
     );
   if (json.error !== "" && json.ids.length === 0)
     throw usageFailure(`standard input contains an error instead of jobs: ${json.error}`, "nothing was done");
+  for (const job of json.seen) session.seenJobs.set(job.id, job);
   if (isJson) return json.ids;
   const lines = (plain + decode(undefined, true)).split("\n");
   const texts = lines.map((line) => line.trim().replace(/^"(.*)"$/, "$1")).filter((line) => line !== "");
@@ -157,6 +160,11 @@ const textBytesMax = 200;
  */
 export class IdsInJson {
   readonly ids: string[] = [];
+  /** What the input says about each job that it shows with a state. */
+  readonly seen: SeenJob[] = [];
+  private job: SeenJob | undefined;
+  /** The name of the job's field whose value is being read, at any depth. */
+  private field = "";
   /** The error that the input contains instead of jobs: the field `error` of an error response. */
   error = "";
   /** The opening characters of the objects and arrays that are not closed yet. */
@@ -201,13 +209,28 @@ export class IdsInJson {
   private endText(bytes: readonly number[]): void {
     this.text = undefined;
     const depth = this.open.length;
-    if (this.open[depth - 1] !== openBrace || depth > 3 || (this.idDepth !== 0 && depth > this.idDepth)) return;
+    const isInHold = this.field === "holds" && this.idDepth !== 0 && depth === this.idDepth + 2;
+    const isTooDeep = this.idDepth === 0 ? depth > 3 : depth > this.idDepth && !isInHold;
+    if (this.open[depth - 1] !== openBrace || isTooDeep) return;
     const text = Buffer.from(bytes).toString("latin1");
-    if (!this.isValue) this.name = text;
+    if (!this.isValue) {
+      this.name = text;
+      if (!isInHold) this.field = text;
+    } else if (this.idDepth !== 0) this.noteFact(this.job!, isInHold ? `holds.${this.name}` : this.name, text);
     else if (this.name === "error" && depth === 1) this.error = text;
-    else if ((this.name === "id" || this.name === "job_id") && this.idDepth === 0) {
+    else if (this.name === "id" || this.name === "job_id") {
       this.ids.push(text);
+      this.job = { id: text };
       this.idDepth = depth;
+    }
+  }
+
+  private noteFact(job: SeenJob, name: string, text: string): void {
+    if (name === "started_at") job.started_at = text;
+    else if (name === "holds.id") job.hold_id ??= text;
+    else if (name === "state" && job.state === undefined && jobStates.some((state) => state === text)) {
+      job.state = text;
+      this.seen.push(job);
     }
   }
 }

@@ -33,6 +33,9 @@ const jsonTypes: Record<Field["kind"], z.ZodType> = {
   object: z.record(z.string(), z.unknown()),
 };
 
+/** The fields with which an agent says what it saw. A tool that offers one requires it. */
+const conditions = ["if_state"];
+
 /** Declares a tool that offers some fields of a method. */
 function apiTool<M extends MethodName>(method: M, description: string, offered: (keyof ApiRequest<M>)[]): Tool {
   const fields: readonly Field[] = methods[method].fields;
@@ -41,7 +44,10 @@ function apiTool<M extends MethodName>(method: M, description: string, offered: 
     if (!offered.some((one) => one === name)) continue;
     const item = words ? z.enum(words) : jsonTypes[kind];
     const type = (repeated ? item.array() : item).describe(help.join(" ").replace(/\{(\w+)\}/g, "$1"));
-    shape[name] = required || methods[method].routes[0].path.includes(`{${name}}`) ? type : type.optional();
+    shape[name] =
+      required || conditions.includes(name) || methods[method].routes[0].path.includes(`{${name}}`)
+        ? type
+        : type.optional();
   }
   return {
     description,
@@ -112,7 +118,7 @@ const tools: Record<string, Tool> = {
   ),
   cancel_job: apiTool(
     "cancelJob",
-    "Cancels an unfinished job and the child jobs of its steps. A workflow first runs its undos, unless you set force.",
+    "Cancels an unfinished job and the child jobs of its steps. Set if_state to the state in which you saw the job. A workflow first runs its undos, unless you set force.",
     ["job_id", "if_state", "note", "force"],
   ),
   signal_job: apiTool("signalJob", "Sends a signal to a job.", ["job_id", "name", "value"]),

@@ -12,6 +12,8 @@ export interface Surroundings {
   columns?: number;
   /** Answers to questions. */
   typed?: string;
+  /** Runs while the user is being asked. */
+  whileAsked?(): Promise<unknown>;
   load?: Partial<Loaders>;
   /** Replaces the list of commands. */
   commands?: typeof commands;
@@ -141,6 +143,7 @@ export async function runCli(argv: readonly string[], around: Surroundings = {})
     },
     ask: async (question) => {
       outcome.asked.push(question);
+      await around.whileAsked?.();
       return around.typed ?? "";
     },
     load: {
