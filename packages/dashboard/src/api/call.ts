@@ -20,6 +20,11 @@ export interface Call<Response = unknown> {
   readonly input: MessageInitShape<DescMessage>;
   /** The equivalent CLI command, or empty if there is none. */
   readonly command: string;
+  /**
+   * Names the occasion that the request answers, such as one wait of a step. It becomes the request ID, so that only the
+   * first of several people who answer it has an effect.
+   */
+  readonly onceFor?: string;
   /** This field only carries the type of the response, and never has a value. */
   readonly response?: Response;
 }

@@ -16,7 +16,11 @@ export interface ErrorDescription {
 
 /** Friendlier texts for common reasons. All other errors show the server's message. */
 const sentences: Readonly<Record<string, readonly [title: string, next: string]>> = {
-  SCOPE_CHANGED: ["The jobs have changed since the preview.", "Close this dialog and preview them again."],
+  SCOPE_CHANGED: [
+    "Nothing was done, because there have been changes since the count.",
+    "Close this dialog and open it again.",
+  ],
+  REQUEST_ID_REUSED: ["Someone else has already done this.", "Your request was not applied."],
   STALE_HOLD: [
     "Your decision is out of date, and was not applied.",
     "Someone has already decided, or the job has changed. Review it again.",
@@ -46,6 +50,15 @@ export function isUnreachable(thrown: unknown): boolean {
   const responded = error.findDetails(ErrorDetailSchema).length > 0;
   const isSilence = error.code === Code.Unknown || error.code === Code.DeadlineExceeded;
   return error.code === Code.Unavailable || (!responded && isSilence);
+}
+
+/** Returns true if a change may have taken effect although it has failed. */
+export function isOutcomeUnknown(thrown: unknown): boolean {
+  const error = ConnectError.from(thrown);
+  const detail = error.findDetails(ErrorDetailSchema)[0];
+  if (detail !== undefined) return detail.reason === "OUTCOME_UNKNOWN";
+  // A proxy can fail in any way after it has passed the request on.
+  return isUnreachable(error) || error.code === Code.Internal || error.code === Code.Canceled;
 }
 
 export function isSignedOut(thrown: unknown): boolean {

@@ -10,5 +10,6 @@ export const signal = (jobId: string, name: string, valueJson: string) =>
     corvo("job", "signal", jobId, name || "NAME", valueJson),
   );
 
-export const deleteSignals = (jobId: string, name: string) =>
-  call(StepService.method.deleteSignals, { jobId, name }, corvo("job", "delete-signals", jobId, name));
+/** Returns the call that deletes the unread signals of a name, unless there are more than the user saw. */
+export const deleteSignals = (jobId: string, name: string, maxSignals: number) =>
+  call(StepService.method.deleteSignals, { jobId, name, maxSignals }, corvo("job", "delete-signals", jobId, name));

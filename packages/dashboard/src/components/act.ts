@@ -1,9 +1,10 @@
 // The hook with which components send a change to the server, and report its outcome to the user.
-import { callUnaryMethod, useTransport } from "@connectrpc/connect-query";
+import { useQuery, useTransport } from "@connectrpc/connect-query";
 import { useQueryClient } from "@tanstack/react-query";
 import { useCallback } from "react";
 import type { Call } from "../api/call.js";
-import { describeError } from "../api/errors.js";
+import { describeError, isOutcomeUnknown } from "../api/errors.js";
+import { isInFlight, isRepeatable, send } from "../api/send.js";
 import { type ToastOptions, toast } from "./toast.js";
 
 export function showError(cause: unknown): void {
@@ -21,28 +22,53 @@ export interface Acted<Response> {
   link?: (response: Response) => ToastOptions["link"];
 }
 
+/** Reports a failed change. Without a response, it says whether the user can safely try again. */
+export function showFailure(call: Call, cause: unknown): void {
+  if (!isOutcomeUnknown(cause)) return showError(cause);
+  const next = isRepeatable(call) ? "You can try again: it will not be applied twice." : "Check before you try again.";
+  toast({ text: `The server did not respond, so the change may have been applied. ${next}`, failed: true });
+}
+
+/** Returns a function that refetches the visible data. */
+export function useRefresh(): () => void {
+  const queries = useQueryClient();
+  return useCallback(
+    () => void queries.invalidateQueries({ predicate: ({ meta }) => meta?.keepsRows !== true }),
+    [queries],
+  );
+}
+
 /**
  * Returns a function that sends a write request, shows the result in a toast and refetches the visible data. It
- * resolves with false if the request failed.
+ * resolves with false if the request failed, or if an equal one is still in flight.
  */
 export function useAct() {
   const transport = useTransport();
-  const queries = useQueryClient();
+  const refresh = useRefresh();
   return useCallback(
-    async <Response>({ method, input }: Call<Response>, acted: Acted<Response>): Promise<boolean> => {
+    async <Response>(call: Call<Response>, acted: Acted<Response>): Promise<boolean> => {
       const { done, undo, isPartial, link } = acted;
+      let response: Response;
       try {
-        const response = (await callUnaryMethod(transport, method, input)) as Response;
-        const text = typeof done === "string" ? done : done(response);
-        toast({ text, undo, failed: isPartial?.(response), link: link?.(response) });
-        return true;
+        if (isInFlight(call)) return false;
+        response = await send(transport, call);
       } catch (cause) {
-        showError(cause);
+        showFailure(call, cause);
         return false;
       } finally {
-        void queries.invalidateQueries({ predicate: ({ meta }) => meta?.keepsRows !== true });
+        refresh();
       }
+      const text = typeof done === "string" ? done : done(response);
+      toast({ text, undo, failed: isPartial?.(response), link: link?.(response) });
+      return true;
     },
-    [transport, queries],
+    [transport, refresh],
   );
+}
+
+/** Asks the server what a change would do. The answer stays as it is, because the user decides on what it says. */
+export function useDryRun<Response>({ method, input }: Call<Response>) {
+  const options = { staleTime: Number.POSITIVE_INFINITY, gcTime: 0, meta: { keepsRows: true } };
+  const { data, error } = useQuery(method, { ...input, validateOnly: true }, options);
+  return { data: data as Response | undefined, error };
 }

@@ -5,6 +5,7 @@ import type { Call } from "../api/call.js";
 import { useSession } from "../api/session.js";
 import { copies } from "./copies.js";
 import { Icon, type IconName } from "./icon.js";
+import { ignoreHeldEnter, isRepeatedClick } from "./presses.js";
 
 export interface ButtonProps extends Omit<ButtonHTMLAttributes<HTMLButtonElement>, "aria-label" | "disabled"> {
   /** Use `main` at most once per view, and `danger` only in dialogs. */
@@ -18,22 +19,35 @@ export interface ButtonProps extends Omit<ButtonHTMLAttributes<HTMLButtonElement
   blocked?: string;
   /** Shows a spinner while the request is in flight. */
   busy?: boolean;
+  /** Accepts every click of a double click, for a button that changes nothing on the server, such as Next page. */
+  repeats?: boolean;
   children?: ReactNode;
   ref?: Ref<HTMLButtonElement>;
 }
 
-export function Button({ kind = "normal", icon, label, blocked, busy, children, onClick, ...rest }: ButtonProps) {
+export function Button({
+  kind = "normal",
+  icon,
+  label,
+  blocked,
+  busy,
+  repeats,
+  children,
+  onClick,
+  ...rest
+}: ButtonProps) {
   const classes = ["btn", kind === "normal" ? "" : kind, children === undefined ? "icon" : "", rest.className];
   const off = blocked !== undefined || busy === true;
   return (
     <button
       type="button"
       title={blocked ?? (children === undefined ? label : undefined)}
+      onKeyDown={repeats ? undefined : ignoreHeldEnter}
       {...rest}
       className={classes.filter(Boolean).join(" ")}
       aria-label={label}
       aria-disabled={off || undefined}
-      onClick={off ? (event) => event.preventDefault() : onClick}
+      onClick={(event) => (off || (isRepeatedClick(event) && !repeats) ? event.preventDefault() : onClick?.(event))}
     >
       {busy ? <span className="spin" /> : icon && <Icon name={icon} />}
       {children}

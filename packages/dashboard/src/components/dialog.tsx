@@ -6,6 +6,7 @@ import { useLater } from "../api/server-status.js";
 import { useSession } from "../api/session.js";
 import { Button } from "./button.js";
 import { copies, copyCall } from "./copies.js";
+import { ignoreHeldEnter } from "./presses.js";
 
 export interface DialogProps {
   title: string;
@@ -26,8 +27,12 @@ export interface DialogProps {
   onClose(): void;
 }
 
-/** A delay that keeps the second click of a double click from confirming a dialog that the user has not read. */
+/** A delay that keeps a hasty second press from confirming something that the user has not read. */
 const armMs = 1000;
+
+/** Returns why a button is still blocked, during the first second in which the calling component is shown. */
+export const useArming = (): string | undefined =>
+  useLater(armMs) ? undefined : "Available in a moment, to prevent accidental clicks";
 
 /** A modal dialog. Focus starts on the first field or on Cancel, and is restored when the dialog closes. */
 export function Dialog({
@@ -44,8 +49,9 @@ export function Dialog({
   const dialog = useRef<HTMLDialogElement>(null);
   const [busy, setBusy] = useState(false);
   const id = useId();
-  const isArmed = useLater(armMs) || !guarded;
-  const blocked = given ?? (isArmed ? undefined : "Available in a moment, to prevent accidental clicks");
+  const arming = useArming();
+  const blocked = given ?? (guarded ? arming : undefined);
+  const [fault, setFault] = useState<string>();
   useEffect(() => {
     const before = document.activeElement as HTMLElement | null;
     const shown = dialog.current!;
@@ -61,6 +67,12 @@ export function Dialog({
   }, [guarded]);
   const act = async (): Promise<void> => {
     if (busy || blocked !== undefined) return;
+    // A field that is filled in halfway, such as a date without a time, has an empty value, which would mean its default.
+    const partial = [...dialog.current!.querySelectorAll("input")].find(({ validity }) => validity.badInput);
+    setFault(
+      partial && `“${partial.labels?.[0]?.textContent ?? partial.ariaLabel}” is incomplete. Complete or clear it.`,
+    );
+    if (partial) return partial.focus();
     setBusy(true);
     const done = await onAct?.();
     setBusy(false);
@@ -80,11 +92,18 @@ export function Dialog({
         onClose();
       }}
     >
-      <form onSubmit={submit} noValidate>
+      <form onSubmit={submit} onKeyDown={ignoreHeldEnter} noValidate>
         <div className="head">
           <h2 id={id}>{title}</h2>
         </div>
-        <div className="body">{children}</div>
+        <div className="body">
+          {children}
+          {fault && (
+            <p className="tone s-dead" role="alert">
+              {fault}
+            </p>
+          )}
+        </div>
         <div className="foot">
           <span>{call && <CopyButtons call={call} />}</span>
           {action !== undefined && (
@@ -110,10 +129,10 @@ export function Dialog({
 }
 
 /** Confirms an irreversible action by making the user type the object's name. */
-export function DestroyDialog({ name, ...rest }: Omit<DialogProps, "danger" | "blocked"> & { name: string }) {
+export function DestroyDialog({ name, ...rest }: Omit<DialogProps, "danger"> & { name: string }) {
   const [typed, setTyped] = useState("");
   return (
-    <Dialog {...rest} danger blocked={typed === name ? undefined : `Type ${name} to confirm`}>
+    <Dialog {...rest} danger blocked={typed === name ? rest.blocked : `Type ${name} to confirm`}>
       {rest.children}
       <label className="labelled">
         <span>

@@ -6,6 +6,7 @@ import { useSession } from "../api/session.js";
 import { Button, type ButtonProps } from "./button.js";
 import { copies } from "./copies.js";
 import { Icon, type IconName } from "./icon.js";
+import { ignoreHeldEnter, isRepeatedClick } from "./presses.js";
 
 export interface MenuItem {
   label: string;
@@ -89,8 +90,9 @@ export function Menu({
                 aria-current={item.chosen || undefined}
                 onPointerMove={(event) => event.currentTarget.focus()}
                 aria-disabled={forbidden || undefined}
-                onClick={() => {
-                  if (forbidden) return;
+                onKeyDown={ignoreHeldEnter}
+                onClick={(event) => {
+                  if (forbidden || isRepeatedClick(event)) return;
                   list.current!.hidePopover();
                   item.act();
                 }}

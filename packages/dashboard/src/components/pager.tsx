@@ -32,8 +32,16 @@ export function Pager({ offset, rows, total, pageSize, offsetMax = Infinity, bey
         Showing {exact(offset + 1)} to {exact(end)} of {exact(Math.max(total, end))}.{" "}
         {end < total && end > offsetMax && beyond}
       </span>
-      {offset > 0 && <Button onClick={() => onTurn(Math.max(0, offset - pageSize))}>Previous</Button>}
-      {end < total && end <= offsetMax && <Button onClick={() => onTurn(end)}>Next</Button>}
+      {offset > 0 && (
+        <Button repeats onClick={() => onTurn(Math.max(0, offset - pageSize))}>
+          Previous
+        </Button>
+      )}
+      {end < total && end <= offsetMax && (
+        <Button repeats onClick={() => onTurn(end)}>
+          Next
+        </Button>
+      )}
     </nav>
   );
 }

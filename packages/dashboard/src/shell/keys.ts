@@ -1,6 +1,7 @@
 // The keyboard shortcuts.
 import { useEffect, useRef } from "react";
 import { useSession } from "../api/session.js";
+import { continuesText, pressByKey, typeIntoNote } from "../components/action-keys.js";
 import { callInReach, copyCall, copyKeys } from "../components/copies.js";
 import { copyText } from "../components/copy.js";
 import { navigate } from "../router/location.js";
@@ -17,8 +18,8 @@ export const keyHelp: readonly (readonly [keys: string, effect: string])[] = [
   [".", "open the menu of the row or the page"],
   ["n", "show new rows"],
   ["l", "pause the live tail"],
-  ["r, c, h", "retry, cancel or hold the job or the selected jobs"],
-  ["a, s, d", "approve, send back, reject"],
+  ["r, c, h, then Enter", "retry, cancel or hold the job or the selected jobs"],
+  ["a, s, d, then Enter", "approve, send back, reject"],
   ["y", "copy the ID"],
   ["shift Y, shift C", "copy the hovered action or the page as a CLI command, as curl"],
   ["?", "show this help"],
@@ -53,9 +54,9 @@ function press({ key, repeat, shiftKey }: KeyboardEvent): boolean {
   else if (key === ".") ((row && find("[aria-haspopup]", row)) ?? find(".page-head [data-copies=all]"))?.click();
   else {
     const button = /^([a-z]|Escape)$/.test(key) ? find(`main [data-key=${key}]`) : null;
-    // A key that is held down must not decide one job after the other.
-    if (repeat || !button?.checkVisibility()) return false;
-    button.click();
+    if (repeat) return false;
+    if (!button?.checkVisibility()) return /^\p{L}$/u.test(key) && typeIntoNote(key);
+    pressByKey(button, key);
   }
   return true;
 }
@@ -77,6 +78,7 @@ export function useKeys(open: { palette(): void; help(): void }): void {
         return;
       }
       if (!isShortcut(event)) return;
+      if (continuesText(event)) return event.preventDefault();
       const call = Object.hasOwn(copyKeys, key) ? callInReach() : undefined;
       if (call) {
         event.preventDefault();

@@ -13,6 +13,12 @@ export function approvalRequestText(job: JobSummary): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
+/** Names a held job in a message. Many jobs are held for the same reason, so its payload follows. */
+export function decidedName({ holdReason, payloadJson, id }: JobSummary): string {
+  const parts = [holdReason, summaryOf(payloadJson) || payloadText(payloadJson) || id];
+  return parts.flatMap((part) => (part === "" ? [] : shown(part, 80))).join(" · ");
+}
+
 /** Returns the result of the ack that holds a job now. It is empty if something else holds the job. */
 export function holdingResult({ heldAt }: JobSummary, steps: readonly Iteration[]): string {
   const last = steps.at(-1);

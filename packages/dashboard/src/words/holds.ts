@@ -33,11 +33,14 @@ const outlooks: Readonly<Record<string, string>> = {
   parked: "is parked",
 };
 
-/** Returns a function that reports a decision, together with what happens to the job next. */
-export const decidedText =
-  (decision: string) =>
-  ({ status }: { status: string }): string =>
-    `${decision}. The job ${outlooks[status] ?? "will continue"}`;
+/** Returns a function that reports a decision, together with what happens to the job next. `name` says what was decided. */
+export function decidedText(decision: "Approved" | "Rejected" | "Sent back", { kind }: Pick<Hold, "kind">, name = "") {
+  // The response has the job's state before its handler has learned of the rejection.
+  const failsStep = decision === "Rejected" && (kind === HoldKind.QUESTION || kind === HoldKind.RESERVATION);
+  const usual = failsStep ? "rolls back and becomes dead, unless its handler catches the rejection" : "will continue";
+  return ({ status }: { status: string }): string =>
+    `${decision}${name && ` “${name}”`}. The job ${outlooks[status] ?? usual}`;
+}
 
 /** Returns the toast for the response to a retry, which is `usual` unless the job is now held. */
 export const retriedText =

@@ -1,7 +1,10 @@
 // The page for one batch.
 import { type Batch, BatchService } from "@corvo/gen/corvo/v1/batch_pb.js";
+import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
+import { useState } from "react";
 import { call } from "../../api/call.js";
 import { corvo } from "../../api/shell.js";
+import { ActionButton } from "../../components/button.js";
 import { Ago } from "../../components/data.js";
 import { Breadcrumbs, PageHead } from "../../components/page-head.js";
 import { Loaded } from "../../components/panel-state.js";
@@ -11,6 +14,7 @@ import type { PageProps } from "../../router/match.js";
 import { exactly } from "../../words/conditions.js";
 import { exact } from "../../words/numbers.js";
 import { msOf } from "../../words/time.js";
+import { PlanDialog } from "../bulk/plan-dialog.js";
 import { usualColumns } from "../jobs/columns.js";
 import { JobList } from "../jobs/list.js";
 import { useJobs } from "../jobs/use-jobs.js";
@@ -22,6 +26,7 @@ const { getBatch } = BatchService.method;
 export default function BatchPage({ params: { id } }: PageProps) {
   const found = useLive(getBatch, { batchId: id });
   const batch = found.data?.batch;
+  const [isRetrying, setRetrying] = useState(false);
   return (
     <>
       <PageHead
@@ -38,7 +43,20 @@ export default function BatchPage({ params: { id } }: PageProps) {
             </>
           )
         }
-      />
+      >
+        {batch !== undefined && batch.failed > 0 && (
+          <ActionButton method={BulkService.method.bulk} kind="main" icon="retrying" onClick={() => setRetrying(true)}>
+            Retry dead jobs
+          </ActionButton>
+        )}
+      </PageHead>
+      {isRetrying && (
+        <PlanDialog
+          action="retry"
+          scope={{ query: `batch:${exactly(id)} state:dead` }}
+          onClose={() => setRetrying(false)}
+        />
+      )}
       <Loaded query={found}>{({ batch }) => batch && <Content batch={batch} />}</Loaded>
     </>
   );

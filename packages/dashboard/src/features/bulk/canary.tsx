@@ -10,15 +10,23 @@ import { useLive } from "../../live/use-live.js";
 import { stateName } from "../../words/states.js";
 import { firstLine } from "../../words/why.js";
 
+interface CanaryProps {
+  jobId: string;
+  /** The states in which the preview has found its jobs. */
+  states: readonly string[];
+  onTried(): void;
+}
+
 /** Retries a single job and shows its outcome, so that the user can check a fix before retrying the rest. */
-export function Canary({ jobId, onTried }: { jobId: string; onTried(): void }) {
+export function Canary({ jobId, states, onTried }: CanaryProps) {
   const act = useAct();
   const [tried, setTried] = useState(false);
   const { data } = useLive(JobService.method.getJob, { jobId }, { everyMs: tried ? 1000 : false });
   const job = data?.job;
-  const whileRunning = job?.state === JobState.ACTIVE ? "The job is already running" : undefined;
+  const isAsCounted = job !== undefined && job.state !== JobState.ACTIVE && states.includes(stateName(job.state));
+  const blocked = isAsCounted ? undefined : "The job is running, or has changed since it was counted";
   const start = async (): Promise<void> => {
-    if (job && (await act(retry(jobId, job.state), { done: "Retrying one job as a test" }))) {
+    if (job && (await act(retry(job), { done: "Retrying one job as a test" }))) {
       setTried(true);
       onTried();
     }
@@ -26,7 +34,7 @@ export function Canary({ jobId, onTried }: { jobId: string; onTried(): void }) {
   if (!tried)
     return (
       <p className="canary">
-        <Button onClick={() => void start()} blocked={job ? whileRunning : "Loading the job"}>
+        <Button onClick={() => void start()} blocked={job ? blocked : "Loading the job"}>
           Retry one job first
         </Button>
         <JobLink id={jobId} />

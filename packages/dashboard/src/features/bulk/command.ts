@@ -1,4 +1,5 @@
 // Writes a bulk action as a `corvo bulk` command.
+import { ifStateFlags } from "../../api/job-calls.js";
 import { corvo, flag } from "../../api/shell.js";
 import type { BulkAction } from "./actions.js";
 
@@ -11,15 +12,20 @@ interface Choices {
   minutes: number;
   note: string;
   force?: boolean;
+  /** Skips the listed jobs in other states. */
+  states?: readonly string[];
 }
 
 /** An action on many jobs as a command line. */
-export function bulkCommand(action: BulkAction, { ids, where, queue, minutes, note, force }: Choices): string {
+export function bulkCommand(
+  action: BulkAction,
+  { ids, where, queue, minutes, note, force, states = [] }: Choices,
+): string {
   const to = action === "move" ? queue || "QUEUE" : "";
   const how = [...flag("spread", minutes > 0 ? `${minutes}m` : ""), ...flag("note", note), ...flag("force", force)];
-  const bulk = corvo("bulk", action, ...flag("where", where), ...flag("to", to), ...how);
+  const bulk = corvo("bulk", action, ...flag("where", where), ...flag("to", to), ...how, ...ifStateFlags(states));
   if (where !== undefined) return bulk;
   if (how.length > 0) return `printf '%s\\n' ${ids.join(" ")} | ${bulk}`;
   const noun = ["hold", "move", "delete"].includes(action) && "job";
-  return corvo(noun, action, ...ids, to, ...flag("y", action === "delete"));
+  return corvo(noun, action, ...ids, to, ...flag("y", action === "delete"), ...ifStateFlags(states));
 }

@@ -1,16 +1,17 @@
 // The dialog that approves or rejects the selected jobs. A bulk request cannot name holds, so it sends one request for
 // each job, with the ID of the hold that the job had when the user selected it.
-import { callUnaryMethod, useTransport } from "@connectrpc/connect-query";
+import { useTransport } from "@connectrpc/connect-query";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
-import { useState } from "react";
+import { useRef, useState } from "react";
 import { describeError } from "../../api/errors.js";
 import { decide } from "../../api/job-calls.js";
-import { showError } from "../../components/act.js";
+import { send } from "../../api/send.js";
+import { showFailure, useRefresh } from "../../components/act.js";
 import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
 import { toast } from "../../components/toast.js";
-import { isQuestion } from "../../words/holds.js";
+import { holdText, isQuestion } from "../../words/holds.js";
 import { count, exact } from "../../words/numbers.js";
 import { actionText, actionWords } from "./actions.js";
 import { fewJobs } from "./plan.js";
@@ -22,47 +23,71 @@ interface DecideProps {
   onDone?(): void;
 }
 
+/** A browser has six connections, and the page's polls need some of them. */
+const requestsAtOnce = 4;
+const reasonsShown = 5;
+
 export function DecideDialog({ action, selected, onClose, onDone }: DecideProps) {
   const transport = useTransport();
+  const refresh = useRefresh();
   const [note, setNote] = useState("");
   const { destroys, done } = actionWords[action];
-  const calls = selected
-    .filter(({ holds: [hold] }) => hold && !isQuestion(hold) && hold.kind !== HoldKind.RESERVATION)
-    .map(({ id, holds }) => decide(action, id, holds[0].id, note));
-  const run = async (): Promise<boolean> => {
-    let stale = 0;
-    for (const { method, input } of calls) {
-      try {
-        await callUnaryMethod(transport, method, input);
-      } catch (cause) {
-        if (!["STALE_HOLD", "NOT_FOUND"].includes(describeError(cause).reason)) {
-          showError(cause);
-          return false;
-        }
-        stale++;
-      }
+  const decidable = selected.filter(
+    ({ holds: [hold] }) => hold && !isQuestion(hold) && hold.kind !== HoldKind.RESERVATION,
+  );
+  // If a request fails, another press of the button continues with the jobs that have no outcome yet.
+  const outcomes = useRef(new Map<string, "decided" | "stale">()).current;
+  const decideOne = async ({ id, holds }: JobSummary): Promise<boolean> => {
+    const call = decide(action, id, holds[0].id, note);
+    try {
+      await send(transport, call);
+      outcomes.set(id, "decided");
+    } catch (cause) {
+      if (["STALE_HOLD", "NOT_FOUND"].includes(describeError(cause).reason)) outcomes.set(id, "stale");
+      else showFailure(call, cause);
     }
+    return outcomes.has(id);
+  };
+  const run = async (): Promise<boolean> => {
+    const left = decidable.filter(({ id }) => !outcomes.has(id));
+    for (let from = 0; from < left.length; from += requestsAtOnce) {
+      const answered = await Promise.all(left.slice(from, from + requestsAtOnce).map(decideOne));
+      if (answered.includes(false)) return false;
+    }
+    const stale = [...outcomes.values()].filter((outcome) => outcome === "stale").length;
     const skipped = stale > 0 ? `, ${exact(stale)} skipped because your decision was out of date` : "";
-    toast({ text: `${count(calls.length - stale, "job")} ${done}${skipped}`, failed: stale > 0 });
+    toast({ text: `${count(outcomes.size - stale, "job")} ${done}${skipped}`, failed: stale > 0 });
     onDone?.();
     return true;
   };
-  const text = actionText(action, calls.length);
+  const reasons = [...Map.groupBy(decidable, ({ holds }) => holdText(holds[0]))];
+  const text = actionText(action, decidable.length);
   return (
     <Dialog
       title={text}
       action={text}
       danger={destroys}
-      guarded={destroys || calls.length > fewJobs}
-      blocked={calls.length === 0 ? "None of the jobs is in a state that allows this action" : undefined}
-      onAct={run}
+      guarded={destroys || decidable.length > fewJobs}
+      blocked={decidable.length === 0 ? "None of the jobs is in a state that allows this action" : undefined}
+      onAct={() => run().finally(refresh)}
       onClose={onClose}
     >
+      <ul className="messages" aria-label="Holds">
+        {reasons.slice(0, reasonsShown).map(([reason, jobs]) => (
+          <li key={reason}>
+            <span>{reason}</span>
+            <span className="n">{exact(jobs.length)}</span>
+          </li>
+        ))}
+        {reasons.length > reasonsShown && (
+          <li className="muted">and {count(reasons.length - reasonsShown, "other reason")}</li>
+        )}
+      </ul>
       {destroys && <p>Rejected jobs become dead. If you retry them, they are held again.</p>}
-      {calls.length < selected.length && (
+      {decidable.length < selected.length && (
         <p>
-          This skips {count(selected.length - calls.length, "selected job")}. It applies only to held jobs, and you must
-          decide on questions and reservations one at a time in the inbox.
+          This skips {count(selected.length - decidable.length, "selected job")}. It applies only to held jobs, and you
+          must decide on questions and reservations one at a time in the inbox.
         </p>
       )}
       <TextField label="Note for the audit log" value={note} onText={setNote} maxLength={1000} />

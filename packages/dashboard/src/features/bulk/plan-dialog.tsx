@@ -3,7 +3,7 @@ import { fromJson, type JsonObject } from "@bufbuild/protobuf";
 import { useQuery } from "@connectrpc/connect-query";
 import { type BulkGroup, BulkService, type PreviewBulkResponse } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { type JobSummary, SearchFilterSchema } from "@corvo/gen/corvo/v1/search_pb.js";
-import { whereFilter } from "@corvo/sdk/where";
+import { termsOf, whereFilter } from "@corvo/sdk/where";
 import { type ReactNode, useMemo, useRef, useState } from "react";
 import { serverNow } from "../../api/server-status.js";
 import { DamagedJobs } from "../../components/damaged-jobs.js";
@@ -18,6 +18,7 @@ import { actionWords, type BulkAction } from "./actions.js";
 import { Canary } from "./canary.js";
 import { DecideDialog } from "./decide-dialog.js";
 import { Pace, Plan } from "./plan.js";
+import { SelectedPlan } from "./selected-plan.js";
 
 /** The target of a bulk action: the selected jobs, or all jobs that match a query. */
 export type Scope = { selected: readonly JobSummary[] } | Matches;
@@ -41,13 +42,18 @@ export function PlanDialog({ scope, ...given }: PlanProps) {
   const [message, onMessage] = useState("");
   const props = { ...given, force, onForce };
   if ("query" in scope) {
-    const query = withErrorMessage(scope.query, message);
+    const query = withErrorMessage(withRetriedStates(given.action, scope.query), message);
     return <Matching key={message} {...props} {...scope} query={query} message={message} onMessage={onMessage} />;
   }
   const { action } = props;
   if (action === "approve" || action === "reject") return <DecideDialog {...props} {...scope} action={action} />;
-  const jobIds = scope.selected.map(({ id }) => id);
-  return <Plan {...props} jobs={jobIds.length} request={{ jobIds }} again={{ jobIds }} />;
+  return <SelectedPlan {...props} {...scope} />;
+}
+
+/** A retry must name its states. If the search has none, it means the jobs that have failed for good. */
+function withRetriedStates(action: BulkAction, query: string): string {
+  const lacksStates = action === "retry" && !termsOf(query).some(({ name }) => name === "state");
+  return lacksStates ? `${query} state:dead,parked` : query;
 }
 
 /** The message of an error group to which the person has narrowed the action, or an empty string. */
@@ -100,7 +106,11 @@ function Matching({ query, nowMs, message, onMessage, ...props }: MatchingProps)
                 <h3>
                   Test with one job <span className="muted">optional</span>
                 </h3>
-                <Canary jobId={data.sample[0]} onTried={() => setTried(true)} />
+                <Canary
+                  jobId={data.sample[0]}
+                  states={data.groups.map(({ state }) => state)}
+                  onTried={() => setTried(true)}
+                />
               </li>
             )}
           </>
@@ -191,7 +201,7 @@ function Counted({ preview, action, query, children }: CountedProps) {
           </div>
         )}
       </dl>
-      {(groups.length > 1 || groups[0]?.holdKind) && (
+      {groups.length > 0 && (
         <ul className="plan-groups">
           {groups.slice(0, groupsShown).map((group) => (
             <li key={group.queue + stateText(group)}>

@@ -14,8 +14,17 @@ import { bulkCommand } from "./command.js";
 /** Only plain objects, because the type of a constructed message does not allow adding fields. */
 type Request = Exclude<MessageInitShape<typeof BulkRequestSchema>, { $typeName: string }>;
 
-interface ConfirmProps {
+/** What every dialog of a bulk action has, however it selects its jobs. */
+export interface PlanChoices {
   action: BulkAction;
+  /** Leaves the work of workflows in place, which changes the jobs that the action applies to. */
+  force: boolean;
+  onForce(force: boolean): void;
+  onClose(): void;
+  onDone?(): void;
+}
+
+interface ConfirmProps extends PlanChoices {
   /** The number of jobs, or undefined while they are being counted. */
   jobs?: number | bigint;
   /** Names the jobs. With a token, the server does it in the background. */
@@ -29,11 +38,8 @@ interface ConfirmProps {
   /** The dialog's earlier steps: the count and the test job. */
   steps?: ReactNode;
   children?: ReactNode;
-  /** Leaves the work of workflows in place, which changes the jobs that the action applies to. */
-  force: boolean;
-  onForce(force: boolean): void;
-  onClose(): void;
-  onDone?(): void;
+  /** The states to which a copied command limits itself. */
+  states?: readonly string[];
 }
 
 const minutesMax = 1440;
@@ -66,7 +72,16 @@ export function Plan({ action, jobs, request, again, where, minutes = "", steps,
     moveToQueue: action === "move" ? queue : "",
     spreadMs: isTime ? BigInt(Number(minutes) * 60_000) : 0n,
   };
-  const command = bulkCommand(action, { ids: again.jobIds ?? [], where, queue, minutes: Number(minutes), note, force });
+  const choices = {
+    ids: again.jobIds ?? [],
+    where,
+    queue,
+    minutes: Number(minutes),
+    note,
+    force,
+    states: props.states,
+  };
+  const command = bulkCommand(action, choices);
   const run = async (): Promise<boolean> => {
     const done = await act(call(BulkService.method.bulk, { ...request, ...more, async: where !== undefined }), {
       done: ({ affected, skipped, queued }) =>
@@ -118,7 +133,10 @@ export function Plan({ action, jobs, request, again, where, minutes = "", steps,
       onClose={props.onClose}
     >
       {where === undefined ? (
-        rest
+        <>
+          {steps}
+          {rest}
+        </>
       ) : (
         <ol className="steps">
           {steps ?? (

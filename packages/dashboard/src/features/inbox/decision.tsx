@@ -14,7 +14,7 @@ import { Stat } from "../../components/stat.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
 import { approvalDeadlineText } from "../../words/approval-deadline.js";
-import { approvalRequestText, holdingResult } from "../../words/approval-request.js";
+import { approvalRequestText, decidedName, holdingResult } from "../../words/approval-request.js";
 import { holdText, isQuestion } from "../../words/holds.js";
 import { money } from "../../words/numbers.js";
 import { msOf } from "../../words/time.js";
@@ -105,7 +105,7 @@ export function Decision({ job: summary, back, dueMs, onDecided }: DecisionProps
           ))
         }
       </Loaded>
-      <DecisionBar jobId={jobId} hold={hold} onDecided={onDecided} />
+      {job.data && <DecisionBar jobId={jobId} hold={hold} name={decidedName(summary)} onDecided={onDecided} />}
     </article>
   );
 }

@@ -58,27 +58,25 @@ export function useJobActions(onDeleted: () => void) {
   const act = useAct();
   const [dialog, setDialog] = useState<ReactNode>(null);
   const close = (): void => setDialog(null);
-  const retry = (id: string, state: JobState) => (): void =>
-    void act(calls.retry(id, state), { done: retriedText("Job queued to run") });
+  const retry = (job: Job) => (): void => void act(calls.retry(job), { done: retriedText("Job queued to run") });
   const overrideNeeds = useOverrideNeeds();
   const confirm = (call: Call, words: Confirmation, onDone?: () => void) => (): void =>
     setDialog(<ConfirmDialog {...words} call={call} onDone={onDone} onClose={close} />);
-  const preview =
-    ({ id, state }: Job, from?: calls.RetryChoice) =>
-    (): void =>
-      setDialog(<RetryDialog jobId={id} state={state} from={from} onClose={close} />);
-  const cancel = ({ id, stepCount }: Job) =>
-    stepCount > 0
-      ? confirm(calls.cancel(id), confirmations.cancel)
-      : (): void => void act(calls.cancel(id), { done: "Job cancelled", undo: retry(id, JobState.CANCELLED) });
-  const force = (id: string) => confirm(calls.forceCancel(id), confirmations.stop);
-  const hold = (id: string) => (): void => void act(calls.hold(id), { done: "Job held" });
+  const preview = (job: Job, from?: calls.RetryChoice) => (): void =>
+    setDialog(<RetryDialog job={job} from={from} onClose={close} />);
+  const uncancel = (job: Job) => (): void => void act(calls.uncancel(job), { done: retriedText("Job queued to run") });
+  const cancel = (job: Job) =>
+    job.stepCount > 0
+      ? confirm(calls.cancel(job), confirmations.cancel)
+      : (): void => void act(calls.cancel(job), { done: "Job cancelled", undo: uncancel(job) });
+  const force = (job: Job) => confirm(calls.forceCancel(job), confirmations.stop);
+  const hold = (job: Job) => (): void => void act(calls.hold(job), { done: "Job held" });
 
   const buttons = (job: Job, steps: readonly StepRecord[]): ReactNode => {
     const undoProblem = undoProblemOf(job, steps);
     const skipWords = undoProblem === "undecided" ? confirmations.keepStep : confirmations.skipUndo;
     const { id, state, holds, stepCount, ending, pointOfNoReturn } = job;
-    const skipUndo = calls.retry(id, state, { skipUndo: true });
+    const skipUndo = calls.retry(job, { skipUndo: true });
     const isOpen = !isFinished(state) && !ending;
     return (
       <>
@@ -90,11 +88,11 @@ export function useJobActions(onDeleted: () => void) {
         />
         {canContinue(job) ? (
           <ActionButton
-            call={calls.retry(id, state)}
+            call={calls.retry(job)}
             kind="main"
             icon="retrying"
             data-key="r"
-            onClick={stepCount > 0 && !undoProblem ? preview(job) : retry(id, state)}
+            onClick={stepCount > 0 && !undoProblem ? preview(job) : retry(job)}
           >
             {undoProblem ? retryWords[undoProblem] : "Retry"}
           </ActionButton>
@@ -122,32 +120,32 @@ export function useJobActions(onDeleted: () => void) {
           </ActionButton>
         )}
         {canWait.has(state) && state !== JobState.PENDING && (
-          <ActionButton call={calls.retry(id, state)} icon="resume" data-key="r" onClick={retry(id, state)}>
+          <ActionButton call={calls.retry(job)} icon="resume" data-key="r" onClick={retry(job)}>
             Run now
           </ActionButton>
         )}
         {state === JobState.PENDING && (
-          <ActionButton call={calls.hold(id)} icon="held" data-key="h" onClick={hold(id)}>
+          <ActionButton call={calls.hold(job)} icon="held" data-key="h" onClick={hold(job)}>
             Hold
           </ActionButton>
         )}
         {isOpen && !pointOfNoReturn && (stepCount > 0 || mayStop(holds)) && (
-          <ActionButton call={calls.cancel(id)} icon="cancelled" data-key="c" onClick={cancel(job)}>
+          <ActionButton call={calls.cancel(job)} icon="cancelled" data-key="c" onClick={cancel(job)}>
             Cancel
           </ActionButton>
         )}
         {isOpen && pointOfNoReturn && (
           <ActionButton
-            call={calls.undoAnyway(id)}
+            call={calls.undoAnyway(job)}
             icon="rolling_back"
             blocked={missingPermission(overrideNeeds)}
-            onClick={confirm(calls.undoAnyway(id), confirmations.undoAnyway)}
+            onClick={confirm(calls.undoAnyway(job), confirmations.undoAnyway)}
           >
             Undo anyway
           </ActionButton>
         )}
         {!isFinished(state) && ending > 0 && mayStop(holds) && (
-          <ActionButton call={calls.forceCancel(id)} icon="cancelled" onClick={force(id)}>
+          <ActionButton call={calls.forceCancel(job)} icon="cancelled" onClick={force(job)}>
             Stop now
           </ActionButton>
         )}
@@ -158,16 +156,16 @@ export function useJobActions(onDeleted: () => void) {
 
   const menu = (job: Job): MenuItem[] => {
     const { id, state } = job;
-    const withNote = (label: string, callWith: (id: string, note?: string) => Call, done: string): MenuItem => ({
+    const withNote = (label: string, callWith: (job: Job, note?: string) => Call, done: string): MenuItem => ({
       label: `${label} with a note`,
       icon: "edit",
-      call: callWith(id),
+      call: callWith(job),
       act: () =>
         setDialog(
           <NoteDialog
             title={`${label} this job`}
             action={`${label} job`}
-            callWith={(note) => callWith(id, note)}
+            callWith={(note) => callWith(job, note)}
             done={done}
             onClose={close}
           />,
@@ -175,7 +173,7 @@ export function useJobActions(onDeleted: () => void) {
     });
     const isOpen = !isFinished(state) && !job.ending && job.holds.every(isQuestion);
     const forcedRemoval = forcedRemovalOf(job);
-    const remove = calls.remove(id, state, forcedRemoval !== undefined);
+    const remove = calls.remove(job, forcedRemoval !== undefined);
     const canHold = !isFinished(state) && job.holds.every(({ kind }) => allowAnotherHold.includes(kind));
     const signal: MenuItem = {
       label: "Send a signal",
@@ -193,8 +191,8 @@ export function useJobActions(onDeleted: () => void) {
     const stop: MenuItem = {
       label: "Stop without undoing steps",
       icon: "cancelled",
-      call: calls.forceCancel(id),
-      act: force(id),
+      call: calls.forceCancel(job),
+      act: force(job),
     };
     return [
       ...(isOpen && !job.pointOfNoReturn ? [withNote("Cancel", calls.cancel, cancelledText(job.stepCount))] : []),
@@ -204,7 +202,7 @@ export function useJobActions(onDeleted: () => void) {
         label: "Move",
         icon: "move",
         method: JobService.method.moveJob,
-        act: () => setDialog(<MoveDialog jobId={id} onClose={close} />),
+        act: () => setDialog(<MoveDialog job={job} onClose={close} />),
       },
       ...(canWait.has(state)
         ? [
@@ -261,7 +259,7 @@ function HoldButtons({ jobId, hold, onReject }: { jobId: string; hold?: Hold; on
         kind="main"
         icon="completed"
         data-key="a"
-        onClick={() => void act(approve, { done: decidedText("Approved") })}
+        onClick={() => void act(approve, { done: decidedText("Approved", hold) })}
       >
         Approve
       </ActionButton>
@@ -353,7 +351,7 @@ function ConfirmDialog({ text, done, onDone, ...dialog }: ConfirmDialogProps) {
   );
 }
 
-function MoveDialog({ jobId, onClose }: JobDialogProps) {
+function MoveDialog({ job, onClose }: { job: Job; onClose(): void }) {
   const act = useAct();
   const [typed, setTyped] = useState("");
   const queue = typed.trim();
@@ -362,8 +360,8 @@ function MoveDialog({ jobId, onClose }: JobDialogProps) {
       title="Move this job"
       action="Move job"
       blocked={queue === "" ? "Enter a queue name first" : undefined}
-      call={calls.move(jobId, queue)}
-      onAct={() => act(calls.move(jobId, queue), { done: `Job moved to ${queue}` })}
+      call={calls.move(job, queue)}
+      onAct={() => act(calls.move(job, queue), { done: `Job moved to ${queue}` })}
       onClose={onClose}
     >
       <TextField label="Destination queue" value={typed} onText={setTyped} spellCheck={false} />
@@ -381,7 +379,7 @@ function RejectDialog({ jobId, hold, onClose }: JobDialogProps & { hold: Hold })
       action="Reject job"
       danger
       call={call}
-      onAct={() => act(call, { done: "Job rejected" })}
+      onAct={() => act(call, { done: decidedText("Rejected", hold) })}
       onClose={onClose}
     >
       <p className="question">{holdText(hold)}</p>

@@ -21,10 +21,12 @@ const files = {
   ndjson: { type: "application/x-ndjson", write: jobsAsLines },
 } as const;
 
-/** Saves the jobs of a search as a file, the newest first. */
+/** Saves the jobs of a search as a file, the newest first. `request` is undefined if the search is invalid. */
 export function useExport(request: MessageInitShape<typeof SearchJobsRequestSchema> | undefined) {
   const transport = useTransport();
   return async (form: keyof typeof files): Promise<void> => {
+    if (request === undefined)
+      return toast({ text: "Nothing was exported, because the filter is invalid. Correct it first.", failed: true });
     const jobs: JobSummary[] = [];
     const damaged: string[] = [];
     let [cursor, bytes, hasMore] = ["", 0, true];

@@ -35,7 +35,7 @@ export default function JobsPage() {
   const suggestions = useSuggestions(typing);
   const query = useMemo(() => readQuery(text, serverNow()), [text]);
   const jobs = useJobs(query.request, text);
-  const save = useExport(query.request);
+  const save = useExport(typedError ? undefined : query.request);
   const change = (next: string): boolean => {
     const { fault } = readQuery(next, query.nowMs);
     setTypedError(fault);

@@ -1,10 +1,11 @@
 // The actions for one queue, and their dialogs.
-import type { Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
+import type { ClearQueueResponse, Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { type ReactNode, useState } from "react";
-import { useAct } from "../../components/act.js";
+import { useAct, useDryRun } from "../../components/act.js";
 import { DestroyDialog, Dialog } from "../../components/dialog.js";
 import type { MenuItem } from "../../components/menu.js";
 import { NoteDialog } from "../../components/note-dialog.js";
+import { Failed } from "../../components/panel-state.js";
 import { count } from "../../words/numbers.js";
 import * as calls from "./calls.js";
 
@@ -58,26 +59,8 @@ export function useQueueActions(onDestroyed?: () => void) {
   };
 
   const clear = (queue: Queue): void => setDialog(<ClearDialog queue={queue} onClose={close} />);
-  const destroy = ({ name, enqueued }: Queue): void =>
-    setDialog(
-      <DestroyDialog
-        name={name}
-        title={`Delete the queue ${name}`}
-        action="Delete queue"
-        call={calls.destroy(name)}
-        onAct={async () => {
-          const done = await act(calls.destroy(name), { done: `Deleted ${name}` });
-          if (done) onDestroyed?.();
-          return done;
-        }}
-        onClose={close}
-      >
-        <p>
-          This deletes the queue, its limits and its {count(enqueued, "job")}, whatever their state. This cannot be
-          undone.
-        </p>
-      </DestroyDialog>,
-    );
+  const destroy = (queue: Queue): void =>
+    setDialog(<DeleteQueueDialog queue={queue} onDeleted={onDestroyed} onClose={close} />);
 
   /** Pausing comes first, unless a page has it as a button. */
   const menu = (queue: Queue): MenuItem[] => {
@@ -116,26 +99,69 @@ export function useQueueActions(onDestroyed?: () => void) {
   return { menu, groupMenu, pause, resumeItem, dialog };
 }
 
-function ClearDialog({ queue: { name, pending, scheduled }, onClose }: { queue: Queue; onClose(): void }) {
+interface QueueDialogProps {
+  queue: Queue;
+  onClose(): void;
+}
+
+function DeleteQueueDialog({
+  queue: { name, enqueued },
+  onDeleted,
+  onClose,
+}: QueueDialogProps & { onDeleted?(): void }) {
+  const act = useAct();
+  const { data: counted, error } = useDryRun(calls.destroy(name));
+  const destroy = async (): Promise<boolean> => {
+    const isDone = await act(calls.destroy(name, counted?.token), { done: `Deleted ${name}` });
+    if (isDone) onDeleted?.();
+    return isDone;
+  };
+  return (
+    <DestroyDialog
+      name={name}
+      title={`Delete the queue ${name}`}
+      action="Delete queue"
+      blocked={counted ? undefined : notCounted}
+      call={calls.destroy(name)}
+      onAct={destroy}
+      onClose={onClose}
+    >
+      {error && <Failed error={error} />}
+      <p>
+        This deletes the queue, its limits and its {count(counted?.wouldDelete ?? enqueued, "job")}, whatever their
+        state. This cannot be undone.
+      </p>
+    </DestroyDialog>
+  );
+}
+
+const notCounted = "The jobs have not been counted yet";
+
+function ClearDialog({ queue: { name }, onClose }: QueueDialogProps) {
   const act = useAct();
   const [includeWorkflows, setIncludeWorkflows] = useState(false);
   const [keepDelayed, setKeepDelayed] = useState(false);
   const call = calls.clear(name, includeWorkflows, keepDelayed);
-  const jobs = count(pending + scheduled, "job");
-  const done = ({ kept }: { kept: number }): string =>
-    `Deleted the waiting jobs in ${name}${kept > 0 ? `, and kept ${count(kept, "job")}${keepDelayed ? "" : " of started workflows"}` : ""}`;
+  const { data: counted, error } = useDryRun(call);
+  const done = ({ deleted, kept }: ClearQueueResponse): string => {
+    const jobs = deleted === undefined ? "the waiting jobs" : count(deleted, "waiting job");
+    return `Deleted ${jobs} in ${name}${kept > 0 ? `, and kept ${count(kept, "job")}` : ""}`;
+  };
   return (
     <Dialog
       title={`Delete the waiting jobs in ${name}`}
-      action={`Delete ${includeWorkflows && !keepDelayed ? "" : "up to "}${jobs}`}
+      action={counted ? `Delete up to ${count(counted.wouldDelete ?? 0, "job")}` : "Delete jobs"}
       danger
+      blocked={counted ? undefined : notCounted}
       call={call}
-      onAct={() => act(call, { done, isPartial: ({ kept }) => kept > 0 && !keepDelayed })}
+      onAct={() => act(calls.clear(name, includeWorkflows, keepDelayed, counted?.token), { done })}
       onClose={onClose}
     >
+      {error && <Failed error={error} />}
       <p>
-        This deletes the queue's pending and scheduled jobs ({jobs}), {includeWorkflows ? "including" : "except for"}{" "}
-        those of workflows that have started. Running jobs are not deleted. Only a backup can undo this.
+        This deletes the queue's pending and scheduled jobs, {includeWorkflows ? "including" : "except for"} those of
+        workflows that have started. Running jobs are not deleted
+        {counted?.token && ", nor are jobs that arrive from now on"}. Only a backup can undo this.
       </p>
       <label className="row">
         <input

@@ -19,10 +19,11 @@ export const resumePattern = (pattern: string) =>
   call(method.resumeQueues, { pattern }, corvo("queue", "resume", ...flag("pattern", pattern)));
 export const drain = (name: string) =>
   call(method.drainQueue, { name }, corvo("queue", "drain", name, ...flag("no-wait", true)));
-export const clear = (name: string, includeWorkflows = false, keepDelayed = false) =>
+/** `token` comes from a dry run, and limits the call to the jobs that it has counted. */
+export const clear = (name: string, includeWorkflows = false, keepDelayed = false, token = "") =>
   call(
     method.clearQueue,
-    { name, includeWorkflows, keepDelayed },
+    { name, includeWorkflows, keepDelayed, token },
     corvo(
       "queue",
       "clear",
@@ -32,8 +33,8 @@ export const clear = (name: string, includeWorkflows = false, keepDelayed = fals
       ...flag("y", true),
     ),
   );
-export const destroy = (name: string) =>
-  call(method.destroyQueue, { name }, corvo("queue", "delete", name, ...flag("confirm", true)));
+export const destroy = (name: string, token = "") =>
+  call(method.destroyQueue, { name, token }, corvo("queue", "delete", name, ...flag("confirm", true)));
 
 /** Returns the call that sets a queue's concurrency limit. A limit of 0 removes it. */
 export const setConcurrency = (name: string, max: number) =>

@@ -1,6 +1,6 @@
 // The dialog that shows which steps a retry will run again and which it keeps. The server computes both lists.
 import { useQuery } from "@connectrpc/connect-query";
-import { type Job, JobService, type JobState } from "@corvo/gen/corvo/v1/job_pb.js";
+import { type Job, JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { type PreviewedStep, StepKind, StepService, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { useState } from "react";
 import { type RetryChoice, retry } from "../../api/job-calls.js";
@@ -25,23 +25,22 @@ export function useOverrideNeeds(): string | undefined {
 }
 
 interface RetryDialogProps {
-  jobId: string;
-  /** The job's state. The retry applies only to the state in which the dialog was opened. */
-  state: JobState;
+  /** The retry applies only to the job as it was when the dialog was opened. */
+  job: Job;
   /** Where the job starts. By default it continues after its completed steps. */
   from?: RetryChoice;
   onClose(): void;
 }
 
-export function RetryDialog({ jobId, state, from = {}, onClose }: RetryDialogProps) {
+export function RetryDialog({ job, from = {}, onClose }: RetryDialogProps) {
   const act = useAct();
-  const [seenState] = useState(state);
+  const [seen] = useState(job);
   const { data, error } = useQuery(
     StepService.method.previewRetry,
-    { jobId, ...from },
+    { jobId: job.id, ...from },
     { gcTime: 0, retry: false, meta: { keepsRows: true } },
   );
-  const call = retry(jobId, seenState, from);
+  const call = retry(seen, from);
   return (
     <Dialog
       title={

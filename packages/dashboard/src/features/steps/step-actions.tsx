@@ -1,4 +1,5 @@
 // The buttons and dialogs with which a user answers a question, and sends or deletes signals.
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { type StepRecord, StepService, type UnreadSignal } from "@corvo/gen/corvo/v1/step_pb.js";
 import { useState } from "react";
 import { decide } from "../../api/job-calls.js";
@@ -11,6 +12,7 @@ import { JsonField, jsonError } from "../../components/json-field.js";
 import { decidedText } from "../../words/holds.js";
 import { count } from "../../words/numbers.js";
 import { isOpen } from "../../words/steps.js";
+import { msOf } from "../../words/time.js";
 
 /** The dialog keeps the record that it was opened with, because a retry can give the same step another question. */
 interface Answer {
@@ -45,7 +47,7 @@ export function WaitActions({ jobId, step }: { jobId: string; step: StepRecord }
       <ActionButton method={StepService.method.signalJob} icon="signal" onClick={() => setDialog("signal")}>
         Send signal
       </ActionButton>
-      {dialog && <SignalDialog jobId={jobId} initialName={step.signals[0]} onClose={onClose} />}
+      {dialog && <SignalDialog jobId={jobId} wait={step} onClose={onClose} />}
     </>
   );
 }
@@ -59,13 +61,13 @@ function AnswerDialog({ jobId, step, verb, onClose }: JobDialogProps & Answer) {
   const act = useAct();
   const [note, setNote] = useState("");
   const call = decide(verb, jobId, step.holdId, note);
-  const [label, done] = verb === "approve" ? ["Approve", "Approved"] : ["Reject", "Rejected"];
+  const [label, done] = verb === "approve" ? (["Approve", "Approved"] as const) : (["Reject", "Rejected"] as const);
   return (
     <Dialog
       title={`${label} “${step.name}”`}
       action={label}
       call={call}
-      onAct={() => act(call, { done: decidedText(done) })}
+      onAct={() => act(call, { done: decidedText(done, { kind: HoldKind.QUESTION }) })}
       onClose={onClose}
     >
       <p className="question">{step.question}</p>
@@ -79,12 +81,17 @@ function AnswerDialog({ jobId, step, verb, onClose }: JobDialogProps & Answer) {
   );
 }
 
-export function SignalDialog({ jobId, initialName = "", onClose }: JobDialogProps & { initialName?: string }) {
+/** Sends a signal. If several people answer the same `wait`, only the first signal is sent, so that none is left over. */
+export function SignalDialog({ jobId, wait, onClose }: JobDialogProps & { wait?: StepRecord }) {
   const act = useAct();
-  const [name, setName] = useState(initialName);
+  const [name, setName] = useState(wait?.signals[0] ?? "");
   const [value, setValue] = useState("true");
   const fault = jsonError(value);
-  const call = signal(jobId, name, value);
+  const [answered] = useState(wait);
+  const onceFor = answered?.signals.includes(name)
+    ? `ui-${jobId}-${answered.createdVersion}-${msOf(answered.startedAt)}`
+    : undefined;
+  const call = { ...signal(jobId, name, value), onceFor };
   const done = ({ step }: { step: string }): string =>
     step === "" ? "Signal stored until the job waits for it" : `Signal delivered to the step “${step}”`;
   return (
@@ -104,17 +111,24 @@ export function SignalDialog({ jobId, initialName = "", onClose }: JobDialogProp
 }
 
 /** Lets the user delete the unread signals of one name. */
-export function DeleteSignals({ jobId, signals }: { jobId: string; signals: readonly UnreadSignal[] }) {
+export function DeleteSignals({ jobId, signals: unread }: { jobId: string; signals: readonly UnreadSignal[] }) {
   const act = useAct();
   const [name, setName] = useState<string>();
+  // The dialog keeps the signals that it was opened with.
+  const [signals, setSignals] = useState(unread);
+  const open = (): void => {
+    setSignals(unread);
+    setName(unread[0].name);
+  };
+  const countOf = (wanted?: string): number => signals.filter((one) => one.name === wanted).length;
   const choices = [...new Set(signals.map((one) => one.name))].map((value) => ({
     value,
-    label: `${value} (${signals.filter((one) => one.name === value).length})`,
+    label: `${value} (${countOf(value)})`,
   }));
-  const call = deleteSignals(jobId, name ?? "");
+  const call = deleteSignals(jobId, name ?? "", countOf(name));
   return (
     <>
-      <ActionButton method={StepService.method.deleteSignals} onClick={() => setName(signals[0].name)}>
+      <ActionButton method={StepService.method.deleteSignals} onClick={open}>
         Delete signals
       </ActionButton>
       {name !== undefined && (

@@ -79,12 +79,7 @@ export function StepDetails({ job, row, onClose }: StepDetailsProps) {
           ),
       )}
       {isRetrying && (
-        <RetryDialog
-          jobId={jobId}
-          state={job.state}
-          from={{ asNew: true, fromStep: step?.name }}
-          onClose={() => setRetrying(false)}
-        />
+        <RetryDialog job={job} from={{ asNew: true, fromStep: step?.name }} onClose={() => setRetrying(false)} />
       )}
     </section>
   );
