@@ -48,14 +48,15 @@ export class WireError extends Error {
   }
 }
 
-const nothing = new Uint8Array(0);
+/** The bytes of every empty field, and the buffer of a reader that has read nothing yet. */
+export const nothing = new Uint8Array(0);
 /** The array of every repeated field until it gets an item, which makes a new reader cheap. */
 export const noItems = /* @__PURE__ */ new Int32Array(0);
 /** A leading byte order mark is kept, because it can be part of a name. */
 const decoder = /* @__PURE__ */ new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function bytesAt(buf: Uint8Array, start: number, end: number): Uint8Array {
-  return buf.subarray(start, end);
+  return start === end ? nothing : buf.subarray(start, end);
 }
 
 export function textAt(buf: Uint8Array, start: number, end: number): string {
@@ -75,28 +76,31 @@ export function mapRanges<T>(
   return items;
 }
 
-/** The base class of all generated readers. */
+/**
+ * The base class of all generated readers. Each of them initializes these properties itself, because code that is shared by
+ * so many classes would make a new reader several times as expensive.
+ */
 export abstract class Reader {
   /** The buffer that was passed to `read`. */
-  buf: Uint8Array = nothing;
+  abstract buf: Uint8Array;
   /** The position in `buf` at which the message starts. */
-  start = 0;
+  abstract start: number;
   /** The position in `buf` after the message. */
-  end = 0;
+  abstract end: number;
   /** Whether the message has an unknown field, a wrong wire type, or a singular field that occurs twice. */
-  hasUnknown = false;
+  abstract hasUnknown: boolean;
   /**
    * How deeply groups may be nested in an unknown field. protobuf-es allows 100 minus the depth of the message, which
    * is 99 for a top-level message.
    */
-  groupsMax = 99;
-  protected pos = 0;
-  protected lo = 0;
-  protected hi = 0;
-  protected mapKeyStart = 0;
-  protected mapKeyEnd = 0;
-  protected mapValueStart = 0;
-  protected mapValueEnd = 0;
+  abstract groupsMax: number;
+  protected abstract pos: number;
+  protected abstract lo: number;
+  protected abstract hi: number;
+  protected abstract mapKeyStart: number;
+  protected abstract mapKeyEnd: number;
+  protected abstract mapValueStart: number;
+  protected abstract mapValueEnd: number;
 
   /** A view of the whole message. */
   get encoded(): Uint8Array {

@@ -5,11 +5,15 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../fast/runtime.js";
+import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, nothing, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../fast/runtime.js";
 
 
 /** Reads corvo.v1.Flow. */
 export class FlowReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   limitsCount = 0;
   limitsStart: Int32Array<ArrayBuffer> = noItems;
   limitsEnd: Int32Array<ArrayBuffer> = noItems;
@@ -155,6 +159,10 @@ export function encodeFlow(w: Writer, init: FlowInit): void {
 
 /** Reads corvo.v1.LimitUse. */
 export class LimitUseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   nameStart = 0;
   nameEnd = 0;
   keyStart = 0;
@@ -278,6 +286,10 @@ export function encodeLimitUse(w: Writer, init: LimitUseInit): void {
 
 /** Reads corvo.v1.Sequence. */
 export class SequenceReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   keyStart = 0;
   keyEnd = 0;
   mode = 0;
@@ -439,6 +451,10 @@ export function encodeSequence(w: Writer, init: SequenceInit): void {
 
 /** Reads corvo.v1.LimitReport. */
 export class LimitReportReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   nameStart = 0;
   nameEnd = 0;
   cost = -0;

@@ -5,13 +5,17 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, putBool, putInt32, putStringOrBytes, putUint32, Reader, textAt, truncated } from "../fast/runtime.js";
+import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, nothing, putBool, putInt32, putStringOrBytes, putUint32, Reader, textAt, truncated } from "../fast/runtime.js";
 import type { TimestampInit } from "../../google/protobuf/timestamp_fast.js";
 import { encodeTimestamp, TimestampReader } from "../../google/protobuf/timestamp_fast.js";
 
 
 /** Reads corvo.v1.RetryJobRequest. */
 export class RetryJobRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobIdStart = 0;
   jobIdEnd = 0;
   requestIdStart = 0;
@@ -297,6 +301,10 @@ export function encodeRetryJobResponse(w: Writer, init: RetryJobResponseInit): v
 
 /** Reads corvo.v1.CancelJobRequest. */
 export class CancelJobRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobIdStart = 0;
   jobIdEnd = 0;
   requestIdStart = 0;
@@ -526,6 +534,10 @@ export function encodeCancelJobRequest(w: Writer, init: CancelJobRequestInit): v
 
 /** Reads corvo.v1.ApproveJobRequest. */
 export class ApproveJobRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobIdStart = 0;
   jobIdEnd = 0;
   requestIdStart = 0;
@@ -710,6 +722,10 @@ export function encodeApproveJobRequest(w: Writer, init: ApproveJobRequestInit):
 
 /** Reads corvo.v1.RejectJobRequest. */
 export class RejectJobRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobIdStart = 0;
   jobIdEnd = 0;
   requestIdStart = 0;
@@ -971,6 +987,10 @@ export function encodeRejectJobRequest(w: Writer, init: RejectJobRequestInit): v
 
 /** Reads corvo.v1.MoveJobRequest. */
 export class MoveJobRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobIdStart = 0;
   jobIdEnd = 0;
   queueStart = 0;
@@ -1162,6 +1182,10 @@ export function encodeMoveJobRequest(w: Writer, init: MoveJobRequestInit): void 
 
 /** Reads corvo.v1.DeleteJobRequest. */
 export class DeleteJobRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobIdStart = 0;
   jobIdEnd = 0;
   requestIdStart = 0;
@@ -1377,6 +1401,10 @@ export function encodeDeleteJobRequest(w: Writer, init: DeleteJobRequestInit): v
 
 /** Reads corvo.v1.ChangeJobPriorityRequest. */
 export class ChangeJobPriorityRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobIdStart = 0;
   jobIdEnd = 0;
   priorityStart = 0;
@@ -1533,6 +1561,10 @@ export function encodeChangeJobPriorityRequest(w: Writer, init: ChangeJobPriorit
 
 /** Reads corvo.v1.SeenJob. */
 export class SeenJobReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   idStart = 0;
   idEnd = 0;
   stateStart = 0;

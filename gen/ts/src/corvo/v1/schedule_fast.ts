@@ -5,13 +5,17 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, bytesAt, endMessage, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, Reader, textAt, truncated } from "../fast/runtime.js";
+import { beginMessage, bytesAt, endMessage, nothing, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, Reader, textAt, truncated } from "../fast/runtime.js";
 import type { EnqueueRequestInit } from "./worker_fast.js";
 import { encodeEnqueueRequest, EnqueueRequestReader } from "./worker_fast.js";
 
 
 /** Reads corvo.v1.PutScheduleRequest. */
 export class PutScheduleRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   nameStart = 0;
   nameEnd = 0;
   cronStart = 0;

@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, bytesAt, doubleAt, endMessage, grown, mapRanges, noItems, putBool, putDouble, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../fast/runtime.js";
+import { beginMessage, bytesAt, doubleAt, endMessage, grown, mapRanges, noItems, nothing, putBool, putDouble, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../fast/runtime.js";
 import type { TimestampInit } from "../../google/protobuf/timestamp_fast.js";
 import { encodeTimestamp, TimestampReader } from "../../google/protobuf/timestamp_fast.js";
 import type { EnqueueRequestInit, FrameErrorInit, UsageReportInit } from "./worker_fast.js";
@@ -16,6 +16,10 @@ import { encodeLimitReport, LimitReportReader } from "./flow_fast.js";
 
 /** Reads corvo.v1.StepUndo. */
 export class StepUndoReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   stepStart = 0;
   stepEnd = 0;
   queueStart = 0;
@@ -206,6 +210,10 @@ export function encodeStepUndo(w: Writer, init: StepUndoInit): void {
 
 /** Reads corvo.v1.StepRecord. */
 export class StepRecordReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   nameStart = 0;
   nameEnd = 0;
   kind = 0;
@@ -1279,6 +1287,10 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
 
 /** Reads corvo.v1.StepStart. */
 export class StepStartReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   nameStart = 0;
   nameEnd = 0;
   branchStart = 0;
@@ -1684,6 +1696,10 @@ export function encodeStepStart(w: Writer, init: StepStartInit): void {
 
 /** Reads corvo.v1.StepFinish. */
 export class StepFinishReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   nameStart = 0;
   nameEnd = 0;
   run = -0;
@@ -1942,6 +1958,10 @@ export function encodeStepFinish(w: Writer, init: StepFinishInit): void {
 
 /** Reads corvo.v1.StepWait. */
 export class StepWaitReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   signalsCount = 0;
   signalsStart: Int32Array<ArrayBuffer> = noItems;
   signalsEnd: Int32Array<ArrayBuffer> = noItems;
@@ -2267,6 +2287,10 @@ export function encodeStepWait(w: Writer, init: StepWaitInit): void {
 
 /** Reads corvo.v1.Suspension. */
 export class SuspensionReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   count = -0;
   limitsCount = 0;
   limitsStart: Int32Array<ArrayBuffer> = noItems;
@@ -2377,6 +2401,10 @@ export function encodeSuspension(w: Writer, init: SuspensionInit): void {
 
 /** Reads corvo.v1.StepUpdate. */
 export class StepUpdateReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobIdStart = 0;
   jobIdEnd = 0;
   fence = -0;
@@ -2666,6 +2694,10 @@ export function encodeStepUpdate(w: Writer, init: StepUpdateInit): void {
 
 /** Reads corvo.v1.WriteStepsRequest. */
 export class WriteStepsRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   updatesCount = 0;
   updatesStart: Int32Array<ArrayBuffer> = noItems;
   updatesEnd: Int32Array<ArrayBuffer> = noItems;
@@ -2798,6 +2830,10 @@ export function encodeWriteStepsRequest(w: Writer, init: WriteStepsRequestInit):
 
 /** Reads corvo.v1.StepUpdateResult. */
 export class StepUpdateResultReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   action = 0;
   errorStart = 0;
   errorEnd = 0;
@@ -3036,6 +3072,10 @@ export function encodeStepUpdateResult(w: Writer, init: StepUpdateResultInit): v
 
 /** Reads corvo.v1.WriteStepsResponse. */
 export class WriteStepsResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   resultsCount = 0;
   resultsStart: Int32Array<ArrayBuffer> = noItems;
   resultsEnd: Int32Array<ArrayBuffer> = noItems;
@@ -3118,6 +3158,10 @@ export function encodeWriteStepsResponse(w: Writer, init: WriteStepsResponseInit
 
 /** Reads corvo.v1.UnreadSignal. */
 export class UnreadSignalReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   nameStart = 0;
   nameEnd = 0;
   valueJsonStart = 0;

@@ -6,7 +6,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, bytesAt, doubleAt, endMessage, grown, mapRanges, noItems, putBool, putDouble, putInt32, putInt64OrBigInt, putPackedInt32, putStringOrBytes, putText, putUint32, Reader, shortVarint, textAt, truncated } from "../fast/runtime.js";
+import { beginMessage, bytesAt, doubleAt, endMessage, grown, mapRanges, noItems, nothing, putBool, putDouble, putInt32, putInt64OrBigInt, putPackedInt32, putStringOrBytes, putText, putUint32, Reader, shortVarint, textAt, truncated } from "../fast/runtime.js";
 import type { FlowInit, LimitReportInit } from "./flow_fast.js";
 import { encodeFlow, encodeLimitReport, FlowReader, LimitReportReader } from "./flow_fast.js";
 import type { TimestampInit } from "../../google/protobuf/timestamp_fast.js";
@@ -15,6 +15,10 @@ import { encodeTimestamp, TimestampReader } from "../../google/protobuf/timestam
 
 /** Reads corvo.v1.AgentConfig. */
 export class AgentConfigReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   maxIterations = 0;
   maxCostUsd = -0;
   iterationTimeoutStart = 0;
@@ -121,6 +125,10 @@ export function encodeAgentConfig(w: Writer, init: AgentConfigInit): void {
 
 /** Reads corvo.v1.AgentState. */
 export class AgentStateReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   maxIterations = 0;
   maxCostUsd = -0;
   iterationTimeoutStart = 0;
@@ -261,6 +269,10 @@ export function encodeAgentState(w: Writer, init: AgentStateInit): void {
 
 /** Reads corvo.v1.Chain. */
 export class ChainReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   stepsCount = 0;
   stepsStart: Int32Array<ArrayBuffer> = noItems;
   stepsEnd: Int32Array<ArrayBuffer> = noItems;
@@ -435,6 +447,10 @@ export function encodeChain(w: Writer, init: ChainInit): void {
 
 /** Reads corvo.v1.ChainStep. */
 export class ChainStepReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   queueStart = 0;
   queueEnd = 0;
   payloadJsonStart = 0;
@@ -576,6 +592,10 @@ export function encodeChainStep(w: Writer, init: ChainStepInit): void {
 
 /** Reads corvo.v1.JobOptions. */
 export class JobOptionsReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   agentStart = 0;
   agentEnd = 0;
   hasAgent = false;
@@ -1028,6 +1048,10 @@ export function encodeJobOptions(w: Writer, init: JobOptionsInit): void {
 
 /** Reads corvo.v1.EnqueueRequest. */
 export class EnqueueRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   queueStart = 0;
   queueEnd = 0;
   payloadJsonStart = 0;
@@ -2282,6 +2306,10 @@ export function encodeEnqueueRequest(w: Writer, init: EnqueueRequestInit): void 
 
 /** Reads corvo.v1.EnqueueResponse. */
 export class EnqueueResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobIdStart = 0;
   jobIdEnd = 0;
   statusStart = 0;
@@ -2522,6 +2550,10 @@ export function encodeEnqueueResponse(w: Writer, init: EnqueueResponseInit): voi
 
 /** Reads corvo.v1.EnqueueBatchRequest. */
 export class EnqueueBatchRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobsCount = 0;
   jobsStart: Int32Array<ArrayBuffer> = noItems;
   jobsEnd: Int32Array<ArrayBuffer> = noItems;
@@ -2696,6 +2728,10 @@ export function encodeEnqueueBatchRequest(w: Writer, init: EnqueueBatchRequestIn
 
 /** Reads corvo.v1.BatchCallback. */
 export class BatchCallbackReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   callbackQueueStart = 0;
   callbackQueueEnd = 0;
   callbackPayloadJsonStart = 0;
@@ -2837,6 +2873,10 @@ export function encodeBatchCallback(w: Writer, init: BatchCallbackInit): void {
 
 /** Reads corvo.v1.EnqueueBatchResponse. */
 export class EnqueueBatchResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobIdsCount = 0;
   jobIdsStart: Int32Array<ArrayBuffer> = noItems;
   jobIdsEnd: Int32Array<ArrayBuffer> = noItems;
@@ -3066,6 +3106,10 @@ export function encodeEnqueueBatchResponse(w: Writer, init: EnqueueBatchResponse
 
 /** Reads corvo.v1.EnqueuedJob. */
 export class EnqueuedJobReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   idStart = 0;
   idEnd = 0;
   queueStart = 0;
@@ -3193,6 +3237,10 @@ export function encodeEnqueuedJob(w: Writer, init: EnqueuedJobInit): void {
 
 /** Reads corvo.v1.FetchRequest. */
 export class FetchRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   queuesCount = 0;
   queuesStart: Int32Array<ArrayBuffer> = noItems;
   queuesEnd: Int32Array<ArrayBuffer> = noItems;
@@ -3490,6 +3538,10 @@ export function encodeFetchRequest(w: Writer, init: FetchRequestInit): void {
 
 /** Reads corvo.v1.FetchResponse. */
 export class FetchResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   found = false;
   jobIdStart = 0;
   jobIdEnd = 0;
@@ -4243,6 +4295,10 @@ export function encodeFetchResponse(w: Writer, init: FetchResponseInit): void {
 
 /** Reads corvo.v1.FetchBatchRequest. */
 export class FetchBatchRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   queuesCount = 0;
   queuesStart: Int32Array<ArrayBuffer> = noItems;
   queuesEnd: Int32Array<ArrayBuffer> = noItems;
@@ -4583,6 +4639,10 @@ export function encodeFetchBatchRequest(w: Writer, init: FetchBatchRequestInit):
 
 /** Reads corvo.v1.FetchBatchJob. */
 export class FetchBatchJobReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobIdStart = 0;
   jobIdEnd = 0;
   queueStart = 0;
@@ -5336,6 +5396,10 @@ export function encodeFetchBatchJob(w: Writer, init: FetchBatchJobInit): void {
 
 /** Reads corvo.v1.FetchBatchResponse. */
 export class FetchBatchResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobsCount = 0;
   jobsStart: Int32Array<ArrayBuffer> = noItems;
   jobsEnd: Int32Array<ArrayBuffer> = noItems;
@@ -5418,6 +5482,10 @@ export function encodeFetchBatchResponse(w: Writer, init: FetchBatchResponseInit
 
 /** Reads corvo.v1.UsageReport. */
 export class UsageReportReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   inputTokens = -0;
   inputTokensLo = -0;
   inputTokensHi = -0;
@@ -5644,6 +5712,10 @@ export function encodeUsageReport(w: Writer, init: UsageReportInit): void {
 
 /** Reads corvo.v1.AckRequest. */
 export class AckRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobIdStart = 0;
   jobIdEnd = 0;
   resultJsonStart = 0;
@@ -6241,6 +6313,10 @@ export function encodeAckRequest(w: Writer, init: AckRequestInit): void {
 
 /** Reads corvo.v1.JobArtifact. */
 export class JobArtifactReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   nameStart = 0;
   nameEnd = 0;
   urlStart = 0;
@@ -6361,6 +6437,10 @@ export function encodeAckResponse(w: Writer, init: AckResponseInit): void {
 
 /** Reads corvo.v1.AckBatchItem. */
 export class AckBatchItemReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobIdStart = 0;
   jobIdEnd = 0;
   resultJsonStart = 0;
@@ -6797,6 +6877,10 @@ export function encodeAckBatchItem(w: Writer, init: AckBatchItemInit): void {
 
 /** Reads corvo.v1.AckBatchRequest. */
 export class AckBatchRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   itemsCount = 0;
   itemsStart: Int32Array<ArrayBuffer> = noItems;
   itemsEnd: Int32Array<ArrayBuffer> = noItems;
@@ -6936,6 +7020,10 @@ export function encodeAckBatchRequest(w: Writer, init: AckBatchRequestInit): voi
 
 /** Reads corvo.v1.AckBatchResponse. */
 export class AckBatchResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   acked = 0;
   outcomesCount = 0;
   outcomes: Int32Array<ArrayBuffer> = noItems;
@@ -7059,6 +7147,10 @@ export function encodeAckBatchResponse(w: Writer, init: AckBatchResponseInit): v
 
 /** Reads corvo.v1.LifecycleStreamRequest. */
 export class LifecycleStreamRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   requestId = -0;
   requestIdLo = -0;
   requestIdHi = -0;
@@ -7598,6 +7690,10 @@ export function encodeLifecycleStreamRequest(w: Writer, init: LifecycleStreamReq
 
 /** Reads corvo.v1.QueueSet. */
 export class QueueSetReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   selectorsCount = 0;
   selectorsStart: Int32Array<ArrayBuffer> = noItems;
   selectorsEnd: Int32Array<ArrayBuffer> = noItems;
@@ -7702,6 +7798,10 @@ export function encodeQueueSet(w: Writer, init: QueueSetInit): void {
 
 /** Reads corvo.v1.QueueSelector. */
 export class QueueSelectorReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   queueStart = 0;
   queueEnd = 0;
   patternStart = 0;
@@ -7878,6 +7978,10 @@ export function encodeQueueSelector(w: Writer, init: QueueSelectorInit): void {
 
 /** Reads corvo.v1.JobDefaults. */
 export class JobDefaultsReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   maxRetries = 0;
   hasMaxRetries = false;
   retryBackoffStart = 0;
@@ -8057,6 +8161,10 @@ export function encodeJobDefaults(w: Writer, init: JobDefaultsInit): void {
 
 /** Reads corvo.v1.LifecycleEnqueueItem. */
 export class LifecycleEnqueueItemReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   queueStart = 0;
   queueEnd = 0;
   payloadJsonStart = 0;
@@ -9311,6 +9419,10 @@ export function encodeLifecycleEnqueueItem(w: Writer, init: LifecycleEnqueueItem
 
 /** Reads corvo.v1.LifecycleStreamResponse. */
 export class LifecycleStreamResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   requestId = -0;
   requestIdLo = -0;
   requestIdHi = -0;
@@ -9875,6 +9987,10 @@ export function encodeLifecycleStreamResponse(w: Writer, init: LifecycleStreamRe
 
 /** Reads corvo.v1.FrameError. */
 export class FrameErrorReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   codeStart = 0;
   codeEnd = 0;
   messageStart = 0;
@@ -10051,6 +10167,10 @@ export function encodeFrameError(w: Writer, init: FrameErrorInit): void {
 
 /** Reads corvo.v1.Undoing. */
 export class UndoingReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobIdStart = 0;
   jobIdEnd = 0;
   nameStart = 0;
@@ -10228,6 +10348,10 @@ export function encodeUndoing(w: Writer, init: UndoingInit): void {
 
 /** Reads corvo.v1.FailRequest. */
 export class FailRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobIdStart = 0;
   jobIdEnd = 0;
   errorStart = 0;
@@ -10705,6 +10829,10 @@ export function encodeFailResponse(w: Writer, init: FailResponseInit): void {
 
 /** Reads corvo.v1.CommitRequest. */
 export class CommitRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobIdStart = 0;
   jobIdEnd = 0;
   agentStatusStart = 0;
@@ -11241,6 +11369,10 @@ export function encodeCommitResponse(w: Writer, init: CommitResponseInit): void 
 
 /** Reads corvo.v1.ReleaseRequest. */
 export class ReleaseRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobIdStart = 0;
   jobIdEnd = 0;
   checkpointJsonStart = 0;
@@ -11747,6 +11879,10 @@ export function encodeReleaseRequest(w: Writer, init: ReleaseRequestInit): void 
 
 /** Reads corvo.v1.HeartbeatJobUpdate. */
 export class HeartbeatJobUpdateReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   progressJsonStart = 0;
   progressJsonEnd = 0;
   checkpointJsonStart = 0;
@@ -12013,6 +12149,10 @@ export function encodeHeartbeatJobUpdate(w: Writer, init: HeartbeatJobUpdateInit
 
 /** Reads corvo.v1.WorkerFacts. */
 export class WorkerFactsReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   workerIdStart = 0;
   workerIdEnd = 0;
   hostnameStart = 0;
@@ -12300,6 +12440,10 @@ export function encodeWorkerFacts(w: Writer, init: WorkerFactsInit): void {
 
 /** Reads corvo.v1.HeartbeatRequest. */
 export class HeartbeatRequestReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobsCount = 0;
   jobsKeyStart: Int32Array<ArrayBuffer> = noItems;
   jobsKeyEnd: Int32Array<ArrayBuffer> = noItems;
@@ -12454,6 +12598,10 @@ export function encodeHeartbeatRequest(w: Writer, init: HeartbeatRequestInit): v
 
 /** Reads corvo.v1.HeartbeatJobResponse. */
 export class HeartbeatJobResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   statusStart = 0;
   statusEnd = 0;
   reasonStart = 0;
@@ -12665,6 +12813,10 @@ export function encodeHeartbeatJobResponse(w: Writer, init: HeartbeatJobResponse
 
 /** Reads corvo.v1.HeartbeatResponse. */
 export class HeartbeatResponseReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   jobsCount = 0;
   jobsKeyStart: Int32Array<ArrayBuffer> = noItems;
   jobsKeyEnd: Int32Array<ArrayBuffer> = noItems;
@@ -12825,6 +12977,10 @@ export function encodeHeartbeatResponse(w: Writer, init: HeartbeatResponseInit):
 
 /** Reads corvo.v1.JobBatch. */
 export class JobBatchReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   idStart = 0;
   idEnd = 0;
   countsStart = 0;
@@ -12931,6 +13087,10 @@ export function encodeJobBatch(w: Writer, init: JobBatchInit): void {
 
 /** Reads corvo.v1.BatchCounts. */
 export class BatchCountsReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   total = -0;
   succeeded = -0;
   failed = -0;

@@ -33,11 +33,15 @@
 /* eslint-disable */
 
 import type { Writer } from "../../corvo/fast/runtime.js";
-import { putInt32, putInt64OrBigInt, Reader, shortVarint } from "../../corvo/fast/runtime.js";
+import { nothing, putInt32, putInt64OrBigInt, Reader, shortVarint } from "../../corvo/fast/runtime.js";
 
 
 /** Reads google.protobuf.Timestamp. */
 export class TimestampReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   seconds = -0;
   secondsLo = -0;
   secondsHi = -0;

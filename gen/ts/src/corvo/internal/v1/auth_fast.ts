@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { bytesAt, grown, mapRanges, noItems, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, textAt, truncated } from "../../fast/runtime.js";
+import { bytesAt, grown, mapRanges, noItems, nothing, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, textAt, truncated } from "../../fast/runtime.js";
 
 
 /** Tags of corvo.internal.v1.ApiKeyCommand for the put functions. */
@@ -46,6 +46,10 @@ export function encodeApiKeyCommand(w: Writer, init: ApiKeyCommandInit): void {
 
 /** Reads corvo.internal.v1.AuditEntry. */
 export class AuditEntryReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   namespaceStart = 0;
   namespaceEnd = 0;
   principalStart = 0;

@@ -5,11 +5,15 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
+import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, nothing, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.BatchFacts. */
 export class BatchFactsReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   callbackQueueStart = 0;
   callbackQueueEnd = 0;
   callbackPayloadStart = 0;
@@ -165,6 +169,10 @@ export function encodeBatchFacts(w: Writer, init: BatchFactsInit): void {
 
 /** Reads corvo.internal.v1.ChainFacts. */
 export class ChainFactsReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   chainStart = 0;
   chainEnd = 0;
   jobsCount = 0;
@@ -275,6 +283,10 @@ export function encodeChainFacts(w: Writer, init: ChainFactsInit): void {
 
 /** Reads corvo.internal.v1.ChainJob. */
 export class ChainJobReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   step = -0;
   seq = -0;
   seqLo = -0;

@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
+import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, nothing, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
 
 
 /** Tags of corvo.internal.v1.BulkStartCommand for the put functions. */
@@ -93,6 +93,10 @@ export function encodeBulkSelection(w: Writer, init: BulkSelectionInit): void {
 
 /** Reads corvo.internal.v1.BulkBlock. */
 export class BulkBlockReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   seqsStart = 0;
   seqsEnd = 0;
   timesStart = 0;
@@ -269,6 +273,10 @@ export function encodeBulkBlock(w: Writer, init: BulkBlockInit): void {
 
 /** Reads corvo.internal.v1.BulkChunkCommand. */
 export class BulkChunkCommandReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   task = -0;
   taskLo = -0;
   taskHi = -0;
@@ -560,6 +568,10 @@ export function encodeBulkChunkCommand(w: Writer, init: BulkChunkCommandInit): v
 
 /** Reads corvo.internal.v1.BulkItem. */
 export class BulkItemReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   at = -0;
   flags = -0;
   bodyStart = 0;
@@ -692,6 +704,10 @@ export function encodeBulkItem(w: Writer, init: BulkItemInit): void {
 
 /** Reads corvo.internal.v1.BulkChunkDone. */
 export class BulkChunkDoneReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   outcomesStart = 0;
   outcomesEnd = 0;
   positionsStart = 0;

@@ -5,11 +5,15 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
+import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, nothing, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.JobDocument. */
 export class JobDocumentReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   checkpointJsonStart = 0;
   checkpointJsonEnd = 0;
   progressJsonStart = 0;
@@ -1039,6 +1043,10 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
 
 /** Reads corvo.internal.v1.StepFacts. */
 export class StepFactsReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   timeoutMs = -0;
   timeoutMsLo = -0;
   timeoutMsHi = -0;
@@ -1430,6 +1438,10 @@ export function encodeStepFacts(w: Writer, init: StepFactsInit): void {
 
 /** Reads corvo.internal.v1.StoredUndo. */
 export class StoredUndoReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   holderStart = 0;
   holderEnd = 0;
   requestStart = 0;
@@ -1669,6 +1681,10 @@ export function encodeStoredUndo(w: Writer, init: StoredUndoInit): void {
 
 /** Reads corvo.internal.v1.IterationRecord. */
 export class IterationRecordReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   id = -0;
   iteration = -0;
   status = -0;
@@ -1913,6 +1929,10 @@ export function encodeIterationRecord(w: Writer, init: IterationRecordInit): voi
 
 /** Reads corvo.internal.v1.JobFailure. */
 export class JobFailureReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   attempt = -0;
   errorStart = 0;
   errorEnd = 0;
@@ -2228,6 +2248,10 @@ export function encodeJobFailure(w: Writer, init: JobFailureInit): void {
 
 /** Reads corvo.internal.v1.ArchivedJob. */
 export class ArchivedJobReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   seq = -0;
   seqLo = -0;
   seqHi = -0;
@@ -2770,6 +2794,10 @@ export function encodeArchivedJob(w: Writer, init: ArchivedJobInit): void {
 
 /** Reads corvo.internal.v1.OwnedRecord. */
 export class OwnedRecordReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   kind = -0;
   contentStart = 0;
   contentEnd = 0;

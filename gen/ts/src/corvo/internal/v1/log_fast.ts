@@ -6,11 +6,15 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
+import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, nothing, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.LogEntry. */
 export class LogEntryReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   version = -0;
   engineLevel = -0;
   logTimeMs = -0;
@@ -252,6 +256,10 @@ export function encodeLogEntry(w: Writer, init: LogEntryInit): void {
 
 /** Reads corvo.internal.v1.Command. */
 export class CommandReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   verb = 0;
   flags = -0;
   namespaceStart = 0;
@@ -675,6 +683,10 @@ export function encodeScheduleSlots(w: Writer, init: ScheduleSlotsInit): void {
 
 /** Reads corvo.internal.v1.FinishedJobCommand. */
 export class FinishedJobCommandReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   requestStart = 0;
   requestEnd = 0;
   archivedJobStart = 0;
@@ -935,6 +947,10 @@ export function encodeFinishedJobCommand(w: Writer, init: FinishedJobCommandInit
 
 /** Reads corvo.internal.v1.AttachedValue. */
 export class AttachedValueReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   referenceStart = 0;
   referenceEnd = 0;
   contentStart = 0;
@@ -1034,6 +1050,10 @@ export function encodeAttachedValue(w: Writer, init: AttachedValueInit): void {
 
 /** Reads corvo.internal.v1.FinishedJobFact. */
 export class FinishedJobFactReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   seq = -0;
   seqLo = -0;
   seqHi = -0;

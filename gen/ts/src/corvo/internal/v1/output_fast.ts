@@ -5,11 +5,15 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { bytesAt, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
+import { bytesAt, nothing, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.OutputTail. */
 export class OutputTailReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   sealedSeq = -0;
   sealedSeqLo = -0;
   sealedSeqHi = -0;

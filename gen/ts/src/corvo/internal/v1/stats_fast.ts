@@ -5,11 +5,15 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { bytesAt, putStringOrBytes, putUint32, Reader, textAt, truncated } from "../../fast/runtime.js";
+import { bytesAt, nothing, putStringOrBytes, putUint32, Reader, textAt, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.ErrorGroupText. */
 export class ErrorGroupTextReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   queueStart = 0;
   queueEnd = 0;
   wordsStart = 0;

@@ -5,11 +5,15 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
+import { beginMessage, bytesAt, endMessage, grown, mapRanges, noItems, nothing, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, textAt, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.WebhookText. */
 export class WebhookTextReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   urlStart = 0;
   urlEnd = 0;
   eventsCount = 0;
@@ -303,6 +307,10 @@ export function encodeWebhookText(w: Writer, init: WebhookTextInit): void {
 
 /** Reads corvo.internal.v1.WebhookHealth. */
 export class WebhookHealthReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   gone = false;
   backoffSinceMs = -0;
   backoffSinceMsLo = -0;
@@ -452,6 +460,10 @@ export function encodeWebhookHealth(w: Writer, init: WebhookHealthInit): void {
 
 /** Reads corvo.internal.v1.WebhookDeliveryText. */
 export class WebhookDeliveryTextReader extends Reader {
+  buf: Uint8Array = nothing;
+  start = 0; end = 0; hasUnknown = false; groupsMax = 99;
+  protected pos = 0; protected lo = 0; protected hi = 0;
+  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;
   seq = -0;
   seqLo = -0;
   seqHi = -0;
