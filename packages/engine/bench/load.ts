@@ -42,7 +42,7 @@ new PerformanceObserver((list) => {
 }).observe({ entryTypes: ["gc"] });
 
 /** CPU time of this process, without other processes on the same cores. */
-function cpuUs(): number {
+export function cpuUs(): number {
   const { user, system } = process.cpuUsage();
   return user + system;
 }
@@ -63,7 +63,8 @@ export class Load {
   private readonly entry = new EntryWriter();
   private readonly answer = new LifecycleStreamResponseReader();
   private readonly job = new FetchBatchJobReader();
-  private leased: Uint8Array[] = [];
+  /** The `AckBatchItem` of each job that the last frame has fetched. */
+  leased: Uint8Array[] = [];
   applyMs = 0;
   applyCpuMs = 0;
   applyMaxMs = 0;
@@ -114,7 +115,8 @@ export class Load {
       throw new Error(refusal.message);
     },
   };
-  private answered = new Uint8Array(0);
+  /** The response to the last command. */
+  answered = new Uint8Array(0);
   private readonly ack = new Writer(128);
 
   /** Remembers the leased jobs, so that the next frame acks them. */
