@@ -51,7 +51,9 @@ export function printReader({ f, runtime, other }, message) {
   f.print("  buf: Uint8Array = ", runtime("nothing"), ";");
   f.print("  start = 0; end = 0; hasUnknown = false; groupsMax = 99;");
   f.print("  protected pos = 0; protected lo = 0; protected hi = 0;");
-  f.print("  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;");
+  f.print(
+    "  protected mapKeyStart = 0; protected mapKeyEnd = 0; protected mapValueStart = 0; protected mapValueEnd = 0;",
+  );
   for (const { members: list } of fields)
     for (const { name, type, first } of list) f.print("  ", name, type ? `: ${type}` : "", " = ", first, ";");
   f.print("");

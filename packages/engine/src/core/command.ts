@@ -107,6 +107,14 @@ export class Command {
   get body(): Uint8Array {
     return this.buf.subarray(this.start, this.end);
   }
+  /** Reads the request in place. */
+  read<R>(reader: { read(buf: Uint8Array, start: number, end: number): R }): R {
+    return reader.read(this.buf, this.start, this.end);
+  }
+  /** The archive record that the leader found. */
+  get record(): Uint8Array {
+    return this.buf.subarray(this.recordStart, this.recordEnd);
+  }
   /** Whether the leader could not read what the command needs from the archive. */
   get isDamaged(): boolean {
     return this.isLookedUp && Boolean(wrapped.damaged);

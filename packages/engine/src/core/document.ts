@@ -20,9 +20,9 @@ import {
   JobFailureTag,
 } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, limits, type Refusal, refuse } from "@corvo/protocol";
 import type { Acknowledgement } from "./hooks.js";
+import { checkpointOf } from "./job-view.js";
 import { failureBytesKeptMax, valueBytesMin } from "./limits.js";
 import { countJobMemory, hasRoomForData, smallTextBytes, textRefusal } from "./memory.js";
 import type { State } from "./state.js";
@@ -37,7 +37,7 @@ export type JobFacts = ReturnType<typeof factsIn>;
 
 /** Reads the facts of a document. To store changes, assign the result to `DocumentEdit.facts`. */
 export function factsIn(d: JobDocumentReader) {
-  const copy = (start: number, end: number): Uint8Array => (end === start ? noBytes : d.buf.slice(start, end));
+  const copy = (bytes: Uint8Array): Uint8Array => (bytes.length === 0 ? noBytes : bytes.slice());
   return {
     iteration: d.iteration,
     agentCostNanos: d.agentCostNanos,
@@ -46,34 +46,34 @@ export function factsIn(d: JobDocumentReader) {
     iterationsKept: d.iterationsKept,
     iterationsTotal: d.iterationsTotal,
     iterationBytes: d.iterationBytes,
-    revisionNote: copy(d.revisionNoteStart, d.revisionNoteEnd),
+    revisionNote: copy(d.revisionNoteBytes),
     revisions: d.revisions,
     leaseLost: d.leaseLost,
     releases: d.releases,
-    releaseReason: copy(d.releaseReasonStart, d.releaseReasonEnd),
+    releaseReason: copy(d.releaseReasonBytes),
     cancelCause: d.cancelCause,
-    resultError: copy(d.resultErrorStart, d.resultErrorEnd),
-    holds: copy(d.holdsStart, d.holdsEnd),
+    resultError: copy(d.resultErrorBytes),
+    holds: copy(d.holdsBytes),
     holdsTotal: d.holdsTotal,
     holdsIndex: d.holdsIndex,
-    approvedStep: copy(d.approvedStepStart, d.approvedStepEnd),
+    approvedStep: copy(d.approvedStepBytes),
     approvedNanos: d.approvedNanos,
-    lineage: copy(d.lineageStart, d.lineageEnd),
-    exceededLimits: copy(d.exceededLimitsStart, d.exceededLimitsEnd),
-    parentStep: copy(d.parentStepStart, d.parentStepEnd),
+    lineage: copy(d.lineageBytes),
+    exceededLimits: copy(d.exceededLimitsBytes),
+    parentStep: copy(d.parentStepBytes),
     detached: d.detached,
-    totals: copy(d.totalsStart, d.totalsEnd),
+    totals: copy(d.totalsBytes),
     ending: d.ending,
     undoCount: d.undoCount,
     undoneCount: d.undoneCount,
-    pointOfNoReturn: copy(d.pointOfNoReturnStart, d.pointOfNoReturnEnd),
-    undoing: copy(d.undoingStart, d.undoingEnd),
-    retriedAs: copy(d.retriedAsStart, d.retriedAsEnd),
+    pointOfNoReturn: copy(d.pointOfNoReturnBytes),
+    undoing: copy(d.undoingBytes),
+    retriedAs: copy(d.retriedAsBytes),
     jobsCommitted: d.jobsCommitted,
   };
 }
 
-/** Reads a job's document in place. A job without one gets an empty document. The result is valid until the next call. */
+/** Works like `s.job(row).document` with a shared reader, so the result is valid only until the next call. */
 export function readDocument({ jobs, arena }: State, row: number): JobDocumentReader {
   const address = jobs.document(row);
   if (address === 0) return reader.read(noBytes);
@@ -94,12 +94,8 @@ export function updateFacts(s: State, row: number, changes: Partial<JobFacts>): 
 
 /** Returns a copy of the job's latest checkpoint as it is stored. It may be empty, or a reference. */
 export function storedCheckpoint(s: State, row: number): Uint8Array {
-  const stored = readDocument(s, row);
-  const from = stored.checkpointJsonEnd === 0 ? s.readRequest(row, request) : stored;
-  return from.buf.slice(from.checkpointJsonStart, from.checkpointJsonEnd);
+  return checkpointOf(s.job(row)).slice();
 }
-
-const request = new EnqueueRequestReader();
 
 const emptyObject = new Uint8Array([0x7b, 0x7d]);
 const reader = new JobDocumentReader();
@@ -115,6 +111,21 @@ export interface FinalReport {
   codeqErrorEnd?: number;
   codeqResultJsonStart?: number;
   codeqResultJsonEnd?: number;
+}
+
+/** The byte ranges of an ack, with which the lifecycle stores it without copying. */
+export interface AckRanges extends Acknowledgement, Partial<FinalReport> {
+  buf: Uint8Array;
+  resultJsonStart: number;
+  resultJsonEnd: number;
+  resultErrorStart: number;
+  resultErrorEnd: number;
+  checkpointJsonStart: number;
+  checkpointJsonEnd: number;
+  agentStatusStart: number;
+  agentStatusEnd: number;
+  stepStatusStart?: number;
+  stepStatusEnd?: number;
 }
 
 /**
@@ -141,7 +152,7 @@ export class DocumentEdit {
   /** New facts for the job. If they are undefined, the stored facts are kept. */
   facts: JobFacts | undefined;
   /** The ack that causes this edit, if any. It is not stored, but passed on to the hook `jobEnded`. */
-  ack: Acknowledgement | undefined;
+  ack: AckRanges | undefined;
   /** The `FailureReason` of a job that is dying, or 0. It is not stored either. */
   reason = 0;
   /** Whether to record a failure, which the following fields describe. */
@@ -178,6 +189,26 @@ export class DocumentEdit {
     this.storedCheckpoint = this.storedResult = undefined;
     this.facts = this.report = this.ack = undefined;
     return this;
+  }
+
+  /** The checkpoint that this edit stores, if any. */
+  get newCheckpoint(): Uint8Array | undefined {
+    return this.checkpointEnd === 0 ? undefined : this.source.subarray(this.checkpointStart, this.checkpointEnd);
+  }
+
+  /** The result that this edit stores, if the request has one. */
+  get newResult(): Uint8Array | undefined {
+    return this.resultEnd === 0 ? undefined : this.source.subarray(this.resultStart, this.resultEnd);
+  }
+
+  /** The error of the failure, whether the server or a worker wrote it. */
+  get errorBytes(): Uint8Array {
+    return this.error ?? this.source.subarray(this.errorStart, this.errorEnd);
+  }
+
+  dropResult(): void {
+    this.resultEnd = 0;
+    this.resultObject = false;
   }
 
   /** Whether this edit changes anything. */

@@ -1,18 +1,19 @@
 // The extension points of the job lifecycle. Hooks run in the order of the list in `features/index.ts`. For a hook that
 // returns something, the first result other than undefined wins, so that order also decides between refusals.
 //
-// Jobs are identified by their row in the job table, and requests are passed as readers, because these hooks run once
-// for every job that uses the feature. A plain job selects no hooks.
+// An unfinished job is identified by its row in the job table, and `s.job(row)` returns its view. A finished job is passed
+// as its view, and a request as its reader. A plain job selects no hooks.
 
 import type { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import type { RevokedLease } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import type { ServerSetting } from "@corvo/gen/corvo/internal/v1/log_pb.js";
+import type { LimitReportReader } from "@corvo/gen/corvo/v1/flow_fast.js";
 import type { Hold } from "@corvo/gen/corvo/v1/hold_pb.js";
 import type { CancelCause, FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import type { Refusal } from "@corvo/protocol";
-import type { DocumentEdit, FinalReport } from "./document.js";
+import type { DocumentEdit } from "./document.js";
+import type { ArchivedJob } from "./job-view.js";
 import type { ExplainSubject, Reason } from "./reasons.js";
 import type { State } from "./state.js";
 import type { AnyRow } from "./table.js";
@@ -38,30 +39,20 @@ export interface JobRef {
 
 /** The `LimitReport` messages of an ack, a failure, a release or a commit. */
 export interface Reports {
-  buf: Uint8Array;
-  limitsCount: number;
-  limitsStart: Int32Array;
-  limitsEnd: Int32Array;
+  readonly limitsCount: number;
+  limitsAt(index: number): LimitReportReader;
 }
 
 /** The fields of an ack that `AckRequest`, `AckBatchItem` and `CommitRequest` have in common. */
-export interface Acknowledgement extends Reports, Partial<FinalReport> {
-  jobIdStart: number;
-  jobIdEnd: number;
-  resultJsonStart: number;
-  resultJsonEnd: number;
-  resultErrorStart: number;
-  resultErrorEnd: number;
-  checkpointJsonStart: number;
-  checkpointJsonEnd: number;
-  agentStatusStart: number;
-  agentStatusEnd: number;
-  holdReasonStart: number;
-  holdReasonEnd: number;
-  hasUsage: boolean;
-  usageStart: number;
-  usageEnd: number;
-  /** The range of the step status, which may be empty or absent. */
+export interface Acknowledgement extends Reports {
+  readonly resultJsonBytes: Uint8Array;
+  readonly checkpointJsonBytes: Uint8Array;
+  readonly agentStatus: string;
+  readonly holdReasonBytes: Uint8Array;
+  readonly hasUsage: boolean;
+  readonly usageBytes: Uint8Array;
+  readonly stepStatus?: string;
+  buf: Uint8Array;
   stepStatusStart?: number;
   stepStatusEnd?: number;
 }
@@ -105,6 +96,9 @@ export interface Acknowledged {
 
 /** The fields that `FetchRequest`, `FetchBatchRequest` and `LifecycleStreamRequest` have in common. */
 export interface FetchFields {
+  readonly queuesBytes: Uint8Array[];
+  readonly workerId: string;
+  readonly hostname: string;
   buf: Uint8Array;
   queuesCount: number;
   queuesStart: Int32Array;
@@ -182,7 +176,7 @@ export interface JobHooks {
   /** Adds fields to the `HeartbeatJobResponse` of a job whose lease was renewed. */
   describeRenewal(s: State, row: number, out: Writer): void;
   /** Returns how many steps a job has recorded. `job` is the row of an unfinished job, or the record of a finished one. */
-  countSteps(s: State, job: number | ArchivedJobReader): number | undefined;
+  countSteps(s: State, job: number | ArchivedJob): number | undefined;
   /** Returns why the ack is rejected. All ack hooks run for any job if the ack has usage or an agent status. */
   admitAck(s: State, row: number, ack: Acknowledgement): Refusal | undefined;
   /**
@@ -222,7 +216,7 @@ export interface JobHooks {
   /** The finished job has been written to the archive, and its row is still intact. */
   jobArchived(s: State, row: number, state: FinishedState, place: ArchivePlace): void;
   /** A job that finished earlier has a new record, which replaces its old one. */
-  rearchived(s: State, job: ArchivedJobReader, queue: Queue, place: ArchivePlace): void;
+  rearchived(s: State, job: ArchivedJob, queue: Queue, place: ArchivePlace): void;
   /** The job's row is about to be freed. This also happens, without `jobEnded`, when a restore splits the state. */
   jobRemoved(s: State, row: number): void;
 }
@@ -262,7 +256,7 @@ export interface EngineHooks {
   /** Returns why a finished or deleted job cannot run again. `action` is "retried", "requeued" or "undeleted". */
   admitRetry(
     s: State,
-    job: ArchivedJobReader,
+    job: ArchivedJob,
     request: EnqueueRequestReader,
     action: string,
     queue: Queue,
@@ -273,10 +267,10 @@ export interface EngineHooks {
    * A finished job runs again, or a deleted one is back, in which case `job` has an unfinished state. As with `created`, the job
    * has a row without flags and is not yet in its queue.
    */
-  revived(s: State, row: number, request: EnqueueRequestReader, job: ArchivedJobReader, queue: Queue): void;
+  revived(s: State, row: number, request: EnqueueRequestReader, job: ArchivedJob, queue: Queue): void;
   /** These unfinished jobs are about to be deleted, and nothing has changed yet. There can be millions, so a server must not list them. */
   deleting(s: State, rows: Iterable<number>): void;
-  finishedJobDeleted(s: State, job: ArchivedJobReader): void;
+  finishedJobDeleted(s: State, job: ArchivedJob): void;
   /** The queue is new, and has no jobs yet. */
   queueCreated(s: State, queue: Queue): void;
   /** The queue is about to be deleted with its gates. Its jobs are removed later. */

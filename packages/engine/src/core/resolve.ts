@@ -56,12 +56,18 @@ export function findJob(s: State, buf: Uint8Array, start: number, end: number, t
 }
 const id = new JobIdReader();
 
+/** Works like `findJob`, for an ID that is not part of a larger buffer. */
+export function findJobById(s: State, jobId: Key, tenant = s.tenant): number {
+  const bytes = keyBytesOf(jobId);
+  return findJob(s, bytes, 0, bytes.length, tenant);
+}
+
 /**
  * Finds a job that a worker claims to hold. Workers' commands do not read the archive, so the owner of a finished job
  * is unknown. A tenant therefore gets `notLive` for every job that it cannot see. Otherwise it could tell when another
  * tenant's job finishes.
  */
-export function findClaimedJob(s: State, buf: Uint8Array, start: number, end: number): number {
+export function findClaimedJob(s: State, buf: Uint8Array, start = 0, end = buf.length): number {
   const row = findJob(s, buf, start, end);
   return row === notFound && !s.tenant.allNamespaces && !s.tenant.isConfinedAdmin ? notLive : row;
 }
@@ -117,7 +123,7 @@ function splitName(s: State, tenant: Tenant, buf: Uint8Array, start: number, end
 }
 
 /** Returns the position of the `::` in a name such as `acme::mail`, or -1 if the name has no namespace prefix. */
-export function qualifierEnd(buf: Uint8Array, start: number, end: number): number {
+export function qualifierEnd(buf: Uint8Array, start = 0, end = buf.length): number {
   let at = start;
   while (at < end && isNamespaceByte(buf[at])) at++;
   if (at === start || at - start > limits.namespaceBytesMax || buf[start] === dash || buf[at - 1] === dash) return -1;
@@ -143,7 +149,7 @@ export function findQueueNamed(s: State, tenant: Tenant, queueName: Key): Queue 
 }
 
 /** Finds a queue by its full name, as archive records store it. */
-export function findQueueByFullName(s: State, buf: Uint8Array, start: number, end: number): Queue | undefined {
+export function findQueueByFullName(s: State, buf: Uint8Array, start = 0, end = buf.length): Queue | undefined {
   const queue = findQueueUnchecked(s, serverTenant, buf, start, end);
   return queue === undefined || canAccess(s.tenant, queue) ? queue : undefined;
 }
@@ -212,8 +218,8 @@ function repeatsNamespace(buf: Uint8Array, start: number, ownStart: number, end:
 export function createQueue(
   s: State,
   buf: Uint8Array,
-  start: number,
-  end: number,
+  start = 0,
+  end = buf.length,
   ignoreQuota = false,
 ): Queue | Refusal {
   const known = findQueue(s, buf, start, end);
@@ -271,20 +277,20 @@ function qualified(s: State, namespace: number, buf: Uint8Array, start: number, 
 }
 
 /** Returns the full name of a namespace's queue, whether or not the queue exists. */
-export function fullNameOf(s: State, namespace: number, buf: Uint8Array, start: number, end: number): string {
+export function fullNameOf(s: State, namespace: number, buf: Uint8Array, start = 0, end = buf.length): string {
   splitName(s, tenantOf(namespace), buf, start, end);
   return textOf(qualified(s, namespace, buf, name.start, end));
 }
 
 /** Returns the tenant of the namespace that a job would belong to if it were added to this queue. */
-export function tenantOfQueue(s: State, buf: Uint8Array, start: number, end: number): Tenant {
+export function tenantOfQueue(s: State, buf: Uint8Array, start = 0, end = buf.length): Tenant {
   const queue = findQueueUnchecked(s, s.tenant, buf, start, end);
   if (queue === undefined) splitName(s, s.tenant, buf, start, end);
   return tenantOf(queue === undefined ? name.namespace : queue.namespace);
 }
 
 /** Returns the number of the namespace that a queue belongs to or would belong to. A new namespace gets a number. */
-export function namespaceOfQueue(s: State, buf: Uint8Array, start: number, end: number): number {
+export function namespaceOfQueue(s: State, buf: Uint8Array, start = 0, end = buf.length): number {
   const { namespace } = tenantOfQueue(s, buf, start, end);
   return namespace === unknownNamespace ? getOrCreateNamespace(s, buf, start, name.start - 2) : namespace;
 }
@@ -380,15 +386,14 @@ export function addNamed<R extends AnyRow>(s: State, table: Table<R>, key: Key, 
 }
 
 /** Returns why the tenant cannot have a queue or schedule of this name. */
-export function nameRefusal(s: State, text: string, field: string): Refusal | undefined {
-  const bytes = encodeUtf8(text);
+export function nameRefusal(s: State, text: Key, field: string): Refusal | undefined {
+  const bytes = keyBytesOf(text);
   return queueRefusal(s, bytes, 0, bytes.length, field);
 }
 
 /** Returns the full name of a queue that a namespace calls `queue`, whether or not the queue exists. */
 export function fullQueueName(s: State, namespace: number, queue: string): string {
-  const bytes = encodeUtf8(queue);
-  return fullNameOf(s, namespace, bytes, 0, bytes.length);
+  return fullNameOf(s, namespace, encodeUtf8(queue));
 }
 
 /** Returns the queue that a command names, ready to be changed, or undefined if it does not exist. */

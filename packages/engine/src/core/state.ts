@@ -8,6 +8,7 @@ import { assertLevel } from "@corvo/protocol/formats";
 import { Command, CommandWork, type DeferredWork } from "./command.js";
 import type { Registry } from "./feature.js";
 import type { HookLists } from "./hooks.js";
+import { LiveJob } from "./job-view.js";
 import { Placement } from "./placement.js";
 import type { ValueReader, ValueUnreadable } from "./read-values.js";
 import { type PagedTable, pagedTablesMax } from "./table.js";
@@ -285,7 +286,11 @@ export class State implements TextOwners {
   jobId(row: number): string {
     return formatJobId(this.jobs.createdMs(row), this.jobs.seq(row));
   }
-  /** Reads a job's stored request in place. The result is valid until the request changes or the reader is reused. */
+  /** Returns the view of an unfinished job. */
+  job(row: number): LiveJob {
+    return new LiveJob(this, row);
+  }
+  /** Works like `job(row).request` with a shared reader, for code that runs for every plain job. */
   readRequest(row: number, reader: EnqueueRequestReader): EnqueueRequestReader {
     const address = this.jobs.request(row);
     const start = this.arena.start(address);

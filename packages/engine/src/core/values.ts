@@ -27,7 +27,7 @@ import {
 } from "./tables/value-reference.js";
 
 /** Reports whether a text from a request could be mistaken for a reference. Such a text is never kept inline. */
-export function resemblesReference(buf: Uint8Array, start: number, end: number): boolean {
+export function resemblesReference(buf: Uint8Array, start = 0, end = buf.length): boolean {
   return end > start && buf[start] === 0;
 }
 

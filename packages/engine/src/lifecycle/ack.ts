@@ -1,17 +1,25 @@
 // Completes jobs that workers acknowledge, alone or in batches. A feature can reject an ack, or keep the job running.
 
-import { putBytes, putInt32, putPackedInt32, putText } from "@corvo/gen/corvo/fast/runtime.js";
+import { putBytes, putInt32, putPackedInt32, putRange, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import {
   AckBatchItemReader,
   AckBatchRequestReader,
   AckBatchResponseTag,
   AckRequestReader,
+  AckRequestTag,
   AckResponseTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, isRefusal, limits, type Refusal, refuse, rejectAsInvalid } from "@corvo/protocol";
 import { type Command, isWorkSpent, listTooLong } from "../core/command.js";
-import { changeDocument, type DocumentEdit, edit, type FinalReport, updateFacts } from "../core/document.js";
-import { type Acknowledged, type Acknowledgement, always } from "../core/hooks.js";
+import {
+  type AckRanges,
+  changeDocument,
+  type DocumentEdit,
+  edit,
+  type FinalReport,
+  updateFacts,
+} from "../core/document.js";
+import { type Acknowledged, always } from "../core/hooks.js";
 import { noteBytesMax } from "../core/limits.js";
 import { findClaimedJob, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
@@ -130,7 +138,7 @@ const completed: Acknowledged = { outcome: AckOutcome.acked, holdReason: noBytes
 const postponed: Acknowledged = { outcome: AckOutcome.held, holdReason: noBytes, iteration: 0 };
 
 /** Applies the ack of an active job whose lease was checked. A rejected ack changes nothing. */
-export function acknowledge(s: State, row: number, r: Acknowledgement, flags: number): Acknowledged | Refusal {
+export function acknowledge(s: State, row: number, r: AckRanges, flags: number): Acknowledged | Refusal {
   const { hooks } = s;
   const mask = r.hasUsage || r.agentStatusEnd > r.agentStatusStart ? always : s.jobs.flags(row);
   const refusal = (mask === 0 ? undefined : hooks.admitAck.first(mask, s, row, r)) ?? applyReports(s, row, r);
@@ -162,7 +170,7 @@ export function acknowledge(s: State, row: number, r: Acknowledgement, flags: nu
 }
 
 /** Collects the result, checkpoint and artifacts of an ack. A missing result becomes `{}` in RPC, but not in REST. */
-export function documentEdit(r: Acknowledgement, flags: number): DocumentEdit {
+export function documentEdit(r: AckRanges, flags: number): DocumentEdit {
   const change = edit.clear(r.buf);
   change.ack = r;
   if (r.resultJsonEnd > r.resultJsonStart) {
@@ -175,4 +183,15 @@ export function documentEdit(r: Acknowledgement, flags: number): DocumentEdit {
   }
   if (r.artifactsCount || r.codeqErrorEnd) change.report = r as FinalReport;
   return change;
+}
+
+/** Encodes what a job still needs from its ack if it completes later, as an `AckRequest`. */
+export function encodeOutcome(ack: AckRanges): Uint8Array {
+  const w = new Writer(256);
+  putBytes(w, AckRequestTag.resultJson, ack.resultJsonBytes);
+  putRange(w, AckRequestTag.stepStatus, ack.buf, ack.stepStatusStart ?? 0, ack.stepStatusEnd ?? 0);
+  if (ack.codeqErrorEnd) putRange(w, AckRequestTag.codeqError, ack.buf, ack.codeqErrorStart!, ack.codeqErrorEnd);
+  for (let i = 0; i < (ack.artifactsCount ?? 0); i++)
+    putRange(w, AckRequestTag.artifacts, ack.buf, ack.artifactsStart![i], ack.artifactsEnd![i]);
+  return w.view();
 }

@@ -2,12 +2,12 @@
 // the command. Apply then checks that the record is still current, and otherwise returns `staleLookup`.
 
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { ArchivedJobReader, ArchivedJobTag, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { ArchivedJobTag } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { limits, type Refusal, Verb } from "@corvo/protocol";
 import type { Command } from "../core/command.js";
 import { changeDocument, edit, factsIn, type JobFacts, writeEdited } from "../core/document.js";
 import { always } from "../core/hooks.js";
+import { ArchivedJob } from "../core/job-view.js";
 import { enter } from "../core/lists.js";
 import { countJobMemory } from "../core/memory.js";
 import { attachRecords, recordsIn } from "../core/owned-records.js";
@@ -28,10 +28,8 @@ import { markAsCurrent } from "./finish.js";
 import { holdsIn, restoreHolds } from "./holds.js";
 
 /** The record in which `archivedState` last found a job. */
-export const archivedJob = new ArchivedJobReader();
-const appended = new ArchivedJobReader();
-const request = new EnqueueRequestReader();
-const document = new JobDocumentReader();
+export const archivedJob = new ArchivedJob();
+const appended = new ArchivedJob();
 const w = new Writer(4096);
 
 /**
@@ -49,7 +47,7 @@ export function archivedState(s: State, c: Command): number {
 
 /** Returns the queue of `archivedJob`. */
 export function queueOfRecord(s: State): Queue {
-  return findQueueByFullName(s, archivedJob.buf, archivedJob.queueStart, archivedJob.queueEnd)!;
+  return findQueueByFullName(s, archivedJob.queueBytes)!;
 }
 
 /**
@@ -60,8 +58,8 @@ export function voidRecord(
   s: State,
   c: Command,
 ): { queue: Queue; values: readonly ValueReference[]; servingMs: number } {
-  const { buf, seq, state, start, end } = archivedJob;
-  const values = referencesOfRecord(s, buf.subarray(start, end));
+  const { seq, state, encoded } = archivedJob;
+  const values = referencesOfRecord(s, encoded);
   const queue = queueOfRecord(s);
   const cohort = s.archive.cohorts.find(queue, state, c.segment, c.offset)!;
   const servingMs = cohort.newestMs;
@@ -70,7 +68,7 @@ export function voidRecord(
   s.deleted.add(seq, s.servingMs, cohort.id);
   const mark = s.marks.find(seq);
   if (mark !== -1) s.marks.remove(mark);
-  s.archive.uncount(queue, cohort, c.segment, end - start, values);
+  s.archive.uncount(queue, cohort, c.segment, encoded.length, values);
   s.hash.mix(Hashed.recordVoided, seq, state);
   return { queue, values, servingMs };
 }
@@ -82,12 +80,12 @@ export function voidRecord(
  */
 export function revive(s: State, c: Command, event: number): number {
   const r = archivedJob;
-  const holds = holdsIn(document.read(r.buf, r.documentStart, r.documentEnd));
+  const holds = holdsIn(r.document);
   const { queue, values } = voidRecord(s, c);
   s.work.archivedBytes += bytesOfValues(values);
   const facts = { attemptsBefore: 0, cancelCause: 0, resultError: noBytes, holds: noBytes, approvedNanos: 0 };
   const row = addRowOf(s, r, queue, values.length > 0, facts);
-  const q = request.read(r.buf, r.requestStart, r.requestEnd);
+  const q = r.request;
   s.jobs.setExpireMs(row, expiryOf(q, s.logTimeMs));
   const { tenant } = s;
   s.tenant = tenantOf(queue.namespace);
@@ -106,15 +104,9 @@ export function revive(s: State, c: Command, event: number): number {
  * Adds a row with the request, the document and the owned records of an `ArchivedJob`, and replaces some of its facts. The
  * record's values must count as those of an unfinished job. The caller runs the hook `revived`, and puts the job into a list.
  */
-export function addRowOf(
-  s: State,
-  r: ArchivedJobReader,
-  queue: Queue,
-  hasValues: boolean,
-  facts: Partial<JobFacts>,
-): number {
+export function addRowOf(s: State, r: ArchivedJob, queue: Queue, hasValues: boolean, facts: Partial<JobFacts>): number {
   const { jobs, arena } = s;
-  const q = request.read(r.buf, r.requestStart, r.requestEnd);
+  const q = r.request;
   const row = jobs.add(r.seq);
   jobs.setQueue(row, queue.number);
   jobs.setHasValues(row, hasValues);
@@ -127,9 +119,10 @@ export function addRowOf(
 
   writeRequest(w.reset(), s, row, q, true);
   jobs.setRequest(row, arena.put(TextKind.request, row, w.buf, 0, w.pos));
-  if (r.documentEnd > r.documentStart) {
+  if (r.hasDocument) {
+    const { document } = r;
     const change = edit.clear(r.buf);
-    change.facts = { ...factsIn(document.read(r.buf, r.documentStart, r.documentEnd)), ...facts };
+    change.facts = { ...factsIn(document), ...facts };
     writeEdited(w.reset(), s, row, document, change, "memory");
     if (w.pos > 0) jobs.setDocument(row, arena.put(TextKind.document, row, w.buf, 0, w.pos));
   }
@@ -144,7 +137,7 @@ export function rearchive(s: State, c: Command, target: Queue, newDocument?: Uin
   const { queue, values, servingMs } = voidRecord(s, c);
   s.archive.moveValues(queue, target, values);
   const r = archivedJob;
-  let moved = replaceField(r.buf.subarray(r.start, r.end), ArchivedJobTag.queue, target.nameBytes);
+  let moved = replaceField(r.encoded, ArchivedJobTag.queue, target.nameBytes);
   if (newDocument !== undefined) moved = replaceField(moved, ArchivedJobTag.document, newDocument);
   markAsCurrent(s, r.seq, target, r.state as FinishedState, appendAgain(s, moved, target, values, servingMs));
   s.hash.mix(Hashed.recordMoved, r.seq, target.serial);
@@ -171,7 +164,7 @@ export function isFinished(state: number): state is FinishedState {
 
 /** Returns why the finished job of this command cannot run again. `action` is "retried" or "requeued". */
 export function revivalRefusal(s: State, action: string, needsMemory = true): Refusal | undefined {
-  const q = request.read(archivedJob.buf, archivedJob.requestStart, archivedJob.requestEnd);
+  const q = archivedJob.request;
   const queue = queueOfRecord(s);
   const refusal = s.hooks.admitRetry.first(always, s, archivedJob, q, action, queue);
   return refusal ?? (needsMemory ? doorRefusal(s, queue.namespace, queue) : undefined);

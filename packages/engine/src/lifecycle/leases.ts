@@ -5,6 +5,7 @@ import { type Refusal, refuse } from "@corvo/protocol";
 import { readDocument } from "../core/document.js";
 import { always, type Reports } from "../core/hooks.js";
 import type { State } from "../core/state.js";
+import { noBytes } from "../core/tables/bytes.js";
 import { sameBytes } from "../core/tables/hash-index.js";
 
 /** The fields with which a request such as `AckRequest` or `FailRequest` identifies a lease. */
@@ -14,6 +15,11 @@ export interface LeaseClaim {
   attempt: number;
   workerIdStart: number;
   workerIdEnd: number;
+}
+
+/** Returns the claim of a request that names its lease only by the fencing token. */
+export function fenceClaim(fence: number): LeaseClaim {
+  return { buf: noBytes, fence, attempt: 0, workerIdStart: 0, workerIdEnd: 0 };
 }
 
 /**

@@ -1,6 +1,6 @@
 // Turns the stored bytes of live and finished jobs into records for the API.
 
-import { ArchivedJobReader, JobDocumentReader, JobFailureReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { JobDocumentReader, JobFailureReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import type { Hold } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { CancelCause, FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { WaitKind } from "@corvo/gen/corvo/v1/queue_pb.js";
@@ -14,6 +14,7 @@ import {
 import { type Undoing, UndoingSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { formatJobId, jobOptionsToJson, limits, shortCopy } from "@corvo/protocol";
 import { readDocument } from "../core/document.js";
+import { ArchivedJob } from "../core/job-view.js";
 import { timesParked } from "../core/lists.js";
 import { usdOf } from "../core/money.js";
 import { copyBytes, LazyValues, type ValueRange } from "../core/read-values.js";
@@ -176,7 +177,7 @@ const request = new EnqueueRequestReader();
 const chain = new ChainReader();
 const step = new ChainStepReader();
 const agent = new AgentConfigReader();
-const archived = new ArchivedJobReader();
+const archived = new ArchivedJob();
 
 /** Reads an unfinished job. */
 export function liveRecord(s: State, tenant: Tenant, row: number): JobRecord {

@@ -9,7 +9,7 @@ import {
   toBinary,
 } from "@bufbuild/protobuf";
 import { putRaw, putStringOrBytes, putUint32, putVarint, WireError, Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { decodeUtf8, jobIdBytes, putJobId } from "@corvo/protocol";
+import { decodeUtf8, eachJsonField, jobIdBytes, putJobId } from "@corvo/protocol";
 import { sameBytes } from "./hash-index.js";
 
 export const noBytes = new Uint8Array(0);
@@ -32,6 +32,24 @@ export function cutText(bytes: Uint8Array, start: number, end: number, max: numb
   return to;
 }
 
+/** Returns the first `max` bytes of a text, or fewer if that would split a character. */
+export function truncateText(text: Uint8Array, max: number): Uint8Array {
+  return text.subarray(0, cutText(text, 0, text.length, max));
+}
+
+export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
+  return sameBytes(a, 0, a.length, b, 0, b.length);
+}
+
+/** Returns the source text of each key and value of a JSON object, so that copying them rounds no number. */
+export function jsonFields(json: Uint8Array): [key: string, value: string][] {
+  const fields: [string, string][] = [];
+  eachJsonField(json, 0, json.length, (keyStart, keyEnd, valueStart, valueEnd) => {
+    fields.push([textOf(json, keyStart, keyEnd), textOf(json, valueStart, valueEnd)]);
+  });
+  return fields;
+}
+
 /** Decodes a message. Throws a `WireError` for malformed bytes, which rejects the current command. */
 export function decode<D extends DescMessage>(schema: D, bytes: Uint8Array): MessageShape<D> {
   try {
@@ -48,13 +66,24 @@ export function encode<D extends DescMessage>(schema: D, message: MessageInitSha
 /** Returns a copy of a well-formed message in which a string or bytes field has a new value. It decodes nothing else. */
 export function replaceField(message: Uint8Array, tag: number, value: string | Uint8Array): Uint8Array {
   const w = new Writer(message.length + value.length + 16);
-  for (let at = 0; at < message.length;) {
-    const end = fieldEnd(message, at, message.length);
-    if (varintAt(message, at) !== tag) putRaw(w, message, at, end);
-    at = end;
-  }
+  putFieldsExcept(w, message, (one) => one === tag);
   if (value.length > 0) putStringOrBytes(w, tag, value);
   return w.view();
+}
+
+/** Copies the fields of a well-formed message, except those whose tag matches. */
+export function putFieldsExcept(w: Writer, message: Uint8Array, matches: (tag: number) => boolean): void {
+  for (let at = 0, next = 0; at < message.length; at = next) {
+    next = fieldEnd(message, at, message.length);
+    if (!matches(varintAt(message, at))) putRaw(w, message, at, next);
+  }
+}
+
+/** Returns the last `count` fields of a well-formed message, or all if it has fewer. */
+export function lastFields(message: Uint8Array, count: number): Uint8Array {
+  const starts: number[] = [];
+  for (let at = 0; at < message.length; at = fieldEnd(message, at, message.length)) starts.push(at);
+  return message.subarray(starts[Math.max(0, starts.length - count)] ?? message.length);
 }
 
 /** Returns the lower 32 bits of a varint, such as a field's tag. */
@@ -166,7 +195,7 @@ export class TextCache {
   private readonly texts: string[] = [];
   private next = 0;
 
-  of(buf: Uint8Array, start: number, end: number): string {
+  of(buf: Uint8Array, start = 0, end = buf.length): string {
     for (let i = 0; i < this.bytes.length; i++) {
       if (sameBytes(this.bytes[i], 0, this.bytes[i].length, buf, start, end)) return this.texts[i];
     }

@@ -20,6 +20,11 @@ export function isReference(buf: Uint8Array, start = 0, end = buf.length): boole
   return end - start === referenceBytes && buf[start] === 0;
 }
 
+/** Returns the length of the value that a stored field refers to, or 0 if the field has its text inline. */
+export function valueLength(field: Uint8Array): number {
+  return isReference(field) ? parseReference(field).length : 0;
+}
+
 export function parseReference(buf: Uint8Array, start = 0): ValueReference {
   return {
     segment: numberAt(buf, start + 1),

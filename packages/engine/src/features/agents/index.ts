@@ -5,21 +5,14 @@
 
 import { beginMessage, endMessage, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import {
-  ArchivedJobReader,
   encodeIterationRecord,
   type IterationRecordInit,
   IterationRecordReader,
-  JobDocumentReader,
 } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { IterationRecordSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { AgentService, ApprovalPolicySchema, ReplayJobRequestSchema } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
-import {
-  AgentConfigReader,
-  EnqueueRequestReader,
-  encodeAgentState,
-  FetchBatchJobTag,
-} from "@corvo/gen/corvo/v1/worker_fast.js";
+import { EnqueueRequestReader, encodeAgentState, FetchBatchJobTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema, EnqueueResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import {
   asciiWord,
@@ -41,34 +34,29 @@ import {
   growthRefusal,
   isLowOnDisk,
   type JobFacts,
-  readDocument,
   readFacts,
   storedCheckpoint,
   updateFacts,
 } from "../../core/document.js";
 import { command, defineFeature, jobFlag, query, rawCommand, respond } from "../../core/feature.js";
 import type { Acknowledged, Acknowledgement, JobRef } from "../../core/hooks.js";
+import type { JobView } from "../../core/job-view.js";
+import { checkpointOf, readArchivedJob } from "../../core/job-view.js";
 import { noteBytesMax } from "../../core/limits.js";
 import { assign, makePending } from "../../core/lists.js";
 import { hasRoomForData, textRefusal } from "../../core/memory.js";
 import { usdOf } from "../../core/money.js";
-import {
-  addOwnedRecord,
-  archivedOwnedRecords,
-  oldestOwnedRecord,
-  ownedRecords,
-  removeOwnedRecord,
-} from "../../core/owned-records.js";
+import { addOwnedRecord, oldestOwnedRecord, removeOwnedRecord } from "../../core/owned-records.js";
 import { copyBytes, LazyValues, readValue, ValueUnreadable } from "../../core/read-values.js";
 import { type ExplainSubject, type Reason, ReasonCode } from "../../core/reasons.js";
 import { findSeq40, liveJobRow, notFound, notLive } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable } from "../../core/table.js";
 import type { ArchivePlace } from "../../core/tables/archive.js";
-import { cutText, decode, encode, encodeUtf8, noBytes, textOf } from "../../core/tables/bytes.js";
+import { decode, encode, encodeUtf8, noBytes, textOf, truncateText } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { JobState, Suspicion } from "../../core/tables/job-table.js";
-import { isReference, parseReference } from "../../core/tables/value-reference.js";
+import { isReference, valueLength } from "../../core/tables/value-reference.js";
 import type { Tenant } from "../../core/tenant.js";
 import { storeValue } from "../../core/values.js";
 import { AckOutcome } from "../../lifecycle/ack.js";
@@ -106,9 +94,6 @@ const iterationsKeptMax = 1000;
 const iterationBytesMax = 4 * 1024 * 1024;
 /** The API has 32 bits for the number of an iteration. */
 const iterationMax = 2 ** 31 - 1;
-const request = new EnqueueRequestReader();
-const config = new AgentConfigReader();
-const storedIteration = new IterationRecordReader();
 
 /** An iteration of a job. A large checkpoint or result is read when you first use it, as in `JobRecord`. */
 export type IterationInfo = ReturnType<typeof readIteration>;
@@ -138,33 +123,28 @@ export const agents = defineFeature({
     /** Returns the iterations of a live job, oldest first, or undefined if the job is not live. */
     liveIterations(s, tenant, id: ParsedId): IterationInfo[] | undefined {
       const row = findSeq40(s, tenant, id.createdMs, id.seq40);
-      if (row < 0) return undefined;
-      const job = { seq: s.jobs.seq(row), createdMs: id.createdMs };
-      return ownedRecords(s, iterations, row).map(({ bytes }) => readIteration(s, job, bytes));
+      return row < 0 ? undefined : iterationsOf(s, s.job(row));
     },
-    archivedIterations(s, _tenant, record: Uint8Array): IterationInfo[] {
-      const job = new ArchivedJobReader().read(record);
-      return archivedOwnedRecords(iterations, job).map((bytes) => readIteration(s, job, bytes));
-    },
+    archivedIterations: (s, _tenant, record: Uint8Array) => iterationsOf(s, readArchivedJob(record)),
     valuesToReplay,
   },
   hooks: {
-    admit: (_s, r) => void config.read(r.buf, r.agentStart, r.agentEnd), // Throws for malformed bytes before they are stored.
+    admit: (_s, r) => void r.agent, // Throws for malformed bytes before they are stored.
     created: markAgent,
     revived: markAgent,
     timeLimit(s, row) {
-      const { buf, iterationTimeoutStart: start, iterationTimeoutEnd: end } = readConfig(s, row);
-      const ms = durationMs(buf, start, end);
-      return ms > 0 ? { ms, error: `iteration_timeout exceeded (${textOf(buf, start, end)})` } : undefined;
+      const { iterationTimeout, iterationTimeoutBytes } = s.job(row).request.agent;
+      const ms = durationMs(iterationTimeoutBytes, 0, iterationTimeoutBytes.length);
+      return ms > 0 ? { ms, error: `iteration_timeout exceeded (${iterationTimeout})` } : undefined;
     },
     describeLease(s, row, out, tagShift) {
-      const { buf, maxIterations, maxCostUsd, iterationTimeoutStart, iterationTimeoutEnd } = readConfig(s, row);
-      const { iteration, agentCostNanos } = readDocument(s, row);
+      const { maxIterations, maxCostUsd, iterationTimeoutBytes } = s.job(row).request.agent;
+      const { iteration, agentCostNanos } = s.job(row).document;
       const at = beginMessage(out, FetchBatchJobTag.agent + tagShift, 16);
       encodeAgentState(out, {
         maxIterations: Math.max(0, maxIterations),
         maxCostUsd: maxCostUsd > 0 ? maxCostUsd : 0,
-        iterationTimeout: buf.subarray(iterationTimeoutStart, iterationTimeoutEnd),
+        iterationTimeout: iterationTimeoutBytes,
         iteration: Math.max(1, iteration),
         totalCostUsd: usdOf(agentCostNanos),
       });
@@ -188,17 +168,17 @@ function explainLimit(_subject: ExplainSubject, { reason }: Hold): Reason {
   return { code: ReasonCode.guardrail, message };
 }
 
-function markAgent(s: State, row: number, r: EnqueueRequestReader): void {
-  if (r.hasAgent || readDocument(s, row).iteration > 0) s.jobs.setFlag(row, isAgent);
+function iterationsOf(s: State, job: JobView): IterationInfo[] {
+  const { seq, createdMs } = job;
+  return job.recordsIn(iterations).map((bytes) => readIteration(s, { seq, createdMs }, bytes));
 }
 
-function readConfig(s: State, row: number): AgentConfigReader {
-  const { buf, agentStart, agentEnd } = s.readRequest(row, request);
-  return config.read(buf, agentStart, agentEnd);
+function markAgent(s: State, row: number, r: EnqueueRequestReader): void {
+  if (r.hasAgent || s.job(row).document.iteration > 0) s.jobs.setFlag(row, isAgent);
 }
 
 function agentStatus(ack: Acknowledgement): string {
-  return asciiWord(textOf(ack.buf, ack.agentStatusStart, ack.agentStatusEnd));
+  return asciiWord(ack.agentStatus);
 }
 
 function keepsRunning(ack: Acknowledgement): boolean {
@@ -220,16 +200,15 @@ function ackRefusal(s: State, row: number, ack: Acknowledgement): Refusal | unde
   if (status === "done") return undefined;
   // A job that continues keeps what the ack reports in memory.
   return (
-    growthRefusal(s, row, "checkpoint", ack.checkpointJsonEnd - ack.checkpointJsonStart) ??
-    growthRefusal(s, row, "result", ack.resultJsonEnd - ack.resultJsonStart) ??
-    textRefusal(s, row, "hold_reason", ack.holdReasonEnd - ack.holdReasonStart, 0)
+    growthRefusal(s, row, "checkpoint", ack.checkpointJsonBytes.length) ??
+    growthRefusal(s, row, "result", ack.resultJsonBytes.length) ??
+    textRefusal(s, row, "hold_reason", ack.holdReasonBytes.length, 0)
   );
 }
 
 function endIteration(s: State, row: number, ack: Acknowledgement, change: DocumentEdit): Acknowledged {
   const { jobs } = s;
-  const { buf } = ack;
-  const usage = buf.subarray(ack.usageStart, ack.usageEnd);
+  const usage = ack.usageBytes;
   const facts = (change.facts ??= readFacts(s, row));
   const iteration = (facts.iteration = Math.max(1, facts.iteration));
   facts.agentCostNanos += readUsage(usage)?.costNanos ?? 0;
@@ -242,9 +221,9 @@ function endIteration(s: State, row: number, ack: Acknowledgement, change: Docum
   const newHold = continues ? decideHold(s, row, ack, facts) : undefined;
   const reason = newHold && encodeUtf8(newHold.reason);
   // The iteration's record and the job's document share their values.
-  if (change.checkpointEnd !== 0)
-    change.storedCheckpoint = storeValue(s, row, buf, change.checkpointStart, change.checkpointEnd);
-  if (change.resultEnd !== 0) change.storedResult = storeValue(s, row, buf, change.resultStart, change.resultEnd);
+  const { newCheckpoint, newResult } = change;
+  if (newCheckpoint !== undefined) change.storedCheckpoint = storeValue(s, row, newCheckpoint);
+  if (newResult !== undefined) change.storedResult = storeValue(s, row, newResult);
   addIteration(s, row, facts, {
     iteration,
     status: statusNames.indexOf(!continues ? "done" : reason === undefined ? "continue" : "hold"),
@@ -285,8 +264,7 @@ function endIteration(s: State, row: number, ack: Acknowledgement, change: Docum
  * server's. Unless the worker or a policy holds the job, this also counts the next iteration.
  */
 function decideHold(s: State, row: number, ack: Acknowledgement, facts: JobFacts) {
-  const { buf, holdReasonStart, holdReasonEnd } = ack;
-  const own = textOf(buf, holdReasonStart, cutText(buf, holdReasonStart, holdReasonEnd, noteBytesMax));
+  const own = textOf(truncateText(ack.holdReasonBytes, noteBytesMax));
   const hold = (kind: HoldKind, reason: string, policy = "") => ({
     kind,
     reason: trimAscii(own) ? own : reason,
@@ -297,7 +275,7 @@ function decideHold(s: State, row: number, ack: Acknowledgement, facts: JobFacts
   const policy = matchingPolicy(s, row, facts.iteration, ownCost);
   if (policy !== undefined) return hold(HoldKind.POLICY, `approval policy matched: ${policy}`, policy);
   facts.iteration = Math.min(facts.iteration + 1, iterationMax);
-  const { maxIterations } = readConfig(s, row);
+  const { maxIterations } = s.job(row).request.agent;
   if (maxIterations > 0 && facts.iteration > maxIterations)
     return hold(HoldKind.MAX_ITERATIONS, `max_iterations exceeded (${maxIterations})`);
   for (const one of payersOf(s, row)) {
@@ -316,13 +294,13 @@ function addIteration(s: State, row: number, facts: JobFacts, record: IterationR
   encodeIterationRecord(w, { ...record, ...dropped, id: ++facts.iterationsTotal, atMs: s.logTimeMs });
   addOwnedRecord(s, iterations, row, w.view());
   facts.iterationsKept++;
-  facts.iterationBytes += iterationBytes(storedIteration.read(w.view()));
+  facts.iterationBytes += iterationBytes(new IterationRecordReader().read(w.view()));
   while (
     facts.iterationsKept > 1 &&
     (!hasRoom || facts.iterationsKept > iterationsKeptMax || facts.iterationBytes > iterationBytesMax)
   ) {
     const oldest = oldestOwnedRecord(s, iterations, row)!;
-    facts.iterationBytes -= iterationBytes(oldest.read(storedIteration));
+    facts.iterationBytes -= iterationBytes(oldest.read(new IterationRecordReader()));
     facts.iterationsKept--;
     removeOwnedRecord(s, iterations, row, oldest);
   }
@@ -330,14 +308,7 @@ function addIteration(s: State, row: number, facts: JobFacts, record: IterationR
 
 /** Returns the size of a record including its values, which is how much a reader of the iterations gets. */
 function iterationBytes(r: IterationRecordReader): number {
-  const valueBytes = (start: number, end: number): number =>
-    isReference(r.buf, start, end) ? parseReference(r.buf, start).length : 0;
-  return (
-    r.end -
-    r.start +
-    valueBytes(r.checkpointJsonStart, r.checkpointJsonEnd) +
-    valueBytes(r.resultJsonStart, r.resultJsonEnd)
-  );
+  return r.encodedLength + valueLength(r.checkpointJsonBytes) + valueLength(r.resultJsonBytes);
 }
 
 function readIteration(s: State, job: JobRef, bytes: Uint8Array) {
@@ -373,34 +344,25 @@ interface ReplaySource {
   checkpoint: Uint8Array;
 }
 
-/** Finds what a replay starts from. `job` is the row of an unfinished job, or the record of a finished one. */
-function replaySource(s: State, job: number | ArchivedJobReader, from: number): ReplaySource | Refusal {
-  const isLive = typeof job === "number";
-  const ref = isLive
-    ? { seq: s.jobs.seq(job), createdMs: s.jobs.createdMs(job) }
-    : { seq: job.seq, createdMs: job.createdMs };
-  const id = formatJobId(ref.createdMs, ref.seq);
-  const stored = isLive ? s.arena.view(s.jobs.request(job)) : job.buf.subarray(job.requestStart, job.requestEnd);
-  const r = new EnqueueRequestReader().read(stored);
-  if (!r.hasAgent) return refuse("WRONG_STATE", `job ${id} is not an agent job`);
-  const records = isLive
-    ? ownedRecords(s, iterations, job).map(({ bytes }) => bytes)
-    : archivedOwnedRecords(iterations, job);
-  const record = records
+/** Finds what a replay starts from. */
+function replaySource(job: JobView, from: number): ReplaySource | Refusal {
+  const { id, request, document } = job;
+  if (!request.hasAgent) return refuse("WRONG_STATE", `job ${id} is not an agent job`);
+  const record = job
+    .recordsIn(iterations)
     .map((bytes) => decode(IterationRecordSchema, bytes))
     .findLast(({ iteration }) => iteration === from);
-  const d = isLive ? readDocument(s, job) : new JobDocumentReader().read(job.buf, job.documentStart, job.documentEnd);
-  const { buf, checkpointJsonStart, checkpointJsonEnd } = d.checkpointJsonEnd === 0 ? r : d;
-  if (record === undefined && checkpointJsonEnd === checkpointJsonStart)
+  const checkpoint = record?.checkpointJson ?? checkpointOf(job);
+  if (record === undefined && checkpoint.length === 0)
     return refuse("WRONG_STATE", `iteration ${from} not found for job "${id}"`, { field: "from" });
   return {
-    job: ref,
-    queue: isLive ? s.queueOfJob(job).name : textOf(job.buf, job.queueStart, job.queueEnd),
-    request: stored,
-    rejection: holdsIn(d).find(({ kind }) => kind === HoldKind.REJECTED),
-    lineage: copyBytes(d.buf.subarray(d.lineageStart, d.lineageEnd)),
-    payload: stored.subarray(r.payloadJsonStart, r.payloadJsonEnd),
-    checkpoint: record?.checkpointJson ?? buf.subarray(checkpointJsonStart, checkpointJsonEnd),
+    job: { seq: job.seq, createdMs: job.createdMs },
+    queue: job.queueName,
+    request: request.encoded,
+    rejection: holdsIn(document).find(({ kind }) => kind === HoldKind.REJECTED),
+    lineage: copyBytes(document.lineageBytes),
+    payload: request.payloadJsonBytes,
+    checkpoint,
   };
 }
 
@@ -421,7 +383,7 @@ function valuesToReplay(
     const row = id === undefined ? notFound : findSeq40(s, tenant, id.createdMs, id.seq40);
     const isArchived = row === notLive && found !== undefined && archivedQueue(s, tenant, found.bytes, found.place);
     if (row < 0 && !isArchived) return [];
-    source = replaySource(s, row < 0 ? new ArchivedJobReader().read(found!.bytes) : row, from);
+    source = replaySource(row < 0 ? readArchivedJob(found!.bytes) : s.job(row), from);
     // The archive is searched by sequence number, so it also finds a record for an ID with the wrong time.
     if (!isRefusal(source) && source.job.createdMs !== id!.createdMs) return [];
   } catch (cause) {
@@ -449,7 +411,7 @@ function replay(s: State, c: Command): Refusal | undefined {
   if (isRefusal(job)) return job;
   // The leader attaches values only for a job that exists. It has no record of a job that has finished since.
   if (job.state === 0) return c.hasValues ? staleLookup : jobNotFound(job);
-  const source = replaySource(s, job.row < 0 ? archivedJob : job.row, from);
+  const source = replaySource(job.row < 0 ? archivedJob : s.job(job.row), from);
   if (isRefusal(source)) return source;
   const payloadJson = c.resolve(source.payload);
   const checkpointJson = c.resolve(source.checkpoint);

@@ -5,7 +5,7 @@ import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
 import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Refusal, refuse } from "@corvo/protocol";
-import { type DocumentEdit, readDocument, readFacts, updateFacts } from "../../core/document.js";
+import { type DocumentEdit, readFacts, updateFacts } from "../../core/document.js";
 import type { Acknowledgement, LeaseCheck } from "../../core/hooks.js";
 import { usdOf } from "../../core/money.js";
 import { type ExplainSubject, type Reason, ReasonCode } from "../../core/reasons.js";
@@ -110,7 +110,7 @@ export function budgetChanged(s: State, { scope, target }: BudgetKey): void {
 }
 
 function usageIn(ack: Acknowledgement): Usage | undefined {
-  return ack.hasUsage ? readUsage(ack.buf.subarray(ack.usageStart, ack.usageEnd)) : undefined;
+  return ack.hasUsage ? readUsage(ack.usageBytes) : undefined;
 }
 
 export function ackOverBudget(s: State, row: number, ack: Acknowledgement): Refusal | undefined {
@@ -138,7 +138,7 @@ export function chargeRunningJob(s: State, row: number, report: Uint8Array): tru
   if (usage === undefined) return undefined;
   charge(s, row, usage, false);
   noteUnreservedCost(s, row, usage);
-  updateFacts(s, row, { costNanos: readDocument(s, row).costNanos + usage.costNanos });
+  updateFacts(s, row, { costNanos: s.job(row).document.costNanos + usage.costNanos });
   return enforcePerJobLimit(s, row);
 }
 
@@ -162,7 +162,7 @@ export function enforcePerJobLimit(s: State, row: number): true | undefined {
 /** Charges what a step has used, which also counts towards `max_cost_usd`. Pass the `change` of a job that is finishing. */
 export function chargeStep(s: State, row: number, usage: Usage, change?: DocumentEdit): void {
   const facts = change?.facts ?? readFacts(s, row);
-  charge(s, row, usage, false, facts.costNanos - readDocument(s, row).costNanos);
+  charge(s, row, usage, false, facts.costNanos - s.job(row).document.costNanos);
   facts.costNanos += usage.costNanos;
   facts.agentCostNanos += usage.costNanos;
   if (change?.facts === undefined) updateFacts(s, row, facts);

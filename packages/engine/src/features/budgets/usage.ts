@@ -9,7 +9,7 @@ import { nanosOf } from "../../core/money.js";
 import { hasRoomFor } from "../../core/quotas.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
-import { cutText, encodeUtf8, textOf } from "../../core/tables/bytes.js";
+import { encodeUtf8, textOf, truncateText } from "../../core/tables/bytes.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { defaultNamespace, findNamespace, type Tenant } from "../../core/tenant.js";
 
@@ -47,7 +47,6 @@ export const usageTable = defineTable({
 type UsageRow = RowIn<typeof usageTable>;
 /** Counts merges, which make a `UsageWalk` start again. */
 const merged = perEngine(() => ({ count: 0 }));
-const reader = new UsageReportReader();
 
 export type Usage = typeof noTokens & { model: string; provider: string };
 
@@ -62,21 +61,18 @@ export function addUsage(earlier: Usage, later: Usage): Usage {
 
 /** Reads and normalizes a `UsageReport`. Returns undefined if it reports nothing. */
 export function readUsage(bytes: Uint8Array): Usage | undefined {
-  const r = reader.read(bytes);
+  const r = new UsageReportReader().read(bytes);
   const tokens = (count: number): number => Math.max(0, Math.min(count, 1e12));
   // Names are truncated, because each combination of them is a row of the ledger.
-  const name = (start: number, end: number): string => {
-    const trimmed = encodeUtf8(trimAscii(textOf(bytes, start, end)));
-    return textOf(trimmed, 0, cutText(trimmed, 0, trimmed.length, 128));
-  };
+  const name = (given: string): string => textOf(truncateText(encodeUtf8(trimAscii(given)), 128));
   const usage = {
     inputTokens: tokens(r.inputTokens),
     outputTokens: tokens(r.outputTokens),
     cacheCreationTokens: tokens(r.cacheCreationTokens),
     cacheReadTokens: tokens(r.cacheReadTokens),
     costNanos: nanosOf(r.costUsd),
-    model: name(r.modelStart, r.modelEnd),
-    provider: name(r.providerStart, r.providerEnd),
+    model: name(r.model),
+    provider: name(r.provider),
   };
   return Object.values(usage).some(Boolean) ? usage : undefined;
 }

@@ -1,6 +1,5 @@
 // The groups of a queue, and the methods of `SchedulingService`: weights, the depth limit per group, ageing and demand.
 
-import { FlowReader } from "@corvo/gen/corvo/v1/flow_fast.js";
 import { SchedulingService } from "@corvo/gen/corvo/v1/scheduling_pb.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
@@ -9,7 +8,7 @@ import { command, perCommand, query } from "../../core/feature.js";
 import { findQueueNamed, getOrCreateQueue, nameRefusal, tenantOfQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import type { RowIn } from "../../core/table.js";
-import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
+import { encodeUtf8 } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { Hashed } from "../../core/tables/rolling-hash.js";
@@ -28,16 +27,9 @@ const weightMax = 1000;
 const demandMaxDefault = 1000;
 
 /** Counts a new job of a group, and returns the group's row. Jobs with limits but no group have the empty name. */
-export function joinGroup(
-  { groups }: FlowState,
-  queue: Queue,
-  scheduler: Scheduler,
-  name: Uint8Array,
-  start: number,
-  end: number,
-): number {
-  let group = groups.find(queue.serial, name, start, end);
-  if (group === none) group = groups.add(queue.namespace, queue.serial, name, start, end);
+export function joinGroup({ groups }: FlowState, queue: Queue, scheduler: Scheduler, name: Uint8Array): number {
+  let group = groups.find(queue.serial, name);
+  if (group === none) group = groups.add(queue.namespace, queue.serial, name);
   if (groups.jobs.add(group, 1) === 1) groups.turn.set(group, scheduler.turnAfterNow(groups.weight.get(group)));
   return group;
 }
@@ -81,7 +73,7 @@ export const schedulingCommands = [
     const row = known === undefined ? none : groups.find(known.serial, groupName);
     if (weight !== 1 && (row === none || groups.weight.get(row) === 1)) {
       const queueName = encodeUtf8(name);
-      const { namespace } = tenantOfQueue(s, queueName, 0, queueName.length);
+      const { namespace } = tenantOfQueue(s, queueName);
       const refusal = nameRefusal(s, name, "name") ?? settingsRefusal(flow, namespace, row === none);
       if (refusal !== undefined) return refusal;
     }
@@ -132,7 +124,6 @@ export function queueDemand(s: State, tenant: Tenant, name: string, clockMs: num
   return demandOf(flowOf(s), queue === undefined ? [] : [queue], schedulerOf, Math.max(clockMs, s.logTimeMs), max);
 }
 
-const flowReader = new FlowReader();
 /** How many jobs the earlier items of a list will add to each group, by the queue's serial and the group's name. */
 const listedJobs = perCommand(() => new Map<string, number>());
 
@@ -145,19 +136,19 @@ export function groupDepthRefusal(
 ): Refusal | undefined {
   const max = schedulerOf(queue)?.groupDepthMax ?? 0;
   if (max === 0 || !r.hasFlow) return undefined;
-  const { buf, groupStart, groupEnd } = flowReader.read(r.buf, r.flowStart, r.flowEnd);
-  if (groupEnd === groupStart || !needsRoom(s, r, queue, inList)) return undefined;
+  const options = r.flow;
+  if (!options.hasGroup || !needsRoom(s, r, queue, inList)) return undefined;
   const { groups } = flowOf(s);
-  const group = groups.find(queue.serial, buf, groupStart, groupEnd);
+  const group = groups.find(queue.serial, options.groupBytes);
   const depth = group === none ? 0 : groups.jobs.get(group);
   let added = 1;
   if (inList) {
-    const name = `${queue.serial} ${textOf(buf, groupStart, groupEnd)}`;
+    const name = `${queue.serial} ${options.group}`;
     added += listedJobs(s).get(name) ?? 0;
     listedJobs(s).set(name, added);
   }
   if (depth + added <= max) return undefined;
-  const message = `Group ${quoted(textOf(buf, groupStart, groupEnd))} of queue ${queue.ownName} is full: it has ${depth} unfinished, and the maximum for each group is ${max}. Retry later, or raise the limit.`;
+  const message = `Group ${quoted(options.group)} of queue ${queue.ownName} is full: it has ${depth} unfinished, and the maximum for each group is ${max}. Retry later, or raise the limit.`;
   return refuse("QUEUE_FULL", message, { field: "flow.group", retryAfterMs: 1000 });
 }
 

@@ -1,13 +1,13 @@
 // Connects jobs to their group and their keys. A job gets its ticket when it is added, retried or moved, and the ticket
 // is freed with the job. This file also applies the reports that workers send about a job's limits.
 
-import { FlowReader, LimitReportReader, LimitUseReader } from "@corvo/gen/corvo/v1/flow_fast.js";
+import type { FlowReader, LimitReportReader } from "@corvo/gen/corvo/v1/flow_fast.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { quoted, type Refusal, refuse } from "@corvo/protocol";
 import { badMessage } from "../../core/command.js";
 import type { Reports } from "../../core/hooks.js";
-import { findQueue, tenantOfQueue } from "../../core/resolve.js";
+import { findQueueNamed, tenantOfQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
@@ -21,32 +21,19 @@ import { ensureScheduler, leaveState } from "./scheduler.js";
 import { type FlowState, flowOf, type Limit, unitsMax } from "./state.js";
 import { usesMax } from "./tree.js";
 
-const storedRequest = new EnqueueRequestReader();
-const flowReader = new FlowReader();
-const useReader = new LimitUseReader();
-const reportReader = new LimitReportReader();
-
-function readFlow(r: EnqueueRequestReader): FlowReader {
-  return flowReader.read(r.buf, r.flowStart, r.flowEnd);
-}
-
-function readUse(f: FlowReader, i: number): LimitUseReader {
-  return useReader.read(f.buf, f.limitsStart[i], f.limitsEnd[i]);
-}
-
 /** Returns why a new job is rejected. Where nobody would see the error, a job with an unknown limit is held instead. */
 export function admitJob(s: State, r: EnqueueRequestReader, isUnattended: boolean): Refusal | undefined {
-  const f = readFlow(r);
+  const f = r.flow;
   if (f.limitsCount === 0) return undefined;
-  const refusal = refusalIn(s, f, r.buf, r.queueStart, r.queueEnd);
+  const refusal = refusalIn(s, f, r.queueBytes);
   if (!isUnattended || refusal?.reason !== "NOT_FOUND") return refusal;
-  for (let i = 0; i < f.limitsCount; i++) readUse(f, i); // This throws for malformed bytes before they are stored.
+  void f.limits; // This throws for malformed bytes before they are stored.
   return undefined;
 }
 
 /** Returns why a finished job cannot run again in its queue. */
 export function admitRetry(s: State, r: EnqueueRequestReader, queue: Queue): Refusal | undefined {
-  return refusalOf(findLimits(flowOf(s), readFlow(r), queue.namespace, queue.ownName));
+  return refusalOf(findLimits(flowOf(s), r.flow, queue.namespace, queue.ownName));
 }
 
 export function admitMove(s: State, row: number, queue: Uint8Array): Refusal | undefined {
@@ -55,22 +42,22 @@ export function admitMove(s: State, row: number, queue: Uint8Array): Refusal | u
       "WRONG_STATE",
       `Job "${s.jobId(row)}" has limits or a group, so it cannot be moved while it is running. Wait until the attempt has finished, or hold the job first.`,
     );
-  return refusalIn(s, readFlow(s.readRequest(row, storedRequest)), queue, 0, queue.length);
+  return refusalIn(s, s.job(row).request.flow, queue);
 }
 
 /** Returns an error if a job was held for an unknown limit that is still missing. */
 export function admitApproval(s: State, row: number): Refusal | undefined {
   const flow = flowOf(s);
   if (flow.tickets.firstUse.get(flow.ticketOf(row)) !== none) return undefined;
-  return admitRetry(s, s.readRequest(row, storedRequest), s.queueOfJob(row));
+  return admitRetry(s, s.job(row).request, s.queueOfJob(row));
 }
 
 /** Checks a job's limits against a queue that the current tenant has named, and that may not exist yet. */
-function refusalIn(s: State, f: FlowReader, buf: Uint8Array, start: number, end: number): Refusal | undefined {
-  const queue = findQueue(s, buf, start, end);
+function refusalIn(s: State, f: FlowReader, queueName: Uint8Array): Refusal | undefined {
+  const queue = findQueueNamed(s, s.tenant, queueName);
   if (queue !== undefined) return refusalOf(findLimits(flowOf(s), f, queue.namespace, queue.ownName));
-  const tenant = tenantOfQueue(s, buf, start, end);
-  return refusalOf(findLimits(flowOf(s), f, tenant.namespace, ownNameFor(s, tenant, textOf(buf, start, end))));
+  const tenant = tenantOfQueue(s, queueName);
+  return refusalOf(findLimits(flowOf(s), f, tenant.namespace, ownNameFor(s, tenant, textOf(queueName))));
 }
 
 function refusalOf(found: Limit[] | Refusal): Refusal | undefined {
@@ -84,8 +71,8 @@ function refusalOf(found: Limit[] | Refusal): Refusal | undefined {
 function findLimits(flow: FlowState, f: FlowReader, namespace: number, queue: string): Limit[] | Refusal {
   const found: Limit[] = [];
   for (let i = 0; i < f.limitsCount; i++) {
-    const use = readUse(f, i);
-    const name = flow.names.of(f.buf, use.nameStart, use.nameEnd);
+    const use = f.limitsAt(i);
+    const name = flow.names.of(use.nameBytes);
     const limit = flow.findLimit(namespace, name);
     if (limit === undefined || !limit.covers(queue))
       return refuse(
@@ -107,14 +94,14 @@ function findLimits(flow: FlowState, f: FlowReader, namespace: number, queue: st
 
 /** Gives a job its ticket if it has limits or a group. The job must not be in a list. */
 export function addTicket(s: State, row: number, r: EnqueueRequestReader, queue: Queue): void {
-  const f = readFlow(r);
-  if (f.limitsCount === 0 && f.groupEnd === f.groupStart) return;
+  const f = r.flow;
+  if (f.limitsCount === 0 && !f.hasGroup) return;
   const flow = flowOf(s);
   const { tickets } = flow;
   const scheduler = ensureScheduler(s, queue);
   const ticket = tickets.rows.add(queue.namespace);
   tickets.job.set(ticket, row);
-  tickets.group.set(ticket, joinGroup(flow, queue, scheduler, f.buf, f.groupStart, f.groupEnd));
+  tickets.group.set(ticket, joinGroup(flow, queue, scheduler, f.groupBytes));
   flow.setTicketOf(row, ticket);
   s.jobs.setFlag(row, schedulerFlag);
   const missing = addUses(flow, ticket, f, queue);
@@ -127,9 +114,9 @@ function addUses(flow: FlowState, ticket: number, f: FlowReader, queue: Queue): 
   const limits = findLimits(flow, f, queue.namespace, queue.ownName);
   if (!Array.isArray(limits)) return limits;
   for (let i = f.limitsCount - 1; i >= 0; i--) {
-    const given = readUse(f, i);
+    const given = f.limitsAt(i);
     const limit = limits[i];
-    const key = findOrAddKey(flow, limit, f.buf, given.keyStart, given.keyEnd);
+    const key = findOrAddKey(flow, limit, given.keyBytes);
     const use = uses.rows.add(queue.namespace);
     uses.ticket.set(use, ticket);
     uses.key.set(use, key);
@@ -147,8 +134,7 @@ function addUses(flow: FlowState, ticket: number, f: FlowReader, queue: Queue): 
 export function addMissingUses(s: State, row: number): void {
   const flow = flowOf(s);
   const ticket = flow.ticketOf(row);
-  if (flow.tickets.firstUse.get(ticket) === none)
-    addUses(flow, ticket, readFlow(s.readRequest(row, storedRequest)), s.queueOfJob(row));
+  if (flow.tickets.firstUse.get(ticket) === none) addUses(flow, ticket, s.job(row).request.flow, s.queueOfJob(row));
 }
 
 /** Frees a job's ticket. The job of a cleared or deleted queue is still in the tree, or still holds its units. */
@@ -172,22 +158,22 @@ export function removeTicket(s: State, row: number): void {
 export function moveTicket(s: State, row: number, to: Queue): void {
   if (to === s.queueOfJob(row)) return;
   removeTicket(s, row);
-  addTicket(s, row, s.readRequest(row, storedRequest), to);
+  addTicket(s, row, s.job(row).request, to);
 }
 
-/** Reads a report, and returns the job's use of the limit that it names, or undefined. */
-function findReportedUse(flow: FlowState, row: number, reports: Reports, i: number): number | undefined {
-  const { buf, nameStart, nameEnd } = reportReader.read(reports.buf, reports.limitsStart[i], reports.limitsEnd[i]);
+/** Returns the job's use of the limit that a report names, or undefined. */
+function findReportedUse(flow: FlowState, row: number, report: LimitReportReader): number | undefined {
   if (!flow.s.jobs.hasFlag(row, schedulerFlag)) return undefined;
-  const name = flow.names.of(buf, nameStart, nameEnd);
+  const name = flow.names.of(report.nameBytes);
   return flow.usesOf(flow.ticketOf(row)).find((use) => flow.limitOf(flow.uses.key.get(use)).name === name);
 }
 
 export function admitReports(s: State, row: number, reports: Reports): Refusal | undefined {
   try {
     for (let i = 0; i < reports.limitsCount; i++) {
-      if (findReportedUse(flowOf(s), row, reports, i) !== undefined) continue;
-      const name = quoted(textOf(reports.buf, reportReader.nameStart, reportReader.nameEnd));
+      const report = reports.limitsAt(i);
+      if (findReportedUse(flowOf(s), row, report) !== undefined) continue;
+      const name = quoted(report.name);
       return refuse(
         "INVALID_VALUE",
         `Job ${s.jobId(row)} does not use the limit ${name}. Report only the limits in the job's "flow.limits".`,
@@ -205,9 +191,10 @@ export function recordReports(s: State, row: number, reports: Reports): void {
   const flow = flowOf(s);
   const { uses } = flow;
   for (let i = 0; i < reports.limitsCount; i++) {
-    const use = findReportedUse(flow, row, reports, i)!;
+    const report = reports.limitsAt(i);
+    const use = findReportedUse(flow, row, report)!;
     const key = uses.key.get(use);
-    const { hasCost, cost, pauseMs } = reportReader;
+    const { hasCost, cost, pauseMs } = report;
     if (pauseMs > 0) extendPause(flow, key, s.logTimeMs + Math.min(pauseMs, blockedMsMax), false);
     chargeUse(flow, use, hasCost ? Math.min(cost, unitsMax) : uses.charged.get(use));
   }

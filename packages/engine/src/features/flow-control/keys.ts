@@ -13,11 +13,11 @@ import { isOpenFor } from "./tables.js";
 export const blockedMsMax = 86_400_000;
 
 /** Returns a key's row, and adds it if needed. Call `refreshKey` on a key that may remain without jobs. */
-export function findOrAddKey(flow: FlowState, limit: Limit, name: Uint8Array, start = 0, end = name.length): number {
+export function findOrAddKey(flow: FlowState, limit: Limit, name: Uint8Array): number {
   const { keys } = flow;
-  const known = keys.find(limit.serial, name, start, end);
+  const known = keys.find(limit.serial, name);
   if (known !== none) return known;
-  const key = keys.add(limit.namespace, limit.serial, name, start, end);
+  const key = keys.add(limit.namespace, limit.serial, name);
   keys.serial.set(key, ++flow.timerRow!.lastKeySerial);
   keys.state.set(key, LimitKeyState.OPEN);
   keys.version.set(key, limit.version);

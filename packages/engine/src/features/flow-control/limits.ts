@@ -15,9 +15,8 @@ import { quotaExceeded } from "../../core/quotas.js";
 import { listedMax } from "../../core/reasons.js";
 import { canAccess, findQueueNamed, isVisible, nameRefusal, patternRefusal, qualifierEnd } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { encode, encodeUtf8, textOf } from "../../core/tables/bytes.js";
+import { encode, encodeUtf8, equalBytes, textOf } from "../../core/tables/bytes.js";
 import { noNamespace } from "../../core/tables/entities.js";
-import { sameBytes } from "../../core/tables/hash-index.js";
 import { Hashed } from "../../core/tables/rolling-hash.js";
 import { nameFor, ownNameFor, type Tenant, tenantOf } from "../../core/tenant.js";
 import { none } from "./columns.js";
@@ -174,7 +173,7 @@ function putLimit(s: State, request: PutLimitRequest) {
     return { limit: describeLimit(flow, limit) };
   }
   const stored = known.row.bytes;
-  if (!sameBytes(stored, 0, stored.length, value, 0, value.length)) {
+  if (!equalBytes(stored, value)) {
     known.row.bytes = value;
     known.row.version++;
     known.reload();
@@ -217,7 +216,7 @@ function ownQueueNames(s: State, names: readonly string[]): string[] | Refusal {
     if (refusal !== undefined) return refusal;
     const ownName = ownNameFor(s, tenantOf(s.tenant.namespace), name);
     const bytes = encodeUtf8(ownName);
-    if (s.tenant.allNamespaces && qualifierEnd(bytes, 0, bytes.length) !== -1) {
+    if (s.tenant.allNamespaces && qualifierEnd(bytes) !== -1) {
       const message = `The queue ${quoted(name)} is in another namespace than the limit. Select the queue's namespace with --namespace or the X-Corvo-Namespace header.`;
       return refuse("INVALID_VALUE", message, { field });
     }

@@ -7,7 +7,6 @@ import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { asciiWord, quoted } from "@corvo/protocol";
 import type { Acknowledgement } from "../../core/hooks.js";
 import type { State } from "../../core/state.js";
-import { textOf } from "../../core/tables/bytes.js";
 import { markUndecided, undecidedUndos } from "./early-undos.js";
 import { parkWithError } from "./ending.js";
 import { lateSignals, markLate } from "./late-signals.js";
@@ -20,7 +19,7 @@ import { requestedUndo } from "./undos.js";
 export function postponeAck(s: State, row: number, ack: Acknowledgement): (() => void) | undefined {
   const run = s.level >= 2 ? findRun(s, row) : undefined;
   if (run === undefined || endingOf(run) !== 0) return undefined;
-  const status = asciiWord(textOf(ack.buf, ack.agentStatusStart, ack.agentStatusEnd));
+  const status = asciiWord(ack.agentStatus);
   if (status === "hold") return undefined;
   if (mustWaitToEnd(run)) return () => waitToEnd(run);
   const undos = undecidedUndos(run);
