@@ -4,10 +4,10 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { type JobCopy, JobCopySchema } from "@corvo/gen/corvo/internal/v1/job_copy_pb.js";
-import { ArchivedJobReader, encodeArchivedJob } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { formatJobId } from "@corvo/protocol";
+import { encodeArchivedJob } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { DocumentEdit, readFacts } from "../../core/document.js";
 import type { JobRef } from "../../core/hooks.js";
+import { type ArchivedJob, readArchivedJob } from "../../core/job-view.js";
 import { copyRecords } from "../../core/owned-records.js";
 import { copyBytes } from "../../core/read-values.js";
 import type { State } from "../../core/state.js";
@@ -65,14 +65,14 @@ export interface JobCollector {
 /** A decoded copy. `job` reads its record, which the caller may change in place. */
 export interface Copy extends JobCopy {
   readonly id: string;
-  readonly job: ArchivedJobReader;
+  readonly job: ArchivedJob;
 }
 
-export function offerFinished(s: State, job: ArchivedJobReader, queue: Queue): void {
+export function offerFinished(s: State, job: ArchivedJob, queue: Queue): void {
   const { seq, createdMs, state, endedMs } = job;
   const progress = () => progressOf(job);
   const offered = { seq, createdMs, state, endedMs, ...circumstances(s, queue), progress };
-  const fields = { record: job.buf.subarray(job.start, job.end), workflowJobs: 1 };
+  const fields = { record: job.encoded, workflowJobs: 1 };
   s.options.collector?.offer({ ...offered, copyWorkflow: () => [{ ...offered, copy: seal(s, seq, fields) }] });
 }
 
@@ -91,12 +91,12 @@ function describeUnfinished(s: State, row: number) {
   const progress = () =>
     state === JobState.active
       ? `running at ${s.logTimeMs}`
-      : progressOf(new ArchivedJobReader().read(copyUnfinished(s, row).record));
+      : progressOf(readArchivedJob(copyUnfinished(s, row).record));
   return { seq, createdMs, state, endedMs: 0, ...circumstances(s, s.queueOfJob(row)), progress };
 }
 
 /** A cancellation does not count as progress, because deleting a parent cancelled its children at engine level 1. */
-function progressOf(job: ArchivedJobReader): string {
+function progressOf(job: ArchivedJob): string {
   const hasOutcome = job.state === JobState.completed || job.state === JobState.dead;
   return [job.fence, hasOutcome, archivedWorkflow(job).facts.hasUndone].join();
 }
@@ -160,8 +160,8 @@ export function readCopy(bytes: Uint8Array, levelMax = Infinity): Copy | undefin
   if (level > levelMax || head.getInt32(4) !== (hashBytes(level, bytes, headBytes, bytes.length) | 0)) return undefined;
   const copy = decode(JobCopySchema, bytes.subarray(headBytes));
   const record = copyBytes(copy.record);
-  const job = new ArchivedJobReader().read(record);
-  return { ...copy, record, job, id: formatJobId(job.createdMs, job.seq) };
+  const job = readArchivedJob(record);
+  return { ...copy, record, job, id: job.id };
 }
 
 /** Lists the jobs that may be in the archive, and whose states decide what becomes of a copy. */

@@ -2,15 +2,14 @@
 // expiry time only once a person has approved it.
 
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId, refuse } from "@corvo/protocol";
 import type { HoldRules } from "../../core/hold-rules.js";
 import { enter, leave } from "../../core/lists.js";
-import { findQueue, tenantOfJob } from "../../core/resolve.js";
+import { findQueueNamed, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { setMayHaveRun } from "../unique-keys/idempotency.js";
-import { holderOfKey, releaseUniqueKey, takeUniqueKey, uniqueKey } from "../unique-keys/index.js";
+import { holderOfKey, releaseUniqueKey, takeUniqueKey } from "../unique-keys/index.js";
 
 export const undeleteHold = {
   kind: HoldKind.UNDELETED,
@@ -23,7 +22,7 @@ export const undeleteHoldRules: HoldRules = {
   needsDecision: true,
   added(s, row) {
     releaseUniqueKey(s, row);
-    setMayHaveRun(s, row, s.readRequest(row, new EnqueueRequestReader()), true);
+    setMayHaveRun(s, row, s.job(row).request, true);
   },
   admitRelease(s, row) {
     const { holder } = keyOf(s, row);
@@ -47,7 +46,7 @@ export const undeleteHoldRules: HoldRules = {
 
 /** Returns the queue to which a job's unique key belongs, and the job that holds the key. */
 function keyOf(s: State, row: number) {
-  const request = s.readRequest(row, new EnqueueRequestReader());
-  const queue = findQueue(s, request.buf, request.queueStart, request.queueEnd, tenantOfJob(s, row));
-  return { request, queue, holder: queue && holderOfKey(s, queue, uniqueKey(request)) };
+  const { request } = s.job(row);
+  const queue = findQueueNamed(s, tenantOfJob(s, row), request.queueBytes);
+  return { request, queue, holder: queue && holderOfKey(s, queue, request.uniqueKeyBytes) };
 }

@@ -2,9 +2,9 @@
 // just before it is deleted (`copies.ts`). The live engine then adds those copies under their old IDs (`restore.ts`).
 // The reasons for the rules are in server/src/backup/README.md, under "Undoing a delete".
 
-import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { UndeleteJobsRequestSchema, UndeleteService } from "@corvo/gen/corvo/v1/undelete_pb.js";
 import { command, defineFeature } from "../../core/feature.js";
+import { readArchivedJob } from "../../core/job-view.js";
 import { findQueueByFullName, isVisible, recordState } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable } from "../../core/table.js";
@@ -50,16 +50,15 @@ export const undelete = defineFeature({
       if (s.options.collector !== undefined) for (const row of rows) offerUnfinished(s, row);
     },
     finishedJobDeleted(s, job) {
-      offerFinished(s, job, findQueueByFullName(s, job.buf, job.queueStart, job.queueEnd)!);
+      offerFinished(s, job, findQueueByFullName(s, job.queueBytes)!);
     },
     queueDestroyed: offerFinishedJobsOf,
   },
 });
 
 function offerFinishedJobsOf(s: State, queue: Queue): void {
-  const job = new ArchivedJobReader();
   for (const { bytes, place } of s.options.collector?.recordsOf(queue.name) ?? []) {
-    job.read(bytes);
+    const job = readArchivedJob(bytes);
     if (recordState(s, job.seq, queue, job.state, place.segment, place.offset) > 0) offerFinished(s, job, queue);
   }
 }

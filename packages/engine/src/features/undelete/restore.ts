@@ -2,7 +2,6 @@
 // takes the same hooks as a retried one, but keeps its attempts, its times and its holds, and is held for approval.
 
 import { putBytes, putRaw, Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import type { UndeleteJobsRequest } from "@corvo/gen/corvo/v1/undelete_pb.js";
 import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
@@ -14,7 +13,7 @@ import { enter } from "../../core/lists.js";
 import { memoryRefusal } from "../../core/memory.js";
 import {
   createQueue,
-  findJob,
+  findJobById,
   findQueueNamed,
   fullQueueName,
   liveJobRow,
@@ -23,7 +22,7 @@ import {
   visibleRecord,
 } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { replaceField, textOf } from "../../core/tables/bytes.js";
+import { replaceField } from "../../core/tables/bytes.js";
 import { finishedIndex } from "../../core/tables/cohorts.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { JobState, jobStateNames } from "../../core/tables/job-table.js";
@@ -91,7 +90,7 @@ function requestRefusal(s: State, copies: Copy[]): Refusal | undefined {
       retryAfterMs: 100,
     });
   const isUnknown = (id: Uint8Array): boolean => {
-    if (findJob(s, id, 0, id.length) !== notLive) return false;
+    if (findJobById(s, id) !== notLive) return false;
     // If the leader found no record, another undelete can have added one since, which then has a mark.
     const hasNoRecord = s.command.fact(s.foundSeq)?.state === 0;
     return (hasNoRecord ? recordState(s, s.foundSeq, undefined, JobState.completed, 0, 0) : stateOfFinished(s)) < 0;
@@ -121,16 +120,16 @@ function undeleteWorkflow(s: State, copies: Copy[]): Outcome[] {
 function missingRelative(copies: Copy[]): string | undefined {
   const [{ job, workflowJobs }] = copies;
   if (workflowJobs !== copies.length) return "A workflow comes back only as a whole, and some of its jobs are missing.";
-  const { parentStepEnd, detached } = new JobDocumentReader().read(job.buf, job.documentStart, job.documentEnd);
-  if (isFinished(job.state) || parentStepEnd === 0 || detached) return undefined;
-  const { buf, parentIdStart, parentIdEnd } = requestOf(copies[0]);
-  return `A workflow comes back only as a whole, and its job ${textOf(buf, parentIdStart, parentIdEnd)} was deleted or had ended earlier.`;
+  const { hasParentStep, detached } = job.document;
+  if (isFinished(job.state) || !hasParentStep || detached) return undefined;
+  const { parentId } = requestOf(copies[0]);
+  return `A workflow comes back only as a whole, and its job ${parentId} was deleted or had ended earlier.`;
 }
 
 /** Returns the queue to which a job returns, or why the queue does not accept it. */
 function admit(s: State, copy: Copy): Queue | string {
   const { job } = copy;
-  const queue = createQueue(s, job.buf, job.queueStart, job.queueEnd);
+  const queue = createQueue(s, job.queueBytes);
   if (isRefusal(queue)) return queue.message;
   const refusal =
     isFinished(job.state) || s.hooks.admitRetry.first(always, s, job, requestOf(copy), "undeleted", queue);
@@ -169,7 +168,7 @@ function obstacleOf(s: State, { job }: Copy): string | undefined {
   // An erasure overwrites all values under such a job's sequence number.
   if (writtenOff(s).has(seq))
     return "The job was deleted while its record was damaged, so its ID cannot be used again.";
-  const queue = textOf(job.buf, job.queueStart, job.queueEnd);
+  const queue = job.queueName;
   if (fullQueueName(s, s.tenant.namespace, queue) !== queue) return "The job belongs to another namespace.";
   if (!hasExpired(s, s.tenant, queue, job.state, job.endedMs, s.logTimeMs)) return undefined;
   return "The job finished longer ago than its queue's retention.";
@@ -196,15 +195,14 @@ export function hasExpired(s: State, tenant: Tenant, name: string, state: number
 
 /** Returns a job's request for the hooks. It has only the unmet dependencies, because the others may have expired since. */
 function requestOf({ job, unmetDependencies }: Copy): EnqueueRequestReader {
-  const stored = job.buf.subarray(job.requestStart, job.requestEnd);
-  const request = new EnqueueRequestReader().read(stored);
+  const { request } = job;
   if (request.dependsOnCount === 0) return request;
   const { dependsOn, ignoreMissingDependencies } = EnqueueRequestTag;
-  const rest = replaceField(replaceField(stored, dependsOn, ""), ignoreMissingDependencies, "");
-  const w = new Writer(stored.length);
-  putRaw(w, rest, 0, rest.length);
+  const rest = replaceField(replaceField(request.encoded, dependsOn, ""), ignoreMissingDependencies, "");
+  const w = new Writer(request.encodedLength);
+  putRaw(w, rest);
   for (const id of unmetDependencies) putBytes(w, dependsOn, id);
-  return request.read(w.view());
+  return new EnqueueRequestReader().read(w.view());
 }
 
 function addUnfinished(s: State, copy: Copy, queue: Queue): number {

@@ -5,15 +5,15 @@
 // A caller with a queue scope takes the key only for its job's queue, so that it cannot keep jobs out of other queues. It does not
 // see the keys that were taken outside its scope either.
 
-import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { type ForgetKeysCommand, ForgetKeysResultSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { jobFlag, respond } from "../../core/feature.js";
 import type { JobRef } from "../../core/hooks.js";
+import type { ArchivedJob } from "../../core/job-view.js";
 import { isVisible, liveJobRow, tenantOfQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
+import { encodeUtf8 } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { Hashed } from "../../core/tables/rolling-hash.js";
@@ -29,9 +29,9 @@ const countsAsStarted = Mark.started | Mark.mayHaveRun;
 
 /** Returns the job that holds the key of an enqueue request, or an error if that job was added to another queue. */
 export function findOriginal(s: State, r: EnqueueRequestReader): JobRef | Refusal | undefined {
-  if (r.idempotencyKeyEnd === r.idempotencyKeyStart) return undefined;
-  const { namespace } = s.tenant.allNamespaces ? tenantOfQueue(s, r.buf, r.queueStart, r.queueEnd) : s.tenant;
-  const held = locksOf(s, namespace, keyOf(r)).filter((lock) => isHeld(s, lock));
+  if (!r.hasIdempotencyKey) return undefined;
+  const { namespace } = s.tenant.allNamespaces ? tenantOfQueue(s, r.queueBytes) : s.tenant;
+  const held = locksOf(s, namespace, r.idempotencyKeyBytes).filter((lock) => isHeld(s, lock));
   if (held.length === 0) return undefined;
   const table = locks.of(s);
   const own = held.find((one) => table.queueName(one) === addedTo(s, namespace, r));
@@ -45,7 +45,7 @@ export function findOriginal(s: State, r: EnqueueRequestReader): JobRef | Refusa
 
 /** Returns the name of a request's queue, without its namespace. */
 function addedTo(s: State, namespace: number, r: EnqueueRequestReader): string {
-  return writtenNameFor(s, tenantOf(namespace), namespace, textOf(r.buf, r.queueStart, r.queueEnd));
+  return writtenNameFor(s, tenantOf(namespace), namespace, r.queue);
 }
 
 /** Returns the lock of the job that the tenant means by a key, or -1. A key that is held comes before a remembered one. */
@@ -74,7 +74,7 @@ function isHeld(s: State, lock: number): boolean {
 
 /** Gives a request's key to a job. Pass `row` if the request has created that job. */
 export function takeIdempotencyKey(s: State, job: JobRef, r: EnqueueRequestReader, queue: Queue, row?: number): void {
-  if (r.idempotencyKeyEnd === r.idempotencyKeyStart) return;
+  if (!r.hasIdempotencyKey) return;
   const isScoped = s.tenant.inScope !== undefined;
   const followsJob = row !== undefined && !r.idempotencyFixed;
   put(s, job, r, queue, (isScoped ? 0 : Mark.allQueues) | (followsJob ? Mark.followsJob : 0));
@@ -82,33 +82,29 @@ export function takeIdempotencyKey(s: State, job: JobRef, r: EnqueueRequestReade
 }
 
 /** Returns an error if a job cannot run again, because another job has taken its key and does the same work. */
-export function takenKeyRefusal(
-  s: State,
-  job: ArchivedJobReader,
-  r: EnqueueRequestReader,
-  action: string,
-  queue: Queue,
-) {
+export function takenKeyRefusal(s: State, job: ArchivedJob, r: EnqueueRequestReader, action: string, queue: Queue) {
   if ((job.jobFlags & hasIdempotencyKey) === 0) return undefined;
   if (!rivalLocks(s, job, r, queue).some((lock) => isHeld(s, lock))) return undefined;
-  const message = `Job "${formatJobId(job.createdMs, job.seq)}" cannot be ${action}, because another job now holds its idempotency key ${quoted(textOf(keyOf(r)))}. Wait until the key is released, or delete that job by its key.`;
+  const message = `Job "${job.id}" cannot be ${action}, because another job now holds its idempotency key ${quoted(r.idempotencyKey)}. Wait until the key is released, or delete that job by its key.`;
   return refuse("ALREADY_EXISTS", message);
 }
 
 /** Returns the locks of other jobs that have the key of this job, and that compete with its own lock. */
-function rivalLocks(s: State, job: ArchivedJobReader, r: EnqueueRequestReader, queue: Queue): number[] {
+function rivalLocks(s: State, job: ArchivedJob, r: EnqueueRequestReader, queue: Queue): number[] {
   const table = locks.of(s);
   const applies = (lock: number): boolean =>
     table.queueName(lock) === addedTo(s, queue.namespace, r) ||
     (table.has(lock, Mark.allQueues) && (job.jobFlags & hasKeyInQueue) === 0);
-  return locksOf(s, queue.namespace, keyOf(r)).filter((lock) => table.seq(lock) !== job.seq && applies(lock));
+  return locksOf(s, queue.namespace, r.idempotencyKeyBytes).filter(
+    (lock) => table.seq(lock) !== job.seq && applies(lock),
+  );
 }
 
 /**
  * Gives an undeleted finished job its key for the rest of its day, after which the key still identifies the job. Returns false if
  * the key should block duplicates, but another job holds it now.
  */
-export function returnIdempotencyKey(s: State, job: ArchivedJobReader, r: EnqueueRequestReader, queue: Queue): boolean {
+export function returnIdempotencyKey(s: State, job: ArchivedJob, r: EnqueueRequestReader, queue: Queue): boolean {
   if ((job.jobFlags & hasIdempotencyKey) === 0) return true;
   const table = locks.of(s);
   const own = ownLock(s, job.seq, r, queue);
@@ -135,7 +131,7 @@ export function retakeIdempotencyKey(
   s: State,
   row: number,
   r: EnqueueRequestReader,
-  job: ArchivedJobReader,
+  job: ArchivedJob,
   queue: Queue,
 ): void {
   if ((job.jobFlags & hasIdempotencyKey) === 0) return;
@@ -218,7 +214,7 @@ export function forgetKeys(s: State, { takenBeforeMs }: ForgetKeysCommand): Refu
 function put(s: State, job: JobRef, r: EnqueueRequestReader, queue: Queue, marks: number): number {
   const table = locks.of(s);
   const { namespace } = queue;
-  const key = keyOf(r);
+  const key = r.idempotencyKeyBytes;
   if (marks & Mark.allQueues) for (const lock of locksOf(s, namespace, key)) if (!isHeld(s, lock)) table.remove(lock);
   const lock = table.putIdempotencyKey(s.level, namespace, key, addedTo(s, namespace, r), job);
   table.keepUntil(lock, s.servingMs + dayMs, marks);
@@ -235,13 +231,9 @@ function isInScope(s: State, tenant: Tenant, lock: number): boolean {
 }
 
 function ownLock(s: State, seq: number, r: EnqueueRequestReader, queue: Queue): number | undefined {
-  return locksOf(s, queue.namespace, keyOf(r)).find((lock) => locks.of(s).seq(lock) === seq);
+  return locksOf(s, queue.namespace, r.idempotencyKeyBytes).find((lock) => locks.of(s).seq(lock) === seq);
 }
 
 function locksOf(s: State, namespace: number, key: Uint8Array): number[] {
   return namespace === unknownNamespace ? [] : locks.of(s).findInAllQueues(namespace, key);
-}
-
-function keyOf(r: EnqueueRequestReader): Uint8Array {
-  return r.buf.subarray(r.idempotencyKeyStart, r.idempotencyKeyEnd);
 }

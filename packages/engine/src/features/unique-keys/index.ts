@@ -5,16 +5,16 @@
 //
 // `idempotency.ts` has the rules for idempotency keys. `FindJob` looks up both kinds of key.
 
-import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { ForgetKeysCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { formatJobId, isRefusal, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { defineFeature, internalCommand, jobFlag } from "../../core/feature.js";
 import type { JobRef } from "../../core/hooks.js";
-import { findQueue, findQueueByFullName, findQueueNamed, isVisible, liveJobRow } from "../../core/resolve.js";
+import type { ArchivedJob } from "../../core/job-view.js";
+import { findQueueByFullName, findQueueNamed, isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
+import { encodeUtf8 } from "../../core/tables/bytes.js";
 import { ensure } from "../../core/tables/invariant.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
@@ -37,7 +37,6 @@ import {
 import { locks, Mark, type UniqueLocks } from "./locks.js";
 
 const holdsKey = jobFlag(0);
-const request = new EnqueueRequestReader();
 
 export const uniqueKeys = defineFeature({
   pagedTables: [locks],
@@ -70,13 +69,13 @@ export const uniqueKeys = defineFeature({
     jobEnded(s, row, state) {
       if (s.jobs.hasFlag(row, hasIdempotencyKey)) {
         const hasStarted = s.jobs.startedMs(row) !== 0;
-        const r = s.readRequest(row, request);
+        const r = s.job(row).request;
         if (state === 0) dropIdempotencyKey(s, s.jobs.seq(row), r, s.queueOfJob(row), hasStarted);
         else finishIdempotencyKey(s, row, r, state !== JobState.completed);
       }
       if (state !== JobState.completed) return;
       const lock = lockOfJob(s, row);
-      const { uniquePeriod } = s.readRequest(row, request);
+      const { uniquePeriod } = s.job(row).request;
       if (lock === -1 || uniquePeriod <= 0) return;
       locks.of(s).keepUntil(lock, endOfPeriod(s.logTimeMs, uniquePeriod));
       s.jobs.clearFlag(row, holdsKey);
@@ -89,26 +88,26 @@ export const uniqueKeys = defineFeature({
     jobRemoved: releaseUniqueKey,
     admitRetry(s, job, r, action, current) {
       const queue = originalQueue(s, job, r);
-      const holder = queue && holderOfKey(s, queue, uniqueKey(r));
+      const holder = queue && holderOfKey(s, queue, r.uniqueKeyBytes);
       if (holder === undefined || holder.seq === job.seq) return takenKeyRefusal(s, job, r, action, current);
       const [id, holderId] = [job, holder].map(({ createdMs, seq }) => formatJobId(createdMs, seq));
-      const message = `Job "${id}" cannot be ${action}, because job "${holderId}" now holds its unique key ${quoted(textOf(uniqueKey(r)))}. Wait until the key is released, or delete that job.`;
+      const message = `Job "${id}" cannot be ${action}, because job "${holderId}" now holds its unique key ${quoted(r.uniqueKey)}. Wait until the key is released, or delete that job.`;
       return refuse("ALREADY_EXISTS", message);
     },
     revived(s, row, r, job, current) {
       retakeIdempotencyKey(s, row, r, job, current);
-      const queue = findQueue(s, r.buf, r.queueStart, r.queueEnd);
+      const queue = findQueueNamed(s, s.tenant, r.queueBytes);
       if (queue !== undefined) takeUniqueKey(s, row, queue, r);
     },
     finishedJobDeleted(s, job) {
-      const r = request.read(job.buf, job.requestStart, job.requestEnd);
+      const r = job.request;
       if (job.jobFlags & hasIdempotencyKey) {
-        const last = findQueueByFullName(s, job.buf, job.queueStart, job.queueEnd)!;
+        const last = findQueueByFullName(s, job.queueBytes)!;
         dropIdempotencyKey(s, job.seq, r, last, job.startedMs !== 0);
       }
       const queue = originalQueue(s, job, r);
       const table = locks.of(s);
-      const lock = queue === undefined ? -1 : table.findUniqueKey(s.level, queue.serial, uniqueKey(r));
+      const lock = queue === undefined ? -1 : table.findUniqueKey(s.level, queue.serial, r.uniqueKeyBytes);
       if (lock !== -1 && table.seq(lock) === job.seq) table.remove(lock);
     },
     beforeEntry: (s) => locks.of(s).sweep(s, expire),
@@ -149,16 +148,16 @@ function isCancelling(s: State, job: JobRef): boolean {
 
 /** A new job cannot be a duplicate of one that will not do its work, and must not run beside that job's undo either. */
 function cancellingHolderRefusal(s: State, r: EnqueueRequestReader): Refusal | undefined {
-  const queue = r.uniqueKeyEnd === r.uniqueKeyStart ? undefined : findQueue(s, r.buf, r.queueStart, r.queueEnd);
-  const holder = queue && holderOfKey(s, queue, uniqueKey(r));
+  const queue = r.hasUniqueKey ? findQueueNamed(s, s.tenant, r.queueBytes) : undefined;
+  const holder = queue && holderOfKey(s, queue, r.uniqueKeyBytes);
   if (holder === undefined || !isCancelling(s, holder)) return undefined;
-  const message = `The unique key ${quoted(textOf(uniqueKey(r)))} belongs to job "${formatJobId(holder.createdMs, holder.seq)}", which is being cancelled or rolled back, and may still complete or undo its steps. Wait until that job has finished, and then enqueue this one again.`;
+  const message = `The unique key ${quoted(r.uniqueKey)} belongs to job "${formatJobId(holder.createdMs, holder.seq)}", which is being cancelled or rolled back, and may still complete or undo its steps. Wait until that job has finished, and then enqueue this one again.`;
   return refuse("WRONG_STATE", message, { field: "unique_key" });
 }
 
 /** Returns the job of which a request is a duplicate. A cancelling job has no duplicates, because they are rejected. */
 export function uniqueKeyHolder(s: State, queue: Queue, r: EnqueueRequestReader): JobRef | undefined {
-  const holder = r.uniqueKeyEnd === r.uniqueKeyStart ? undefined : holderOf(s, queue.serial, uniqueKey(r));
+  const holder = r.hasUniqueKey ? holderOf(s, queue.serial, r.uniqueKeyBytes) : undefined;
   return holder && !isCancelling(s, holder) ? holder : undefined;
 }
 
@@ -196,9 +195,9 @@ export function releaseKeyOfFinished(s: State, queue: Queue, key: Uint8Array): v
 }
 
 export function takeUniqueKey(s: State, row: number, queue: Queue, r: EnqueueRequestReader): void {
-  if (r.uniqueKeyEnd === r.uniqueKeyStart) return;
+  if (!r.hasUniqueKey) return;
   const job = { seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) };
-  s.jobs.setLock(row, locks.of(s).putUniqueKey(s.level, queue.serial, queue.namespace, uniqueKey(r), job));
+  s.jobs.setLock(row, locks.of(s).putUniqueKey(s.level, queue.serial, queue.namespace, r.uniqueKeyBytes, job));
   s.jobs.setFlag(row, holdsKey);
 }
 
@@ -206,13 +205,13 @@ export function takeUniqueKey(s: State, row: number, queue: Queue, r: EnqueueReq
  * Gives an undeleted finished job the keys that it would have without its deletion. Returns false if one of them should still
  * block duplicates, but another job holds it now.
  */
-export function returnKeys(s: State, job: ArchivedJobReader, queue: Queue): boolean {
-  const r = request.read(job.buf, job.requestStart, job.requestEnd);
+export function returnKeys(s: State, job: ArchivedJob, queue: Queue): boolean {
+  const r = job.request;
   const hasUniqueKey = returnUniqueKey(s, job, r);
   return returnIdempotencyKey(s, job, r, queue) && hasUniqueKey;
 }
 
-function returnUniqueKey(s: State, job: ArchivedJobReader, r: EnqueueRequestReader): boolean {
+function returnUniqueKey(s: State, job: ArchivedJob, r: EnqueueRequestReader): boolean {
   const queue = originalQueue(s, job, r);
   if (queue === undefined) return true;
   const table = locks.of(s);
@@ -220,11 +219,11 @@ function returnUniqueKey(s: State, job: ArchivedJobReader, r: EnqueueRequestRead
   const period = hasCompleted && job.startedMs !== 0 ? Math.max(0, r.uniquePeriod) : 0;
   const untilMs = endOfPeriod(job.endedMs, period);
   const isOver = untilMs <= s.logTimeMs;
-  const holder = holderOfKey(s, queue, uniqueKey(r));
+  const holder = holderOfKey(s, queue, r.uniqueKeyBytes);
   if (holder !== undefined) return isOver || holder.seq === job.seq;
-  const remembered = table.findUniqueKey(s.level, queue.serial, uniqueKey(r));
+  const remembered = table.findUniqueKey(s.level, queue.serial, r.uniqueKeyBytes);
   if (isOver && remembered !== -1 && table.seq(remembered) > job.seq) return true;
-  const lock = table.putUniqueKey(s.level, queue.serial, queue.namespace, uniqueKey(r), job);
+  const lock = table.putUniqueKey(s.level, queue.serial, queue.namespace, r.uniqueKeyBytes, job);
   if (isOver) table.remember(lock, s.servingMsAt(untilMs), !hasCompleted);
   else table.keepUntil(lock, untilMs);
   return true;
@@ -239,13 +238,9 @@ function expire(s: State, table: UniqueLocks, lock: number): void {
   else table.remember(lock, s.servingMsAt(table.untilMs(lock)));
 }
 
-export function uniqueKey(r: EnqueueRequestReader): Uint8Array {
-  return r.buf.subarray(r.uniqueKeyStart, r.uniqueKeyEnd);
-}
-
 /** Returns the queue to which a finished job was first added, if the job has a unique key. */
-function originalQueue(s: State, job: ArchivedJobReader, r: EnqueueRequestReader): Queue | undefined {
-  if (r.uniqueKeyEnd === r.uniqueKeyStart) return undefined;
-  const last = findQueueByFullName(s, job.buf, job.queueStart, job.queueEnd);
-  return last && findQueue(s, r.buf, r.queueStart, r.queueEnd, tenantOf(last.namespace));
+function originalQueue(s: State, job: ArchivedJob, r: EnqueueRequestReader): Queue | undefined {
+  if (!r.hasUniqueKey) return undefined;
+  const last = findQueueByFullName(s, job.queueBytes);
+  return last && findQueueNamed(s, tenantOf(last.namespace), r.queueBytes);
 }

@@ -402,9 +402,9 @@ export class UniqueLocks extends Pages implements PagedTable {
 
   /** The hash leaves out the queue of an idempotency key, so that the key alone finds its locks. */
   private hash(scope: number, bytes: Uint8Array, start: number, end: number): number {
-    let keyEnd = start;
-    while (keyEnd < end && bytes[keyEnd] !== separator) keyEnd++;
-    return hashMore(hashBytes(this.seed, bytes, start, keyEnd), scope);
+    let at = start;
+    while (at < end && bytes[at] !== separator) at++;
+    return hashMore(hashBytes(this.seed, bytes, start, at), scope);
   }
 }
 
