@@ -6,8 +6,7 @@ import { formatJobId, parseJobId, readBulkBlock, Verb } from "@corvo/protocol";
 import { defineFeature, perEngine, rawCommand } from "../../core/feature.js";
 import type { State } from "../../core/state.js";
 import { defineTable } from "../../core/table.js";
-import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
-import { sameBytes } from "../../core/tables/hash-index.js";
+import { encodeUtf8, equalBytes } from "../../core/tables/bytes.js";
 import type { Tenant } from "../../core/tenant.js";
 import { builtInRoles, Share } from "./shares.js";
 
@@ -45,7 +44,6 @@ const auditRowsOfNamespaceMax = 1000;
 export const auditTable = defineTable({ kind: 17, owner: "server", administrative: true, numbers: ["createdMs"] });
 /** Counts the rows up to `lastSerial`. It is brought up to date only when a row must be dropped. */
 const shares = perEngine(() => ({ all: new Share(), lastSerial: 0 }));
-const reader = new AuditEntryReader();
 
 export const auditLog = defineFeature({
   tables: [auditTable],
@@ -67,12 +65,8 @@ function dropOne(s: State, isCandidate: (namespace: number) => boolean): void {
   const counted = shares(s);
   for (const row of auditTable.rows(s, auditTable.bySerial(s, counted.lastSerial))) {
     if (row.serial <= counted.lastSerial) continue;
-    const r = row.read(reader);
-    const role = textOf(r.buf, r.roleStart, r.roleEnd);
-    counted.all.add(
-      [String(row.namespace), builtInRoles.has(role) ? role : "", textOf(r.buf, r.principalStart, r.principalEnd)],
-      row.serial,
-    );
+    const { role, principal } = row.read(new AuditEntryReader());
+    counted.all.add([String(row.namespace), builtInRoles.has(role) ? role : "", principal], row.serial);
     counted.lastSerial = row.serial;
   }
   auditTable
@@ -83,6 +77,8 @@ function dropOne(s: State, isCandidate: (namespace: number) => boolean): void {
     .remove();
 }
 
+type Filter = "namespace" | "principal" | "method" | "subject" | "subjectName" | "role";
+
 /**
  * Returns one page of the matching rows, newest first, and their total number. Rows are compared without decoding,
  * because there can be 20,000.
@@ -92,35 +88,33 @@ function auditRecords(s: State, _tenant: Tenant, query: AuditQuery): { total: nu
     ...[query.namespace, query.principal, query.method, query.pathPrefix, query.subject, query.exceptRole],
     query.fullSubject ?? query.subject,
   ].map((text) => encodeUtf8(text));
-  const is = (wanted: Uint8Array, start: number, end: number): boolean =>
-    wanted.length === 0 || sameBytes(reader.buf, start, end, wanted, 0, wanted.length);
+  const entry = new AuditEntryReader();
+  const is = (wanted: Uint8Array, field: `${Filter}Bytes`): boolean =>
+    wanted.length === 0 || equalBytes(entry[field], wanted);
   const job = parseJobId(query.subject);
-  const listsJob = ({ buf, jobsStart, jobsEnd }: AuditEntryReader): boolean => {
-    if (job === undefined || jobsEnd === jobsStart) return false;
-    const { seqs, times } = readBulkBlock(buf.subarray(jobsStart, jobsEnd));
+  const listsJob = (): boolean => {
+    if (job === undefined || !entry.hasJobs) return false;
+    const { seqs, times } = readBulkBlock(entry.jobsBytes);
     return times.some((ms, i) => ms === job.createdMs && formatJobId(ms, seqs[i]) === query.subject);
   };
-  const hasSubject = (r: AuditEntryReader): boolean =>
-    is(subject, r.subjectStart, r.subjectEnd) ||
-    is(fullSubject, r.subjectStart, r.subjectEnd) ||
-    is(subject, r.subjectNameStart, r.subjectNameEnd) ||
-    listsJob(r);
+  const hasSubject = (): boolean =>
+    is(subject, "subjectBytes") || is(fullSubject, "subjectBytes") || is(subject, "subjectNameBytes") || listsJob();
   const rows: AuditRecord[] = [];
   let total = 0;
   for (const row of auditTable.newestFirst(s)) {
     const { createdMs } = row;
     if (createdMs < query.fromMs || createdMs > query.toMs) continue;
     if (query.serial !== undefined && row.serial !== query.serial) continue;
-    const r = row.read(reader);
+    row.read(entry);
     if (
-      !is(namespace, r.namespaceStart, r.namespaceEnd) ||
-      !is(principal, r.principalStart, r.principalEnd) ||
-      !is(method, r.methodStart, r.methodEnd) ||
-      !hasSubject(r)
+      !is(namespace, "namespaceBytes") ||
+      !is(principal, "principalBytes") ||
+      !is(method, "methodBytes") ||
+      !hasSubject()
     )
       continue;
-    if (!is(path, r.pathStart, Math.min(r.pathEnd, r.pathStart + path.length))) continue;
-    if (exceptRole.length > 0 && is(exceptRole, r.roleStart, r.roleEnd)) continue;
+    if (path.length > 0 && !equalBytes(entry.pathBytes.subarray(0, path.length), path)) continue;
+    if (exceptRole.length > 0 && is(exceptRole, "roleBytes")) continue;
     if (total++ < query.offset || rows.length >= query.limit) continue;
     rows.push({ serial: row.serial, createdMs, entry: row.bytes });
   }

@@ -6,21 +6,19 @@ import { AuditEntryReader, AuditEntryTag } from "@corvo/gen/corvo/internal/v1/au
 import { EraseQuotesCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { WebhookDeliveryTextTag } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
 import { SignalJobResponseSchema } from "@corvo/gen/corvo/v1/step_pb.js";
-import { parseJobId, rangeIs, Verb } from "@corvo/protocol";
+import { parseJobId, Verb } from "@corvo/protocol";
 import { defineFeature, internalCommand } from "../../core/feature.js";
 import type { JobRef } from "../../core/hooks.js";
 import { liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { decode, encode, replaceField, textOf } from "../../core/tables/bytes.js";
+import { decode, encode, replaceField } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { auditTable } from "../audit-log/index.js";
-import { deliveryReader, deliveryTable } from "../webhooks/tables.js";
+import { deliveryTable, readDeliveryText } from "../webhooks/tables.js";
 
 interface Quote extends JobRef {
   erase(): void;
 }
-
-const auditReader = new AuditEntryReader();
 
 export const quotes = defineFeature({
   commands: [
@@ -35,7 +33,7 @@ export const quotes = defineFeature({
         const row = auditTable.bySerial(s, Number(serial));
         if (row === undefined) continue;
         row.bytes = replaceField(row.bytes, AuditEntryTag.note, "");
-        const decision = decisionWithoutStep(s, row.read(auditReader));
+        const decision = decisionWithoutStep(s, row.read(new AuditEntryReader()));
         if (decision !== undefined) row.bytes = replaceField(row.bytes, AuditEntryTag.decision, decision);
         // The job may be from another shard, whose erasure is due now. This makes it due here too.
         s.archive.deletedSinceMs = 1;
@@ -49,9 +47,9 @@ export const quotes = defineFeature({
     auditedJobNotes(s) {
       const found = [];
       for (const row of auditTable.rows(s)) {
-        const r = row.read(auditReader);
-        const isQuoting = r.noteEnd > r.noteStart || decisionWithoutStep(s, r) !== undefined;
-        const jobId = isQuoting ? textOf(r.buf, r.subjectStart, r.subjectEnd) : "";
+        const r = row.read(new AuditEntryReader());
+        const isQuoting = r.hasNote || decisionWithoutStep(s, r) !== undefined;
+        const jobId = isQuoting ? r.subject : "";
         if (parseJobId(jobId)) found.push({ serial: row.serial, namespace: s.namespaceNames[row.namespace], jobId });
       }
       return found;
@@ -61,7 +59,9 @@ export const quotes = defineFeature({
   hooks: {
     /** Makes an erasure due, because the jobs whose steps the audit log has named may be gone already. */
     levelReached(s) {
-      const namesStep = auditTable.rows(s).some((row) => decisionWithoutStep(s, row.read(auditReader)) !== undefined);
+      const namesStep = auditTable
+        .rows(s)
+        .some((row) => decisionWithoutStep(s, row.read(new AuditEntryReader())) !== undefined);
       if (namesStep) s.archive.deletedSinceMs = 1;
     },
   },
@@ -72,7 +72,7 @@ export const quotes = defineFeature({
  * text without the step, and undefined for any other.
  */
 function decisionWithoutStep(s: State, r: AuditEntryReader): string | undefined {
-  const text = s.level >= 2 ? textOf(r.buf, r.decisionStart, r.decisionEnd) : "";
+  const text = s.level >= 2 ? r.decision : "";
   const parts = /^(\w+ \S+ \(kind \w+), step .*?((?:, \$[\d.e+-]+)?\))$/s.exec(text);
   return parts === null ? undefined : parts[1] + parts[2];
 }
@@ -112,10 +112,10 @@ function* allQuotes(s: State): Generator<Quote> {
   if (s.level >= 2) yield* quotesInResponses(s);
   const quoting = quotingTypesOf(s);
   for (const row of deliveryTable.rows(s)) {
-    const r = row.read(deliveryReader);
-    const isDataQuote = quoting.some((type) => rangeIs(r.buf, r.typeStart, r.typeEnd, type));
+    const r = readDeliveryText(row);
+    const isDataQuote = quoting.some((type) => type === r.type);
     const quoted = isDataQuote ? (["reason", "dataJson"] as const) : (["reason"] as const);
-    const fields = quoted.filter((field) => r[`${field}End`] > r[`${field}Start`]);
+    const fields = quoted.filter((field) => r[`${field}Bytes`].length > 0);
     if (r.jobSeq === 0 || fields.length === 0) continue;
     const erase = (): void => {
       for (const field of fields) row.bytes = replaceField(row.bytes, WebhookDeliveryTextTag[field], "");

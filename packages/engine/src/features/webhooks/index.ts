@@ -9,7 +9,6 @@ import {
   type SetWebhookRequest,
   WebhookService,
 } from "@corvo/gen/corvo/v1/webhook_pb.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import {
   entityId,
@@ -60,8 +59,8 @@ import { hasRoomForCallback, testEventRefusal } from "./room.js";
 import {
   type DeliveryRow,
   deliveriesOf,
-  deliveryReader,
   deliveryTable,
+  readDeliveryText,
   type WebhookRow,
   webhookTable,
 } from "./tables.js";
@@ -74,7 +73,6 @@ const defaultRetryLimit = 20;
 const callbacksId = "corvo-callbacks";
 /** A namespace has at most one row, whose key is `callbacksId` and whose value is the secret. */
 const callbackSecrets = defineTable({ kind: 61, owner: "namespace", administrative: true });
-const request = new EnqueueRequestReader();
 
 export type WebhookRecord = ReturnType<typeof readWebhook>;
 export type WebhookDeliveryRecord = ReturnType<typeof readDelivery>;
@@ -161,18 +159,18 @@ export const webhooks = defineFeature({
   },
   hooks: {
     created(s, row, r) {
-      if (r.callbackUrlEnd > r.callbackUrlStart) s.jobs.setFlag(row, hasCallback);
+      if (r.hasCallbackUrl) s.jobs.setFlag(row, hasCallback);
     },
     revived(s, row, r) {
-      if (r.callbackUrlEnd > r.callbackUrlStart) s.jobs.setFlag(row, hasCallback);
+      if (r.hasCallbackUrl) s.jobs.setFlag(row, hasCallback);
     },
     jobArchived: addCallback,
     listNeededRecords(s, needed) {
       for (const delivery of deliveryTable.rows(s)) {
         if (delivery.segment === 0 || delivery.dead) continue;
-        const r = delivery.read(deliveryReader);
-        const queue = s.queues.byName.get(textOf(r.buf, r.queueStart, r.queueEnd));
-        const state = (jobStateNames as readonly string[]).indexOf(textOf(r.buf, r.typeStart, r.typeEnd));
+        const r = readDeliveryText(delivery);
+        const queue = s.queues.byName.get(r.queue);
+        const state = (jobStateNames as readonly string[]).indexOf(r.type);
         needed.push({ seq: delivery.jobSeq, queue, state, segment: delivery.segment, offset: delivery.offset });
       }
     },
@@ -364,7 +362,7 @@ function addCallback(s: State, row: number, state: FinishedState, { segment, off
     refreshSubscriptions(s);
   }
   if (!hasRoomForCallback(s, webhook)) return void webhook.dropped++;
-  const r = s.readRequest(row, request);
+  const r = s.job(row).request;
   const worker = s.workers.byNumber[jobs.worker(row)];
   const resultError = resultErrorOf(s, row);
   const delivery = addDelivery(s, webhook, {
@@ -378,7 +376,7 @@ function addCallback(s: State, row: number, state: FinishedState, { segment, off
     attempt: jobs.attempt(row),
     workerId: worker?.name.subarray(0, worker.idBytes),
     dataJson: resultError && JSON.stringify({ result_error: resultError }),
-    url: r.buf.subarray(r.callbackUrlStart, r.callbackUrlEnd),
+    url: r.callbackUrlBytes,
   });
   Object.assign(delivery, { segment, offset });
 }
@@ -417,34 +415,31 @@ function readWebhook(s: State, tenant: Tenant, webhook: WebhookRow) {
 }
 
 function typeOf(delivery: DeliveryRow): string {
-  const { buf, typeStart, typeEnd } = delivery.read(deliveryReader);
-  return textOf(buf, typeStart, typeEnd);
+  return readDeliveryText(delivery).type;
 }
 
 /** Only a callback has a `url`. Its `place` is the archive record of its job, which is kept while the delivery is pending. */
 function readDelivery(s: State, delivery: DeliveryRow) {
   const { serial, webhook, key: eventId, dead, attempts, lastStatus, deadMs, segment, offset } = delivery;
-  const r = delivery.read(deliveryReader);
-  const text = (field: "url" | "type" | "queue" | "actor" | "reason" | "workerId" | "lastError"): string =>
-    textOf(r.buf, r[`${field}Start`], r[`${field}End`]);
+  const r = readDeliveryText(delivery);
   const place: { place?: ArchivePlace } = {
     place: s.archive.segments.has(segment) ? { segment, offset } : undefined,
   };
   return {
     ...{ serial, webhook, eventId, dead, attempts, lastStatus, deadMs, ...place },
-    url: text("url"),
+    url: r.url,
     seq: r.seq,
     index: r.index,
     jobSeq: r.jobSeq,
-    type: text("type"),
+    type: r.type,
     jobId: r.jobSeq === 0 ? "" : formatJobId(r.jobCreatedMs, r.jobSeq),
-    queue: text("queue"),
+    queue: r.queue,
     atMs: r.atMs,
-    actor: text("actor"),
-    reason: text("reason"),
-    data: r.buf.slice(r.dataJsonStart, r.dataJsonEnd) as Uint8Array,
+    actor: r.actor,
+    reason: r.reason,
+    data: r.dataJsonBytes.slice(),
     attempt: r.attempt,
-    workerId: text("workerId"),
-    lastError: text("lastError"),
+    workerId: r.workerId,
+    lastError: r.lastError,
   };
 }

@@ -4,22 +4,21 @@ import { WebhookDeliveryTextTag, WebhookTextReader } from "@corvo/gen/corvo/inte
 import type { WebhookOutcome } from "@corvo/gen/corvo/internal/v1/webhook_pb.js";
 import { perEngine } from "../../core/feature.js";
 import type { State } from "../../core/state.js";
-import { replaceField, textOf } from "../../core/tables/bytes.js";
+import { replaceField } from "../../core/tables/bytes.js";
 import { noteAttempt } from "./failing.js";
 import { endBackoff, noteDrop } from "./health.js";
 import { closeGapIfRoom, dropEvents, outbox } from "./outbox.js";
 import {
   type DeliveryRow,
   deliveriesOf,
-  deliveryReader,
   deliveryTable,
+  readDeliveryText,
   type WebhookRow,
   webhookTable,
 } from "./tables.js";
 
 /** A webhook keeps this many dead letters. The oldest are removed, and a gap reports them. */
 const deadLettersMax = 1000;
-const webhookReader = new WebhookTextReader();
 
 /** Caches the serials of each webhook's dead letters, oldest first, because any number of deliveries lie between them. */
 export const deadSerials = perEngine(() => new Map<number, number[]>());
@@ -32,8 +31,8 @@ export function recordOutcome(s: State, outcome: WebhookOutcome): void {
   const { error } = outcome;
   webhook.lastStatus = outcome.statusCode;
   webhook.lastMs = Number(outcome.atMs);
-  const { buf, lastErrorStart, lastErrorEnd } = webhook.read(webhookReader);
-  if (textOf(buf, lastErrorStart, lastErrorEnd) !== error) webhook.save({ ...webhook.load(), lastError: error });
+  const { lastError } = webhook.read(new WebhookTextReader());
+  if (lastError !== error) webhook.save({ ...webhook.load(), lastError: error });
   noteAttempt(s, delivery, error === "" || outcome.dead);
   if (error === "") {
     delivery.remove();
@@ -63,10 +62,10 @@ function addDeadLetter(s: State, webhook: WebhookRow, delivery: DeliveryRow, atM
 
 /** Callbacks have no common receiver that a gap could go to. */
 function countAsDropped(webhook: WebhookRow, delivery: DeliveryRow): void {
-  const r = delivery.read(deliveryReader);
-  if (r.urlEnd > r.urlStart) return void webhook.dropped++;
-  const isGap = textOf(r.buf, r.typeStart, r.typeEnd) === "gap";
-  dropEvents(webhook, isGap ? JSON.parse(textOf(r.buf, r.dataJsonStart, r.dataJsonEnd)).from : r.seq, r.seq);
+  const r = readDeliveryText(delivery);
+  if (r.hasUrl) return void webhook.dropped++;
+  const isGap = r.type === "gap";
+  dropEvents(webhook, isGap ? JSON.parse(r.dataJson).from : r.seq, r.seq);
 }
 
 function serialsOfDead(s: State, webhook: WebhookRow): number[] {

@@ -4,8 +4,8 @@ import { WebhookDeliveryTextReader } from "@corvo/gen/corvo/internal/v1/webhook_
 import { WebhookTextSchema } from "@corvo/gen/corvo/internal/v1/webhook_pb.js";
 import { namespaceIn } from "@corvo/protocol";
 import type { State } from "../../core/state.js";
+import type { AnyRow } from "../../core/table.js";
 import { defineTable, type RowIn } from "../../core/table.js";
-import { textOf } from "../../core/tables/bytes.js";
 
 /**
  * The key is the webhook's ID. `gapFrom` and `gapTo` are the first and last event that were dropped since the last stored
@@ -21,7 +21,9 @@ export const webhookTable = defineTable({
 });
 export type WebhookRow = RowIn<typeof webhookTable>;
 
-export const deliveryReader = new WebhookDeliveryTextReader();
+export function readDeliveryText(delivery: AnyRow): WebhookDeliveryTextReader {
+  return delivery.read(new WebhookDeliveryTextReader());
+}
 
 /** One event for one webhook, pending or dead. The key is the event's ID. `segment` and `offset` locate a callback's job. */
 export const deliveryTable = defineTable({
@@ -32,8 +34,7 @@ export const deliveryTable = defineTable({
   flags: ["dead"],
   // A delivery goes with its queue, so that the receiver gets it before the later events of the same job.
   shard(row, shardOfNamespace) {
-    const { buf, queueStart, queueEnd } = row.read(deliveryReader);
-    return shardOfNamespace(namespaceIn(textOf(buf, queueStart, queueEnd))) ?? 0;
+    return shardOfNamespace(namespaceIn(readDeliveryText(row).queue)) ?? 0;
   },
 });
 export type DeliveryRow = RowIn<typeof deliveryTable>;
