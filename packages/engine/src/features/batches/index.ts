@@ -39,7 +39,7 @@ import { tooMany } from "../../core/quotas.js";
 import { findNamed, findVisible, fullQueueName, nameRefusal, namespaceOfQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
-import { decode, encode, encodeUtf8, textOf } from "../../core/tables/bytes.js";
+import { decode, encode, encodeUtf8 } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { ensure } from "../../core/tables/invariant.js";
 import { noQueueOf, type Tenant, writtenNameFor } from "../../core/tenant.js";
@@ -69,8 +69,8 @@ export const batchTable = defineTable({
   // A key's queue scope must include the queue of the callback, if the batch has one.
   allows(s, tenant, batch) {
     if (tenant.inScope === undefined) return true;
-    const { buf, callbackQueueStart, callbackQueueEnd } = batch.read(facts);
-    const queue = writtenNameFor(s, tenant, batch.namespace, textOf(buf, callbackQueueStart, callbackQueueEnd));
+    const { callbackQueue } = batch.read(new BatchFactsReader());
+    const queue = writtenNameFor(s, tenant, batch.namespace, callbackQueue);
     return queue === "" || tenant.inScope(queue);
   },
 });
@@ -86,8 +86,6 @@ const completedBatches: Leftovers<Batch> = {
 const inBatch = jobFlag(1);
 /** The number of batches that are not sealed, by namespace. */
 const openBatches = perEngine(() => new Map<number, number>());
-const facts = new BatchFactsReader();
-const list = new EnqueueBatchRequestReader();
 
 /** Times are Unix milliseconds, and 0 until they have come. */
 export interface BatchRecord extends OutcomeCounts {
@@ -151,20 +149,18 @@ export const batches = defineFeature({
   queries: { batch: findShownBatch, batches: listBatches },
   hooks: {
     admit(s, r) {
-      if (r.batchIdEnd === r.batchIdStart) return undefined;
+      if (!r.hasBatchId) return undefined;
       const batch = namedBatch(s, r);
-      const id = (): string => textOf(r.buf, r.batchIdStart, r.batchIdEnd);
-      if (batch === undefined) return linkNotFound(s, `batch "${id()}"`, "batch_id");
+      if (batch === undefined) return linkNotFound(s, `batch "${r.batchId}"`, "batch_id");
       if (!batch.sealed) return undefined;
       return refuse(
         "WRONG_STATE",
-        `Batch ${quoted(id())} is sealed, so no more jobs can join it. Create a new batch.`,
+        `Batch ${quoted(r.batchId)} is sealed, so no more jobs can join it. Create a new batch.`,
         { field: "batch_id" },
       );
     },
     created(s, row, r) {
-      if (r.batchIdEnd > r.batchIdStart && !s.jobs.hasFlag(row, inBatch))
-        countJoined(attach(s, row, namedBatch(s, r)!));
+      if (r.hasBatchId && !s.jobs.hasFlag(row, inBatch)) countJoined(attach(s, row, namedBatch(s, r)!));
     },
     jobEnded(s, row, state) {
       const batch = batchOfJob(s, row);
@@ -204,10 +200,10 @@ export const batches = defineFeature({
 
 /** Adds all jobs of the request or none. If it has a `batch`, they form a new batch, which is sealed at once. */
 function enqueueBatch(s: State, c: Command): Refusal | undefined {
-  const r = list.read(c.buf, c.start, c.end);
+  const r = c.read(new EnqueueBatchRequestReader());
   if (r.jobsCount === 0) return refuse("REQUIRED", "jobs is required", { field: "jobs" });
   if (r.jobsCount > limits.itemsMax) return listTooLong("jobs", r.jobsCount);
-  const callback = r.hasBatch ? decode(BatchCallbackSchema, r.buf.subarray(r.batchStart, r.batchEnd)) : undefined;
+  const callback = r.hasBatch ? decode(BatchCallbackSchema, r.batchBytes) : undefined;
   const checked = checkJobs(s, r);
   if (isRefusal(checked)) return checked;
   const refusal = callback && callbackRefusal(s, callback.callbackQueue);
@@ -260,7 +256,7 @@ function* jobsInBatches(s: State): Generator<[row: number, batch: Batch]> {
 }
 
 function namedBatch(s: State, r: EnqueueRequestReader): Batch | undefined {
-  return findNamed(s, batchTable, r.buf.subarray(r.batchIdStart, r.batchIdEnd));
+  return findNamed(s, batchTable, r.batchIdBytes);
 }
 
 function callbackRefusal(s: State, queue: string): Refusal | undefined {
@@ -272,7 +268,7 @@ function addBatch(
   { callbackQueue, callbackPayloadJson, callbackOptions }: BatchCallback | CreateBatchRequest,
 ): Batch {
   const queue = encodeUtf8(callbackQueue);
-  const namespace = queue.length === 0 ? s.tenant.namespace : namespaceOfQueue(s, queue, 0, queue.length);
+  const namespace = queue.length === 0 ? s.tenant.namespace : namespaceOfQueue(s, queue);
   const batch = batchTable.add(s, namespace, entityId("batch_", s.logTimeMs, s.entities.nextSerial), {
     callbackQueue,
     callbackPayload: encodeUtf8(callbackPayloadJson),
@@ -320,7 +316,7 @@ function announceCompletion(s: State, batch: Batch): void {
   const callbackOf = { id: batch.key, counts: { total, succeeded, failed, cancelled, deleted } };
   const stableKey = keyOfCause("batch", batch.key);
   encodeEnqueueRequest(w, { queue, payloadJson: value.callbackPayload, callbackOf, stableKey });
-  putRaw(w, value.callbackOptions, 0, value.callbackOptions.length); // JobOptions has the field numbers of EnqueueRequest.
+  putRaw(w, value.callbackOptions); // JobOptions has the field numbers of EnqueueRequest.
   const job = queue === "" ? undefined : insertFollowUp(s, w.view());
   batch.save({ callbackQueue: queue, callbackJobId: job && formatJobId(job.createdMs, job.seq) });
 }

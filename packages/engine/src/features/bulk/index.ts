@@ -2,7 +2,7 @@
 // handled by the command for the single action. The outcomes are stored with the block, so a new leader can continue.
 // A small operation has no task. Its selection and its outcomes are stored only as the responses to request IDs.
 
-import { BulkChunkCommandReader, BulkItemReader } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
+import { BulkChunkCommandReader, type BulkItemReader } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
 import {
   BulkBlockSchema,
   BulkChunkDoneSchema,
@@ -12,7 +12,6 @@ import {
   BulkStartedSchema,
   BulkTaskTextSchema,
 } from "@corvo/gen/corvo/internal/v1/bulk_pb.js";
-import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { DeleteJobRequestReader } from "@corvo/gen/corvo/v1/job_fast.js";
 import { MoveJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
@@ -25,12 +24,12 @@ import {
   runCommand,
   staleLookup,
 } from "../../core/command.js";
-import { readDocument } from "../../core/document.js";
 import { command, defineFeature, internalCommand, onTimer, rawCommand, respond } from "../../core/feature.js";
+import { readArchivedJob } from "../../core/job-view.js";
 import { hasRoomForData } from "../../core/memory.js";
 import { foreignNameRefusal } from "../../core/placement.js";
 import { findOldest, hasRoomFor } from "../../core/quotas.js";
-import { findJob, findVisible, liveJobRow, notFound, visibleRows } from "../../core/resolve.js";
+import { findJobById, findVisible, liveJobRow, notFound, visibleRows } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import { decode, noBytes, numericKey } from "../../core/tables/bytes.js";
@@ -102,8 +101,6 @@ export interface BulkTaskRecord {
   endedMs: number;
 }
 
-const archived = new ArchivedJobReader();
-
 /** When a preview was made. */
 export interface Since {
   /** The newest fence. Unlike a time, it also orders what happens within one millisecond. */
@@ -121,20 +118,18 @@ function hasChanged(s: State, c: Command, expected: number, { fence, index }: Si
   const job = findTargetJob(s, c);
   if (isRefusal(job) || job.state === 0) return false; // The command itself reports the error.
   const { row, state } = job;
-  if (row < 0) return state !== expected || archived.read(c.buf, c.recordStart, c.recordEnd).endedIndex > index;
+  if (row < 0) return state !== expected || readArchivedJob(c.record).endedIndex > index;
   // A restored job can have an index from another log, which is ahead of this one.
-  const { holdsIndex } = readDocument(s, row);
+  const { holdsIndex } = s.job(row).document;
   return state !== expected || s.jobs.fence(row) > fence || (holdsIndex > index && holdsIndex <= s.appliedIndex);
 }
-
-const deletion = new DeleteJobRequestReader();
 
 /** A forced deletion takes a workflow's children with it, so it can find that it has deleted one of its jobs already. */
 function isAlreadyDeleted(s: State, c: Command): boolean {
   if (c.verb !== Verb.DELETE || s.level < 2) return false;
-  const { force, jobIdStart, jobIdEnd } = deletion.read(c.buf, c.start, c.end);
+  const { force, jobIdBytes } = c.read(new DeleteJobRequestReader());
   s.foundSeq = 0;
-  return Boolean(force) && findJob(s, c.buf, jobIdStart, jobIdEnd) === notFound && s.deleted.has(s.foundSeq);
+  return Boolean(force) && findJobById(s, jobIdBytes) === notFound && s.deleted.has(s.foundSeq);
 }
 
 /** The key is the task's ID. A task of an admin of all namespaces is stored in `default`, but does not belong to it. */
@@ -155,8 +150,6 @@ type Task = RowIn<typeof tasks>;
 /** The key is the task's serial and the block's number. */
 const blocks = defineTable({ kind: 9, owner: "namespace", value: BulkBlockSchema });
 
-const chunk = new BulkChunkCommandReader();
-const item = new BulkItemReader();
 const single = Object.assign(new Command(), { inBulk: true });
 
 export const bulk = defineFeature({
@@ -200,8 +193,7 @@ export const bulk = defineFeature({
     needsForce(s, _tenant, seq: number, action: "cancel" | "delete"): boolean {
       const row = liveJobRow(s, seq);
       if (row === -1) return false;
-      const { pointOfNoReturnStart, pointOfNoReturnEnd } = readDocument(s, row);
-      return action === "delete" ? needsForce(s, row) : pointOfNoReturnEnd > pointOfNoReturnStart;
+      return action === "delete" ? needsForce(s, row) : s.job(row).document.hasPointOfNoReturn;
     },
     /** Returns the sequence numbers of the finished jobs that are kept for unfinished workflows. */
     keptChildren: (s, _tenant): Set<number> => new Set(neededRecords(s).flatMap((r) => (r.ownerSeq ? r.seq : []))),
@@ -267,13 +259,14 @@ function runningRefusal(s: State, namespace: number): Refusal | undefined {
  * that already have an outcome. Jobs beyond `writtenBytesMax` get the outcome `again`, and must be sent again.
  */
 function runChunk(s: State, c: Command): Refusal | undefined {
-  const r = chunk.read(c.buf, c.start, c.end);
+  const r = c.read(new BulkChunkCommandReader());
   if (!Object.values(bulkActions).includes(r.verb as Verb)) return unknownAction(`verb ${r.verb}`);
   const task = tasks.bySerial(s, r.task);
   if (r.task !== 0 && (task?.state !== BulkState.running || task.nextBlock !== r.block)) return undefined;
   const itemAt = (i: number): BulkItemReader => {
-    item.read(r.buf, r.itemsStart[i], r.itemsEnd[i]);
-    single.set(r.verb as Verb, item.flags, item.buf, item.bodyStart, item.bodyEnd);
+    const item = r.itemsAt(i);
+    const body = item.bodyBytes;
+    single.set(r.verb as Verb, item.flags, body, 0, body.length);
     return item;
   };
   if (r.verb === Verb.MOVE && r.itemsCount > 0 && s.tenant.isConfinedAdmin) {
@@ -292,7 +285,7 @@ function runChunk(s: State, c: Command): Refusal | undefined {
     s.tenant = task.allNamespaces ? serverTenant : tenantOfCaller(0, task.namespace, task.load().queueScope);
   s.needsResponse = false;
   s.command = single;
-  single.bulkNote = r.buf.slice(r.noteStart, r.noteEnd);
+  single.bulkNote = r.noteBytes.slice();
   const positions = new Int32Array(r.itemsCount).fill(-1);
   for (let i = 0; i < r.itemsCount; i++) {
     try {
@@ -305,8 +298,7 @@ function runChunk(s: State, c: Command): Refusal | undefined {
       else
         outcomes[i] = hasChanged(s, single, state, since) ? BulkOutcome.wrongState : bulkOutcome(runCommand(s, single));
       // An approval sets its own reason, because the event of the job's next hold can follow it.
-      if (s.events.lastSeq !== eventsBefore && r.verb !== Verb.APPROVE)
-        s.events.setReason(r.buf, r.noteStart, r.noteEnd);
+      if (s.events.lastSeq !== eventsBefore && r.verb !== Verb.APPROVE) s.events.setReason(r.noteBytes);
     } catch (cause) {
       badMessage(cause); // This throws again unless the item was malformed.
     }
@@ -328,7 +320,7 @@ function runChunk(s: State, c: Command): Refusal | undefined {
     if (!known.includes(BulkOutcome.waiting) && ++task.nextBlock === task.load().blocks)
       endTask(s, task, BulkState.completed);
   }
-  const isRemembered = r.requestIdEnd > r.requestIdStart;
+  const isRemembered = r.hasRequestId;
   respond(s, BulkChunkDoneSchema, { outcomes, positions: isRemembered ? new Uint8Array(positions.buffer) : noBytes });
   return undefined;
 }

@@ -6,9 +6,8 @@ import { ChainReader, type EnqueueRequestReader } from "@corvo/gen/corvo/v1/work
 import { isServerChainId, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { perCommand, perEntry } from "../../core/feature.js";
 import { tagWorkOfStep } from "../../core/limits.js";
-import { findNamedUnchecked, queueRefusal } from "../../core/resolve.js";
+import { findNamedUnchecked, nameRefusal } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { textOf } from "../../core/tables/bytes.js";
 import { writtenNameFor } from "../../core/tenant.js";
 import { type ChainRow, chainTable, onExitStep, stepQueues } from "./tables.js";
 
@@ -19,10 +18,9 @@ export const joinedStepsMax = 30_000;
 const comparedChains = perEntry(() => new Map<string, Map<number, { isInScope: boolean; steps: number }>>());
 /** The chains that the command has joined. Those from `ownSerial` on were created by the command itself. */
 const joinedChains = perCommand((s) => ({ ownSerial: s.entities.nextSerial, serials: new Set<number>(), steps: 0 }));
-const facts = new ChainFactsReader();
 
 export function namedChain(s: State, r: EnqueueRequestReader, tenant = s.tenant): ChainRow | undefined {
-  return findNamedUnchecked(s, chainTable, r.buf.subarray(r.chainIdStart, r.chainIdEnd), tenant);
+  return findNamedUnchecked(s, chainTable, r.chainIdBytes, tenant);
 }
 
 export function stepQueueField(number: number): string {
@@ -30,11 +28,11 @@ export function stepQueueField(number: number): string {
 }
 
 export function chainRefusal(s: State, r: EnqueueRequestReader): Refusal | undefined {
-  const refusal = stepsRefusal(s, r);
+  const refusal = stepsRefusal(s, r.chainBytes);
   if (refusal !== undefined || s.tenant.inScope === undefined) return refusal;
   const joined = joinedChains(s);
   const chain = namedChain(s, r);
-  if (chain === undefined) return newIdRefusal(s, textOf(r.buf, r.chainIdStart, r.chainIdEnd));
+  if (chain === undefined) return newIdRefusal(s, r.chainId);
   // Each chain counts once, so a job that was accepted is accepted again when its command adds it.
   const counts = chain.serial < joined.ownSerial && !joined.serials.has(chain.serial);
   if (counts && joined.steps >= joinedStepsMax) {
@@ -71,18 +69,16 @@ function compareWithScope(s: State, chain: ChainRow): { isInScope: boolean; step
   const known = comparedChains(s).get(s.tenant.queueScope) ?? new Map();
   comparedChains(s).set(s.tenant.queueScope, known);
   if (!known.has(chain.serial)) {
-    const isInScope = stepsRefusal(s, chain.read(facts)) === undefined;
-    known.set(chain.serial, {
-      isInScope,
-      steps: new ChainReader().read(facts.buf, facts.chainStart, facts.chainEnd).stepsCount,
-    });
+    const { chainBytes } = chain.read(new ChainFactsReader());
+    const isInScope = stepsRefusal(s, chainBytes) === undefined;
+    known.set(chain.serial, { isInScope, steps: new ChainReader().read(chainBytes).stepsCount });
   }
   return known.get(chain.serial);
 }
 
-function stepsRefusal(s: State, r: EnqueueRequestReader | ChainFactsReader): Refusal | undefined {
-  for (const { number, queue } of stepQueues(r.buf.subarray(r.chainStart, r.chainEnd))) {
-    const refusal = queueRefusal(s, queue, 0, queue.length, stepQueueField(number));
+function stepsRefusal(s: State, chain: Uint8Array): Refusal | undefined {
+  for (const { number, queue } of stepQueues(chain)) {
+    const refusal = nameRefusal(s, queue, stepQueueField(number));
     if (refusal !== undefined) return refusal;
   }
   return undefined;

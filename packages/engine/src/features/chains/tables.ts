@@ -5,7 +5,7 @@
 
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { type ChainFacts, ChainFactsSchema } from "@corvo/gen/corvo/internal/v1/batch_pb.js";
-import { ChainReader, ChainStepReader, encodeChain } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { ChainReader, encodeChain } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId, limits } from "@corvo/protocol";
 import type { JobRef } from "../../core/hooks.js";
 import type { State } from "../../core/state.js";
@@ -41,19 +41,12 @@ export const chainTable = defineTable({
 });
 export type ChainRow = RowIn<typeof chainTable>;
 
-const spec = new ChainReader();
-const stepReader = new ChainStepReader();
-
 /** Lists the queues of all steps and handlers of an encoded `Chain`. Throws a `WireError` if it is malformed. */
 export function stepQueues(chain: Uint8Array): { number: number; queue: Uint8Array }[] {
-  const read = (number: number, start: number, end: number) => {
-    const { queueStart, queueEnd } = stepReader.read(chain, start, end);
-    return { number, queue: chain.subarray(queueStart, queueEnd) };
-  };
-  spec.read(chain);
-  const steps = Array.from({ length: spec.stepsCount }, (_, i) => read(i, spec.stepsStart[i], spec.stepsEnd[i]));
-  if (spec.hasOnFailure) steps.push(read(onFailureStep, spec.onFailureStart, spec.onFailureEnd));
-  if (spec.hasOnExit) steps.push(read(onExitStep, spec.onExitStart, spec.onExitEnd));
+  const spec = new ChainReader().read(chain);
+  const steps = spec.steps.map((step, number) => ({ number, queue: step.queueBytes }));
+  if (spec.hasOnFailure) steps.push({ number: onFailureStep, queue: spec.onFailure.queueBytes });
+  if (spec.hasOnExit) steps.push({ number: onExitStep, queue: spec.onExit.queueBytes });
   return steps;
 }
 

@@ -1,10 +1,9 @@
 // Counts the outcomes of the jobs that have the same `parent_id`. The parent is only a label, and need not exist.
 
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { parseJobId } from "@corvo/protocol";
 import { defineFeature, jobFlag } from "../../core/feature.js";
-import { findJob, findVisible } from "../../core/resolve.js";
+import { findJobById, findVisible } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import { encodeUtf8 } from "../../core/tables/bytes.js";
@@ -33,7 +32,6 @@ const finishedFamilies: Leftovers<RowIn<typeof families>> = {
   isFinished: (s, family) => family.pending === 0 && hasParentFinished(s, family.key),
 };
 const hasParent = jobFlag(3);
-const request = new EnqueueRequestReader();
 
 export type FamilyRecord = OutcomeCounts;
 
@@ -58,8 +56,8 @@ export const children = defineFeature({
   },
   hooks: {
     created(s, row, r) {
-      if (r.parentIdEnd === r.parentIdStart) return;
-      const family = families.findOrAdd(s, s.tenant.namespace, parentIdIn(r));
+      if (!r.hasParentId) return;
+      const family = families.findOrAdd(s, s.tenant.namespace, r.parentIdBytes);
       if (family.total === 0) family.firstSeq = s.jobs.seq(row);
       countJoined(family);
       s.jobs.setFlag(row, hasParent);
@@ -71,7 +69,7 @@ export const children = defineFeature({
       family.lastEndedMs = s.servingMs;
     },
     revived(s, row, r, job) {
-      const family = families.find(s, s.tenant.namespace, parentIdIn(r));
+      const family = families.find(s, s.tenant.namespace, r.parentIdBytes);
       if (family === undefined || job.seq < family.firstSeq) return;
       if (undoOutcome(family, job.state)) s.jobs.setFlag(row, hasParent);
     },
@@ -91,16 +89,12 @@ export const children = defineFeature({
   },
 });
 
-function parentIdIn(r: EnqueueRequestReader): Uint8Array {
-  return r.buf.subarray(r.parentIdStart, r.parentIdEnd);
-}
-
 function familyOfJob(s: State, row: number) {
-  return families.find(s, s.queueOfJob(row).namespace, parentIdIn(s.readRequest(row, request)));
+  return families.find(s, s.queueOfJob(row).namespace, s.job(row).request.parentIdBytes);
 }
 
 /** A parent that is only a label can get further children at any time, so it never counts as finished. */
 function hasParentFinished(s: State, parentId: string): boolean {
   const id = encodeUtf8(parentId);
-  return parseJobId(parentId) !== undefined && findJob(s, id, 0, id.length, serverTenant) < 0;
+  return parseJobId(parentId) !== undefined && findJobById(s, id, serverTenant) < 0;
 }

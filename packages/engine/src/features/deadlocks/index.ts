@@ -3,14 +3,14 @@
 // `steps/deadlocks.ts`. A job that is enqueued needs no check, because nothing waits for it yet. Nor do batches
 // and chains, which add a job only when it has nothing left to wait for.
 
-import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { formatJobId, type Refusal, refuse } from "@corvo/protocol";
+import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { type Refusal, refuse } from "@corvo/protocol";
 import { defineFeature } from "../../core/feature.js";
+import { type ArchivedJob, readArchivedJob } from "../../core/job-view.js";
 import { timesParked } from "../../core/lists.js";
 import type { Remedy } from "../../core/reasons.js";
-import { findQueue, findQueueByFullName } from "../../core/resolve.js";
+import { findQueueByFullName, findQueueNamed } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { tenantOf } from "../../core/tenant.js";
@@ -22,17 +22,15 @@ import { inSequence, linksAhead, memberOf, moveAhead } from "../sequences/member
 import { isNeededByParent, parentThatWouldWait } from "../steps/deadlocks.js";
 import { explainWaiting, jobToRequeue } from "./explain.js";
 
-const request = new EnqueueRequestReader();
-
 export const deadlocks = defineFeature({
   watchedFlags: [inSequence],
   queries: {
     explainWaiting,
     /** Returns the error if a retry of this `ArchivedJob` would cause a deadlock. The caller must have checked its access. */
     retryDeadlock(s, _tenant, archived: Uint8Array): (Refusal & { remedy?: Remedy }) | undefined {
-      const job = new ArchivedJobReader().read(archived);
-      const queue = findQueueByFullName(s, job.buf, job.queueStart, job.queueEnd);
-      return queue && retryRefusal(s, job, request.read(job.buf, job.requestStart, job.requestEnd), queue);
+      const job = readArchivedJob(archived);
+      const queue = findQueueByFullName(s, job.queueBytes);
+      return queue && retryRefusal(s, job, job.request, queue);
     },
   },
   hooks: {
@@ -77,9 +75,9 @@ function isAwaited(s: State, row: number): boolean {
   return isNeededByParent(s, row) || hasDependents(s, s.queueOfJob(row).namespace, s.jobId(row));
 }
 
-function retryRefusal(s: State, job: ArchivedJobReader, r: EnqueueRequestReader, queue: Queue) {
+function retryRefusal(s: State, job: ArchivedJob, r: EnqueueRequestReader, queue: Queue) {
   if (!r.hasFlow && r.dependsOnCount === 0) return undefined;
-  const id = formatJobId(job.createdMs, job.seq);
+  const { id } = job;
   const parent = parentThatWouldWait(s, job, queue);
   if (parent === -1 && !hasDependents(s, queue.namespace, id)) return undefined;
   const inLine = linksAtEndOfSequence(s, r, queue);
@@ -104,10 +102,10 @@ function retryRefusal(s: State, job: ArchivedJobReader, r: EnqueueRequestReader,
 }
 
 function moveRefusal(s: State, row: number, targetName: Uint8Array): Refusal | undefined {
-  const target = findQueue(s, targetName, 0, targetName.length);
+  const target = findQueueNamed(s, s.tenant, targetName);
   if (target === undefined || target === s.queueOfJob(row) || !isAwaited(s, row)) return undefined;
   const id = s.jobId(row);
-  const starts = linksAtEndOfSequence(s, s.readRequest(row, request), target);
+  const starts = linksAtEndOfSequence(s, s.job(row).request, target);
   // The jobs behind it in its old sequence stop waiting for it.
   const cycle = new WaitSearch(s, (link) => link.row === row && link.kind !== "sequence").find(starts);
   if (cycle === undefined) return undefined;

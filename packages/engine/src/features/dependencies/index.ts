@@ -4,7 +4,7 @@
 
 import { FailDependentsCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { defer, staleLookup } from "../../core/command.js";
@@ -13,7 +13,7 @@ import { park, timesParked, unpark } from "../../core/lists.js";
 import { linkNotFound } from "../../core/placement.js";
 import { tooMany } from "../../core/quotas.js";
 import { type ExplainSubject, listedMax, type Reason, ReasonCode } from "../../core/reasons.js";
-import { findJob, findQueueNamed, liveJobRow, notLive, tenantOfJob, visibleJobRow } from "../../core/resolve.js";
+import { findJobById, findQueueNamed, liveJobRow, notLive, tenantOfJob, visibleJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import type { Key } from "../../core/table.js";
 import { textOf } from "../../core/tables/bytes.js";
@@ -22,14 +22,7 @@ import type { Tenant } from "../../core/tenant.js";
 import { type WaitLink, workOfSkippedRow } from "../../core/wait-links.js";
 import { stateOfFinished } from "../../lifecycle/finished-jobs.js";
 import { addEdge, checkGraph, edges, edgesTo, findEdge, removeEdge, targets, unmetDependencies } from "./graph.js";
-import {
-  dependencyIds,
-  hasUnknownDependency,
-  isMissing,
-  jobsToLookUp,
-  jobsToLookUpForRetry,
-  parentRefusal,
-} from "./lookups.js";
+import { hasUnknownDependency, isMissing, jobsToLookUp, jobsToLookUpForRetry, parentRefusal } from "./lookups.js";
 import { endedDependencies, failDependents } from "./missing.js";
 
 declare module "../../core/state.js" {
@@ -43,7 +36,6 @@ const isWaiting = jobFlag(4);
 const isAwaited = jobFlag(5);
 /** The server writes the caller's namespace and `::` before IDs that are not jobs of the caller. */
 const idBytesMax = limits.namespaceBytesMax + 2 + limits.entityIdBytesMax;
-const request = new EnqueueRequestReader();
 
 export const dependencies = defineFeature({
   tables: [targets, edges],
@@ -75,7 +67,7 @@ export const dependencies = defineFeature({
     created: (s, row, r) => addDependencies(s, row, r, r.ignoreMissingDependencies),
     jobEnded(s, row, state) {
       if (s.jobs.hasFlag(row, isWaiting))
-        for (const id of dependencyIds(s.readRequest(row, request))) {
+        for (const id of s.job(row).request.dependsOnBytes) {
           const edge = edgeOfJob(s, row, id);
           if (edge !== undefined) removeEdge(s, edge);
         }
@@ -103,7 +95,7 @@ function edgeOfJob(s: State, row: number, targetId: Key) {
 
 export function unmetDependencyIds(s: State, row: number): Uint8Array[] {
   if (!s.jobs.hasFlag(row, isWaiting)) return [];
-  return dependencyIds(s.readRequest(row, request)).filter((id) => edgeOfJob(s, row, id) !== undefined);
+  return s.job(row).request.dependsOnBytes.filter((id) => edgeOfJob(s, row, id) !== undefined);
 }
 
 /** Reports whether any job depends on the job with this ID. */
@@ -113,15 +105,15 @@ export function hasDependents(s: State, namespace: number, id: string): boolean 
 
 function listDependencies(s: State, row: number, links: WaitLink[]): void {
   if (!s.jobs.hasFlag(row, isWaiting)) return;
-  const all = dependencyLinks(s, s.readRequest(row, request), tenantOfJob(s, row));
+  const all = dependencyLinks(s, s.job(row).request, tenantOfJob(s, row));
   s.work.archivedBytes += all.length * workOfSkippedRow;
   links.push(...all.filter(({ id }) => edgeOfJob(s, row, id) !== undefined));
 }
 
 /** Returns a link to each of a request's dependencies, including those that have completed. */
 export function dependencyLinks(s: State, r: EnqueueRequestReader, tenant: Tenant): WaitLink[] {
-  return dependencyIds(r).map((id) => {
-    const row = Math.max(-1, findJob(s, id, 0, id.length, tenant));
+  return r.dependsOnBytes.map((id) => {
+    const row = Math.max(-1, findJobById(s, id, tenant));
     return { kind: "dependency", id: textOf(id), row, isBlocking: true };
   });
 }
@@ -132,7 +124,7 @@ function dependencyRefusal(s: State, r: EnqueueRequestReader): Refusal | undefin
   const mayIgnore = s.tenant.inScope === undefined;
   const mustExist = !(mayIgnore && r.ignoreMissingDependencies);
   const max = s.options.dependentsMax ?? limits.dependentsMax;
-  for (const [i, id] of dependencyIds(r).entries()) {
+  for (const [i, id] of r.dependsOnBytes.entries()) {
     const field = `depends_on[${i}]`;
     if (id.length > idBytesMax)
       return refuse(
@@ -160,8 +152,8 @@ function dependencyRefusal(s: State, r: EnqueueRequestReader): Refusal | undefin
 
 /** Parks a new or revived job for each of its dependencies that has not completed. */
 function addDependencies(s: State, row: number, r: EnqueueRequestReader, ignoresMissing: boolean): void {
-  for (const id of dependencyIds(r)) {
-    const other = findJob(s, id, 0, id.length);
+  for (const id of r.dependsOnBytes) {
+    const other = findJobById(s, id);
     const finished = other === notLive ? stateOfFinished(s) : 0;
     const isIgnored = ignoresMissing && other < 0 && finished <= 0;
     if (finished === JobState.completed || isIgnored || !addEdge(s, s.jobs.seq(row), id)) continue;
@@ -185,12 +177,12 @@ export function releaseDependents(s: State, completedId: string): void {
 
 function explainDependencies({ s, row }: ExplainSubject, reasons: Reason[]): void {
   if (!s.jobs.hasFlag(row, isWaiting)) return;
-  const all = new Map(dependencyIds(s.readRequest(row, request)).map((id) => [textOf(id), id]));
+  const all = new Map(s.job(row).request.dependsOnBytes.map((id) => [textOf(id), id]));
   const live: string[] = [];
   const ended: string[] = [];
   for (const [text, id] of all)
     if (live.length + ended.length < listedMax && edgeOfJob(s, row, id) !== undefined)
-      (findJob(s, id, 0, id.length, tenantOfJob(s, row)) >= 0 ? live : ended).push(text);
+      (findJobById(s, id, tenantOfJob(s, row)) >= 0 ? live : ended).push(text);
   if (ended.length > 0) {
     const which =
       ended.length === 1 ? `job ${ended[0]}, which failed, or was` : `${ended.length} jobs that failed, or were`;

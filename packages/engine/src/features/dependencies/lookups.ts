@@ -1,7 +1,6 @@
 // Jobs that a request refers to may have finished, and the engine cannot read the archive. So the leader asks which jobs
 // it must look up, and puts what it finds into the command. If one is missing there, apply returns `staleLookup`.
 
-import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import {
   CommitRequestReader,
   EnqueueBatchRequestReader,
@@ -9,37 +8,28 @@ import {
   EnqueueRequestTag,
   LifecycleStreamRequestReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { commandFlags, JobIdReader, type Refusal, Verb } from "@corvo/protocol";
+import { commandFlags, parseJobId, type Refusal, Verb } from "@corvo/protocol";
 import { staleLookup } from "../../core/command.js";
+import { readArchivedJob } from "../../core/job-view.js";
 import { linkNotFound } from "../../core/placement.js";
-import { findJob, notFound, notLive } from "../../core/resolve.js";
+import { findJobById, notFound, notLive } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import type { Tenant } from "../../core/tenant.js";
 import { stateOfFinished } from "../../lifecycle/finished-jobs.js";
 
-const request = new EnqueueRequestReader();
-const batch = new EnqueueBatchRequestReader();
-const frame = new LifecycleStreamRequestReader();
-const commit = new CommitRequestReader();
-const jobId = new JobIdReader();
-
-export function dependencyIds(r: EnqueueRequestReader): Uint8Array[] {
-  return Array.from({ length: r.dependsOnCount }, (_, i) => r.buf.subarray(r.dependsOnStart[i], r.dependsOnEnd[i]));
-}
-
 /** Reports whether the tenant can see no job with this ID. */
 export function isMissing(s: State, id: Uint8Array): boolean {
-  const row = findJob(s, id, 0, id.length);
+  const row = findJobById(s, id);
   return row === notFound || (row === notLive && stateOfFinished(s) === 0);
 }
 
 function isUnknown(s: State, id: Uint8Array): boolean {
-  return findJob(s, id, 0, id.length) === notLive && stateOfFinished(s) < 0;
+  return findJobById(s, id) === notLive && stateOfFinished(s) < 0;
 }
 
 export function hasUnknownDependency(s: State, r: EnqueueRequestReader): boolean {
-  return dependencyIds(r).some((id) => isUnknown(s, id));
+  return r.dependsOnBytes.some((id) => isUnknown(s, id));
 }
 
 /**
@@ -47,8 +37,8 @@ export function hasUnknownDependency(s: State, r: EnqueueRequestReader): boolean
  * `parent_id` that is not a job ID is only a label.
  */
 export function parentRefusal(s: State, r: EnqueueRequestReader): Refusal | undefined {
-  if (!s.tenant.isConfinedAdmin || !jobId.read(r.buf, r.parentIdStart, r.parentIdEnd)) return undefined;
-  const id = r.buf.subarray(r.parentIdStart, r.parentIdEnd);
+  if (!s.tenant.isConfinedAdmin || parseJobId(r.parentId) === undefined) return undefined;
+  const id = r.parentIdBytes;
   if (isUnknown(s, id)) return staleLookup;
   return isMissing(s, id) ? linkNotFound(s, `job "${textOf(id)}"`, "parent_id") : undefined;
 }
@@ -73,19 +63,12 @@ export function jobsToLookUp(
   )
     return undefined;
   const ids: Uint8Array[] = [];
-  const collect = (count: number, starts: ArrayLike<number>, ends: ArrayLike<number>): void => {
-    for (let i = 0; i < count; i++) {
-      const r = request.read(body, starts[i], ends[i]);
-      for (const id of dependencyIds(r)) ids.push(id);
-      if (withParents && r.parentIdEnd > r.parentIdStart) ids.push(body.subarray(r.parentIdStart, r.parentIdEnd));
-    }
-  };
   try {
-    if (verb === Verb.ENQUEUE) collect(1, [0], [body.length]);
-    else if (verb === Verb.LIFECYCLE) collect(frame.read(body).enqueuesCount, frame.enqueuesStart, frame.enqueuesEnd);
-    else {
-      const list = (verb === Verb.COMMIT ? commit : batch).read(body);
-      collect(list.jobsCount, list.jobsStart, list.jobsEnd);
+    const job = new EnqueueRequestReader();
+    for (const bytes of jobsIn(verb, body)) {
+      job.read(bytes);
+      for (const id of job.dependsOnBytes) ids.push(id);
+      if (withParents && job.hasParentId) ids.push(job.parentIdBytes);
     }
   } catch {
     return undefined; // Apply rejects a malformed request.
@@ -93,15 +76,22 @@ export function jobsToLookUp(
   return ids.length === 0 ? undefined : finishedSeqs(s, ids);
 }
 
+/** Returns the encoded jobs that a command adds. */
+function jobsIn(verb: number, body: Uint8Array): Uint8Array[] {
+  if (verb === Verb.ENQUEUE) return [body];
+  if (verb === Verb.LIFECYCLE) return new LifecycleStreamRequestReader().read(body).enqueuesBytes;
+  const list = verb === Verb.COMMIT ? new CommitRequestReader() : new EnqueueBatchRequestReader();
+  return list.read(body).jobsBytes;
+}
+
 /** Returns the sequence numbers of the jobs that the leader must look up before this `ArchivedJob` can run again. */
 export function jobsToLookUpForRetry(s: State, _tenant: Tenant, record: Uint8Array): number[] {
-  const { requestStart, requestEnd } = new ArchivedJobReader().read(record);
-  return finishedSeqs(s, dependencyIds(request.read(record, requestStart, requestEnd)));
+  return finishedSeqs(s, readArchivedJob(record).request.dependsOnBytes);
 }
 
 export function finishedSeqs(s: State, ids: readonly Uint8Array[]): number[] {
   const seqs = new Set<number>();
-  for (const id of ids) if (findJob(s, id, 0, id.length) === notLive) seqs.add(s.foundSeq);
+  for (const id of ids) if (findJobById(s, id) === notLive) seqs.add(s.foundSeq);
   return [...seqs];
 }
 

@@ -7,7 +7,7 @@ import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { isWorkSpent } from "../../core/command.js";
 import { tickJobsMax } from "../../core/limits.js";
 import { pageOfNewest } from "../../core/paging.js";
-import { findJob, isVisible, liveJobRow } from "../../core/resolve.js";
+import { findJobById, isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { encodeUtf8 } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
@@ -42,7 +42,7 @@ export function failDependents(s: State, { serial }: FailDependentsCommand): voi
  */
 function blockedJobs(s: State, target: Target, max: number): number[] {
   const id = encodeUtf8(target.key);
-  if (findJob(s, id, 0, id.length, tenantOf(target.namespace)) >= 0) return [];
+  if (findJobById(s, id, tenantOf(target.namespace)) >= 0) return [];
   const seqs: number[] = [];
   for (const { seq } of edgesTo(s, target)) {
     const row = liveJobRow(s, seq);

@@ -6,7 +6,6 @@ import { ErrorGroupTextSchema } from "@corvo/gen/corvo/internal/v1/stats_pb.js";
 import { hasRoomFor } from "../../core/quotas.js";
 import type { State } from "../../core/state.js";
 import { type AnyRow, defineTable, type RowIn } from "../../core/table.js";
-import { textOf } from "../../core/tables/bytes.js";
 import { ownNameFor } from "../../core/tenant.js";
 
 declare module "../../core/state.js" {
@@ -30,16 +29,12 @@ export const groups = defineTable({
 });
 export type Group = RowIn<typeof groups>;
 
-const reader = new ErrorGroupTextReader();
-
 export function queueOf(group: AnyRow): string {
-  const { buf, queueStart, queueEnd } = group.read(reader);
-  return textOf(buf, queueStart, queueEnd);
+  return group.read(new ErrorGroupTextReader()).queue;
 }
 
 export function sampleOf(group: AnyRow): string {
-  const { buf, sampleStart, sampleEnd } = group.read(reader);
-  return textOf(buf, sampleStart, sampleEnd);
+  return group.read(new ErrorGroupTextReader()).sample;
 }
 
 /** `times` multiplies the limit. */

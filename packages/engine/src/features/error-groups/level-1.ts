@@ -53,7 +53,7 @@ function addStored(
   { id, queue, kind, jobs, dead, firstMs, lastMs, lastSeq, lastCreatedMs }: StoredErrors,
 ): void {
   const name = encodeUtf8(queue);
-  const namespace = findQueueByFullName(s, name, 0, name.length)?.namespace;
+  const namespace = findQueueByFullName(s, name)?.namespace;
   if (namespace === undefined) return;
   let group = groups.find(s, namespace, id);
   // The old groups still take their room.

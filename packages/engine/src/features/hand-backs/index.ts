@@ -90,9 +90,7 @@ function stopTimer(record: HandBacks): void {
 
 function skipForWorker(s: State, queue: Queue, fetch: FetchFields, freeSlots: number): LeaseCheck | undefined {
   if (handBackTable.count(s) === 0) return undefined;
-  const id = textOf(fetch.buf, fetch.workerIdStart, fetch.workerIdEnd);
-  const hostname = textOf(fetch.buf, fetch.hostnameStart, fetch.hostnameEnd);
-  const worker = keyOfWorker({ id, hostname });
+  const worker = keyOfWorker({ id: fetch.workerId, hostname: fetch.hostname });
   recallPostponed(s, queue, worker, freeSlots);
   return (row) => {
     const record = findHandBacks(s, row);

@@ -14,7 +14,7 @@ import { hasRoomForData } from "../../core/memory.js";
 import { addOwnedRecord, oldestOwnedRecord } from "../../core/owned-records.js";
 import type { State } from "../../core/state.js";
 import { defineTable } from "../../core/table.js";
-import { encode, noBytes } from "../../core/tables/bytes.js";
+import { encode } from "../../core/tables/bytes.js";
 import { jobStateNames } from "../../core/tables/job-table.js";
 import { bytesOfValues, referencesOfOwnedRecord, releaseValues, storeValue } from "../../core/values.js";
 
@@ -33,10 +33,10 @@ const lowSpaceBytesMax = 32 * 1024;
 const entryTag = (ReadOutputResponseSchema.field.entries.number << 3) | 2;
 const entries = new Writer(2 * tailBytesMax);
 const encodedTail = new Writer(2 * tailBytesMax);
-const tail = new OutputTailReader();
 
 /** Appends entries to the output of one unfinished job. Writers share their buffers, so call `save` before you create another. */
 export class OutputWriter {
+  private readonly tail = new OutputTailReader();
   private readonly blockBytesMax: number;
 
   constructor(
@@ -44,24 +44,24 @@ export class OutputWriter {
     private readonly row: number,
     isDiskLow = false,
   ) {
-    if (oldestOwnedRecord(s, tails, row)?.read(tail) === undefined) tail.read(noBytes);
-    putRaw(entries.reset(), tail.buf, tail.entriesStart, tail.entriesEnd);
+    oldestOwnedRecord(s, tails, row)?.read(this.tail);
+    putRaw(entries.reset(), this.tail.entriesBytes);
     this.blockBytesMax =
       !isDiskLow && hasRoomForData(s, s.queueOfJob(row).namespace)
         ? limits.outputBytesMax
-        : Math.max(lowSpaceBytesMax, tail.blockBytes);
+        : Math.max(lowSpaceBytesMax, this.tail.blockBytes);
   }
 
   /** Whether the job's worker has sent nothing yet under the current lease. */
   get isNewLease(): boolean {
-    return tail.fence !== this.s.jobs.fence(this.row);
+    return this.tail.fence !== this.s.jobs.fence(this.row);
   }
 
   /** Records that the current lease has sent at least `count` entries. Returns how many it had sent before. */
   receive(count: number): number {
-    const before = this.isNewLease ? 0 : tail.received;
-    tail.fence = this.s.jobs.fence(this.row);
-    tail.received = Math.max(before, count);
+    const before = this.isNewLease ? 0 : this.tail.received;
+    this.tail.fence = this.s.jobs.fence(this.row);
+    this.tail.received = Math.max(before, count);
     return before;
   }
 
@@ -78,7 +78,7 @@ export class OutputWriter {
   /** A job from before a restore may have written entries that the backup lacks. Their numbers are not used again. */
   skipLostNumbers(): this {
     const { s, row } = this;
-    if (s.jobs.seq(row) <= s.restoredSeq) tail.lastSeq = Math.max(tail.lastSeq, s.events.restoredPosition);
+    if (s.jobs.seq(row) <= s.restoredSeq) this.tail.lastSeq = Math.max(this.tail.lastSeq, s.events.restoredPosition);
     return this;
   }
 
@@ -86,7 +86,7 @@ export class OutputWriter {
     const { s, row } = this;
     const start = beginMessage(entries, entryTag);
     encodeOutputEntry(entries, {
-      seq: ++tail.lastSeq,
+      seq: ++this.tail.lastSeq,
       at: timestamp(s.logTimeMs),
       attempt: s.jobs.attempt(row),
       ...entry,
@@ -100,11 +100,11 @@ export class OutputWriter {
   seal(): this {
     if (entries.pos < valueBytesMin) return this;
     const { s, row } = this;
-    while (tail.blockBytes > 0 && tail.blockBytes + entries.pos > this.blockBytesMax) this.dropOldestBlock();
-    const block = { lastSeq: BigInt(tail.lastSeq), entries: storeValue(s, row, entries.view()) };
+    while (this.tail.blockBytes > 0 && this.tail.blockBytes + entries.pos > this.blockBytesMax) this.dropOldestBlock();
+    const block = { lastSeq: BigInt(this.tail.lastSeq), entries: storeValue(s, row, entries.view()) };
     addOwnedRecord(s, blocks, row, encode(OutputBlockSchema, block));
-    tail.blockBytes += entries.pos;
-    tail.sealedSeq = tail.lastSeq;
+    this.tail.blockBytes += entries.pos;
+    this.tail.sealedSeq = this.tail.lastSeq;
     entries.reset();
     return this;
   }
@@ -115,12 +115,12 @@ export class OutputWriter {
     const values = referencesOfOwnedRecord(blocks, oldest);
     oldest.remove();
     releaseValues(this.s, this.row, values);
-    tail.blockBytes -= bytesOfValues(values);
+    this.tail.blockBytes -= bytesOfValues(values);
   }
 
   save(): void {
     const { s, row } = this;
-    const { sealedSeq, lastSeq, blockBytes, fence, received } = tail;
+    const { sealedSeq, lastSeq, blockBytes, fence, received } = this.tail;
     encodeOutputTail(encodedTail.reset(), {
       sealedSeq,
       lastSeq,

@@ -3,15 +3,14 @@
 
 import { type OutputChunk, type OutputEntry, OutputKind, OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
 import { limits, type Refusal, refuse } from "@corvo/protocol";
-import { isLowOnDisk, readDocument } from "../../core/document.js";
+import { isLowOnDisk } from "../../core/document.js";
 import { command, defineFeature } from "../../core/feature.js";
 import { findClaimedJob, notFound } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { cutText, encodeUtf8 } from "../../core/tables/bytes.js";
-import { sameBytes } from "../../core/tables/hash-index.js";
+import { cutText, encodeUtf8, equalBytes } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { isFinished } from "../../lifecycle/finished-jobs.js";
-import { staleFence } from "../../lifecycle/leases.js";
+import { fenceClaim, staleFence } from "../../lifecycle/leases.js";
 import { blocks, hasOutput, OutputWriter, tails } from "./entries.js";
 import { archivedOutput, liveOutput, watchOutput } from "./read.js";
 
@@ -28,8 +27,7 @@ export const output = defineFeature({
   queries: { liveOutput, archivedOutput, watchOutput },
   hooks: {
     progressReported(s, row, progress) {
-      const { buf, progressJsonStart, progressJsonEnd } = readDocument(s, row);
-      if (sameBytes(progress, 0, progress.length, buf, progressJsonStart, progressJsonEnd)) return;
+      if (equalBytes(progress, s.job(row).document.progressJsonBytes)) return;
       new OutputWriter(s, row, isLowOnDisk(s)).add({ kind: OutputKind.PROGRESS, dataJson: progress }).save();
     },
     textStreamed(s, row, text) {
@@ -74,15 +72,12 @@ function leasedJob(s: State, jobId: string, fence: number): number | Refusal {
     return refuse("REQUIRED", 'The field "fence" is required. Send the fencing token that you received with the job.', {
       field: "fence",
     });
-  const buf = encodeUtf8(jobId);
-  const row = findClaimedJob(s, buf, 0, buf.length);
+  const row = findClaimedJob(s, encodeUtf8(jobId));
   const id = jobId.slice(0, 64);
   if (row === notFound) return refuse("NOT_FOUND", `job ${id} not found`, { field: "job_id" });
   if (row < 0 || s.jobs.state(row) !== JobState.active)
     return refuse("WRONG_STATE", `job ${id} is not active`, { field: "job_id" });
-  return fence === s.jobs.fence(row)
-    ? row
-    : staleFence(s, id, { buf, fence, attempt: 0, workerIdStart: 0, workerIdEnd: 0 });
+  return fence === s.jobs.fence(row) ? row : staleFence(s, id, fenceClaim(fence));
 }
 
 function entryRefusal({ kind, text, dataJson }: OutputEntry, position: number): Refusal | undefined {

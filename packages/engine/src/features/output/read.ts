@@ -2,18 +2,17 @@
 // send one page at a time. A finished job's `end` entry is not stored, but derived from the job's record in the archive.
 
 import { create } from "@bufbuild/protobuf";
-import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { OutputTailReader } from "@corvo/gen/corvo/internal/v1/output_fast.js";
 import { OutputBlockSchema } from "@corvo/gen/corvo/internal/v1/output_pb.js";
 import { type OutputEntry, OutputEntrySchema, ReadOutputResponseSchema } from "@corvo/gen/corvo/v1/output_pb.js";
 import { perCommand } from "../../core/feature.js";
 import type { JobRef } from "../../core/hooks.js";
-import { archivedOwnedRecords, ownedRecords } from "../../core/owned-records.js";
+import { readArchivedJob } from "../../core/job-view.js";
 import { copyBytes, rangeOf, readValue, type ValueRange, ValueUnreadable } from "../../core/read-values.js";
 import { canAccess, findSeq40 } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import type { AnyTable } from "../../core/table.js";
-import { decode, fieldEnd, noBytes } from "../../core/tables/bytes.js";
+import { decode, lastFields, noBytes } from "../../core/tables/bytes.js";
 import type { Tenant } from "../../core/tenant.js";
 import type { ParsedId } from "../../lifecycle/reads.js";
 import { blocks, type Ending, endEntry, tails } from "./entries.js";
@@ -39,14 +38,14 @@ export interface JobOutput {
 export function liveOutput(s: State, tenant: Tenant, id: ParsedId, after: number): JobOutput | undefined {
   const row = findSeq40(s, tenant, id.createdMs, id.seq40);
   if (row < 0) return undefined;
-  return outputOf(s, { seq: s.jobs.seq(row), createdMs: id.createdMs }, (table) => recordsOf(s, table, row), after);
+  return outputOf(s, { seq: s.jobs.seq(row), createdMs: id.createdMs }, (table) => s.job(row).recordsIn(table), after);
 }
 
 /** Works like `liveOutput` for an archive record. The caller must have checked that the tenant may see it. */
 export function archivedOutput(s: State, _tenant: Tenant, record: Uint8Array, after: number): JobOutput {
-  const job = new ArchivedJobReader().read(record);
+  const job = readArchivedJob(record);
   const { seq, createdMs } = job;
-  return outputOf(s, { seq, createdMs }, (table) => archivedOwnedRecords(table, job).map(copyBytes), after, job);
+  return outputOf(s, { seq, createdMs }, (table) => job.recordsIn(table).map(copyBytes), after, job);
 }
 
 /** Returns a finished job's entries whose number is above `after`. */
@@ -79,12 +78,8 @@ export function watchOutput(
 function copyOutput(s: State, row: number, state: number): FinalOutput {
   const job = { seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) };
   const ending = { state, endedMs: s.logTimeMs, attempt: s.jobs.attempt(row) };
-  const records = new Map([tails, blocks].map((table) => [table.kind, recordsOf(s, table, row)]));
+  const records = new Map([tails, blocks].map((table) => [table.kind, s.job(row).recordsIn(table)]));
   return (after) => outputOf(s, job, ({ kind }) => records.get(kind)!, after, ending);
-}
-
-function recordsOf(s: State, table: AnyTable, row: number): Uint8Array[] {
-  return ownedRecords(s, table, row).map(({ bytes }) => bytes);
 }
 
 function outputOf(
@@ -103,11 +98,8 @@ function outputOf(
 }
 
 /** Decodes only the entries that can be above `after`, because a follower usually needs just the last one. */
-function entriesInTail({ buf, entriesStart, entriesEnd, lastSeq }: OutputTailReader, after: number): OutputEntry[] {
-  const starts: number[] = [];
-  for (let at = entriesStart; at < entriesEnd; at = fieldEnd(buf, at, entriesEnd)) starts.push(at);
-  const start = starts[Math.max(0, starts.length - (lastSeq - after))] ?? entriesEnd;
-  return decode(ReadOutputResponseSchema, buf.subarray(start, entriesEnd)).entries;
+function entriesInTail({ entriesBytes, lastSeq }: OutputTailReader, after: number): OutputEntry[] {
+  return decode(ReadOutputResponseSchema, lastFields(entriesBytes, lastSeq - after)).entries;
 }
 
 function pagesOfBlocks(s: State, job: JobRef, records: Uint8Array[], after: number): OutputPage[] {

@@ -115,17 +115,15 @@ function depthRefusal(s: State, r: EnqueueRequestReader, queue: Queue, inList: b
 
 function repeatsEarlierItem(s: State, r: EnqueueRequestReader, queue: Queue): boolean {
   const { keys } = listed(s);
-  const repeats = (...candidates: [scope: string, start: number, end: number][]): boolean => {
-    const given = candidates
-      .filter(([, start, end]) => end > start)
-      .map(([scope, start, end]) => `${scope} ${textOf(r.buf, start, end)}`);
+  const repeats = (...candidates: [scope: string, key: string][]): boolean => {
+    const given = candidates.filter(([, key]) => key !== "").map(([scope, key]) => `${scope} ${key}`);
     if (given.some((key) => keys.has(key))) return true;
     for (const key of given) keys.add(key);
     return false;
   };
   return (
-    repeats([`idempotency ${queue.serial}`, r.idempotencyKeyStart, r.idempotencyKeyEnd]) ||
-    repeats(["request", r.requestIdStart, r.requestIdEnd], [`unique ${queue.serial}`, r.uniqueKeyStart, r.uniqueKeyEnd])
+    repeats([`idempotency ${queue.serial}`, r.idempotencyKey]) ||
+    repeats(["request", r.requestId], [`unique ${queue.serial}`, r.uniqueKey])
   );
 }
 

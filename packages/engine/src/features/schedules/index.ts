@@ -3,7 +3,7 @@
 import { ScheduleSlotsCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { PutScheduleRequestReader } from "@corvo/gen/corvo/v1/schedule_fast.js";
 import { ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
-import { ChainReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { formatJobId, isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { command, defineFeature, internalCommand, jobFlag, onTimer } from "../../core/feature.js";
@@ -190,7 +190,7 @@ export const schedules = defineFeature({
 });
 
 function markScheduled(s: State, row: number, r: EnqueueRequestReader): void {
-  if (r.scheduleIdEnd > r.scheduleIdStart) s.jobs.setFlag(row, addedBySchedule);
+  if (r.hasScheduleId) s.jobs.setFlag(row, addedBySchedule);
 }
 
 /** Lets the next tick, which follows at once, run the slot that was waiting for this job. */
@@ -242,19 +242,12 @@ function listSchedules(s: State, tenant: Tenant, afterSerial: number, max: numbe
     const isShown = canAccessRow(s, scheduleTable, schedule, tenant);
     if (bytes >= pageBytesMax || (isShown && found.length === max)) return { found, next };
     if (isShown) found.push(readSchedule(s, tenant, schedule));
-    const { buf, jobStart, jobEnd } = schedule.read(content);
-    bytes += recordBytes(
-      jobEnd - jobStart,
-      chain.read(buf, job.read(buf, jobStart, jobEnd).chainStart, job.chainEnd).stepsCount,
-    );
+    const { job } = schedule.read(new PutScheduleRequestReader());
+    bytes += recordBytes(job.encodedLength, job.chain.stepsCount);
     next = schedule.serial;
   }
   return { found, next: 0 };
 }
-
-const content = new PutScheduleRequestReader();
-const job = new EnqueueRequestReader();
-const chain = new ChainReader();
 
 function readSchedule(s: State, tenant: Tenant, schedule: ScheduleRow): ScheduleRecord {
   const { serial, namespace, paused, createdMs, updatedMs, settledMs, lastSlotMs, runs, skipped, missed, bufferedMs } =

@@ -33,13 +33,11 @@ declare module "../../core/state.js" {
   }
 }
 
-const job = new EnqueueRequestReader();
-
 export function putSchedule(s: State, request: PutScheduleRequest) {
   const known = scheduleToReplace(s, request);
   if (isRefusal(known)) return known;
   const name = encodeUtf8(request.name);
-  const { namespace } = tenantOfQueue(s, name, 0, name.length);
+  const { namespace } = tenantOfQueue(s, name);
   const grows = encode(PutScheduleRequestSchema, request).length > (known?.byteLength ?? 0);
   const refusal =
     (known ? declaredRefusal(known) : scheduleQuotaRefusal(s, scheduleTable, namespace)) ??
@@ -82,11 +80,10 @@ function contentRefusal(s: State, request: PutScheduleRequest): Refusal | undefi
   if (request.job === undefined) return refuse("REQUIRED", "job is required", { field: "job" });
   const { tenant } = s;
   const name = encodeUtf8(request.name);
-  if (tenant.allNamespaces) s.tenant = tenantOfQueue(s, name, 0, name.length); // Jobs belong to the schedule's namespace.
+  if (tenant.allNamespaces) s.tenant = tenantOfQueue(s, name); // Jobs belong to the schedule's namespace.
+  const job = new EnqueueRequestReader().read(content.job);
   const refusal =
-    jobRefusal(s, job.read(content.job)) ??
-    scopeRefusal(s, tenant, job) ??
-    (job.hasChain ? chainRefusal(s, job) : undefined);
+    jobRefusal(s, job) ?? scopeRefusal(s, tenant, job) ?? (job.hasChain ? chainRefusal(s, job) : undefined);
   s.tenant = tenant;
   if (refusal !== undefined) return { ...refusal, field: `job.${refusal.field}` };
   if (!job.hasScheduledAt && job.delayMs <= 0) return undefined;

@@ -16,10 +16,10 @@ import { EnqueueRequestReader, encodeEnqueueRequest } from "@corvo/gen/corvo/v1/
 import { durationMs, entityId, everyMs, isRefusal, type Refusal } from "@corvo/protocol";
 import { perEngine } from "../../core/feature.js";
 import { marks, roomBelow } from "../../core/reserve.js";
-import { findQueue, isVisible, liveJobRow } from "../../core/resolve.js";
+import { findQueueNamed, isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
-import { decode, encodeUtf8, replaceField, textOf } from "../../core/tables/bytes.js";
+import { decode, encodeUtf8, replaceField } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { hashNumber } from "../../core/tables/hash-index.js";
 import { tenantOf } from "../../core/tenant.js";
@@ -66,17 +66,16 @@ const memoryRetryMs = 1000;
 /** The most missed slots that the policy `all` runs, and the most that are counted. */
 const catchUpMax = 100;
 const missedCountedMax = 200;
-const request = new EnqueueRequestReader();
 
 /** The job stays encoded, so every option is passed on unchanged, and a long chain is not decoded for every run. */
 export type ScheduleContent = Omit<PutScheduleRequest, "job"> & { job: Uint8Array; intervalMs: number };
 
 export function parseContent(bytes: Uint8Array): ScheduleContent {
-  const { jobStart, jobEnd } = new PutScheduleRequestReader().read(bytes);
+  const { jobBytes } = new PutScheduleRequestReader().read(bytes);
   const content = decode(PutScheduleRequestSchema, replaceField(bytes, PutScheduleRequestTag.job, ""));
   const cron = encodeUtf8(content.cron);
   content.overlap ||= OverlapPolicy.ALLOW;
-  return { ...content, job: bytes.subarray(jobStart, jobEnd), intervalMs: everyMs(cron, 0, cron.length) };
+  return { ...content, job: jobBytes, intervalMs: everyMs(cron, 0, cron.length) };
 }
 
 export function scheduleId(schedule: ScheduleRow): string {
@@ -134,8 +133,8 @@ export function slotJitterMs(serial: number, slotMs: number, maxMs: number): num
 /** A schedule without memory leaves its slots alone, like a server that is down, so its catch-up policy makes up for them. */
 function lacksMemory(s: State, { namespace }: ScheduleRow, content: ScheduleContent): boolean {
   if (s.level < 2 || s.freeBytes === Infinity) return false;
-  const { buf, queueStart, queueEnd } = request.read(content.job);
-  const queueBytes = findQueue(s, buf, queueStart, queueEnd, tenantOf(namespace))?.memoryBytes ?? 0;
+  const job = new EnqueueRequestReader().read(content.job);
+  const queueBytes = findQueueNamed(s, tenantOf(namespace), job.queueBytes)?.memoryBytes ?? 0;
   return roomBelow(s, marks.scheduledRun, { namespace, queueBytes }) <= 0;
 }
 
@@ -227,7 +226,11 @@ function applyOverlapPolicy(s: State, schedule: ScheduleRow, content: ScheduleCo
   const previous = content.overlap === OverlapPolicy.ALLOW ? undefined : runningJob(s, schedule);
   const replaces = previous !== undefined && content.overlap === OverlapPolicy.CANCEL_PREVIOUS;
   // A job in a former queue of the schedule is left alone, because queue scopes are compared only with the present one.
-  if (replaces && !isHeldForReview(s, previous) && isInQueue(s, schedule, previous, request.read(content.job)))
+  if (
+    replaces &&
+    !isHeldForReview(s, previous) &&
+    isInQueue(s, schedule, previous, new EnqueueRequestReader().read(content.job))
+  )
     requestCancellation(s, previous, { cause: CancelCause.REPLACED, reason: "replaced by the next scheduled run" });
   const waits = mustWait(s, schedule, content);
   if (waits && schedule.bufferedMs === 0) {
@@ -239,8 +242,8 @@ function applyOverlapPolicy(s: State, schedule: ScheduleRow, content: ScheduleCo
 
 function countSkipped(s: State, schedule: ScheduleRow, content: ScheduleContent): void {
   schedule.skipped++;
-  const { buf, queueStart, queueEnd } = request.read(content.job);
-  const queue = findQueue(s, buf, queueStart, queueEnd, tenantOf(schedule.namespace));
+  const job = new EnqueueRequestReader().read(content.job);
+  const queue = findQueueNamed(s, tenantOf(schedule.namespace), job.queueBytes);
   const totals = queue && s.measured.of(queue);
   if (totals !== undefined) totals.skippedRuns++;
 }
@@ -248,11 +251,11 @@ function countSkipped(s: State, schedule: ScheduleRow, content: ScheduleContent)
 /** Returns the row of the latest job if it has not ended. A job that was moved may be beyond the schedule's access. */
 function runningJob(s: State, schedule: ScheduleRow): number | undefined {
   const row = schedule.lastSeq === 0 ? -1 : liveJobRow(s, schedule.lastSeq);
-  return row !== -1 && isVisible(s, row) && isInQueue(s, schedule, row, s.readRequest(row, request)) ? row : undefined;
+  return row !== -1 && isVisible(s, row) && isInQueue(s, schedule, row, s.job(row).request) ? row : undefined;
 }
 
 function isInQueue(s: State, schedule: ScheduleRow, row: number, r: EnqueueRequestReader): boolean {
-  return findQueue(s, r.buf, r.queueStart, r.queueEnd, tenantOf(schedule.namespace)) === s.queueOfJob(row);
+  return findQueueNamed(s, tenantOf(schedule.namespace), r.queueBytes) === s.queueOfJob(row);
 }
 
 /** Adds the job of a slot, on behalf of whoever created the schedule or runs it by hand. */
@@ -268,7 +271,7 @@ export function runSlot(
   s.tenant = tenantOf(schedule.namespace);
   if (!byHand) events.actor = content.principal || actor;
   const w = new Writer(content.job.length + 64);
-  putRaw(w, content.job, 0, content.job.length);
+  putRaw(w, content.job);
   // A run by hand is new work, even at the moment of a scheduled one.
   const stableKey = byHand ? undefined : keyOfCause("schedule", scheduleId(schedule), slotMs);
   encodeEnqueueRequest(w, { scheduleId: scheduleId(schedule), scheduleSlotMs: slotMs, stableKey });
@@ -314,8 +317,7 @@ export function recordOutcome(s: State, row: number, state: number): void {
 }
 
 function scheduleOfJob(s: State, row: number): ScheduleRow | undefined {
-  const { buf, scheduleIdStart, scheduleIdEnd } = s.readRequest(row, new EnqueueRequestReader());
-  const id = textOf(buf, scheduleIdStart, scheduleIdEnd);
+  const id = s.job(row).request.scheduleId;
   // A schedule's ID ends with its serial.
   const schedule = id === "" ? undefined : scheduleTable.bySerial(s, Number.parseInt(id.slice(-10), 16) || 0);
   return schedule !== undefined && scheduleId(schedule) === id ? schedule : undefined;

@@ -12,9 +12,9 @@ import { stepQueues } from "../chains/tables.js";
 export function scopeRefusal(s: State, tenant: Tenant, r: EnqueueRequestReader): Refusal | undefined {
   if (tenant.inScope === undefined) return undefined;
   const uses = {
-    batch_id: r.batchIdEnd > r.batchIdStart,
-    chain_id: r.hasChain && r.chainIdEnd > r.chainIdStart,
-    idempotency_key: r.idempotencyKeyEnd > r.idempotencyKeyStart,
+    batch_id: r.hasBatchId,
+    chain_id: r.hasChain && r.hasChainId,
+    idempotency_key: r.hasIdempotencyKey,
   };
   for (const [field, isUsed] of Object.entries(uses))
     if (isUsed)
@@ -23,11 +23,11 @@ export function scopeRefusal(s: State, tenant: Tenant, r: EnqueueRequestReader):
         `An API key with a queue scope cannot schedule a job with the field "${field}". Remove the field, or use a key without a queue scope.`,
         { field },
       );
-  const steps = stepQueues(r.buf.subarray(r.chainStart, r.chainEnd)).map(({ number, queue }) => ({
+  const steps = stepQueues(r.chainBytes).map(({ number, queue }) => ({
     field: stepQueueField(number),
     queue,
   }));
-  for (const { field, queue } of [{ field: "queue", queue: r.buf.subarray(r.queueStart, r.queueEnd) }, ...steps]) {
+  for (const { field, queue } of [{ field: "queue", queue: r.queueBytes }, ...steps]) {
     const own = writtenNameFor(s, tenant, tenant.namespace, textOf(queue));
     if (!tenant.inScope(own)) return refuse("FORBIDDEN", `queue "${own}" is outside the key's queue scope`, { field });
   }

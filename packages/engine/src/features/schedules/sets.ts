@@ -94,7 +94,7 @@ export function declareSchedules(s: State, request: DeclareSchedulesRequest) {
 /** A set and its schedules are in the caller's namespace, so their names cannot select another. */
 function prefixRefusal(name: string): Refusal | undefined {
   const bytes = encodeUtf8(name);
-  if (qualifierEnd(bytes, 0, bytes.length) === -1) return undefined;
+  if (qualifierEnd(bytes) === -1) return undefined;
   const message = `The name ${quoted(name)} starts with a namespace. Remove the prefix, and select the namespace with --namespace or the X-Corvo-Namespace header.`;
   return refuse("INVALID_VALUE", message, { field: "name" });
 }

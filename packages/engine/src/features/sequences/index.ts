@@ -6,11 +6,11 @@
 // or moved are only appended, though `deadlocks` can move a retried job ahead of the jobs that depend on it.
 
 import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
-import { FlowReader, SequenceReader } from "@corvo/gen/corvo/v1/flow_fast.js";
+import type { SequenceReader } from "@corvo/gen/corvo/v1/flow_fast.js";
 import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
 import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandFlags, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
@@ -22,7 +22,6 @@ import { hasRecordsFlag } from "../../core/owned-records.js";
 import { type ExplainSubject, type Reason, ReasonCode } from "../../core/reasons.js";
 import { isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { textOf } from "../../core/tables/bytes.js";
 import { JobState, jobStateNames } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import type { WaitLink } from "../../core/wait-links.js";
@@ -45,12 +44,8 @@ import {
   remove,
   sequenceTable,
 } from "./members.js";
-import { close, isCollecting, keyOf, merge, open, willMerge } from "./merging.js";
+import { close, isCollecting, merge, open, willMerge } from "./merging.js";
 import { rewriteRefusal } from "./rewrite-limit.js";
-
-const request = new EnqueueRequestReader();
-const flow = new FlowReader();
-const sequence = new SequenceReader();
 
 export const sequences = defineFeature({
   tables: [sequenceTable, memberTable],
@@ -84,7 +79,7 @@ export const sequences = defineFeature({
     created: addJob,
     revived(s, row, r, job, queue) {
       const options = optionsOf(r);
-      if (options !== undefined) append(s, row, queue, keyOf(options), options.mode, job.recordsCount > 0);
+      if (options !== undefined) append(s, row, queue, options.keyBytes, options.mode, job.recordsCount > 0);
     },
     needsPayload: (s, row) => isCollecting(memberOf(s, row)) || undefined,
     leased(s, row) {
@@ -107,7 +102,7 @@ export const sequences = defineFeature({
       const { mode } = memberOf(s, row);
       remove(s, row);
       resetParking(s, row, behindEarlierJob);
-      append(s, row, target, keyOf(storedOptions(s, row)), mode, s.jobs.hasFlag(row, hasRecordsFlag));
+      append(s, row, target, storedOptions(s, row).keyBytes, mode, s.jobs.hasFlag(row, hasRecordsFlag));
     },
     leaseRevoked: awaitRevokedLease,
     revokedLeaseEnded: continueAfterLease,
@@ -136,20 +131,19 @@ function releaseFailedJob(s: State, row: number, _hold: Hold, decision: Decision
   s.jobs.setAttempt(row, 0);
 }
 
-/** Reads a request's `flow.sequence`, if it has one. The result is valid until the next call. */
-function optionsOf({ buf, hasFlow, flowStart, flowEnd }: EnqueueRequestReader): SequenceReader | undefined {
-  if (!hasFlow || !flow.read(buf, flowStart, flowEnd).hasSequence) return undefined;
-  return sequence.read(buf, flow.sequenceStart, flow.sequenceEnd);
+/** Reads a request's `flow.sequence`, if it has one. */
+function optionsOf({ flow }: EnqueueRequestReader): SequenceReader | undefined {
+  return flow.hasSequence ? flow.sequence : undefined;
 }
 
 function storedOptions(s: State, row: number): SequenceReader {
-  return optionsOf(s.readRequest(row, request))!;
+  return optionsOf(s.job(row).request)!;
 }
 
 /** Returns the links that a job would have to the jobs of its sequence, if it joined that sequence in this queue. */
 export function linksAtEndOfSequence(s: State, r: EnqueueRequestReader, queue: Queue): WaitLink[] {
   const options = optionsOf(r);
-  const last = options && lastMember(s, queue, keyOf(options));
+  const last = options && lastMember(s, queue, options.keyBytes);
   return last === undefined ? [] : linksAhead(s, last, true);
 }
 
@@ -160,7 +154,7 @@ function isImport(s: State): boolean {
 function addJob(s: State, row: number, r: EnqueueRequestReader, queue: Queue): void {
   const options = optionsOf(r);
   if (options === undefined) return;
-  const member = append(s, row, queue, keyOf(options), options.mode);
+  const member = append(s, row, queue, options.keyBytes, options.mode);
   if (member.mode === SequenceMode.APPEND || isImport(s)) return;
   const previous = member.prev === 0 ? undefined : memberTable.bySerial(s, member.prev);
   if (member.mode !== SequenceMode.CANCEL) open(s, row, r, options, member, previous);
@@ -185,7 +179,7 @@ function cancelReplacedJob(s: State, { seq, namespace }: Member, newRow: number)
 function explainSequence({ s, row }: ExplainSubject, reasons: Reason[]): void {
   if (timesParked(s, row, behindEarlierJob) === 0) return;
   const code = ReasonCode.sequence;
-  const key = textOf(keyOf(storedOptions(s, row)));
+  const key = storedOptions(s, row).key;
   const member = memberOf(s, row);
   if (member.prev === 0) {
     const lease = revokedLeaseOf(s, sequenceTable.bySerial(s, member.sequence)!.revokedSeq)!;

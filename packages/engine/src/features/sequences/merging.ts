@@ -7,18 +7,17 @@
 
 import type { SequenceReader } from "@corvo/gen/corvo/v1/flow_fast.js";
 import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { countJsonItems, isBlank, limits } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
-import { readDocument } from "../../core/document.js";
 import { perCommand } from "../../core/feature.js";
 import { valueBytesMin } from "../../core/limits.js";
 import { enter, leave } from "../../core/lists.js";
 import { replacePayload, replaceRequest } from "../../core/memory.js";
 import { isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { encode, encodeUtf8, textOf } from "../../core/tables/bytes.js";
+import { encode, encodeUtf8 } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
@@ -32,7 +31,6 @@ import { lastMember, type Member } from "./members.js";
  * because the payload is in memory, and each merge copies it.
  */
 const collectedBytesMax = 256 * 1024;
-const stored = new EnqueueRequestReader();
 
 /** What decides whether a request can be merged into an open job. */
 interface OpenJob {
@@ -55,19 +53,12 @@ interface Merges {
  */
 const unstored = perCommand(() => new Map<number, Merges>());
 
-export function keyOf({ buf, keyStart, keyEnd }: SequenceReader): Uint8Array {
-  return buf.subarray(keyStart, keyEnd);
-}
-
-function payloadOf({ buf, payloadJsonStart, payloadJsonEnd }: EnqueueRequestReader): Uint8Array {
-  return buf.subarray(payloadJsonStart, payloadJsonEnd);
-}
-
 /** Returns the number of items that a request collects. A payload that is not an array fits into no job. */
 function itemsOf(r: EnqueueRequestReader, { mode }: SequenceReader): number {
   if (mode !== SequenceMode.COLLECT) return 0;
-  if (resemblesReference(r.buf, r.payloadJsonStart, r.payloadJsonEnd)) return Infinity;
-  const count = countJsonItems(r.buf, r.payloadJsonStart, r.payloadJsonEnd);
+  const payload = r.payloadJsonBytes;
+  if (resemblesReference(payload)) return Infinity;
+  const count = countJsonItems(payload, 0, payload.length);
   return count < 0 ? Infinity : count;
 }
 
@@ -76,14 +67,14 @@ function openRow(s: State, member: Member | undefined): number {
   if (!member?.isOpen) return -1;
   const row = liveJobRow(s, member.seq);
   // A job that has ever been held keeps its payload, because a reviewer may have approved it.
-  return isVisible(s, row) && readDocument(s, row).holdsTotal === 0 ? row : -1;
+  return isVisible(s, row) && s.job(row).document.holdsTotal === 0 ? row : -1;
 }
 
 function describe(s: State, member: Member | undefined): OpenJob | undefined {
   const row = openRow(s, member);
   if (row === -1) return undefined;
   const { mode, room, seq } = member!;
-  const payloadBytes = unstored(s).get(seq)?.payloadBytes ?? payloadOf(s.readRequest(row, stored)).length;
+  const payloadBytes = unstored(s).get(seq)?.payloadBytes ?? s.job(row).request.payloadJsonBytes.length;
   return { mode, room, payloadBytes };
 }
 
@@ -92,12 +83,12 @@ function afterMerge(job: OpenJob | undefined, r: EnqueueRequestReader, options: 
   if (job?.mode !== options.mode) return undefined;
   if (job.mode === SequenceMode.REPLACE) return job;
   const room = job.room - itemsOf(r, options);
-  const payloadBytes = job.payloadBytes + payloadOf(r).length - 1; // A comma replaces two brackets.
+  const payloadBytes = job.payloadBytes + r.payloadJsonBytes.length - 1; // A comma replaces two brackets.
   return room >= 0 && payloadBytes <= collectedBytesMax ? { mode: job.mode, room, payloadBytes } : undefined;
 }
 
 function afterCreation(s: State, r: EnqueueRequestReader, options: SequenceReader): OpenJob {
-  const payloadBytes = payloadOf(r).length;
+  const payloadBytes = r.payloadJsonBytes.length;
   // At level 1, a job that no request could join stayed open, with its payload in memory.
   const isFull = payloadBytes > collectedBytesMax && s.level >= 2;
   return { mode: options.mode, room: isFull ? 0 : options.size - itemsOf(r, options), payloadBytes };
@@ -118,8 +109,8 @@ export function willMerge(
   queue: Queue,
   inList: boolean,
 ): boolean {
-  const id = inList ? `${queue.serial} ${textOf(keyOf(options))}` : "";
-  const last = lastInList(s).has(id) ? lastInList(s).get(id) : describe(s, lastMember(s, queue, keyOf(options)));
+  const id = inList ? `${queue.serial} ${options.key}` : "";
+  const last = lastInList(s).has(id) ? lastInList(s).get(id) : describe(s, lastMember(s, queue, options.keyBytes));
   const merged = afterMerge(last, r, options);
   if (inList) {
     const job = merged ?? afterCreation(s, r, options);
@@ -130,21 +121,21 @@ export function willMerge(
 
 /** Merges a request into the last job of its sequence. Returns that job's row, or -1 if the request needs a new job. */
 export function merge(s: State, r: EnqueueRequestReader, options: SequenceReader, queue: Queue): number {
-  const member = lastMember(s, queue, keyOf(options));
+  const member = lastMember(s, queue, options.keyBytes);
   const merged = afterMerge(describe(s, member), r, options);
   if (member === undefined || merged === undefined) return -1;
   const row = liveJobRow(s, member.seq);
   s.jobs.touch(row);
-  s.hash.mix(Hashed.merged, member.seq, payloadOf(r).length);
+  s.hash.mix(Hashed.merged, member.seq, r.payloadJsonBytes.length);
   if (merged.mode === SequenceMode.REPLACE) {
     const merges = mergesInto(s, member);
-    merges.payloads[0] = new Uint8Array(payloadOf(r));
+    merges.payloads[0] = new Uint8Array(r.payloadJsonBytes);
     merges.delayMs ||= r.delayMs;
     const dueMs = s.logTimeMs + Math.min(r.delayMs, limits.delayMsMax);
     if (r.delayMs > 0) reschedule(s, row, Math.min(dueMs, member.dueByMs || Infinity));
   } else if (merged.room < member.room) {
     const merges = mergesInto(s, member);
-    merges.payloads.push(new Uint8Array(payloadOf(r)));
+    merges.payloads.push(new Uint8Array(r.payloadJsonBytes));
     merges.payloadBytes = merged.payloadBytes;
     member.room = merged.room;
     if (!takesMore(merged)) closeFullJob(s, member);
@@ -182,7 +173,7 @@ export function isCollecting({ isOpen, mode }: Member): boolean {
 export function close(s: State, member: Member): void {
   const wasCollecting = isCollecting(member);
   member.isOpen = false;
-  if (wasCollecting && payloadOf(s.readRequest(liveJobRow(s, member.seq), stored)).length >= valueBytesMin)
+  if (wasCollecting && s.job(liveJobRow(s, member.seq)).request.payloadJsonBytes.length >= valueBytesMin)
     mergesInto(s, member);
 }
 
@@ -215,10 +206,14 @@ function store(s: State, seq: number, mode: SequenceMode, { payloads, delayMs }:
   unstored(s).delete(seq);
   const row = liveJobRow(s, seq);
   if (row === -1) return; // A later run of the same schedule has cancelled the job.
-  const before = s.readRequest(row, stored);
+  const before = s.job(row).request;
   const getsDelay = delayMs > 0 && before.delayMs === 0;
   s.jobs.touch(row);
-  replacePayload(s, row, mode === SequenceMode.REPLACE ? payloads[0] : joinArrays([payloadOf(before), ...payloads]));
+  replacePayload(
+    s,
+    row,
+    mode === SequenceMode.REPLACE ? payloads[0] : joinArrays([before.payloadJsonBytes, ...payloads]),
+  );
   if (!getsDelay) return;
   const delay = encode(EnqueueRequestSchema, { delayMs: BigInt(delayMs) });
   replaceRequest(s, row, Buffer.concat([s.arena.view(s.jobs.request(row)), delay]));

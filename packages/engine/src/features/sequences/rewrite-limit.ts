@@ -8,19 +8,18 @@ import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { type Refusal, refuse, Verb } from "@corvo/protocol";
 import { perCommand } from "../../core/feature.js";
 import { writtenBytesMax } from "../../core/limits.js";
-import { findQueue, liveJobRow } from "../../core/resolve.js";
+import { findQueueNamed, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textBytes } from "../../lifecycle/fetch.js";
 import { lastMember } from "./members.js";
-import { keyOf } from "./merging.js";
 
 /** The jobs that the admitted items of the current command may change, and their total size. */
 const affected = perCommand(() => ({ seqs: new Set<number>(), bytes: 0 }));
 
 /** Returns an error if a request would change an existing job, and the command already changes too much. */
 export function rewriteRefusal(s: State, r: EnqueueRequestReader, options: SequenceReader): Refusal | undefined {
-  const queue = findQueue(s, r.buf, r.queueStart, r.queueEnd);
-  const last = queue && lastMember(s, queue, keyOf(options));
+  const queue = findQueueNamed(s, s.tenant, r.queueBytes);
+  const last = queue && lastMember(s, queue, options.keyBytes);
   if (last?.mode !== options.mode || (!last.isOpen && last.mode !== SequenceMode.CANCEL)) return undefined;
   const total = affected(s);
   if (total.seqs.has(last.seq)) return undefined;

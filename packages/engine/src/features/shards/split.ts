@@ -8,10 +8,10 @@
 //
 // The parts of a backup of several shards need no split, but they can be from different moments. `reconcile` fixes that.
 
-import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { limits } from "@corvo/protocol";
 import { runDeferred } from "../../core/command.js";
 import { always, type RecordMoved } from "../../core/hooks.js";
+import { type ArchivedJob, readArchivedJob } from "../../core/job-view.js";
 import { leave } from "../../core/lists.js";
 import { emptiestShard } from "../../core/placement.js";
 import { findQueueByFullName } from "../../core/resolve.js";
@@ -177,16 +177,13 @@ export function keepOwnPart(s: State, plan: SplitPlan): FinishedJobsOfPart {
   s.hooks.afterSplit.each(always, s, isOwn, onMove);
 
   archive.seal();
-  const reader = new ArchivedJobReader();
-  const queueOf = (record: Uint8Array) => {
-    const { queueStart, queueEnd } = reader.read(record);
-    return findQueueByFullName(s, record, queueStart, queueEnd);
-  };
+  const queueOf = (job: ArchivedJob) => findQueueByFullName(s, job.queueBytes);
   return {
-    isOwn: (record) => queueOf(record) !== undefined,
+    isOwn: (record) => queueOf(readArchivedJob(record)) !== undefined,
     add(record, oldPlace) {
-      const queue = queueOf(record);
-      const { endedMs, state } = reader;
+      const job = readArchivedJob(record);
+      const queue = queueOf(job);
+      const { endedMs, state } = job;
       if (queue === undefined || !isFinished(state)) return;
       const values = referencesOfRecord(s, record);
       archive.adoptValues(queue, values);

@@ -46,8 +46,8 @@ export const workerCommands = defineFeature({
 
 function findIdleWorker(s: State, namespace: number, id: string, hostname: string) {
   const name = encodeUtf8(id + hostname);
-  const idEnd = encodeUtf8(id).length;
-  const worker = s.workers.find(namespace, name, 0, idEnd, idEnd, name.length);
+  const idBytes = encodeUtf8(id).length;
+  const worker = s.workers.find(namespace, name, 0, idBytes, idBytes, name.length);
   return worker?.jobs === 0 ? worker : undefined;
 }
 
