@@ -55,7 +55,7 @@ export function Cause({ group, isChosen }: { group: ErrorGroup; isChosen: boolea
   const canResolve = none !== undefined && group.state !== "resolved";
   return (
     <>
-      <section ref={details} className="band act-first" aria-label="Selected error">
+      <section ref={details} className="band beside act-first" aria-label="Selected error">
         <div className="w4">
           <Messages group={group.id} />
           <Differences group={group} />
@@ -90,7 +90,7 @@ export function Cause({ group, isChosen }: { group: ErrorGroup; isChosen: boolea
           </p>
         </div>
       </section>
-      <section className="band" aria-label="Latest error and note">
+      <section className="band beside" aria-label="Latest error and note">
         <div className="w4">
           <LatestError group={group} />
         </div>

@@ -48,7 +48,7 @@ export default function JobPage({ params: { id } }: PageProps) {
       </PageHead>
       {job ? (
         <>
-          <section className="band" aria-label="Status and settings">
+          <section className="band beside" aria-label="Status and settings">
             {explained.data ? (
               <Why job={job} explained={explained.data} steps={steps} unreadSignals={unreadSignals} />
             ) : (
@@ -131,7 +131,7 @@ function Details({ job, events }: { job: Job; events: readonly SubscribeEvent[] 
       ),
   });
   return (
-    <section className="band" aria-label="Details">
+    <section className="band beside" aria-label="Details">
       <div className="w3 flush">
         <Tabs
           label="History"
