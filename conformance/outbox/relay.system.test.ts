@@ -47,12 +47,8 @@ function startRelay(db: Database, url = server.url) {
 type Reply = { status: number; text: string };
 
 /** Starts a proxy whose `handle` decides about each request. */
-async function proxy(
-  handle: (body: string, forward: () => Promise<Reply>) => Promise<Reply> | Reply,
-  info = '{"features": ["flow"]}',
-) {
+async function proxy(handle: (body: string, forward: () => Promise<Reply>) => Promise<Reply> | Reply) {
   const listener = createServer(async (request, response) => {
-    if (request.url === "/api/v1/info") return void response.end(info);
     const body = await text(request);
     const reply = await handle(body, () => server.rest.call("POST", request.url!, body));
     response.writeHead(reply.status).end(reply.text);
@@ -67,16 +63,6 @@ const losingResponses = () => proxy(async (_, forward) => ({ ...(await forward()
 
 describe.each(["postgres", "sqlite"] as const)("with %s", (kind) => {
   const open = () => createOutbox(kind, postgresUrl);
-
-  test("a row stays in the table while the server is a Corvo 0.3", async () => {
-    const db = await open();
-    const queue = `${kind}.flow`;
-    await db.insert({ queue, payload: 1, flow: { group: "acme" } });
-    const older = await proxy((_, forward) => forward(), '{"server_version": "0.3.0"}');
-    expect(await relayOnce(db, older)).toMatchObject({ code: 1, err: expect.stringContaining("needs Corvo 0.5") });
-    expect(await relayOnce(db, server)).toMatchObject({ code: 0 });
-    expect(await payloads(queue)).toEqual([1]);
-  });
 
   test("a row that is sent again does not bring back its deleted job", async () => {
     const db = await open();

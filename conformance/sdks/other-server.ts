@@ -1,12 +1,12 @@
 // A server that only describes itself, and records what an SDK should never have sent there. It stands for a server of
-// another cluster at the URL that the leader advertises, or for a Corvo 0.3, which lists no features.
+// another cluster at the URL that the leader advertises.
 import { once } from "node:events";
 import { createServer } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { connectNodeAdapter } from "@connectrpc/connect-node";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 
-const info = { clusterId: "0".repeat(32), serverVersion: "0.3.1" };
+const info = { clusterId: "0".repeat(32), serverVersion: "0.6.0" };
 
 export class OtherServer {
   /** The method of each request, marked if the request had a credential. Each text appears once. */

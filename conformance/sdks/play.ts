@@ -193,11 +193,6 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
     player.otherServer = new OtherServer();
     net.set({ divertTo: await player.otherServer.listen() });
   },
-  /** Starts the other server, which lists no features, and returns its `url`. */
-  async olderServer(player) {
-    player.otherServer = new OtherServer();
-    return { url: `http://127.0.0.1:${await player.otherServer.listen()}` };
-  },
   /** Returns the methods that the other server has `received`. */
   otherServer: async ({ otherServer }) => ({ received: [...(otherServer?.received ?? [])] }),
   /**

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-func (c *Client) batchCallback(ctx context.Context, callback Payload) (*corvov1.BatchCallback, error) {
+func batchCallback(callback Payload) (*corvov1.BatchCallback, error) {
 	if callback == nil {
 		return &corvov1.BatchCallback{}, nil
 	}
@@ -22,14 +22,14 @@ func (c *Client) batchCallback(ctx context.Context, callback Payload) (*corvov1.
 	}
 	return &corvov1.BatchCallback{
 		CallbackQueue: job.GetQueue(), CallbackPayloadJson: job.GetPayloadJson(), CallbackOptions: options,
-	}, c.enqueuer.CheckVersion(ctx)
+	}, nil
 }
 
 // Create creates an open batch and returns its ID. Enqueue jobs with [WithBatchID], and then call [Batches.Seal]. When
 // the batch is sealed and all its jobs have finished, the server enqueues the callback, which may be nil. If you
 // already know all the jobs, [Client.EnqueueBatch] does this in one call.
 func (b *Batches) Create(ctx context.Context, callback Payload, options ...CallOption) (string, error) {
-	wire, err := b.c.batchCallback(ctx, callback)
+	wire, err := batchCallback(callback)
 	if err != nil {
 		return "", err
 	}

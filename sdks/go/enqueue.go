@@ -106,7 +106,7 @@ func (c *Client) EnqueueBatch(
 	if err != nil {
 		return "", nil, err
 	}
-	batch, err := c.batchCallback(ctx, callback)
+	batch, err := batchCallback(callback)
 	if err != nil {
 		return "", nil, err
 	}
@@ -130,8 +130,7 @@ func (c *Client) EnqueueBatch(
 	return batchID, nil, err
 }
 
-// requests converts jobs and adds the caller's trace context. It fails if they do not fit into one request, or if the
-// server is too old for them.
+// requests converts jobs and adds the caller's trace context. It fails if they do not fit into one request.
 func (c *Client) requests(ctx context.Context, jobs []NewJob) ([]*corvov1.EnqueueRequest, error) {
 	if len(jobs) == 0 {
 		return nil, nil
@@ -149,7 +148,7 @@ func (c *Client) requests(ctx context.Context, jobs []NewJob) ([]*corvov1.Enqueu
 	if err := enqueue.CheckFit(requests); err != nil {
 		return nil, err
 	}
-	return requests, c.enqueuer.CheckVersion(ctx)
+	return requests, nil
 }
 
 // inList names the job of a list in an error.

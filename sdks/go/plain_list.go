@@ -3,7 +3,6 @@ package corvo
 // This file sends a list of jobs without options, which package enqueue encodes much faster than other jobs.
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -28,9 +27,6 @@ func (c *Client) enqueuePlain(ctx context.Context, jobs []NewJob, requestID stri
 	}
 	if cap(list) <= listBufferBytesMax {
 		*buffer = list
-	}
-	if err := c.enqueuer.CheckVersion(ctx); err != nil {
-		return nil, true, cmp.Or(wrongRawJSON(jobs), err)
 	}
 	request := &corvov1.EnqueueBatchRequest{RequestId: requestID}
 	request.ProtoReflect().SetUnknown(list) // each try copies them before it returns

@@ -70,9 +70,6 @@ func (w *Worker) declareSchedules() {
 }
 
 func (w *Worker) declare() (*corvov1.DeclareSchedulesResponse, error) {
-	if err := w.client.enqueuer.CheckVersion(w.inner.Stopping); err != nil {
-		return nil, err
-	}
 	request := &corvov1.DeclareSchedulesRequest{Name: *w.o.scheduleSet, Schedules: w.schedules, AllowEmpty: true}
 	return call(w.inner.Stopping, w.client, w.client.rpc.schedule.DeclareSchedules, request)
 }

@@ -36,9 +36,6 @@ func (s *Schedules) Put(
 	ctx context.Context, name, cron string, payload Payload, schedule Schedule, options ...CallOption,
 ) (replaced bool, err error) {
 	request, err := scheduleRequest(name, cron, payload, schedule)
-	if err == nil {
-		err = s.c.enqueuer.CheckVersion(ctx)
-	}
 	if err != nil {
 		return false, err
 	}

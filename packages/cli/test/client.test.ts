@@ -8,7 +8,6 @@ test.each([
   ["OUTCOME_UNKNOWN", 0],
 ])("after %s, the next server gets the call %i times", async (reason, times) => {
   const [first, next] = [await new FakeServer().start(), await new FakeServer().start()];
-  first.on("GET /api/v1/info", 200, { features: ["flow"] });
   first.on("POST /api/v1/enqueue", 503, { error: "not now", reason });
   next.on("POST /api/v1/enqueue", 201, {});
   const servers = [first.url, next.url];

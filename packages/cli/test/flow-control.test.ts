@@ -2,7 +2,6 @@
 
 import { beforeAll, expect, test } from "vitest";
 import { serve, type TestServer } from "../../../server/test/harness.js";
-import { fakeCli } from "./support/fake-server.js";
 import { runCli, shellWords } from "./support/run-cli.js";
 
 let server: TestServer;
@@ -11,7 +10,6 @@ beforeAll(async () => {
   // A limit on a queue that does not exist gets a warning.
   for (const queue of ["a", "b", "docs", "mail"]) await server.rest.post(`queues/${queue}/concurrency`, { max: 100 });
 });
-const older = fakeCli();
 
 const run = (line: string) => runCli(shellWords(line), { env: { CORVO_SERVER: server.url } });
 
@@ -105,13 +103,4 @@ test.each([
   [`bulk delete --where 'queue:q sequence:""' --yes`, "sequence is empty, which would match every job"],
 ])("corvo %s is a usage error", async (line, text) => {
   expect(await run(line)).toMatchObject({ code: 2, err: expect.stringContaining(text) });
-});
-
-test("no job is sent to Corvo 0.3, which would ignore the options that it does not know", async () => {
-  older.server.on("GET /api/v1/info", 200, { server_version: "0.3.0", api_version: "v1" });
-  expect(await older.corvo("enqueue q --group g")).toMatchObject({
-    code: 1,
-    err: expect.stringContaining("needs Corvo 0.5"),
-  });
-  expect(new Set(older.calls())).toEqual(new Set(["GET /api/v1/info"]));
 });

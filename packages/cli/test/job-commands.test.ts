@@ -23,13 +23,13 @@ test("the default maximum does not shorten a long first delay, of a job or of a 
 test("enqueue prints Corvo's line, sends the payload as typed, and every option", async () => {
   const plain = await corvo(["enqueue", "emails.send", '{"n": 1.0}']);
   expect(plain).toMatchObject({ code: 0, out: `Job enqueued: ${jobA} (status: pending)\n`, err: "" });
-  expect(calls()).toEqual(["GET /api/v1/info", 'POST /api/v1/enqueue {"queue":"emails.send","payload":{"n": 1.0}}']);
+  expect(calls()).toEqual(['POST /api/v1/enqueue {"queue":"emails.send","payload":{"n": 1.0}}']);
   server.reset();
   const options =
     "--priority high --unique-key k --unique-period 2h --max-retries 5 --retry-backoff linear --retry-base-delay 1s --retry-max-delay 0s --scheduled-at 2026-05-01T09:30:00Z --expire-after 24h " +
     `--tags '{"a":1}' --tag tenant=acme --tag x=y=z --checkpoint '[1]' --parent-id ${jobB} --agent-max-iterations 8 --agent-max-cost-usd 2.5 --agent-iteration-timeout 2m --request-id r-1`;
   await corvo(["enqueue", "emails.send", "{}", ...shellWords(options)]);
-  expect(JSON.parse(server.seen[1].body)).toEqual({
+  expect(JSON.parse(server.seen[0].body)).toEqual({
     queue: "emails.send",
     payload: {},
     priority: "high",
@@ -46,7 +46,7 @@ test("enqueue prints Corvo's line, sends the payload as typed, and every option"
     parent_id: jobB,
     agent: { max_iterations: 8, max_cost_usd: 2.5, iteration_timeout: "2m" },
   });
-  expect(server.seen[1].headers["idempotency-key"]).toBe("r-1");
+  expect(server.seen[0].headers["idempotency-key"]).toBe("r-1");
 });
 
 test("enqueue takes files, standard input, a delay, and Corvo's empty defaults", async () => {
@@ -150,7 +150,7 @@ test("several jobs: what fails is named, the rest goes on, and the code says par
 test("large integers keep their digits in requests and in tables", async () => {
   const json = '{"id":9007199254740993}';
   await corvo(["enqueue", "q", json]);
-  expect(calls()[1]).toContain(json);
+  expect(calls()[0]).toContain(json);
   const step = `{"name":"a","kind":"run","state":"completed","result":${json}}`;
   server.on(`GET /api/v1/jobs/${jobA}/steps`, 200, `{"steps":[${step}],"unread_signals":[]}`);
   expect((await corvo(`job steps ${jobA}`)).out).toContain(json);

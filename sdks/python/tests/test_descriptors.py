@@ -62,8 +62,6 @@ class Collecting:
         self.seen: dict[Any, set[str]] = {}
 
     async def unary(self, path: str, request: Message, response: Any, *_: object) -> Any:
-        if type(request) is pb.GetServerInfoRequest:
-            return response(features=["flow"])
         self.note(request)
         if response is pb.EnqueueResponse:
             return response(job_id="j")

@@ -3,7 +3,7 @@
 import type { GetIdentityProviderResponse } from "@corvo/gen/corvo/rest-types.js";
 import { type CommandSpec, type Flags, flagValue } from "../core/command.js";
 import { type ContextEntry, readContextFile, unknownContext, writeContextFile } from "../core/contexts.js";
-import { exitCodes, Failure, ServerError, usageFailure } from "../core/failure.js";
+import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import { Provider } from "../core/identity-provider.js";
 import type { Session } from "../core/session.js";
 import { bearerTokenOf, readSignIns, saveSignIn, signInsPath } from "../core/sign-ins.js";
@@ -55,12 +55,8 @@ async function signInWithProvider(session: Session, flags: Flags): Promise<void>
 }
 
 async function providerOf({ client }: Session): Promise<GetIdentityProviderResponse> {
-  const response = await client.call("getIdentityProvider", {}, { anonymous: true }).catch((error: unknown) => {
-    if (error instanceof ServerError && error.status === 404) return undefined; // Corvo 0.3 lacks this method.
-    throw error;
-  });
-  const provider = response?.body;
-  if (provider?.issuer_url) return provider;
+  const { body: provider } = await client.call("getIdentityProvider", {}, { anonymous: true });
+  if (provider.issuer_url) return provider;
   throw new Failure(exitCodes.failed, `${client.server} has no identity provider`, {
     hint: "sign in with an API key (corvo login), or ask an admin to start the server with --oidc-issuer-url and --oidc-client-id",
   });

@@ -97,8 +97,6 @@ const probeMsMax = 3000;
 /** The URL, HTTP module and connection pool for one server. */
 type Transport = Pick<typeof http, "request"> & { base: URL; agent: http.Agent };
 
-const methodsThatAddJobs: readonly MethodName[] = ["enqueue", "enqueueBatch", "putSchedule"];
-
 /**
  * Calls Corvo's REST API, with one kept-alive connection for each concurrent request. It uses `node:http`, because
  * loading `fetch` takes 100 ms longer.
@@ -156,7 +154,7 @@ export class Client {
    */
   async poll<M extends MethodName>(method: M, request: ApiRequest<M>, options: CallOptions, abortAfterMs?: number) {
     const isDryRun = this.options.validateOnly && !("isRead" in methods[method]);
-    if (isDryRun || methodsThatAddJobs.includes(method)) await this.rejectOldServer();
+    if (isDryRun) await this.rejectOldServer();
     const encoded = encodeRequest(method, isDryRun ? { validate_only: true, ...request } : request, options);
     const response = await this.withFailover(() => this.exchange(encoded, abortAfterMs));
     return response as ApiResponse<Responses[M]> | undefined;
@@ -205,17 +203,14 @@ export class Client {
     return response;
   }
 
-  /**
-   * Throws if the server is a Corvo 0.3, which lists no features. It would ignore the job options that it does not know,
-   * and would execute a dry run.
-   */
+  /** Throws if the server is a Corvo 0.3, which lists no features. It would carry out a dry run, even of a deletion. */
   private async rejectOldServer(): Promise<void> {
     if (this.hasCheckedServer) return;
     const { features = [], server_version: version } = (await this.call("getServerInfo")).body;
     if (features.length === 0)
       throw new Failure(
         exitCodes.failed,
-        `this command needs Corvo 0.5 or newer, but ${this.server} is version ${version || "unknown"}`,
+        `--dry-run needs Corvo 0.5 or newer, but ${this.server} is version ${version || "unknown"}`,
         { hint: "nothing was sent; upgrade the server, or use the command line that came with it" },
       );
     this.hasCheckedServer = true;

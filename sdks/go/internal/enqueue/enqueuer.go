@@ -12,7 +12,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
@@ -33,10 +32,6 @@ const (
 // Enqueuer sends the single jobs of one client.
 type Enqueuer struct {
 	client *transport.Client
-	// IsServerNew is true once CheckVersion has passed. A failure is not remembered, because an old server may be upgraded.
-	IsServerNew atomic.Bool
-	// lookup is full while a call asks for the server's version, so that a burst of calls shares one request.
-	lookup chan struct{}
 
 	mu sync.Mutex
 	// inFlight counts the frames that are on their first try. A frame that is being retried does not hold up others.
@@ -47,7 +42,7 @@ type Enqueuer struct {
 
 // NewEnqueuer returns the enqueuer of a client.
 func NewEnqueuer(client *transport.Client) *Enqueuer {
-	return &Enqueuer{client: client, lookup: make(chan struct{}, 1)}
+	return &Enqueuer{client: client}
 }
 
 // enqueueCall is the job of one caller, and its result.
@@ -75,12 +70,10 @@ type enqueueGroup struct {
 func (e *Enqueuer) Enqueue(ctx context.Context, item []byte) (core.Enqueued, error) {
 	ctx, cancel := e.client.WithTimeLimit(ctx)
 	defer cancel()
-	if err := e.CheckVersion(ctx); err != nil {
-		return core.Enqueued{}, err
-	}
 	for try := 1; ; try++ {
 		added, err := e.submit(ctx, &enqueueCall{item: item})
 		if err == nil {
+			e.client.NoteResponse()
 			return added, nil
 		}
 		if !err.Retryable() || !e.client.AwaitRetry(ctx, err, try, e.client.Tries) {

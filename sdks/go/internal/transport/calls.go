@@ -66,7 +66,7 @@ func checkEncodable(request any) *core.Error {
 }
 
 // isCutOff reports whether a response lacks what every server sends. An empty body is a valid message, so a response that
-// a proxy has cut off would otherwise pass for a success, or for that of an old server.
+// a proxy has cut off would otherwise pass for a success, or for a server without features.
 func isCutOff(request, response any) bool {
 	switch r := request.(type) {
 	case *corvov1.EnqueueRequest:

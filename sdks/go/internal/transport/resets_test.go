@@ -72,7 +72,7 @@ func TestAResetIsNeitherASuccessNorARefusal(t *testing.T) {
 		h2c := &http.Transport{Protocols: new(http.Protocols)}
 		h2c.Protocols.SetUnencryptedHTTP2(true)
 		t.Cleanup(h2c.CloseIdleConnections)
-		return SkipVersionCheck(ConnectTo(t, url, tries, corvo.WithRoundTripper(h2c), corvo.WithTransport(corvo.TransportHTTP1)))
+		return ConnectTo(t, url, tries, corvo.WithRoundTripper(h2c), corvo.WithTransport(corvo.TransportHTTP1))
 	}
 	for name, answer := range map[string]func(uint32) []byte{
 		"ENHANCE_YOUR_CALM":      func(s uint32) []byte { return reset(s, h2EnhanceYourCalm) },

@@ -35,7 +35,7 @@ func (c *Client) repeatTries(ctx context.Context, tries int, call func(context.C
 		target := c.servers.pick()
 		err := tryAt(ctx, target, call)
 		if err == nil {
-			c.isQuiet.Store(true)
+			c.NoteResponse()
 			return nil
 		}
 		e := ToError(ctx, err)
@@ -43,11 +43,14 @@ func (c *Client) repeatTries(ctx context.Context, tries int, call func(context.C
 		if !(e.Retryable() || e.OutcomeUnknown() || e.Reason == core.Behind) || !c.AwaitRetry(ctx, e, try, tries) {
 			return core.OfCall(e, wasUnknown)
 		}
-		// The address may be wrong, so the program should not be silent while it retries.
-		if !c.isQuiet.Swap(true) && e.Reason == core.Unavailable {
-			slog.Warn(e.Error() + "; the client keeps trying")
-		}
 		wasUnknown = wasUnknown || e.OutcomeUnknown()
+	}
+}
+
+// NoteResponse records that the address is right, so that a later outage causes no warning.
+func (c *Client) NoteResponse() {
+	if !c.isQuiet.Load() {
+		c.isQuiet.Store(true)
 	}
 }
 
@@ -60,6 +63,10 @@ func (c *Client) AwaitRetry(ctx context.Context, e *core.Error, try, tries int) 
 	wait := max(e.RetryAfter, c.Backoff.Wait(try-1))
 	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) <= wait {
 		return false
+	}
+	// The address may be wrong, so the program should not be silent while it retries.
+	if !c.isQuiet.Swap(true) && e.Reason == core.Unavailable {
+		slog.Warn(e.Error() + "; the client keeps trying")
 	}
 	timer := time.NewTimer(wait)
 	defer timer.Stop()

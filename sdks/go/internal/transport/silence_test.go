@@ -50,7 +50,7 @@ func frozenNode(t *testing.T) string {
 }
 
 func enqueuedAt(t *testing.T, urls string) string {
-	client := SkipVersionCheck(ConnectTo(t, urls))
+	client := ConnectTo(t, urls)
 	core.Reveal(client).NeverPing()
 	added, err := client.Enqueue(t.Context(), corvo.To("q", 1))
 	Must(t, err)

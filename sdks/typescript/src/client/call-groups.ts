@@ -40,7 +40,6 @@ export class Batches extends BatchesBase {
   async create(callback?: FollowUp, options: ChangeOptions = {}): Promise<string> {
     checkOptions("batches.create", options, changeOptionNames);
     const request = await callbackOf(callback);
-    if (callback) await this.caller.checkServer(options);
     const { batchId } = await this.caller.change(options, (call, requestId) =>
       this.caller.stub(BatchService).createBatch({ ...request, requestId }, call),
     );

@@ -22,11 +22,11 @@ const refused = (call: Promise<unknown>): Promise<CorvoError> =>
     (error) => (error instanceof CorvoError ? error : Promise.reject(error)),
   );
 
-test("a client that has never connected warns once, and keeps trying", async () => {
+test.each(["serverInfo", "enqueue"])("a client that has never connected warns once in %s", async (call) => {
   const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
   const lonely = connect({ url: "http://127.0.0.1:1", tries: 3, backoff: { baseMs: 1, capMs: 1 } });
-  expect(await refused(lonely.serverInfo())).toMatchObject({
+  expect(await refused(call === "enqueue" ? lonely.enqueue("q", 1) : lonely.serverInfo())).toMatchObject({
     reason: "UNAVAILABLE",
     code: "unavailable",
   });

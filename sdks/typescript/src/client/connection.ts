@@ -11,13 +11,12 @@ import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Caller, type CallOptions, newRequestId } from "../core/calls.js";
-import { type CorvoError, cancelled, emptyResponse } from "../core/errors.js";
+import { type CorvoError, cancelled } from "../core/errors.js";
 import { checkOptions, type OptionNames } from "../core/option-names.js";
 import { type Backoff, checkedMs, defaultBackoff, repeat } from "../core/retry.js";
 import type { FrameRoutes } from "../transport/frames.js";
 import type { ClientOptions, RetryOptions } from "./client-options.js";
 import type { Enqueuer } from "./enqueuer.js";
-import { ServerCheck } from "./server-check.js";
 
 export const retryOptionNames: OptionNames<RetryOptions> = { requestTimeoutMs: true, tries: true, backoff: true };
 const clientOptionNames: OptionNames<ClientOptions> = {
@@ -59,23 +58,19 @@ export class Connection {
       const requestId = options.requestId ?? newRequestId();
       return this.repeat(options, (wireOptions) => call(wireOptions, requestId));
     },
-    checkServer: ({ requestTimeoutMs, signal }) => this.serverCheck.pass(this.limitMs(requestTimeoutMs), signal),
   };
-  /** @internal */
-  protected readonly serverCheck = new ServerCheck((options) =>
-    this.repeat(options, async (wireOptions) => {
-      const info = await this.rpc.worker.getServerInfo({}, wireOptions);
-      if (info.serverVersion === "" && info.features.length === 0) throw emptyResponse();
-      return info;
-    }),
-  );
   private readonly stubs = new Map<DescService, unknown>();
   /** @internal How a worker sends its frames. */
   readonly routes: FrameRoutes;
   /** @internal */
   protected readonly enqueuer: Enqueuer | undefined;
   protected readonly tries: number;
-  private mayWarn = true;
+  /** @internal Until a call has ended, the address may be wrong, and the program should not be silent while it retries. */
+  protected mayWarn = true;
+  private readonly onRetry = ({ reason, message }: CorvoError): void => {
+    if (this.mayWarn && reason === "UNAVAILABLE") this.options.node?.warn(`${message} The client keeps trying.`);
+    this.mayWarn = false;
+  };
 
   constructor(protected readonly options: ClientOptions) {
     checkOptions("CorvoClient", options, clientOptionNames);
@@ -100,7 +95,8 @@ export class Connection {
     };
     if (!(this.tries >= 1)) throw new RangeError(`Invalid tries ${this.tries}: use 1 or more.`);
     this.routes = options.node?.routes ?? { transport };
-    this.enqueuer = options.node?.openEnqueuer({ tries: this.tries, backoff: this.backoff, closed: this.life.signal });
+    const { tries, backoff, onRetry } = this;
+    this.enqueuer = options.node?.openEnqueuer({ tries, backoff, onRetry, closed: this.life.signal });
   }
 
   /**
@@ -140,11 +136,6 @@ export class Connection {
       closed: this.life.signal,
     };
     if (!this.mayWarn) return repeat(call, policy);
-    // Until a call has ended, the address may be wrong, and the program should not be silent while it retries.
-    const onRetry = ({ reason, message }: CorvoError): void => {
-      if (this.mayWarn && reason === "UNAVAILABLE") this.options.node?.warn(`${message} The client keeps trying.`);
-      this.mayWarn = false;
-    };
-    return repeat(call, { ...policy, onRetry }).finally(() => (this.mayWarn = false));
+    return repeat(call, { ...policy, onRetry: this.onRetry }).finally(() => (this.mayWarn = false));
   }
 }

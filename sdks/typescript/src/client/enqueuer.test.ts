@@ -40,7 +40,7 @@ const overloaded = { code: "resource_exhausted", reason: "OVERLOADED" };
 test("jobs that arrive while two frames are in flight share the next one", async () => {
   const answer = gate<undefined>();
   const { enqueue, contents } = setUp((count) => (count > 1 ? answer.promise : undefined));
-  await enqueue(0); // The first enqueue waits for a lookup.
+  await enqueue(0);
   const calls = [];
   for (const n of [1, 2, 3, 4, 5]) {
     calls.push(enqueue(n));

@@ -134,7 +134,7 @@ export class Enqueuer {
       const error = result;
       const waitMs = this.backoffMs(error, tries);
       for (const entry of entries) if (!this.mayRetry(entry, waitMs)) this.reject(entry, error);
-      if (shared.callers > 0) await pause(waitMs, this.policy.closed);
+      if (shared.callers > 0) await this.awaitRetry(error, waitMs);
       if (shared.callers === 0) return;
       result = await this.tryOnce(frame);
       if (!(result instanceof CorvoError) || result.outcomeUnknown) continue;
@@ -192,10 +192,15 @@ export class Enqueuer {
     const waitMs = this.backoffMs(error, entries[0].tries);
     for (const entry of entries) if (!error.retryable || !this.mayRetry(entry, waitMs)) this.reject(entry, error);
     if (entries.every(({ isSettled }) => isSettled)) return;
-    void pause(waitMs, this.policy.closed).then(() => {
+    void this.awaitRetry(error, waitMs).then(() => {
       this.waiting.push(...entries);
       this.schedule();
     });
+  }
+
+  private awaitRetry(error: CorvoError, waitMs: number): Promise<void> {
+    this.policy.onRetry?.(error);
+    return pause(waitMs, this.policy.closed);
   }
 
   private backoffMs(error: CorvoError, tries: number): number {

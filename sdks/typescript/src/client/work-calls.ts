@@ -111,11 +111,12 @@ export class WorkCalls extends Connection {
     if (checking) await checking;
     if (isTracing()) traced([request]);
     const { signal } = options;
-    const timeoutMs = this.serverCheck.isDone
-      ? this.limitMs(options.requestTimeoutMs)
-      : await this.caller.checkServer(options);
-    if (this.enqueuer && canShareFrame(request))
-      return (await this.enqueuer.add(request, timeoutMs, signal)) as Enqueued<Result>;
+    const timeoutMs = this.limitMs(options.requestTimeoutMs);
+    if (this.enqueuer && canShareFrame(request)) {
+      const enqueued = await this.enqueuer.add(request, timeoutMs, signal);
+      this.mayWarn = false;
+      return enqueued as Enqueued<Result>;
+    }
     checkJobsFit([request]);
     request.requestId = options.requestId ?? newRequestId();
     const answer = await this.repeat({ signal, requestTimeoutMs: timeoutMs }, (o) =>
@@ -155,7 +156,6 @@ export class WorkCalls extends Connection {
       return { batchId: answer.batchId, jobs: enqueuedOf(answer) };
     }
     // The server takes no empty list.
-    await this.caller.checkServer(options);
     const requestId = options.requestId ?? newRequestId();
     const { batchId } = await this.repeat(options, (o) => this.rpc.batches.createBatch({ ...batch, requestId }, o));
     // A dry run has made no batch.
@@ -173,7 +173,6 @@ export class WorkCalls extends Connection {
 
   private async addAll(jobs: EnqueueRequest[], batch: CallbackFields | undefined, options: ChangeOptions) {
     checkJobsFit(jobs);
-    await this.caller.checkServer(options);
     const request = { jobs, batch, requestId: options.requestId ?? newRequestId() };
     return this.repeat(options, (o) => this.rpc.worker.enqueueBatch(request, o).then(this.withIds));
   }
@@ -307,7 +306,6 @@ export class WorkCalls extends Connection {
     checkOptions("commit", commit, commitNames);
     const request = await commitRequest(id, commit);
     checkJobsFit(request.jobs);
-    if (request.jobs.length > 0) await this.caller.checkServer(commit);
     const answer = await sendResult(request, (sent) => this.repeat(commit, (o) => this.rpc.worker.commit(sent, o)));
     return { state: answer.state as Committed["state"], jobIds: answer.jobIds };
   }

@@ -34,8 +34,6 @@ export interface Caller {
   read<T>(options: CallOptions, call: (options: WireOptions) => Promise<T>): Promise<T>;
   /** Runs a call that changes something. All its tries get the same request ID, so that it takes effect only once. */
   change<T>(options: ChangeOptions, call: (options: WireOptions, requestId: string) => Promise<T>): Promise<T>;
-  /** Every call that sends jobs awaits this first. It rejects if the server is too old, or returns the time left in ms. */
-  checkServer(options: CallOptions): Promise<number>;
 }
 
 /** Returns a random request ID. Its prefix tells the server that every retry has exactly the same bytes. */

@@ -47,6 +47,8 @@ export interface RetryPolicy {
   backoff: Backoff;
   /** Fires when the client is closed. */
   closed: AbortSignal;
+  /** Called with the error of each try that is followed by another. */
+  onRetry?: (error: CorvoError) => void;
 }
 
 export interface RepeatPolicy extends RetryPolicy {
@@ -54,8 +56,6 @@ export interface RepeatPolicy extends RetryPolicy {
   timeoutMs: number;
   /** The caller's abort signal. */
   signal: AbortSignal | undefined;
-  /** Called with the error of each try that is followed by another. */
-  onRetry?: (error: CorvoError) => void;
 }
 
 /** Retries a call. The call must be safe to retry: it only reads, or it has a request ID or a fencing token. */

@@ -44,7 +44,7 @@ export function fakeClient(
 ): CorvoClient {
   const transport = createRouterTransport(routesOf(server));
   const routes = { transport, sendOnStream };
-  const node = { routes, openEnqueuer: (policy: RetryPolicy) => new Enqueuer(routes, policy) };
+  const node = { routes, openEnqueuer: (policy: RetryPolicy) => new Enqueuer(routes, policy), warn() {} };
   const internal = { node }; // The declarations of the SDK leave this option out.
   return new CorvoClient({ transport, ...internal, backoff: { baseMs: 1, capMs: 5 }, ...options });
 }

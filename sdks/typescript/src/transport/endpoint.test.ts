@@ -2,9 +2,8 @@ import { once } from "node:events";
 import { createServer as createHttp1Server } from "node:http";
 import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo, Server, Socket } from "node:net";
-import { create, toBinary } from "@bufbuild/protobuf";
 import { type CallOptions, createClient } from "@connectrpc/connect";
-import { GetServerInfoResponseSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { toCorvoError } from "../core/errors.js";
 import { connect } from "../index.js";
@@ -75,19 +74,13 @@ test.each<[string, string, Answer, CallOptions?]>([
 });
 
 test("an empty response has added no job, unless the call was only to be checked", async () => {
-  let info = new Uint8Array();
-  const server = createServer(({ url }, response) =>
-    response.writeHead(200, proto).end(url?.endsWith("/GetServerInfo") ? info : ""),
-  );
+  const server = createServer((_, response) => response.writeHead(200, proto).end());
   await once(server.listen(0, "127.0.0.1"), "listening");
   const client = connect({ url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, tries: 1 });
   onTestFinished(() => {
     client.close();
     server.close();
   });
-  // An empty description of the server does not make it an old one.
-  expect(await reasonOf(client.enqueue("q", 1))).toBe("UNAVAILABLE");
-  info = toBinary(GetServerInfoResponseSchema, create(GetServerInfoResponseSchema, { features: ["flow"] }));
   expect(await reasonOf(client.enqueue("q", 1))).toBe("UNAVAILABLE");
   expect(await reasonOf(client.enqueue("q", 1, { requestId: "own" }))).toBe("UNAVAILABLE");
   expect(await reasonOf(client.enqueueMany([{ job: "q", payload: 1 }]))).toBe("UNAVAILABLE");

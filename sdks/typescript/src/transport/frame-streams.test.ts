@@ -52,7 +52,7 @@ async function throughProxy(options: ConnectOptions = {}) {
 test("the first enqueue is a call, and later ones share a stream that is replaced before 1 MiB", async () => {
   const { client, seen, warmUp } = await throughProxy();
   await client.enqueue("sizes", 1);
-  expect(seen.calls).toBe(2); // The other call is the lookup of the server's version.
+  expect(seen.calls).toBe(1);
   await warmUp();
   const { calls } = seen;
   for (let i = 0; i < 7; i++) await client.enqueue("sizes", "x".repeat(200_000 - i));
@@ -102,7 +102,7 @@ test("a proxy that buffers streams gets one empty frame, and no job waits for it
   const { client, seen } = await throughProxy();
   seen.buffers = true;
   for (let i = 0; i < 5; i++) await client.enqueue("buffered", "x".repeat(1000));
-  expect(seen.calls).toBe(1 + 5);
+  expect(seen.calls).toBe(5);
   expect(seen.streamBytes[0]).toBeLessThan(100);
 });
 
@@ -118,11 +118,11 @@ test("with a token function, each enqueue is sent with the token that it got", a
   const asked = gate();
   let tokens = 0;
   const bearerToken = async () => {
-    if (++tokens === 1 + 3) asked.open();
-    if (tokens > 1) await asked.promise; // The first token is for the lookup of the server's version.
+    if (++tokens === 3) asked.open();
+    await asked.promise;
     return "";
   };
   const { client, seen } = await throughProxy({ bearerToken });
   await Promise.allSettled([1, 2, 3].map((n) => client.enqueue("tokens", n)));
-  expect(seen.calls).toBe(1 + 3);
+  expect(seen.calls).toBe(3);
 });

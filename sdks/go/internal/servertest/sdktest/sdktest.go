@@ -13,7 +13,6 @@ import (
 
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/admin"
-	"corvo.dev/corvo/internal/core"
 	"corvo.dev/corvo/internal/servertest"
 )
 
@@ -185,10 +184,4 @@ func ExpectEqual(t *testing.T, got, want any) {
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-}
-
-// SkipVersionCheck makes an enqueue the client's first request.
-func SkipVersionCheck(client *corvo.Client) *corvo.Client {
-	core.Reveal(client).Enqueuer.IsServerNew.Store(true)
-	return client
 }

@@ -62,7 +62,7 @@ class Batches(BatchesBase):
         Enqueue jobs with that ID as `batch_id`, and then call `seal`. When the batch is sealed and all its jobs have
         finished, the server enqueues `callback`. If you already know all the jobs, use `client.enqueue_batch`.
         """
-        request = batch_pb2.CreateBatchRequest(**await callback_fields(self._connection, callback))
+        request = batch_pb2.CreateBatchRequest(**callback_fields(callback))
         return (await self._change(request, batch_pb2.CreateBatchResponse, request_id)).batch_id
 
 

@@ -1,6 +1,6 @@
 """The calls that enqueue jobs."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cached_property, partial
 from typing import Any, Unpack
@@ -67,7 +67,7 @@ class EnqueueCalls(Calls):
             ValueError, TypeError: An argument is invalid, and nothing was sent.
         """
         request = enqueue_request(job, payload, options)
-        await self._check([request])
+        check_jobs_fit([request])
         if isinstance(self._connection.wire, Awaiting) and not self._connection.validate_only:
             return await self._mergers.get().enqueue(request)
         return await enqueue_alone(self._connection, request)
@@ -86,7 +86,7 @@ class EnqueueCalls(Calls):
         requests = [job._request for job in jobs]
         if not requests:
             return []
-        await self._check(requests)
+        check_jobs_fit(requests)
         request = pb.EnqueueBatchRequest(jobs=requests, request_id=request_id or new_request_id())
         return _enqueued(await self._connection.call(request, pb.EnqueueBatchResponse))
 
@@ -98,9 +98,9 @@ class EnqueueCalls(Calls):
         The list has the same limits as in `enqueue_many`. To fill a larger batch, use `client.batches.create`.
         """
         requests = [job._request for job in jobs]
-        await self._check(requests)
+        check_jobs_fit(requests)
         key = request_id or new_request_id()
-        words = await callback_fields(self._connection, callback)
+        words = callback_fields(callback)
         if requests:
             batch = pb.BatchCallback(**words)
             request = pb.EnqueueBatchRequest(jobs=requests, batch=batch, request_id=key)
@@ -113,18 +113,12 @@ class EnqueueCalls(Calls):
             await self._connection.call(seal, batch_pb2.SealBatchResponse)
         return Batch(batch_id, [])
 
-    async def _check(self, requests: Sequence[pb.EnqueueRequest]) -> None:
-        """Rejects jobs that do not fit into one request, and a server that is too old for them."""
-        check_jobs_fit(requests)
-        await self._connection.reject_old_server()
 
-
-async def callback_fields(connection: Connection, callback: Callback | None) -> dict[str, Any]:
-    """Returns the request fields that describe a batch's callback. Raises if the server is too old."""
+def callback_fields(callback: Callback | None) -> dict[str, Any]:
+    """Returns the request fields that describe a batch's callback."""
     if callback is None:
         return {}
     text, options = payload_text(callback.job, callback.payload), later_options(callback.job, callback.payload)
-    await connection.reject_old_server()
     return {"callback_queue": queue_of(callback.job), "callback_payload_json": text, "callback_options": options}
 
 

@@ -66,7 +66,6 @@ class Schedules(SchedulesBase):
         )
         request = schedule_request(timing, job, options)
         fill(request, name=name)  # an empty name must be rejected, and not be replaced by the queue's
-        await self._connection.reject_old_server()
         return (await self._change(request, pb.PutScheduleResponse, request_id)).replaced
 
 

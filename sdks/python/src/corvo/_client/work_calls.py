@@ -16,7 +16,7 @@ from .._jobs.fetched_job import FetchedJob
 from .._jobs.flow import LimitReport, encode_reports
 from .._jobs.job import JobDefinition, NewJob, queue_of
 from .._jobs.outcome import Usage
-from .._jobs.requests import artifact_messages, new_request_id, usage_report
+from .._jobs.requests import artifact_messages, check_jobs_fit, new_request_id, usage_report
 from .._transport.connection import SDK_NAME, SDK_VERSION
 from .enqueue_calls import EnqueueCalls
 
@@ -365,7 +365,7 @@ class WorkCalls(EnqueueCalls):
         """
         jobs = [one._request for one in add]
         if jobs:
-            await self._check(jobs)
+            check_jobs_fit(jobs)
         request = pb.CommitRequest(
             job_id=job_id,
             fence=fence,

@@ -1,6 +1,5 @@
 """Sends the client's requests. It retries them, and adds request IDs so that each change takes effect only once."""
 
-import asyncio
 import time
 from collections.abc import AsyncGenerator, Callable, Iterator
 from dataclasses import dataclass, field
@@ -21,33 +20,25 @@ from corvo.v1.worker_pb2 import (
 from .._core.calls import fill
 from .._core.errors import CorvoError, error_of, is_temporary, unavailable
 from .._core.retry import Backoff
-from .._core.threads import PerLoop
 from .endpoint import method_path
 from .http1 import Metadata
 from .job_reads import JobReads
 from .servers import Servers
-from .wire import Awaiting, Wire
+from .wire import Wire
 
 SDK_NAME = "corvo-python"
 SDK_VERSION = "0.6.0"
 
 _NEVER_EMPTY = (EnqueueResponse, EnqueueBatchResponse, GetServerInfoResponse)
-"""An empty body is a valid message, so a cut-off response would pass for stored jobs or for an old server."""
+"""An empty body is a valid message, so a cut-off response would pass for stored jobs or for a lack of features."""
 
 
-class ServerCheck:
-    """Whether a client has seen that its server is new enough, and the lookup that is finding that out.
+@dataclass(slots=True)
+class Features:
+    """What the server listed when a worker last asked. The worker asks again after the monotonic time `until`."""
 
-    Attributes:
-        features: What the server listed when a worker last asked. It asks again after `features_until`.
-    """
-
-    def __init__(self) -> None:
-        self.has_passed = False
-        self.features: tuple[str, ...] = ()
-        self.features_until = 0.0
-        self.waiting = 0
-        self.lookups: PerLoop[list[asyncio.Event]] = PerLoop(list)
+    names: tuple[str, ...] = ()
+    until: float = 0.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +52,7 @@ class Connection:
         tries: How many times a request is tried at most.
         validate_only: Whether changes are dry runs.
         min_index: The log index that reads must include.
-        server_check: The state of `reject_old_server`, which the copies of a connection share.
+        features: The server's optional features, which the copies of a connection share.
         job_reads: Combines the concurrent reads of all copies.
     """
 
@@ -75,7 +66,7 @@ class Connection:
     bearer_token: str | Callable[[], str] | None = None
     validate_only: bool = False
     min_index: int = 0
-    server_check: ServerCheck = field(default_factory=ServerCheck)
+    features: Features = field(default_factory=Features)
     job_reads: JobReads = field(default_factory=JobReads)
 
     def metadata(self) -> Metadata:
@@ -135,43 +126,6 @@ class Connection:
                 if self.servers:
                     self.servers.warn_if_never_reached(error)
             await self.wire.sleep(wait)
-
-    async def reject_old_server(self) -> None:
-        """Call this before creating jobs, because Corvo 0.3 would ignore the options that it does not know."""
-        check = self.server_check
-        if check.has_passed and not check.waiting:
-            return
-        until = time.monotonic() + self.timeout
-        if not isinstance(self.wire, Awaiting):
-            await self._check_server(until)
-            return
-        lookups = check.lookups.get()  # A burst of first enqueues shares one lookup, and keeps its order.
-        check.waiting += 1
-        try:
-            if check.has_passed:
-                await asyncio.sleep(0)  # The calls that the lookup has just woken go first.
-            async with asyncio.timeout(self.timeout):
-                while lookups:
-                    await lookups[0].wait()
-        except TimeoutError:
-            message = "the server did not report its version in time, so no job was sent"
-            raise error_of(message, reason="TIMEOUT", code="deadline_exceeded") from None
-        finally:
-            check.waiting -= 1
-        lookups.append(asyncio.Event())
-        try:
-            await self._check_server(until)
-        finally:
-            lookups.pop().set()
-
-    async def _check_server(self, until: float) -> None:
-        if self.server_check.has_passed:
-            return
-        info = await self.call(GetServerInfoRequest(), GetServerInfoResponse, timeout=until - time.monotonic())
-        if not info.features:
-            problem = f"this SDK needs Corvo 0.5 or newer, but the server is version {info.server_version}"
-            raise error_of(f"{problem}; upgrade the server", reason="UNSUPPORTED", code="unimplemented")
-        self.server_check.has_passed = True
 
     async def exchange(self, frame: LifecycleStreamRequest, timeout: float) -> LifecycleStreamResponse:
         """Sends one frame as a call. Its `retry_id` makes it safe to repeat."""

@@ -67,7 +67,6 @@ class ScheduleSet:
         was_accepted = False
         while self._name and not stopping.is_set():
             try:
-                await connection.reject_old_server()
                 response = await connection.call(self._request, pb.DeclareSchedulesResponse)
                 was_accepted = True
                 await asyncio.sleep(response.repeat_after_ms / 1000)

@@ -29,7 +29,7 @@ from .._jobs.job import JobDefinition
 from .._jobs.lease import LeaseState
 from .._jobs.outcome import Continue, Done, Failed, Final, Hold, Outcome
 from .._jobs.results import Unstored, stored_result
-from .._transport.connection import Connection, ServerCheck
+from .._transport.connection import Connection, Features
 from .._transport.http1 import Metadata
 from .._transport.wire import Wire
 from .._worker.attempt import attempt, call_handler
@@ -95,7 +95,7 @@ class _Child:
     def __init__(self, pipes: Pipes, send: Sender, setup: Setup) -> None:
         self._pipes, self._send, self._setup = pipes, send, setup
         self._lease = LeaseState()
-        self._cache, self._server_check = RecordCache(), ServerCheck()
+        self._cache, self._features = RecordCache(), Features()
         self._runner = asyncio.Runner()
         self._interrupts = Interrupts()
         self._context: StepContext | None = None
@@ -181,7 +181,7 @@ class _Child:
 
         if loop := running_loop():
             contain_exits(loop)
-        connection = Connection(wire, tries=1, server_check=self._server_check)
+        connection = Connection(wire, tries=1, features=self._features)
         host = StepHost(connection, loop, self._cache, stuck_grace=self._setup.stuck_grace)
         self._context = context = StepContext(host, FetchBatchJob.FromString(assignment.job), self._lease)
         context.give_up = lambda grace: host.loop.call_later(grace, give_up)

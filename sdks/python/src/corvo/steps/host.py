@@ -125,20 +125,20 @@ class StepHost:
 
     async def supports(self, feature: str) -> bool:
         """Whether the server lists a feature. It waits for the end of an outage."""
-        known = self.connection.server_check
+        known = self.connection.features
         async with self._features_lock:
             tries = count()
-            while feature not in known.features and known.features_until <= time.monotonic():
+            while feature not in known.names and known.until <= time.monotonic():
                 try:
                     request = worker_pb2.GetServerInfoRequest()
                     info = await self.connection.call(request, worker_pb2.GetServerInfoResponse)
-                    known.features = tuple(info.features)
+                    known.names = tuple(info.features)
                 except CorvoError as error:
                     if is_temporary(error) and not self._closed.is_set():
                         await asyncio.sleep(Backoff().wait(next(tries), error.retry_after))
                         continue
-                known.features_until = time.monotonic() + _FEATURES_S
-        return feature in known.features
+                known.until = time.monotonic() + _FEATURES_S
+        return feature in known.names
 
     def keep(self, work: Coroutine[Any, Any, None]) -> None:
         """Runs something in the background, outside of any job's context."""
