@@ -10,7 +10,6 @@ import (
 
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/admin"
-	compatible "corvo.dev/corvo/client"
 	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
@@ -31,9 +30,8 @@ func TestEnqueueRefusesBeforeSending(t *testing.T) {
 	Must(t, err)
 	for field, options := range map[string][]corvo.EnqueueOption{
 		"max_attempts": {corvo.WithMaxAttempts(-1)}, "delay": {corvo.WithDelay(400 * 24 * time.Hour)},
-		"unique_key":  {corvo.WithUniqueKey(strings.Repeat("k", 256))},
-		"chain.steps": {compatible.WithChain(nil, "", "")},
-		"checkpoint":  {corvo.WithCheckpoint(func() {})}, "priority": {corvo.WithPriority(corvo.LowPriority(10))},
+		"unique_key": {corvo.WithUniqueKey(strings.Repeat("k", 256))},
+		"checkpoint": {corvo.WithCheckpoint(func() {})}, "priority": {corvo.WithPriority(corvo.LowPriority(10))},
 		"parent_id": {corvo.WithParentID("\xff")},
 	} {
 		_, err := client.Enqueue(Within(t), corvo.To("q", 1), options...)

@@ -8,7 +8,7 @@ import (
 
 // gRPC would make every program nearly twice as large.
 func TestProgramsDoNotLinkGRPC(t *testing.T) {
-	packages, err := exec.Command("go", "list", "-deps", ".", "./admin", "./client", "./worker", "./rpc").Output()
+	packages, err := exec.Command("go", "list", "-deps", ".", "./admin", "./client", "./worker").Output()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -45,11 +45,10 @@ type NewJob struct {
 
 type forAdapters = core.Private[converters]
 
-// converters serve the packages outbox, client and corvotest, which get them from core.Reveal(NewJob{}).
+// converters serve the packages outbox and corvotest, which get them from core.Reveal(NewJob{}).
 type converters struct{}
 
 func (converters) Request(job NewJob) (*corvov1.EnqueueRequest, error) { return job.request() }
-func (converters) Option(set jobOption) EnqueueOption                  { return set }
 func (converters) Flow(flow *corvov1.Flow) Flow                        { return decodeFlow(flow) }
 
 // Add prepares a job for [Client.EnqueueMany], [Client.EnqueueBatch] or a [Commit]. It does not send anything. Each job

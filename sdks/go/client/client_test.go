@@ -3,10 +3,9 @@ package client_test
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
-	"strings"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -37,7 +36,7 @@ func awaitEnd(t *testing.T, id string) {
 func TestGuideWorker(t *testing.T) {
 	url := servertest.Shared(t).URL
 	c := client.New(url)
-	added, err := c.Enqueue("emails", map[string]string{"to": "ada"}, client.WithPriority("high"))
+	added, err := c.Enqueue("emails", map[string]string{"to": "ada"}, corvo.WithPriority(corvo.High))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,23 +114,55 @@ func TestCalls(t *testing.T) {
 	if err != nil || len(batch.JobIDs) != 2 {
 		t.Fatal(batch, err)
 	}
-	job, err := c.Fetch(context.Background(), []string{"calls"}, "w", "h", 30)
-	if err != nil || job.JobID != batch.JobIDs[0] || string(job.Payload) != "1" {
-		t.Fatal(job, err)
+	cancel := client.BulkRequest{Action: "cancel", Filter: &client.SearchFilter{Queue: "calls"}}
+	if _, err := c.Bulk(cancel); err == nil {
+		t.Fatal("a filter without an expected count was accepted")
 	}
-	beat, err := c.Heartbeat(map[string]client.HeartbeatJob{job.JobID: {}, "job_00000000000000000000000000": {}})
-	if err != nil || len(beat.Acked) != 1 || len(beat.Canceled) != 1 {
-		t.Fatal(beat, err)
+	cancel.ExpectedCount = new(int64(2))
+	if bulk, err := c.Bulk(cancel); err != nil || bulk.Affected != 2 {
+		t.Fatal(bulk, err)
 	}
-	if err := c.Ack(job.JobID, client.AckBody{Result: "ok"}); err != nil {
-		t.Fatal(err)
-	}
-	found, err := c.Search(client.SearchFilter{Queue: "calls", State: []string{"completed"}})
-	if err != nil || found.Total != 1 || found.Jobs[0].ID != job.JobID {
+	found, err := c.Search(client.SearchFilter{Queue: "calls", State: []string{"cancelled"}, Limit: 1})
+	if err != nil || found.Total != 2 || len(found.Jobs) != 1 || found.Jobs[0].ID != batch.JobIDs[1] {
 		t.Fatal(found, err)
 	}
-	_, err = c.Enqueue("calls", strings.Repeat("x", 4<<20))
-	if _, ok := errors.AsType[*client.PayloadTooLargeError](err); !ok {
+}
+
+func TestADuplicateHasTheIDOfTheFirstJob(t *testing.T) {
+	c := client.New(servertest.Shared(t).URL)
+	first, err := c.Enqueue("unique", 1, corvo.WithUniqueKey("ada"))
+	if err != nil {
 		t.Fatal(err)
+	}
+	again, err := c.Enqueue("unique", 1, corvo.WithUniqueKey("ada"))
+	if err != nil || again.JobID != first.JobID || !again.UniqueExisting || again.Status != "duplicate" {
+		t.Fatal(again, err)
+	}
+}
+
+func TestAQueueIsPausedAndResumed(t *testing.T) {
+	c := client.New(servertest.Shared(t).URL)
+	if _, err := c.Enqueue("paused", 1); err != nil {
+		t.Fatal(err)
+	}
+	type queue struct {
+		Name   string
+		Paused bool
+	}
+	for i, change := range []func(string) error{c.PauseQueue, c.ResumeQueue} {
+		if err := change("paused"); err != nil {
+			t.Fatal(err)
+		}
+		var queues []queue
+		list, err := c.ListQueues()
+		if err != nil || json.Unmarshal(list, &queues) != nil || !slices.Contains(queues, queue{"paused", i == 0}) {
+			t.Fatal(string(list), err)
+		}
+	}
+}
+
+func TestEveryCallReportsAnInvalidAddress(t *testing.T) {
+	if _, err := client.New("ftp://localhost").GetJob("job_1"); err == nil {
+		t.Fatal("the address was accepted")
 	}
 }

@@ -67,18 +67,6 @@ func (c *Client) GetJob(id string) (*Job, error) {
 	})
 }
 
-// BulkGetJobs returns several jobs, without unknown ones.
-func (c *Client) BulkGetJobs(ids []string) ([]Job, error) {
-	return do(c, func(ctx context.Context) ([]Job, error) {
-		found, err := c.c.Jobs(ctx, ids...)
-		var jobs []Job
-		for _, job := range found {
-			jobs = append(jobs, *jobOf(job))
-		}
-		return jobs, err
-	})
-}
-
 // SearchFilter selects jobs.
 type SearchFilter struct {
 	Queue           string            `json:"queue,omitempty"`
@@ -169,32 +157,6 @@ func (c *Client) ResumeQueue(name string) error {
 	return doNothing(c, func(ctx context.Context) error { return c.admin().ResumeQueue(ctx, name) })
 }
 
-// RetryJob runs a job again.
-func (c *Client) RetryJob(id string) error {
-	return doNothing(c, func(ctx context.Context) error {
-		_, err := c.c.Retry(ctx, id)
-		return err
-	})
-}
-
-// CancelJob cancels a job.
-func (c *Client) CancelJob(id string) error {
-	return doNothing(c, func(ctx context.Context) error {
-		_, err := c.c.Cancel(ctx, id)
-		return err
-	})
-}
-
-// DeleteJob deletes a job.
-func (c *Client) DeleteJob(id string) error {
-	return doNothing(c, func(ctx context.Context) error { return c.c.Delete(ctx, id) })
-}
-
-// MoveJob moves a job to another queue.
-func (c *Client) MoveJob(id, queue string) error {
-	return doNothing(c, func(ctx context.Context) error { return c.c.Move(ctx, id, queue) })
-}
-
 // BulkRequest is an action on many jobs.
 type BulkRequest struct {
 	Action      string        `json:"action"`
@@ -234,63 +196,6 @@ func (c *Client) BulkStatus(id string) (*admin.BulkTask, error) {
 		task, err := c.admin().Search.Task(ctx, id)
 		return &task, err
 	})
-}
-
-// ServerInfo has the versions of a server.
-type ServerInfo struct {
-	ServerVersion string `json:"server_version"`
-	APIVersion    string `json:"api_version"`
-}
-
-// GetServerInfo returns the versions of the server.
-func (c *Client) GetServerInfo() (*ServerInfo, error) {
-	return do(c, func(ctx context.Context) (*ServerInfo, error) {
-		info, err := c.admin().ServerInfo(ctx)
-		return &ServerInfo{info.ServerVersion, info.APIVersion}, err
-	})
-}
-
-// SubscribeOptions selects events. Empty lists mean all.
-type SubscribeOptions struct {
-	Queues      []string
-	JobIDs      []string
-	Types       []string
-	LastEventID uint64
-}
-
-// Event is something that happened to a job.
-type Event struct {
-	Type string
-	ID   uint64
-	Data json.RawMessage
-}
-
-// Subscribe returns a channel of events. It is closed when the context ends or the server rejects the subscription.
-func (c *Client) Subscribe(ctx context.Context, options SubscribeOptions) (<-chan Event, error) {
-	if c.err != nil {
-		return nil, c.err
-	}
-	events := make(chan Event, 64)
-	filter := corvo.EventFilter{
-		Queues: options.Queues, JobIDs: options.JobIDs, Types: options.Types, After: options.LastEventID,
-	}
-	go func() {
-		defer close(events)
-		for event, err := range c.c.Subscribe(ctx, filter) {
-			if err != nil {
-				return
-			}
-			data, _ := json.Marshal(map[string]any{ // always has JSON
-				"type": event.Type, "job_id": event.JobID, "queue": event.Queue, "at": event.At, "data": event.Data,
-			})
-			select {
-			case events <- Event{string(event.Type), event.Seq, data}:
-			case <-ctx.Done():
-				return
-			}
-		}
-	}()
-	return events, nil
 }
 
 func (c *Client) admin() *admin.Client { return admin.New(c.c) }

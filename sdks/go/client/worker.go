@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"sync"
 	"time"
 
@@ -21,6 +22,29 @@ type WorkerConfig struct {
 	ClientOptions   []ClientOption
 }
 
+// FetchedJob is a leased job.
+type FetchedJob struct {
+	JobID         string          `json:"job_id"`
+	Queue         string          `json:"queue"`
+	Payload       json.RawMessage `json:"payload"`
+	Attempt       int             `json:"attempt"`
+	MaxRetries    int             `json:"max_retries"`
+	LeaseDuration int             `json:"lease_duration"`
+	Checkpoint    json.RawMessage `json:"checkpoint,omitempty"`
+	Tags          json.RawMessage `json:"tags,omitempty"`
+	Fence         uint64          `json:"fence,omitempty"`
+}
+
+func fetchedJob(d *corvo.Delivery) FetchedJob {
+	job := FetchedJob{
+		JobID: d.ID, Queue: d.Queue, Payload: d.RawPayload, Attempt: d.Attempt, MaxRetries: d.MaxAttempts,
+		LeaseDuration: int(d.Lease.Seconds()), Fence: d.Fence,
+	}
+	_ = d.LastCheckpoint(&job.Checkpoint) // what the server has stored is JSON
+	_ = d.Tags(&job.Tags)
+	return job
+}
+
 // HandlerFunc processes a job: nil completes it, an error fails the attempt.
 type HandlerFunc func(job FetchedJob, ctx *JobContext) error
 
@@ -30,7 +54,6 @@ type Worker struct {
 
 	mu       sync.Mutex
 	handlers map[string]HandlerFunc
-	worker   *corvo.Worker
 }
 
 // NewWorker returns a worker.
@@ -51,8 +74,7 @@ func (w *Worker) Register(queue string, handler HandlerFunc) {
 	w.handlers[queue] = handler
 }
 
-// Start processes jobs until SIGTERM, SIGINT, Stop or the end of the context. Jobs of queues without a handler are
-// completed.
+// Start processes jobs until SIGTERM, SIGINT or the end of the context. Jobs of queues without a handler are completed.
 func (w *Worker) Start(ctx context.Context) error {
 	c := NewWithOptions(w.config.URL, w.config.ClientOptions...)
 	if c.err != nil {
@@ -77,18 +99,8 @@ func (w *Worker) Start(ctx context.Context) error {
 			return handler(fetched, &JobContext{Job: fetched, ctx: ctx, delivery: job.Delivery})
 		})
 	}
-	w.worker = worker
 	w.mu.Unlock()
 	return worker.RunUntilSignal(ctx)
-}
-
-// Stop lets Start finish the running jobs and return.
-func (w *Worker) Stop() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.worker != nil {
-		go w.worker.Stop(context.Background()) // as in Corvo 0.3, it does not wait
-	}
 }
 
 // JobContext is what a handler can report and ask.

@@ -1,3 +1,5 @@
+// Package worker has the lifecycle stream that the usage guide of Corvo v0.3 shows. New programs use [corvo.Worker],
+// which runs this loop for them.
 package worker
 
 import (
@@ -13,6 +15,25 @@ import (
 	"corvo.dev/corvo/internal/core"
 	"corvo.dev/corvo/internal/transport"
 )
+
+// Client opens streams to a server.
+type Client struct {
+	c   *corvo.Client
+	err error // is set if the options are invalid, and every exchange returns it
+}
+
+// New returns a client of the server at an address like http://localhost:8080.
+func New(url string, options ...corvo.ClientOption) *Client {
+	c, err := corvo.Connect(append([]corvo.ClientOption{corvo.WithURL(url)}, options...)...)
+	return &Client{c, err}
+}
+
+// Close ends the connections of the client.
+func (c *Client) Close() {
+	if c.err == nil {
+		c.c.Close()
+	}
+}
 
 // LifecycleRequest is a frame: jobs to acknowledge, to fetch and to add.
 type LifecycleRequest struct {
@@ -31,7 +52,6 @@ type LifecycleRequest struct {
 type AckBatchItem struct {
 	JobID  string
 	Result json.RawMessage
-	Usage  *Usage
 	Fence  uint64
 }
 
@@ -52,30 +72,33 @@ type LifecycleResponse struct {
 	Error string
 }
 
+// Job is a leased job.
+type Job struct {
+	JobID        string
+	Queue        string
+	Payload      json.RawMessage
+	Attempt      int
+	MaxRetries   int
+	LeaseSeconds int
+	Checkpoint   json.RawMessage
+	Tags         json.RawMessage
+	Fence        uint64
+}
+
 // LifecycleStream exchanges frames with a server, one after the other.
 type LifecycleStream struct {
-	client    *Client
-	ctx       context.Context
-	cancel    context.CancelFunc
-	resilient bool
+	client *Client
+	ctx    context.Context
+	cancel context.CancelFunc
 
 	mu     sync.Mutex
 	stream *transport.Stream
-	url    string
 }
 
 // OpenLifecycleStream opens a stream. Errors show with the first Exchange.
 func (c *Client) OpenLifecycleStream(ctx context.Context) *LifecycleStream {
 	s := &LifecycleStream{client: c}
 	s.ctx, s.cancel = context.WithCancel(ctx)
-	return s
-}
-
-// OpenResilientLifecycleStream opens a stream that follows the leader: a frame that reached another server goes to the
-// leader once more. Other errors are the caller's to retry.
-func (c *Client) OpenResilientLifecycleStream(ctx context.Context) *LifecycleStream {
-	s := c.OpenLifecycleStream(ctx)
-	s.resilient = true
 	return s
 }
 
@@ -86,31 +109,22 @@ func (s *LifecycleStream) Exchange(request LifecycleRequest) (*LifecycleResponse
 	if s.client.err != nil {
 		return nil, s.client.err
 	}
-	answer, err := s.exchange(frameOf(request))
-	if elsewhere, ok := errors.AsType[*ErrNotLeader](err); ok && s.resilient && elsewhere.LeaderAddr != "" {
-		s.url = elsewhere.LeaderAddr
-		return s.exchange(frameOf(request))
-	}
-	return answer, err
-}
-
-func (s *LifecycleStream) exchange(frame *corvov1.LifecycleStreamRequest) (*LifecycleResponse, error) {
 	if s.ctx.Err() != nil {
-		return nil, errClosed
+		return nil, errors.New("the stream is closed")
 	}
 	if s.stream == nil {
-		s.stream = core.Reveal(s.client.c).OpenStream(s.ctx, s.url)
+		s.stream = core.Reveal(s.client.c).OpenStream(s.ctx)
 	}
 	stream := s.stream
 	// HTTP/2 notices the end of the context only when no more frames can follow.
 	defer context.AfterFunc(s.ctx, func() { _ = stream.CloseRequest() })()
-	err := stream.Send(frame)
+	err := stream.Send(frameOf(request))
 	var answer *corvov1.LifecycleStreamResponse
 	if err == nil || errors.Is(err, io.EOF) { // EOF: Receive has the reason
 		answer, err = s.stream.Receive()
 	}
 	if err == nil && answer.Error == string(corvo.NotLeader) {
-		err = &ErrNotLeader{answer.LeaderAddr}
+		err = fmt.Errorf("%w: the leader is %s", corvo.NotLeader, answer.LeaderAddr)
 	}
 	if err != nil {
 		_ = s.stream.CloseRequest()
@@ -146,12 +160,6 @@ func frameOf(r LifecycleRequest) *corvov1.LifecycleStreamRequest {
 			continue
 		}
 		item := &corvov1.AckBatchItem{JobId: ack.JobID, ResultJson: string(ack.Result), Fence: ack.Fence}
-		if u := ack.Usage; u != nil {
-			item.Usage = &corvov1.UsageReport{
-				InputTokens: u.InputTokens, OutputTokens: u.OutputTokens, CacheCreationTokens: u.CacheCreationTokens,
-				CacheReadTokens: u.CacheReadTokens, Model: u.Model, Provider: u.Provider, CostUsd: u.CostUSD,
-			}
-		}
 		frame.Acks = append(frame.Acks, item)
 	}
 	for _, job := range r.Enqueues {

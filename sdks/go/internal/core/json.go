@@ -191,11 +191,3 @@ func Decode(text io.Reader, value any) error {
 	decoder.UseNumber()
 	return decoder.Decode(value)
 }
-
-// Lenient returns a payload whose invalid UTF-8 is replaced, as in Corvo v0.3. JSONText would reject it.
-func Lenient(payload any) any {
-	if text, err := Marshal(payload); err == nil && payload != nil {
-		return json.RawMessage(ValidText(string(text)))
-	}
-	return payload
-}

@@ -7,7 +7,6 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
-	"strings"
 	"time"
 
 	"connectrpc.com/connect"
@@ -138,12 +137,9 @@ func (c *Client) Lasting(ctx context.Context) (context.Context, context.CancelFu
 // Stream is a stream of frames.
 type Stream = connect.BidiStreamForClient[Frame, FrameResponse]
 
-// OpenStream opens a stream for package worker, outside of the pool. An empty url means the current server.
-func (c *Client) OpenStream(ctx context.Context, url string) *Stream {
+// OpenStream opens a stream to the current server for package worker, outside of the pool.
+func (c *Client) OpenStream(ctx context.Context) *Stream {
 	t := c.servers.pick()
-	if url != "" {
-		t = target{url: strings.TrimRight(url, "/")}
-	}
 	t.kind = requestStream
 	return c.Worker.StreamLifecycle(onto(ctx, t))
 }
