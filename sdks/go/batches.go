@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
-	"corvo.dev/corvo/internal/jobs"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
@@ -46,10 +45,6 @@ func callbackJob(payload Payload) (*corvov1.EnqueueRequest, *corvov1.JobOptions,
 	job, err := Add(payload).request()
 	if err != nil {
 		return job, nil, nested("callback", err)
-	}
-	if mode := jobs.MergingMode(job.Flow); mode != "" {
-		return job, nil, invalid("callback.flow.sequence.mode", fmt.Sprintf(
-			"cannot be %s for a batch callback; use the mode append or cancel for %T", mode, payload))
 	}
 	options := new(corvov1.JobOptions)
 	target := options.ProtoReflect()

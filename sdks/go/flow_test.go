@@ -66,7 +66,6 @@ func TestACallAddsToTheFlowOfThePayloadType(t *testing.T) {
 
 func TestInvalidFlowOptionsNameTheirField(t *testing.T) {
 	limit := func(name string) corvo.EnqueueOption { return corvo.WithLimit(name, "", 1) }
-	replace := corvo.WithSequence(corvo.Sequence{Key: "k", Mode: corvo.SequenceModeReplace})
 	for _, c := range []struct {
 		field  string
 		option corvo.EnqueueOption
@@ -81,8 +80,6 @@ func TestInvalidFlowOptionsNameTheirField(t *testing.T) {
 		{"flow.sequence.size", corvo.WithSequence(corvo.Sequence{Key: "k", Size: 2})},
 		{"flow.sequence.size", corvo.WithSequence(corvo.Sequence{Key: "k", Mode: corvo.SequenceModeCollect})},
 		{"flow.sequence.max_delay", corvo.WithSequence(corvo.Sequence{Key: "k", MaxDelay: time.Second})},
-		{"payload", corvo.WithSequence(corvo.Sequence{Key: "k", Mode: corvo.SequenceModeCollect, Size: 2})},
-		{"unique_key", corvo.WithOptions(replace, corvo.WithUniqueKey("u"))},
 		{"time_limit", corvo.WithTimeLimit(25 * time.Hour)},
 	} {
 		_, _, err := outbox.Row(corvo.To("q", 1), c.option)

@@ -85,7 +85,8 @@ func (j NewJob) request() (*corvov1.EnqueueRequest, error) {
 			return nil, err
 		}
 	}
-	return request, jobs.Finish(request)
+	jobs.Finish(request)
+	return request, nil
 }
 
 var jsonText = core.JSONText

@@ -84,6 +84,11 @@
     - fetch: { queues: [=q], waitMs: 0 }
       gives: { jobs: [] }
 
+- name: the callback of a batch cannot be merged into another job
+  steps:
+    - batches.create: { callback: { queue: =q, payload: 1, defined: { flow: { sequence: { key: s, mode: replace } } } } }
+      fails: INVALID_VALUE
+
 - name: "{what} of 0 is rejected instead of meaning no limit"
   tags: [sdk]
   each: [{ what: an expiry, options: { expireAfterMs: 0 } }, { what: a time limit, options: { timeLimitMs: 0 } }]

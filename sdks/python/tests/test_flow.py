@@ -62,7 +62,6 @@ async def test_a_call_merges_its_flow_into_the_flow_that_the_definition_computes
         ({"flow": Flow(sequence=Sequence("k", size=2))}, "size applies only to the mode collect"),
         ({"flow": Flow(sequence=Sequence("k", max_delay=1))}, "max_delay applies only to the mode replace"),
         ({"flow": Flow(sequence=Sequence("k", "collect"))}, "size must be a whole number from 2 to 1000, not None"),
-        ({"flow": REPLACE, "unique_key": "u"}, "the sequence mode replace cannot have unique_key"),
         ({"expire_after": -1}, "expire_after must be more than 0"),
         ({"expire_after": 1e8}, "to 31622400 seconds, not 100000000"),
         ({"time_limit": 86_401}, "time_limit must be 0 to 86400 seconds"),
@@ -82,8 +81,6 @@ def test_options_that_do_not_fit_together() -> None:
         recorder().sync.enqueue_batch([], corvo.Callback(job))
 
     for message, make in {
-        "payload must be a list": lambda: corvo.add("q", {}, flow=Flow(sequence=Sequence("k", "collect", size=2))),
-        "mode replace, which a callback": lambda: with_callback(corvo.define_job("r", flow=REPLACE)),
         "so give it a payload": lambda: with_callback(summarize),
         "remove flow.sequence": lambda: corvo.define_job("q", collect=Collect("k", 2), flow=REPLACE),
         "from 2 to 1000, not 1": lambda: corvo.define_job("q", collect=Collect(str, 1)),

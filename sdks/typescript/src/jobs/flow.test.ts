@@ -33,7 +33,6 @@ test("a definition computes the flow from the payload, and a call adds to it wit
   ]);
 });
 
-const replace = { sequence: { key: "k", mode: "replace" } } as const;
 test.each<[object, string]>([
   [{ flow: { groups: "a" } }, 'Unknown option "groups" of flow. Did you mean "group"?'],
   [{ flow: () => ({}) }, "only defineJob accepts a function"],
@@ -51,17 +50,9 @@ test.each<[object, string]>([
   [{ flow: { sequence: { key: "k", size: 2 } } }, 'flow.sequence.size applies only to the mode "collect"'],
   [{ flow: { sequence: { key: "k", maxDelayMs: 2 } } }, 'flow.sequence.maxDelayMs applies only to the mode "replace"'],
   [{ flow: { sequence: { key: "k", mode: "collect", size: 1 } } }, "Invalid flow.sequence.size 1"],
-  [{ flow: { sequence: { key: "k", mode: "collect", size: 2 } } }, "needs an array"],
-  [{ flow: replace, uniqueKey: "u" }, "cannot have the option uniqueKey"],
   [{ timeLimitMs: 86_400_001 }, "Invalid timeLimitMs 86400001"],
 ])("the options %j are rejected before anything is stored", (options, message) => {
   expect(() => outbox.row("q", 1, options)).toThrow(message);
-});
-
-test("the callback of a batch cannot be merged into another job", async () => {
-  await expect(recorder().batches.create({ job: "next", options: { flow: replace } })).rejects.toThrow(
-    'Job "next" has the sequence mode "replace"',
-  );
 });
 
 test("a definition or a handler with a bad option is rejected at once", () => {

@@ -125,12 +125,6 @@ export function decodeFlowOptions({ group, limits, sequence }: Flow): FlowOption
   });
 }
 
-/** Returns the flow's mode if it is one that can merge a request into an existing job. */
-export function mergingMode(flow: Flow | undefined): "replace" | "collect" | undefined {
-  const mode = flow?.sequence?.mode;
-  return mode === modes.replace ? "replace" : mode === modes.collect ? "collect" : undefined;
-}
-
 function checkShape(flow: FlowOptions): void {
   if (typeof flow === "function")
     throw new TypeError("Invalid flow: only defineJob accepts a function. Pass the flow as an object here.");

@@ -14,7 +14,7 @@ import { jsonText } from "../core/json.js";
 import { checkOptions, type OptionNames } from "../core/option-names.js";
 import { checkedQueue, defined } from "../gen/conversions.js";
 import { emptyEnqueueRequest } from "../gen/converters.gen.js";
-import { mergedFlow, mergingMode } from "./flow.js";
+import { mergedFlow } from "./flow.js";
 import type { AnyJob, FollowUp, JobDefinition } from "./job.js";
 import {
   defaultBackoff,
@@ -66,7 +66,6 @@ export function enqueueRequest(
       (request as Record<keyof EnqueueRequest, unknown>)[mapping.field] = mapping.encode(value, name);
   }
   if ((options.backoffBaseMs ?? 0) > serverBackoffMaxMs) request.retryMaxDelay ||= "0s";
-  if (request.flow) checkMerge(request, options);
   return request;
 }
 
@@ -90,22 +89,6 @@ export function collectsItems(job: AnyJob): boolean {
   return typeof job !== "string" && job.flowOf !== undefined && "collects" in job;
 }
 
-/** The options that only make sense for a job of its own, and would be lost when a request is merged into another job. */
-const unmergeable = ["uniqueKey", "dependsOn", "batchId", "agent", "scheduledAt", "callbackUrl", "creator"] as const;
-
-/** The server checks this too, but a job in an outbox would reach it only after the transaction has committed. */
-function checkMerge(request: EnqueueRequest, options: EnqueueOptions): void {
-  const mode = mergingMode(request.flow);
-  if (!mode) return;
-  const conflict = unmergeable.find((name) => (name === "dependsOn" ? options[name]?.length : options[name]));
-  if (conflict)
-    throw new RangeError(
-      `A job with the sequence mode "${mode}" cannot have the option ${conflict}, because it may be merged into another job. Remove the option, or use the mode "append".`,
-    );
-  if (mode === "collect" && !request.payloadJson.startsWith("["))
-    throw new TypeError(`Invalid payload: the sequence mode "collect" needs an array. Pass the items in an array.`);
-}
-
 /** Adds the options of the job's definition. An option that is undefined counts as not given. */
 function withDefaults<Options extends EnqueueOptions>(job: AnyJob, payload: unknown, given: Options): Options {
   if (typeof job === "string") return given;
@@ -127,11 +110,6 @@ function encodeFollowUp(followUp: FollowUp): { queue: string; options: JobOption
   if (unsupported)
     throw new RangeError(
       `Job "${request.queue}" has the option ${unsupported}, which a batch callback cannot have. Use a definition without that option.`,
-    );
-  const mode = mergingMode(request.flow);
-  if (mode)
-    throw new RangeError(
-      `Job "${request.queue}" has the sequence mode "${mode}", which a batch callback cannot have. Use the mode "append" or "cancel".`,
     );
   const fields = JobOptionsSchema.fields.map(({ localName }) => [
     localName,

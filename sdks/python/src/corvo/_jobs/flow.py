@@ -113,11 +113,6 @@ def _encode_sequence(sequence: Sequence) -> pb.Sequence:
     )
 
 
-def merging_mode(message: pb.Flow) -> str | None:
-    """Returns `replace` or `collect` if a job with this flow can be merged into another job, and otherwise None."""
-    return {pb.SEQUENCE_MODE_REPLACE: "replace", pb.SEQUENCE_MODE_COLLECT: "collect"}.get(message.sequence.mode)
-
-
 def encode_reports(reports: Iterable[LimitReport]) -> list[pb.LimitReport]:
     """Converts reports to their messages. Raises `ValueError` for a cost or a pause that is out of range."""
     return [

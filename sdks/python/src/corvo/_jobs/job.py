@@ -18,7 +18,7 @@ from .._core.errors import TextBytesError
 from .._core.payload import MISSING, Codec
 from .._gen.flow_types import Flow
 from .cron import Cron
-from .flow import Collect, merged, merging_mode
+from .flow import Collect, merged
 from .job_options import DEFAULT_BACKOFF, OPTION_FIELDS, JobOptions
 from .outcome import Outcome
 from .pattern import Pattern
@@ -27,8 +27,6 @@ from .trace import active_traceparent, active_tracestate
 OnError = Callable[[Exception], Outcome | None]
 """Turns a handler's exception into an outcome, or returns None to fail the attempt as usual."""
 _LATER_FIELDS = pb.JobOptions.DESCRIPTOR.fields_by_name
-_NOT_MERGEABLE = ("unique_key", "depends_on", "batch_id", "agent", "scheduled_at", "callback_url", "creator")
-"""The options that a job cannot have if its sequence may merge it into another job."""
 WORKER_OPTIONS = ("max_attempts", "backoff", "backoff_base", "backoff_max", "time_limit")
 """The options with which a worker fills in what a job's producer has left unset."""
 _LATER_OPTIONS = {name for name, (field, _) in OPTION_FIELDS.items() if field in _LATER_FIELDS}
@@ -225,9 +223,6 @@ def later_options(job: JobDefinition[Any, Any] | str, payload: Any) -> pb.JobOpt
         remedy = "Use a definition without that option here."
         raise ValueError(f"job {job.queue!r} has {unusable}, which a callback cannot have. {remedy}")
     request = enqueue_request(job.queue, MISSING, {**job.options, "flow": flow_of(job, payload, None)})
-    if mode := merging_mode(request.flow):
-        remedy = "Use the mode append or cancel here."
-        raise ValueError(f"job {job.queue!r} has the sequence mode {mode}, which a callback cannot have. {remedy}")
     return pb.JobOptions(**{field.name: value for field, value in request.ListFields() if field.name in _LATER_FIELDS})
 
 
@@ -242,8 +237,7 @@ def enqueue_request(job: JobDefinition[Any, Any] | str, payload: Any, given: Job
     request = pb.EnqueueRequest(
         queue=queue_of(job), payload_json=payload_text(job, payload), retry_backoff=DEFAULT_BACKOFF
     )
-    has_flow = "flow" in options or (not isinstance(job, str) and job.collect)
-    if has_flow:
+    if "flow" in options or (not isinstance(job, str) and job.collect):
         options = {**options, "flow": flow_of(job, payload, given.get("flow"))}
     if options:
         fields: dict[str, Any] = {}
@@ -255,20 +249,8 @@ def enqueue_request(job: JobDefinition[Any, Any] | str, payload: Any, given: Job
         if "retry_base_delay" in fields and millis("backoff_base", options["backoff_base"]) > 600_000:
             fields.setdefault("retry_max_delay", "0s")
         request.MergeFrom(pb.EnqueueRequest(**fields))
-    if has_flow:
-        _check_merging(request, options)
     if not request.traceparent and (active := active_traceparent()):
         # In a list, the server would take a retry with another state for a different job with the same request ID.
         state = "" if request.codeq_trace_state or request.request_id else active_tracestate()
         request.MergeFrom(pb.EnqueueRequest(traceparent=active, codeq_trace_state=state))
     return request
-
-
-def _check_merging(request: pb.EnqueueRequest, options: Mapping[str, Any]) -> None:
-    """Rejects what the sequence modes `replace` and `collect` do not allow."""
-    mode = merging_mode(request.flow)
-    if mode and (names := ", ".join(name for name in _NOT_MERGEABLE if options.get(name))):
-        raise ValueError(f"a job with the sequence mode {mode} cannot have {names}; remove it, or use the mode append")
-    if mode == "collect" and request.payload_json and not request.payload_json.startswith("["):
-        remedy = "pass a list of items, or use a definition with the option collect"
-        raise ValueError(f"payload must be a list for the sequence mode collect; {remedy}")
