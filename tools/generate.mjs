@@ -24,7 +24,7 @@ const compileCache = { NODE_COMPILE_CACHE: join(root, "node_modules/.cache/compi
 /**
  * Requirements of each target, and the directories that `clean: true` in its template empties. They must not contain
  * hand-written files. `plugins` lists the files in tools/protogen that determine the plugins of a target with a hash.
- * A target without a `folder` writes single files next to hand-written code.
+ * A target without a `folder` writes single files next to hand-written code. A template in Python is a program.
  */
 const targets = {
   ts: { template: "buf.gen.yaml", folder: "gen/ts/src", prepare: () => undefined },
@@ -48,6 +48,7 @@ const targets = {
   },
   access: { template: "tools/protogen/buf.gen.access.yaml", folder: "gen/access", prepare: () => undefined },
   sdks: { template: "tools/protogen/buf.gen.sdks.yaml", prepare: () => undefined },
+  sync: { template: "tools/protogen/sync_methods.py", prepare: findPython },
 };
 
 const named = process.argv.slice(2).filter((word) => word !== "--check");
@@ -78,6 +79,7 @@ for (const [name, target] of Object.entries(targets)) {
 process.exit(failed ? 1 : 0);
 
 function generate(template, out = ".") {
+  if (template.endsWith(".py")) return run("python3", [template, out]).ok;
   return run("buf", ["generate", "--template", template, "-o", out]).ok;
 }
 
@@ -129,6 +131,10 @@ function prepareGo() {
   return run("go", ["-C", "tools/protogen", "mod", "download"], true).ok
     ? undefined
     : "the Go plugins cannot be downloaded";
+}
+
+function findPython() {
+  return run("python3", ["--version"], true).ok ? undefined : "Python is not installed";
 }
 
 /** Rebuilds the virtual environment if requirements.txt changed. */

@@ -87,10 +87,9 @@ from ._worker.delivery import Job as Job, SyncJob as SyncJob
 from ._worker.handler import job as job
 from ._worker.worker import Worker as Worker
 from ._worker.worker_options import WorkerEvent as WorkerEvent, log_event as log_event
-from .steps.calls import Child as Child
+from .steps.calls import Child as Child, SyncChild as SyncChild
 from .steps.log_handler import LogHandler as LogHandler
 from .steps.results import Approval as Approval, Undo as Undo, Winner as Winner
 from .steps.step_run import StepRun as StepRun
-from .steps.sync_calls import SyncChild as SyncChild
 
 __version__ = SDK_VERSION

@@ -195,6 +195,9 @@ class SyncJob[In = Any, State = Any](_Held[In, State], SyncSteps):
 
     `state` is the value that the worker's `lifespan` yields. Methods that call the server raise `JobCancelledError` if
     this worker no longer has the job.
+
+    A step's function runs on the handler's thread, and each branch of `all` or `map` in a new one. Nothing can
+    interrupt a thread, so a function with a `timeout` should call `step.raise_if_cancelled` regularly.
     """
 
     __slots__ = ()

@@ -1,4 +1,4 @@
-"""The step methods of the job that a handler gets. `sync_calls` runs the same coroutines for `def` handlers."""
+"""The step methods of the job that a handler gets. `npm run generate` writes their twins for `def` handlers."""
 
 import asyncio
 import inspect
@@ -15,7 +15,7 @@ from corvo.v1 import step_pb2 as pb, worker_pb2
 from .._core.conversions import Duration, enum_word, items, millis, seconds, short, timestamp, whole
 from .._core.errors import Interrupted, StepFailed
 from .._core.payload import MISSING, Codec, parsed, reject_sets
-from .._core.threads import is_collected
+from .._core.threads import is_collected, run as run_blocking
 from .._jobs.failures import error_of_group, failed_steps_of
 from .._jobs.job import JobDefinition, enqueue_request
 from .._jobs.job_options import JobOptions
@@ -68,6 +68,17 @@ class Child[T = Any]:
             StepFailed: The child is dead, cancelled or deleted.
         """
         return self._steps._result_of(f"{self.name}:result", self)
+
+
+class SyncChild[T = Any]:
+    """A child job that a `def` handler has enqueued. `id` is its job ID, and `name` is the one given to `start`."""
+
+    def __init__(self, child: Child[T]) -> None:
+        self.id, self.name, self._child = child.id, child.name, child
+
+    def result(self) -> T:
+        """Waits for the child and returns its result. Raises `StepFailed` if it is dead, cancelled or deleted."""
+        return run_blocking(self._child.result())
 
 
 class Steps:
