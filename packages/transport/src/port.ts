@@ -5,7 +5,6 @@ import { type AddressInfo, createServer, type Server, type Socket } from "node:n
 import tls from "node:tls";
 import { type Clock, systemClock } from "@corvo/protocol";
 import { limitKeyUpdates } from "./limits/tls-floods.js";
-import { stopReadWhenClosed } from "./node-patches/index.js";
 import { PortSockets } from "./port-sockets.js";
 
 /** A port's certificates, in PEM format. */
@@ -65,7 +64,6 @@ export class Port {
       });
       server.on("secureConnection", (socket) => {
         sockets.proven(socket);
-        stopReadWhenClosed(socket);
         limitKeyUpdates(socket, clock, () => this.drop(socket, "key updates"));
         this.serve(socket);
       });

@@ -3,7 +3,10 @@
 import { expect, it } from "vitest";
 import { assertSupportedNode } from "./node-version.js";
 
-it("rejects a Node that is older than 26", () => {
-  expect(() => assertSupportedNode("24.24.0")).toThrow("needs Node 26 or newer, but this is Node 24.24.0");
-  expect(() => assertSupportedNode("26.0.0")).not.toThrow();
+it.each(["24.24.0", "26.0.0", "26.14.9"])("rejects Node %s", (version) => {
+  expect(() => assertSupportedNode(version)).toThrow(`needs Node 26.15 or newer, but this is Node ${version}`);
+});
+
+it.each(["26.15.0", "26.100.1", "27.0.0"])("accepts Node %s", (version) => {
+  expect(() => assertSupportedNode(version)).not.toThrow();
 });

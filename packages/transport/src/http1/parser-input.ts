@@ -3,7 +3,7 @@
 import type { SocketGuard } from "../limits/connection-guard.js";
 import { isPausedByServer, takeParserInput } from "../node-patches/index.js";
 
-/** One read can bring 11,000 chunks of two lines each, and each chunk takes 2 µs to parse. */
+/** One read can bring 11,000 chunks of two lines each, and one turn of the event loop can bring 32 reads. */
 export const linesPerTurnMax = 128;
 const lineEnd = Buffer.from("\r\n");
 

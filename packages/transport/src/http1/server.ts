@@ -15,14 +15,7 @@ import { limitChunks } from "../limits/request-chunks.js";
 import { requestMemory } from "../limits/request-memory.js";
 import { anonymousClient, clientOf } from "../limits/shared-turns.js";
 import type { UnreadResponses } from "../limits/unread-responses.js";
-import {
-  admitRequests,
-  closeQueuedResponse,
-  destroyWithConnection,
-  discardTrailers,
-  isPausedByServer,
-  startTimeoutChecks,
-} from "../node-patches/index.js";
+import { discardTrailers, isPausedByServer, startTimeoutChecks } from "../node-patches/index.js";
 import { Http1Exchange } from "./exchange.js";
 import { ParserInput } from "./parser-input.js";
 
@@ -33,8 +26,7 @@ interface Connection {
    * tables behind, which carries every response into V8's old generation. Scavenges then take 10 ms instead of 0.2 ms.
    */
   readonly responses: ServerResponse[];
-  /** The number of unfinished requests that never reach the router, such as those without a host. */
-  rejectedEarly: number;
+  readonly input: ParserInput;
   /** The path of the last request that was forwarded to another node. */
   forwardedPath?: string;
   /** When the server stopped reading while a pipelined request was waiting. It is reset whenever a response closes. */
@@ -79,6 +71,8 @@ export class Http1Server {
       keepAliveTimeout: limits.idleTimeoutMs,
       connectionsCheckingInterval: Math.max(50, Math.min(1000, limits.headersTimeoutMs / 4)),
       insecureHTTPParser: false,
+      // Node would respond to a request without a host by itself, and no limit on pipelining would count it.
+      requireHostHeader: false,
       noDelay: true,
     });
     this.server.maxHeadersCount = limits.headersMax + 1;
@@ -86,50 +80,32 @@ export class Http1Server {
     this.server.on("request", (req, res) => this.request(req, res));
     // Whoever reads the body sends the 100 response.
     this.server.on("checkContinue", (req, res) => this.request(req, res));
-    // We reject an unknown `Expect` header ourselves, so that the request stops counting as pipelined after its 417.
-    this.server.on("checkExpectation", (req, res) => {
-      const connection = this.connections.get(req.socket);
-      res.once("close", () => connection !== undefined && connection.rejectedEarly--);
-      res.writeHead(417).end();
-    });
+    this.server.on("checkExpectation", (req, res) => this.request(req, res, true));
   }
 
   /** Takes over a connection. */
   add(guard: SocketGuard): void {
     const { socket } = guard;
-    const responses: ServerResponse[] = [];
-    const connection = { guard, responses, rejectedEarly: 0 };
-    this.connections.set(socket, connection);
-    socket.on("close", () => {
-      this.connections.delete(socket);
-      setImmediate(() => {
-        for (const response of [...responses]) closeQueuedResponse(response);
-      });
-    });
+    const { turns, budget } = this.context;
+    socket.on("close", () => this.connections.delete(socket));
     this.server.emit("connection", socket);
-    this.limitParser(connection);
+    const input = new ParserInput(guard, () => turns.wait(clientOf(guard, budget)));
+    this.connections.set(socket, { guard, responses: [], input });
   }
 
-  /** Limits the parser's work in each turn, and the number of pipelined requests. */
-  private limitParser(connection: Connection): void {
-    const { guard, responses } = connection;
-    const { limits, observe, turns, budget } = this.context;
-    const input = new ParserInput(guard, () => turns.wait(clientOf(guard, budget)));
-    admitRequests(guard.socket, (request) => {
-      if (guard.socket.destroyed) return false;
-      const isOverloaded = responses.length > 0 && !guard.known && this.waitingRequests >= waitingRequestsMax;
-      if (isOverloaded || responses.length + connection.rejectedEarly >= limits.pipelinedRequestsMax) {
-        observe.abuse?.("pipelining", guard.peer);
-        guard.drop();
-        return false;
-      }
-      // An ordinary request never waits because of earlier requests' lines. Pipelined heads are covered by the limits
-      // above.
-      const isFirst = responses.length + connection.rejectedEarly === 0;
-      input.refund(isFirst ? Number.POSITIVE_INFINITY : request.rawHeaders.length / 2 + 2);
-      connection.rejectedEarly++; // `request` takes this back.
-      return true;
-    });
+  /** Limits the number of pipelined requests. If there are too many, it closes the connection and returns false. */
+  private admit({ guard, responses, input }: Connection, request: IncomingMessage): boolean {
+    const { limits, observe } = this.context;
+    const isOverloaded = responses.length > 0 && !guard.known && this.waitingRequests >= waitingRequestsMax;
+    if (isOverloaded || responses.length >= limits.pipelinedRequestsMax) {
+      observe.abuse?.("pipelining", guard.peer);
+      guard.drop();
+      return false;
+    }
+    // An ordinary request never waits because of earlier requests' lines. Pipelined heads are covered by the limits
+    // above.
+    input.refund(responses.length === 0 ? Number.POSITIVE_INFINITY : request.rawHeaders.length / 2 + 2);
+    return true;
   }
 
   /**
@@ -140,8 +116,8 @@ export class Http1Server {
    */
   check(nowMs: number, suspendedMs: number): void {
     for (const connection of this.connections.values()) {
-      const { guard, responses, rejectedEarly, stalledSinceMs = nowMs } = connection;
-      if (responses.length + rejectedEarly <= 1 || !isPausedByServer(guard.socket)) {
+      const { guard, responses, stalledSinceMs = nowMs } = connection;
+      if (responses.length <= 1 || !isPausedByServer(guard.socket)) {
         connection.stalledSinceMs = undefined;
         continue;
       }
@@ -169,13 +145,13 @@ export class Http1Server {
   }
 
   /** Node calls this from its parser, outside any guarded emitter, so it has to catch exceptions itself. */
-  private request(req: IncomingMessage, res: ServerResponse): void {
+  private request(req: IncomingMessage, res: ServerResponse, hasUnknownExpectation = false): void {
     const connection = this.connections.get(req.socket);
     if (connection === undefined) {
       req.socket.destroy();
       return;
     }
-    connection.rejectedEarly--;
+    if (!this.admit(connection, req)) return;
     const { guard, responses } = connection;
     guard.emitter(req);
     guard.emitter(res);
@@ -189,6 +165,9 @@ export class Http1Server {
       if (at >= 0) responses.splice(at, 1);
       connection.stalledSinceMs = undefined;
     });
+    if (req.httpVersion === "1.1" && req.headers.host === undefined)
+      return void res.writeHead(400, { Connection: "close" }).end();
+    if (hasUnknownExpectation) return void res.writeHead(417).end();
     const serve = (): void => {
       try {
         if (!guard.socket.destroyed) this.serve(connection, req, res);
@@ -254,7 +233,8 @@ export class Http1Server {
       exchange,
       serve: (handler) => {
         this.unread.add(req, res, guard.peer, () => req.socket.destroy());
-        if (res.socket === null) destroyWithConnection(res, guard.socket);
+        // A queued response that is destroyed would keep its connection until its turn, which may never come.
+        if (res.socket === null) res.once("close", () => res.writableFinished || guard.drop());
         handler(req, res);
       },
     });

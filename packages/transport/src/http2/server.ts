@@ -24,7 +24,6 @@ import type { UnreadResponses } from "../limits/unread-responses.js";
 import {
   createRequest,
   createResponse,
-  freeSettingsOnClose,
   freeWhenAbandoned,
   keepSession,
   resetStream,
@@ -96,7 +95,6 @@ export class Http2Server {
     const { socket } = guard;
     socket.allowHalfOpen = false;
     const onSession = (session: ServerHttp2Session): void => {
-      freeSettingsOnClose(session);
       session.setLocalWindowSize(this.context.limits.connectionWindowBytes);
       const frames = this.abuse.add(session, guard);
       const rejected = (): void => this.abuse.destroy({ session, connection: guard }, "header blocks");

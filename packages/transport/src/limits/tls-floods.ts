@@ -10,7 +10,7 @@ const togetherMax = 256;
 
 /**
  * Counts a connection's small TLS records in each turn of the event loop. Node decrypts all records of a read at once,
- * up to 2,800, and calls JavaScript for each. Only closing the connection stops that (see `stopReadWhenClosed`).
+ * up to 2,800, and calls JavaScript for each. Only closing the connection stops that.
  */
 export class SmallRecords {
   #count = 0;

@@ -19,13 +19,12 @@ export function assertNodeInternals(): void {
   const missing = [
     ...findMissing("_http_common.HTTPParser", HTTPParser, "RESPONSE", "kOnBody"),
     ...findMissing("HTTPParser", HTTPParser?.prototype, "initialize", "execute", "consume", "close"),
-    ...findMissing("the socket of an http.Server", http1, "_paused", "parser.onIncoming"),
+    ...findMissing("the socket of an http.Server", http1, "_paused"),
     ...(http1.listenerCount("data") === 1 ? [] : ["the data listener of an http.Server's socket"]),
     ...findMissing("IncomingMessage", request, "_addHeaderLines"),
     ...findMissing("ServerResponse", new ServerResponse(request), "outputData.length"),
-    ...findMissing("Http2Session[kHandle]", nativeOf(session), "receive", "settings"),
+    ...findMissing("Http2Session[kHandle]", nativeOf(session), "receive"),
     ...findMissing("Socket._handle", socketHandle(tls), "bytesWritten", "writeQueueSize", "readStart", "readStop"),
-    ...findMissing("TLSSocket._handle", socketHandle(tls), "onread", "destroySSL"),
     ...findMissing("Readable", http2, "readableBuffer.entries"),
     ...findMissing(
       "Writable",

@@ -10,15 +10,12 @@ export function nativeOf(object: object): object | undefined {
   return key === undefined ? undefined : (object as Record<symbol, object | undefined>)[key];
 }
 
-/** The native part of a socket. Only a TLS socket has `destroySSL`. */
+/** The native part of a socket. */
 export interface SocketHandle {
   readonly bytesWritten: number;
   readonly writeQueueSize: number;
-  onread: () => void;
   readStart(): void;
   readStop(): void;
-  /** This must not run inside OpenSSL. The callback for a decrypted record never does. */
-  destroySSL?(): void;
 }
 
 /** Returns the native part of a socket. There is none once it is destroyed, or if the stream is not a socket. */

@@ -1,16 +1,8 @@
-// Patches for Node's HTTP/1.1 server. Without them, a flood of chunks or pipelined requests holds the event loop, and
-// pipelined responses leak when their connection closes.
+// Patches for Node's HTTP/1.1 server. Without them, a flood of chunks holds the event loop, trailers take memory, and a
+// slow request never times out.
 
-import type { IncomingMessage, Server, ServerResponse } from "node:http";
+import type { IncomingMessage, Server } from "node:http";
 import type { Socket } from "node:net";
-
-/** Node's parser for one connection. It calls `onIncoming` with the head of each request. */
-interface Parser {
-  onIncoming(request: IncomingMessage, keepAlive: boolean): number;
-}
-
-/** This result of `onIncoming` tells the parser that the remaining bytes are not HTTP. */
-const stopParsing = 2;
 
 const ignore = (): void => {};
 
@@ -36,35 +28,7 @@ export function isPausedByServer(socket: Socket & { _paused?: boolean }): boolea
   return socket.isPaused() || socket._paused === true;
 }
 
-/**
- * Calls `admit` with the head of each request, and stops parsing if it returns false. One read can bring 2,400
- * requests, and Node would parse them all, even after the connection was closed.
- */
-export function admitRequests(socket: Socket, admit: (request: IncomingMessage) => boolean): void {
-  const { parser } = socket as Socket & { parser: Parser };
-  const { onIncoming } = parser;
-  parser.onIncoming = (request, keepAlive) =>
-    admit(request) ? onIncoming.call(parser, request, keepAlive) : stopParsing;
-}
-
 /** Drops a request's trailers, which Node would keep in memory although nothing reads them. */
 export function discardTrailers(request: IncomingMessage): void {
   (request as IncomingMessage & { _addHeaderLines(): void })._addHeaderLines = ignore;
-}
-
-/** Tells a queued pipelined response that its connection has closed. Node does not, so its handler would wait forever. */
-export function closeQueuedResponse(response: ServerResponse): void {
-  response.destroyed = true;
-  response.emit("close");
-}
-
-/**
- * Makes `destroy` of a queued pipelined response close the connection at once, as it does for the first response. Node
- * would wait for the response's turn, which may never come, and its handler would keep its resources until then.
- */
-export function destroyWithConnection(res: ServerResponse, socket: Socket): void {
-  res.destroy = () => {
-    socket.destroy();
-    return res;
-  };
 }

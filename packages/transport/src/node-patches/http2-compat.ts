@@ -1,17 +1,12 @@
 // Creates Node's HTTP/2 request and response objects for the handlers that need them. A listener for the `request`
 // event would make Node create them for every stream. The response is patched because, when its stream is reset, Node's
-// version can throw, or never tell its handler and so leak it.
+// version may never tell its handler, and so leak it.
 
 import type { OutgoingHttpHeaders, ServerResponse } from "node:http";
 import { Http2ServerRequest, Http2ServerResponse, type IncomingHttpHeaders, type ServerHttp2Stream } from "node:http2";
 
 /** Creates Node's response object for a stream that may be reset at any time. */
 export function createResponse(stream: ServerHttp2Stream): ServerResponse {
-  const { respond } = stream;
-  // Node's response throws when its stream was reset a moment ago.
-  stream.respond = (...values) => {
-    if (!stream.closed) respond.apply(stream, values);
-  };
   const response = new Http2ServerResponse(stream) as unknown as ServerResponse;
   // Node sets this only for HTTP/1.1. A handler that has waited needs it, because it may have missed `close`.
   response.destroyed = false;

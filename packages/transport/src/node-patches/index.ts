@@ -3,16 +3,12 @@
 //
 // Each file says which fault of Node it prevents. Add a patch only for a crash, a leak or a large, measured
 // cost, and add the properties that it needs to `check.ts`.
-// If a short script shows the fault, add that to `test/node-faults.proof.test.ts`, so that `npm
-// run prove` reports when Node has fixed it.
+// Show the fault in `test/node-faults`, so that `npm run prove` reports when Node has fixed it.
 
 export { collectBuffersEarly } from "./buffer-collection.js";
 export { assertNodeInternals } from "./check.js";
 export { ExceptionCatcher } from "./exceptions.js";
 export {
-  admitRequests,
-  closeQueuedResponse,
-  destroyWithConnection,
   discardTrailers,
   isPausedByServer,
   startTimeoutChecks,
@@ -21,7 +17,7 @@ export {
 export { createRequest, createResponse, rewriteResponseHeaders } from "./http2-compat.js";
 export { chunksIn, detachChunks, detached, detachWaiting, interceptChunks } from "./input-chunks.js";
 export { feedSession, startNativeReads, stopNativeReads, takeSessionInput } from "./session-input.js";
-export { freeSettingsOnClose, keepSession } from "./session-lifetime.js";
+export { keepSession } from "./session-lifetime.js";
 export {
   endOnlyWhenComplete,
   freeWhenAbandoned,
@@ -30,6 +26,5 @@ export {
   suppressCloseError,
   wasReset,
 } from "./stream-resets.js";
-export { stopReadWhenClosed } from "./tls-reads.js";
 export { UnsentOutput } from "./unsent-output.js";
 export { nativeQueueBytes, pipelinedMemory, waitingMemory } from "./write-queues.js";

@@ -29,15 +29,13 @@ const endlessResponse = Buffer.from("HTTP/1.1 200 OK\r\n\r\n");
  * the connection, as if it were the body of an endless response.
  */
 export function takeSessionInput(socket: Socket, read: (chunk: Buffer) => void): void {
-  const handle = socketHandle(socket)!;
   const parser = new HTTPParser();
   // Nothing else frees the parser. It may still be running when the socket closes, so wait a turn.
   socket.once("close", () => setImmediate(() => parser.close()));
   parser.initialize(HTTPParser.RESPONSE, {});
   parser.execute(endlessResponse);
-  // A destroyed TLS socket must stop decrypting, as in `stopReadWhenClosed`.
-  parser[HTTPParser.kOnBody] = (chunk) => (socket.destroyed ? handle.destroySSL?.() : read(chunk));
-  parser.consume(handle);
+  parser[HTTPParser.kOnBody] = (chunk) => socket.destroyed || read(chunk);
+  parser.consume(socketHandle(socket)!);
 }
 
 /** Gives a session bytes as if it had read them from its socket. */

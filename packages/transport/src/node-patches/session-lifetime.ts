@@ -1,7 +1,6 @@
-// Corrects when Node frees an HTTP/2 session. Freeing it too early aborts the process, and in another case it is never
-// freed. Any client can cause both.
+// Keeps Node from freeing an HTTP/2 session too early, which aborts the process. Any client can cause that.
 
-import type { Http2Session, Http2Stream } from "node:http2";
+import type { Http2Stream } from "node:http2";
 import { nativeOf } from "./handles.js";
 
 /**
@@ -29,39 +28,4 @@ function destroy(this: Http2Stream, error: Error | null, done: (error?: Error | 
     if (native !== undefined && session !== undefined) sessions.register(native, session);
   }
   Object.getPrototypeOf(this)._destroy.call(this, error, done);
-}
-
-type Acknowledged = (...values: unknown[]) => void;
-interface NativeSession {
-  settings(acknowledged: Acknowledged): boolean;
-}
-
-/** The callbacks of the SETTINGS frames that each native session has sent. */
-const callbacks = new WeakMap<object, Acknowledged[]>();
-let isWrapped = false;
-
-/**
- * Lets a session be collected even if its peer never acknowledges its SETTINGS frame. The native session holds that
- * frame's callback, and through it the session, as a root for the garbage collector. After a protocol error, the
- * session holds the native session through the error's stack trace, so both leak.
- *
- * Node sends the frame before it reveals the session, so the patch takes effect from the process's second session on.
- */
-export function freeSettingsOnClose(session: Http2Session): void {
-  const native = nativeOf(session);
-  if (native === undefined) return;
-  if (!isWrapped) wrapSettings(Object.getPrototypeOf(native));
-  const own = callbacks.get(native);
-  session.once("close", () => own?.splice(0));
-}
-
-function wrapSettings(prototype: NativeSession): void {
-  isWrapped = true;
-  const { settings } = prototype;
-  prototype.settings = function (acknowledged) {
-    const own = callbacks.get(this) ?? [];
-    callbacks.set(this, own);
-    const at = own.push(acknowledged) - 1;
-    return settings.call(this, (...values) => own[at]?.(...values));
-  };
 }
