@@ -1,5 +1,7 @@
 // Converts between UTC and local times, including local times that a daylight saving change skips or repeats. A local
 // time is stored as the Unix milliseconds at which a UTC clock shows the same date and time.
+//
+// `Temporal` would be shorter, but the portable build runs on the user's Node, and some builds of Node 26 lack it.
 
 /** No time zone has ever changed its offset by more than this. The largest change was when Samoa skipped a day. */
 const windowMs = 36 * 3_600_000;

@@ -19,6 +19,8 @@ it("closes in reverse order, once, and goes on after a failure", async () => {
       closed.push("third");
     },
   });
-  await expect(Promise.all([closers.close(), closers.close()])).rejects.toThrow("cannot close");
+  const [first, second] = [closers.close(), closers.close()];
+  await expect(second).rejects.toThrow("cannot close");
+  await expect(first).rejects.toThrow("cannot close");
   expect(closed).toEqual(["third", "second", "first"]);
 });

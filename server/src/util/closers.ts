@@ -6,6 +6,7 @@ export interface Closable {
 
 /**
  * Holds opened resources and closes them in reverse order, whether the server stops or a later step of its start fails.
+ * Unlike with `AsyncDisposableStack`, a second call of `close` waits for the first, and an error keeps its message.
  */
 export class Closers {
   private readonly opened: Closable[] = [];
