@@ -134,6 +134,6 @@ describe.each([oneShard, apart])("$name", (layout) => {
     expect(await entries(`id=${approval.id}`)).toMatchObject([{ job_ids: held }]);
     expect(await entries(`subject=${held.at(-1)}`)).toMatchObject([{ id: approval.id }, {}]);
     expect(await entries(`subject=${skipped}`)).toEqual([]);
-    expect((await audited("POST", "/queues/-/patterns/ord*/pause", {})).decision).toBe("1 matched");
+    expect((await audited("POST", "/queues/orders/clear", {})).decision).toBe("600 deleted");
   });
 });

@@ -8,73 +8,68 @@ beforeAll(async () => {
   server = await serveInRealTime();
 });
 
-/** Confirms the dialog while the calls of `reads` are held, then lets them go. Resolves with the number of calls of `writes`. */
-async function confirmEarly(page: Page, reads: string, writes: string, fill: () => Promise<void>): Promise<number> {
-  let release = (): void => {};
-  const released = new Promise<void>((resolve) => (release = resolve));
-  await page.route(`**/${reads}`, (route) => released.then(() => route.continue()));
-  let written = 0;
-  page.on("request", (request) => {
-    if (request.url().endsWith(`/${writes}`)) written++;
-  });
-  await fill();
+/** Confirms the dialog, and lets someone else act while its request `write` is on its way. */
+async function confirmAfter(page: Page, write: string, other: () => Promise<unknown>): Promise<void> {
+  await page.route(`**/${write}`, (route) => other().then(() => route.continue()), { times: 1 });
   await page.locator("dialog [type=submit]").click();
-  release();
-  await page.locator("dialog .spin").waitFor({ state: "detached" });
-  return written;
 }
 
-it("does not replace a schedule of a later page while the check of its name is under way, or has failed", async () => {
-  const job = { queue: "reports", payload: "x".repeat(250_000) };
-  for (let i = 0; i < 20; i++) await server.rest.post("schedules", { name: `large-${i}`, cron: "@yearly", job });
+it("does not replace a schedule that someone adds at the same time", async () => {
   const { page } = await open(`${server.url}/ui/schedules`);
   await page.getByRole("button", { name: "Add schedule" }).click();
   const dialog = page.getByRole("dialog");
   const field = (name: string) => dialog.getByRole("textbox", { name });
-  const written = await confirmEarly(page, "GetSchedule", "PutSchedule", async () => {
-    for (const [name, text] of Object.entries({ Name: "large-19", Queue: "other", "Cron expression": "@daily" }))
-      await field(name).fill(text);
-  });
-  expect(written).toBe(0);
+  for (const [name, text] of Object.entries({ Name: "nightly", Queue: "other", "Cron expression": "@daily" }))
+    await field(name).fill(text);
+  const theirs = { name: "nightly", cron: "@yearly", job: { queue: "reports" } };
+  await confirmAfter(page, "PutSchedule", () => server.rest.post("schedules", theirs));
   await dialog.getByText("A schedule with this name already exists").waitFor();
+  expect((await server.rest.get("schedules/nightly")).json).toMatchObject({ cron: "@yearly" });
 
-  await page.route("**/GetSchedule", (route) => route.abort());
-  await field("Name").fill("large-18");
-  await dialog.getByRole("button", { name: "Add schedule" }).click();
-  await page.getByRole("status").getByText("Cannot reach the server.").waitFor();
-  await dialog.locator(".spin").waitFor({ state: "detached" });
-  expect((await server.rest.get("schedules/large-18")).json).toMatchObject({ cron: "@yearly" });
-
-  await page.unroute("**/GetSchedule");
   await field("Name").fill("free");
   await dialog.getByRole("button", { name: "Add schedule" }).click();
   await page.getByRole("status").getByText("Added free").waitFor();
 });
 
-it("does not replace a budget that the list does not show yet", async () => {
+it("does not replace a budget that someone adds at the same time", async () => {
   const { page } = await open(`${server.url}/ui/cost`);
-  await page.getByText("No budgets yet").waitFor();
   await page.getByRole("button", { name: "Add budget" }).click();
-  const written = await confirmEarly(page, "ListBudgets", "SetBudget", async () => {
-    await server.rest.post("budgets", { scope: "queue", target: "agents", daily_usd: 5 });
-    await page.getByRole("textbox", { name: "Queue" }).fill("agents");
-    await page.getByLabel("Daily limit in USD").fill("500");
-  });
-  expect(written).toBe(0);
+  await page.getByRole("textbox", { name: "Queue" }).fill("agents");
+  await page.getByLabel("Daily limit in USD").fill("500");
+  const theirs = { scope: "queue", target: "agents", daily_usd: 5 };
+  await confirmAfter(page, "SetBudget", () => server.rest.post("budgets", theirs));
   await page.getByText("This budget already exists").waitFor();
+  expect((await server.rest.get("budgets")).text).toContain('"daily_usd":5,');
 });
 
-it("does not replace a role that the list does not show yet", async () => {
+it("does not replace a role that someone adds at the same time", async () => {
   const { page } = await open(`${server.url}/ui/roles`);
-  await page.getByText("No custom roles yet").waitFor();
   await page.getByRole("button", { name: "Create role" }).click();
-  const written = await confirmEarly(page, "ListRoles", "SetRole", async () => {
-    await server.rest.post("auth/roles", { name: "triage", permissions: [{ resource: "jobs", actions: ["read"] }] });
-    await page.getByRole("dialog").getByLabel("Name").fill("triage");
-    await page.getByRole("group", { name: "queues", exact: true }).getByLabel("pause").check();
-  });
-  expect(written).toBe(0);
+  await page.getByRole("dialog").getByLabel("Name").fill("triage");
+  await page.getByRole("group", { name: "queues", exact: true }).getByLabel("pause").check();
+  const theirs = { name: "triage", permissions: [{ resource: "jobs", actions: ["read"] }] };
+  await confirmAfter(page, "SetRole", () => server.rest.post("auth/roles", theirs));
   await page.getByText("A role with this name already exists").waitFor();
+  expect((await server.rest.get("auth/roles")).json).toMatchObject([theirs]);
+});
+
+it("adds a setting during an upgrade, while the leader knows no versions", async () => {
+  const { page } = await open(`${server.url}/ui/cost`);
+  // An unknown field of another name gets the error that such a leader has for this one.
+  await page.route("**/SetBudget", async (route) => {
+    const { expectedVersion, ...known } = route.request().postDataJSON();
+    if (expectedVersion === undefined) return await route.continue();
+    const response = await route.fetch({ postData: { ...known, expectedVersioX: expectedVersion } });
+    const error = await response.json();
+    const detail = Buffer.from(error.details[0].value, "base64").toString("latin1").replaceAll("VersioX", "Version");
+    error.details[0].value = Buffer.from(detail, "latin1").toString("base64");
+    await route.fulfill({ response, json: error });
+  });
+  await page.getByRole("button", { name: "Add budget" }).click();
+  await page.getByRole("textbox", { name: "Queue" }).fill("upgraded");
+  await page.getByLabel("Daily limit in USD").fill("5");
+  await page.keyboard.press("Enter");
+  await page.getByRole("status").getByText("Budget saved").waitFor();
 });
 
 it("neither replaces nor drops a view that another tab has saved", async () => {

@@ -20,6 +20,8 @@ export interface Acted<Response> {
   /** Reports whether the request has done only a part of its work, which the toast then shows as a failure. */
   isPartial?: (response: Response) => boolean;
   link?: (response: Response) => ToastOptions["link"];
+  /** Gets the error of a failed request. It returns true if it has dealt with the error, which then gets no toast. */
+  handles?: (cause: unknown) => boolean;
 }
 
 /** Reports a failed change. Without a response, it says whether the user can safely try again. */
@@ -53,7 +55,7 @@ export function useAct() {
         if (isInFlight(call)) return false;
         response = await send(transport, call);
       } catch (cause) {
-        showFailure(call, cause);
+        if (!acted.handles?.(cause)) showFailure(call, cause);
         return false;
       } finally {
         refresh();

@@ -1,38 +1,18 @@
 // The hook for dialogs that edit an existing object.
-import { create, type DescMessage, equals, type MessageInitShape, type MessageShape } from "@bufbuild/protobuf";
-import { useQueryClient } from "@tanstack/react-query";
 import type { Call } from "../api/call.js";
-import { type Acted, showError, useAct } from "./act.js";
-import { toast } from "./toast.js";
+import { type Acted, useAct } from "./act.js";
+
+/** Returns a call that the server rejects unless its object still has this version. */
+export function withVersion<Response>(call: Call<Response>, expectedVersion: string): Call<Response> {
+  return { ...call, input: { ...call.input, expectedVersion } };
+}
 
 /**
- * Saves an object with a method that overwrites it completely. `read` refetches the object when the user confirms. If
- * someone else has deleted it or changed one of `fields`, nothing is written and the result is false.
+ * Returns a function that saves an object. `seen` is the object as it was when the user began to edit it. If someone
+ * else has changed or deleted it since, the server writes nothing and the result is false.
  */
-export function useEdit<Schema extends DescMessage>(
-  schema: Schema,
-  fields: readonly (keyof MessageShape<Schema>)[],
-  read: (before: MessageShape<Schema>) => Promise<MessageShape<Schema> | undefined>,
-) {
+export function useEdit() {
   const act = useAct();
-  const queries = useQueryClient();
-  const written = (whole: MessageShape<Schema>) =>
-    create(schema, Object.fromEntries(fields.map((field) => [field, whole[field]])) as MessageInitShape<Schema>);
-  return async <Response>(before: MessageShape<Schema>, call: Call<Response>, acted: Acted<Response>) => {
-    let present: MessageShape<Schema> | undefined;
-    try {
-      present = await read(before);
-    } catch (cause) {
-      showError(cause);
-      return false;
-    }
-    if (present && equals(schema, written(before), written(present))) return await act(call, acted);
-    // The list behind the dialog is where the next attempt starts.
-    await queries.invalidateQueries({ predicate: ({ meta }) => meta?.keepsRows !== true });
-    const what = present
-      ? "changed while you were editing. Close this dialog and edit it again"
-      : "deleted while you were editing";
-    toast({ text: `Not saved: this ${schema.name.toLowerCase()} was ${what}.`, failed: true });
-    return false;
-  };
+  return <Response>(seen: { version: string }, call: Call<Response>, acted: Acted<Response>): Promise<boolean> =>
+    act(withVersion(call, seen.version), acted);
 }

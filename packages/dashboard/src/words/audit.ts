@@ -1,3 +1,18 @@
+// Puts the entries of the audit log into words.
+import type { AuditChange, AuditLog } from "@corvo/gen/corvo/v1/auth_pb.js";
+
+export const settingText = ({ part, field }: AuditChange): string => (part === "" ? field : `${part} ${field}`);
+
+export function valueText({ before, after }: AuditChange): string {
+  return before === after ? "changed (hidden)" : `${before || "none"} → ${after || "none"}`;
+}
+
+/** Says in one line what a request has changed, and why. */
+export function outcomeText({ decision, changes, note }: AuditLog): string {
+  const values = changes.map((change) => `${settingText(change)}: ${valueText(change)}`);
+  return [decision, ...values, note && `“${note}”`].filter(Boolean).join("; ");
+}
+
 /** The requests whose method names or routes do not make a plain phrase. A `*` stands for one segment of the path. */
 const phrases: readonly (readonly [rpc: string, route: string, text: string])[] = [
   ["PurgeJobs", "POST admin/purge", "Purge finished jobs"],

@@ -207,7 +207,7 @@ function budget({ deps, reads }: Reader, request: SetBudgetRequest | DeleteBudge
   const { dailyUsd, perJobUsd, onExceed } = found.budget ?? {};
   return [
     {
-      kind: `${scope} budget`,
+      kind: "budget",
       namespace: namespace || defaultNamespace,
       subject,
       subjectName: namespace === "" ? `${covered} (whole server)` : covered,
@@ -261,14 +261,13 @@ function scheduleSet(reader: Reader, { name }: Named): Setting[] {
   return [set, ...members.map(({ subject, message }) => ({ ...set, part: subject, message }))];
 }
 
-function webhook({ deps, reads }: Reader, id: string): Setting[] {
-  return (id === "" ? [] : reads.webhooks().filter((one) => one.id === id)).map((found) => ({
-    kind: "webhook",
-    namespace: found.namespace || defaultNamespace,
-    subject: id,
-    message: webhookMessage(deps, found),
-    values: { secret: hidden(found.secret), all_namespaces: found.namespace === "" || undefined },
-  }));
+function webhook({ deps, reads, who }: Reader, id: string): Setting[] {
+  if (id === "") return [];
+  const found = reads.webhooks().find((one) => one.id === id);
+  const setting = { kind: "webhook", namespace: found?.namespace || who.namespace, subject: id };
+  if (found === undefined) return [setting];
+  const values = { secret: hidden(found.secret), all_namespaces: found.namespace === "" || undefined };
+  return [{ ...setting, message: webhookMessage(deps, found), values }];
 }
 
 /** A queue that does not exist has the default settings. */

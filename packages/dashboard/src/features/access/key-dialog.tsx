@@ -1,5 +1,8 @@
 // The dialog that creates an API key.
+
+import { skipToken } from "@connectrpc/connect-query";
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { NamespaceService } from "@corvo/gen/corvo/v1/namespace_pb.js";
 import { useQueryClient } from "@tanstack/react-query";
 import { useState } from "react";
 import { call } from "../../api/call.js";
@@ -45,6 +48,12 @@ export function KeyDialog({ onClose }: { onClose(): void }) {
   // A key cannot outlive the key that creates it. People stay after their session has ended.
   const ownEndMs = who.credential === "sso" ? undefined : msOf(who.expiresAt);
   const custom = useLive(AuthService.method.listRoles, {}, { everyMs: false }).data?.roles ?? [];
+  // Only an admin of the whole server can choose, and only without having selected another namespace.
+  const mayChoose = who.serverAdmin && who.namespace === "default" && !isFirst;
+  const listed = useLive(NamespaceService.method.listNamespaces, mayChoose ? {} : skipToken, { everyMs: false });
+  const namespaces = listed.data?.namespaces.map((one) => ({ value: one.name, label: one.name })) ?? [];
+  const [chosen, setNamespace] = useState(who.namespace);
+  const namespace = chosen === who.namespace ? "" : chosen;
   const [name, setName] = useState("");
   const [role, setRole] = useState(isFirst ? "admin" : "worker");
   const [queueScope, setQueueScope] = useState(who.queueScope);
@@ -59,9 +68,9 @@ export function KeyDialog({ onClose }: { onClose(): void }) {
   const add = (expiresAt: string) =>
     call(
       AuthService.method.setApiKey,
-      { name: name.trim(), role, queueScope: queueScope.trim(), expiresAt },
+      { name: name.trim(), role, namespace, queueScope: queueScope.trim(), expiresAt },
       corvo(
-        ...["key", "create", name.trim() || "NAME", ...flag("role", role)],
+        ...["key", "create", name.trim() || "NAME", ...flag("role", role), ...flag("in-namespace", namespace)],
         ...[...flag("queues", queueScope.trim()), ...flag("expires-at", expiresAt)],
       ),
     );
@@ -101,21 +110,24 @@ export function KeyDialog({ onClose }: { onClose(): void }) {
       <TextField label="Name (shown in the audit log)" value={name} onText={setName} maxLength={255} />
       {isFirst ? (
         <p>
-          The first key has the admin role and turns on authentication. You will be signed in with it. After that, every
-          request needs an API key, including requests from workers that are already running.
+          The first key has the admin role, never expires and turns on authentication. You will be signed in with it.
+          After that, every request needs an API key, including requests from workers that are already running.
         </p>
       ) : (
         <>
           <Select label="Role" value={role} choices={roles} onChoose={setRole} />
+          {namespaces.length > 1 && (
+            <Select label="Namespace" value={chosen} choices={namespaces} onChoose={setNamespace} />
+          )}
           <TextField
             label="Allowed queues (for example emails.*,reports)"
             placeholder="All queues"
             value={queueScope}
             onText={setQueueScope}
           />
+          <Select label="Expires" value={days} choices={lifetimesUntil(ownEndMs)} onChoose={setDays} />
         </>
       )}
-      <Select label="Expires" value={days} choices={lifetimesUntil(ownEndMs)} onChoose={setDays} />
     </Dialog>
   );
 }

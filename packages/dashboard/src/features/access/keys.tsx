@@ -22,6 +22,9 @@ import { AccessTabs } from "./tabs.js";
 const { listApiKeys, setApiKey, deleteApiKey } = AuthService.method;
 const revoke = ({ keyHash }: ApiKey) =>
   call(deleteApiKey, { keyHash }, corvo("key", "revoke", keyHash, ...flag("y", true)));
+/** Two keys can have the same name, so each is shown with the start of its hash. */
+const shortHash = ({ keyHash }: ApiKey): string => keyHash.slice(0, 8);
+const rolesOf = ({ role, roles }: ApiKey): string => [role, ...roles].join(", ");
 
 export default function KeysPage() {
   const keys = useLive(listApiKeys, {}, { everyMs: 30_000 });
@@ -84,8 +87,9 @@ export default function KeysPage() {
           onAct={() => act(revoke(toDelete), { done: `Deleted ${toDelete.name}` })}
         >
           <p>
-            Applications that use this key lose access immediately.
-            {toDelete.name === who.principal && " You are signed in with this key, so you will be signed out."}
+            Applications that use the key <code>{shortHash(toDelete)}</code> ({rolesOf(toDelete)}, in the namespace{" "}
+            {toDelete.namespace}) lose access immediately.
+            {toDelete.callerId === who.callerId && " You are signed in with this key, so you will be signed out."}
           </p>
         </DestroyDialog>
       )}
@@ -94,8 +98,8 @@ export default function KeysPage() {
 }
 
 const columns: Column<ApiKey>[] = [
-  { title: "Name", phone: 1, cell: ({ name }) => <b>{name}</b> },
-  { title: "Role", phone: 3, cell: ({ role }) => role },
+  { title: "Name", phone: 1, cell: (key) => <Name apiKey={key} /> },
+  { title: "Roles", phone: 3, cell: (key) => <span title={rolesOf(key)}>{rolesOf(key)}</span> },
   { title: "Queues", phone: 2, cell: ({ queueScope }) => queueScope || <span className="faint">all</span> },
   { title: "Namespace", className: "muted", cell: ({ namespace }) => namespace || "default" },
   { title: "Status", cell: (key) => <Status apiKey={key} /> },
@@ -108,6 +112,16 @@ const columns: Column<ApiKey>[] = [
     cell: ({ createdAt }) => <Age since={msOf(createdAt)} />,
   },
 ];
+
+function Name({ apiKey }: { apiKey: ApiKey }) {
+  const isOwn = useSession().who.callerId === apiKey.callerId;
+  return (
+    <>
+      <b>{apiKey.name}</b> <span className="muted mono">{shortHash(apiKey)}</span>
+      {isOwn && <span className="muted"> (you)</span>}
+    </>
+  );
+}
 
 function Status({ apiKey: { enabled, expiresAt } }: { apiKey: ApiKey }) {
   const now = useNow();
@@ -123,7 +137,7 @@ function Status({ apiKey: { enabled, expiresAt } }: { apiKey: ApiKey }) {
 
 function Actions({ apiKey, onDelete }: { apiKey: ApiKey; onDelete(): void }) {
   const items: MenuItem[] = [
-    { label: "Delete", icon: "trash", call: revoke(apiKey), hint: apiKey.keyHash.slice(0, 8), act: onDelete },
+    { label: "Delete", icon: "trash", call: revoke(apiKey), hint: shortHash(apiKey), act: onDelete },
   ];
   return <Menu kind="quiet" icon="more" label={`Actions for ${apiKey.name}`} items={items} />;
 }

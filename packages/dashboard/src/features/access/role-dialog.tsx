@@ -1,9 +1,9 @@
 // The dialog for a custom role and its permissions.
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { AuthService, type PermissionSchema, type Role, RoleSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { AuthService, type PermissionSchema, type Role } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { useMemo, useState } from "react";
 import { call } from "../../api/call.js";
-import { auth, useSession } from "../../api/session.js";
+import { useSession } from "../../api/session.js";
 import { corvo, flag } from "../../api/shell.js";
 import { useAdd } from "../../components/add.js";
 import { Dialog } from "../../components/dialog.js";
@@ -13,11 +13,10 @@ import { grantsOf, grantText, mayGrant, permissionsOf, resourcesOf } from "../..
 import { typedName } from "../../words/typed.js";
 
 const nameRule = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
-const readRole = async (name: string) => (await auth.listRoles({})).roles.find((one) => one.name === name);
 
 /** Creates a role, or changes what it may do. */
 export function RoleDialog({ role, onClose }: { role?: Role; onClose(): void }) {
-  const edit = useEdit(RoleSchema, ["permissions"], ({ name }) => readRole(name));
+  const edit = useEdit();
   const { capabilities, serverAdmin } = useSession().who;
   const resources = useMemo(() => resourcesOf(capabilities.map(({ permission }) => permission)), [capabilities]);
   const [typed, setName] = useState(role?.name ?? "");
@@ -29,7 +28,7 @@ export function RoleDialog({ role, onClose }: { role?: Role; onClose(): void }) 
     if (!next.delete(grant)) next.add(grant);
     setGranted(next);
   };
-  const { add, isTaken } = useAdd(name, async () => (await readRole(name)) !== undefined);
+  const { add, isTaken } = useAdd(name);
   const shapeError =
     name === "" || nameRule.test(name)
       ? undefined

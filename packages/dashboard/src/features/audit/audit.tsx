@@ -19,17 +19,31 @@ const pageSize = 100;
 export default function AuditPage() {
   const { who } = useSession();
   const [principal] = useQueryParameter("by");
+  const [subject] = useQueryParameter("about");
   const [from] = useQueryParameter("from", "0");
   const [until] = useQueryParameter("until");
   const offset = Math.max(0, Number.parseInt(from, 10) || 0);
-  const request = { principal, until, offset, limit: pageSize };
+  const request = { principal, subject, until, offset, limit: pageSize };
   const logs = useLive(listAuditLogs, request, { everyMs: offset === 0 ? 5000 : false });
   const total = Number(logs.data?.total ?? 0);
   // Offsets count from the newest row that the first page had, so that later changes do not move the rows.
   const newest = until || (logs.isPlaceholderData ? undefined : logs.data?.auditLogs[0]?.createdAt);
   const turnTo = (next: number): void =>
-    navigate(withQuery("audit-logs", { by: principal, ...(next > 0 && { from: String(next), until: newest }) }));
-  const flags = [...flag("principal", principal), ...flag("until", until), ...flag("offset", offset || undefined)];
+    navigate(
+      withQuery("audit-logs", {
+        by: principal,
+        about: subject,
+        ...(next > 0 && { from: String(next), until: newest }),
+      }),
+    );
+  const flags = [
+    ...flag("principal", principal),
+    ...flag("subject", subject),
+    ...flag("until", until),
+    ...flag("offset", offset || undefined),
+  ];
+  const filter = (changed: { by?: string; about?: string }): void =>
+    navigate(withQuery("audit-logs", { by: principal, about: subject, ...changed }), { replace: true });
   return (
     <>
       <PageHead
@@ -52,7 +66,17 @@ export default function AuditPage() {
             aria-label="Filter by user"
             placeholder="User or API key name"
             value={principal}
-            onChange={(event) => navigate(withQuery("audit-logs", { by: event.target.value }), { replace: true })}
+            onChange={(event) => filter({ by: event.target.value })}
+          />
+        </label>
+        <label className="field">
+          <Icon name="filter" />
+          <input
+            type="search"
+            aria-label="Filter by subject"
+            placeholder="Queue, job or setting"
+            value={subject}
+            onChange={(event) => filter({ about: event.target.value })}
           />
         </label>
         <Button blocked={offset === 0 ? "This is the first page" : undefined} onClick={() => turnTo(offset - pageSize)}>

@@ -1,42 +1,40 @@
 // The table columns for entries of the audit log.
 import type { AuditLog } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { useState } from "react";
+import { createPortal } from "react-dom";
 import { useNow } from "../../api/server-status.js";
-import { JobLink } from "../../components/job-link.js";
+import { Button } from "../../components/button.js";
 import type { Column } from "../../components/table.js";
-import { changeText } from "../../words/audit.js";
+import { changeText, outcomeText } from "../../words/audit.js";
 import { bothZones, clock } from "../../words/time.js";
+import { EntryDialog, Subject, User } from "./entry-dialog.js";
 
 export const auditColumns: Column<AuditLog>[] = [
   { title: "Time", phone: 4, className: "muted", cell: ({ createdAt }) => <Time at={Date.parse(createdAt)} /> },
-  { title: "User", phone: 2, cell: ({ principal }) => <b>{principal}</b> },
-  { title: "Role", className: "muted", low: true, cell: ({ role }) => role },
-  { title: "Action", phone: 1, cell: (log) => <Change log={log} /> },
-  { title: "Note", className: "muted", low: true, cell: ({ note }) => note && <span title={note}>{note}</span> },
-  {
-    title: "Result",
-    phone: 3,
-    number: true,
-    cell: ({ statusCode }) =>
-      statusCode < 400 ? (
-        <span className="muted" title={`HTTP ${statusCode}`}>
-          success
-        </span>
-      ) : (
-        <span className="tone s-dead" title={`HTTP ${statusCode}`}>
-          {statusCode < 500 ? "rejected" : "failed"}
-        </span>
-      ),
-  },
+  { title: "User", phone: 2, cell: (log) => <User log={log} /> },
+  { title: "Namespace", className: "muted", cell: ({ namespace }) => namespace },
+  { title: "Action", phone: 1, cell: (log) => <Action log={log} /> },
+  { title: "Change", cell: (log) => <span title={outcomeText(log)}>{outcomeText(log)}</span> },
+  { title: "Details", phone: 3, quiet: true, number: true, cell: (log) => <Details log={log} /> },
 ];
 
-/** The path has all that the words leave out. */
-function Change({ log: { method, path, subject, decision } }: { log: AuditLog }) {
+function Action({ log }: { log: AuditLog }) {
+  const { method, path, statusCode } = log;
   return (
-    <span title={`${method} ${path}${decision && `\n${decision}`}`}>
-      {changeText(method, path)}{" "}
-      {/^job_\w{20,}$/.test(subject) ? <JobLink id={subject} /> : <span className="muted">{subject}</span>}
-      {decision && <span className="muted"> {decision}</span>}
-    </span>
+    <>
+      {statusCode >= 400 && <span className="tone s-dead">{statusCode < 500 ? "Rejected" : "Failed"}: </span>}
+      {changeText(method, path)} <Subject log={log} />
+    </>
+  );
+}
+
+function Details({ log }: { log: AuditLog }) {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <>
+      <Button kind="quiet" icon="more" label={`Details of entry ${log.id}`} onClick={() => setOpen(true)} />
+      {isOpen && createPortal(<EntryDialog log={log} onClose={() => setOpen(false)} />, document.body)}
+    </>
   );
 }
 

@@ -1,5 +1,5 @@
 // The dialog for a budget.
-import { type Budget, BudgetSchema, BudgetService } from "@corvo/gen/corvo/v1/budget_pb.js";
+import { type Budget, BudgetService } from "@corvo/gen/corvo/v1/budget_pb.js";
 import { useState } from "react";
 import { call } from "../../api/call.js";
 import { useSession } from "../../api/session.js";
@@ -10,7 +10,7 @@ import { useEdit } from "../../components/edit.js";
 import { Select, TextField } from "../../components/form.js";
 import { usePolled } from "../../live/use-polled.js";
 import { typedName } from "../../words/typed.js";
-import { budgetExists, readBudget, selectOwner } from "./owner.js";
+import { selectOwner } from "./owner.js";
 
 const scopes = [
   { value: "queue", label: "A queue" },
@@ -34,7 +34,7 @@ function dollars(text: string): number | undefined {
 
 /** Sets a budget. An existing one keeps its scope. */
 export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): void }) {
-  const edit = useEdit(BudgetSchema, ["dailyUsd", "perJobUsd", "onExceed"], readBudget);
+  const edit = useEdit();
   const [scope, setScope] = useState(budget?.scope ?? "queue");
   const [target, setTarget] = useState(budget?.target ?? "");
   const [daily, setDaily] = useState(budget?.dailyUsd?.toString() ?? "");
@@ -47,7 +47,7 @@ export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): 
   const owner = budget?.namespace ?? (mayShare && isShared ? "" : who.namespace);
   const { fields, flags } = selectOwner(owner, who.namespace);
   const budgetTarget = scope === "global" ? "*" : typedName(target, budget?.target);
-  const { add, isTaken } = useAdd(`${owner} ${scope} ${budgetTarget}`, () => budgetExists(scope, budgetTarget, owner));
+  const { add, isTaken } = useAdd(`${owner} ${scope} ${budgetTarget}`);
   const takenError = isTaken ? "This budget already exists. Edit it from the list instead" : undefined;
   const dailyUsd = dollars(daily);
   const perJobUsd = dollars(perJob);

@@ -23,10 +23,12 @@ import { Empty, Failed, Loaded } from "../../components/panel-state.js";
 import { Stat } from "../../components/stat.js";
 import { type Column, DataTable } from "../../components/table.js";
 import { useLive } from "../../live/use-live.js";
+import { Link } from "../../router/link.js";
 import { useQueryParameter } from "../../router/location.js";
 import { amount, count, duration, money } from "../../words/numbers.js";
 import { msOf } from "../../words/time.js";
 import { BudgetDialog } from "./budget-dialog.js";
+import { allHeldJobs, heldJobsOf } from "./held-jobs.js";
 import { selectOwner } from "./owner.js";
 
 const { listBudgets, getUsageSummary, setBudget, deleteBudget } = BudgetService.method;
@@ -72,8 +74,11 @@ export default function CostPage() {
                   ? "No budget is exceeded."
                   : `${spent.length} of ${count(budgets.data.budgets.length, "budget")} exceeded.`}
               </b>{" "}
-              {budgets.data.held > 0n &&
-                `${count(budgets.data.held, "job is", "jobs are")} held for exceeding a budget.`}
+              {budgets.data.held > 0n && (
+                <Link to={allHeldJobs}>
+                  {count(budgets.data.held, "job is", "jobs are")} held for exceeding a budget.
+                </Link>
+              )}
             </>
           )
         }
@@ -203,7 +208,15 @@ function Budgets({ budgets, onEdit }: { budgets: readonly Budget[]; onEdit(budge
       </Empty>
     );
   const columns: Column<Budget>[] = [
-    { title: "Budget", phone: 1, cell: (budget) => <b>{budgetName(budget, own)}</b> },
+    {
+      title: "Budget",
+      phone: 1,
+      cell: (budget) => (
+        <Link to={heldJobsOf(budget, own)} title="Show the held jobs">
+          <b>{budgetName(budget, own)}</b>
+        </Link>
+      ),
+    },
     {
       title: "Daily limit",
       phone: 3,

@@ -1,21 +1,9 @@
-// The API calls that read and change limits and their keys.
-import { createClient } from "@connectrpc/connect";
-import { type Limit, type LimitKey, LimitService } from "@corvo/gen/corvo/v1/limit_pb.js";
+// The API calls that change limits and their keys.
+import { LimitService } from "@corvo/gen/corvo/v1/limit_pb.js";
 import { type Call, call } from "../../api/call.js";
 import { corvo, flag } from "../../api/shell.js";
-import { transport } from "../../api/transport.js";
 
 const { method } = LimitService;
-const limits = createClient(LimitService, transport);
-
-/** Fetches a limit. It reads the list, because browsers log a "not found" response as a console error. */
-export async function readLimit(name: string): Promise<Limit | undefined> {
-  return (await limits.listLimits({})).limits.find((limit) => limit.name === name);
-}
-
-export async function readKey(name: string, key: string): Promise<LimitKey | undefined> {
-  return (await limits.listLimitKeys({ name, key })).keys[0];
-}
 
 /** The values of a capacity that the user has entered. */
 export interface CapacityValues {

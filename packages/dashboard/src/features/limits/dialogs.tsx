@@ -1,5 +1,5 @@
 // The dialogs that add, edit and delete a limit, and those that pause a key or give it its own capacity.
-import { type Limit, type LimitKey, LimitKeySchema, LimitSchema } from "@corvo/gen/corvo/v1/limit_pb.js";
+import type { Limit, LimitKey } from "@corvo/gen/corvo/v1/limit_pb.js";
 import { useState } from "react";
 import { useAct } from "../../components/act.js";
 import { useAdd } from "../../components/add.js";
@@ -54,8 +54,6 @@ function useCapacityFields(first: calls.CapacityValues, empty: Record<CapacityFi
   return { fields, values: { concurrency, rate, periodMs, burst }, fault: names.map(faultOf).find(Boolean) };
 }
 
-const limitFields = ["queues", "patterns", "concurrency", "rate", "periodMs", "burst", "burstIsSet"] as const;
-
 /** Edits the limit `edited`, or adds a new limit. */
 export function LimitDialog({ edited, onClose }: { edited?: Limit; onClose(): void }) {
   const [typedName, setName] = useState(edited?.name ?? "");
@@ -75,8 +73,8 @@ export function LimitDialog({ edited, onClose }: { edited?: Limit; onClose(): vo
   // A queue's name can contain commas and spaces, so an unchanged list is not parsed again.
   const queues =
     edited && typedQueues === firstQueues ? edited.queues : typedQueues.split(/\s*,\s*|^\s+|\s+$/).filter(Boolean);
-  const edit = useEdit(LimitSchema, limitFields, () => calls.readLimit(name));
-  const { add, isTaken } = useAdd(name, async () => (await calls.readLimit(name)) !== undefined);
+  const edit = useEdit();
+  const { add, isTaken } = useAdd(name);
   const nameError = isTaken ? "A limit with this name already exists" : undefined;
   // Removing the rate of an existing limit also removes the values that belong to the rate.
   const removesRate = edited !== undefined && edited.rate > 0 && !values.rate;
@@ -155,7 +153,7 @@ export function KeyCapacityDialog({ limit, edited, onClose }: KeyDialogProps) {
     ...{ concurrency: inherited, rate: inherited },
     ...{ seconds: inherited, burst: "default" },
   });
-  const edit = useEdit(LimitKeySchema, ["own"], ({ key }) => calls.readKey(limit.name, key));
+  const edit = useEdit();
   const set = calls.setKey(limit.name, edited.key, values);
   return (
     <Dialog

@@ -1,22 +1,23 @@
 // Shows and edits a queue's limits.
 import type { Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
-import { type FormEvent, type ReactNode, useState } from "react";
+import { type FormEvent, type ReactNode, useRef, useState } from "react";
 import type { Call } from "../../api/call.js";
-import { useAct } from "../../components/act.js";
 import { ActionButton, Button } from "../../components/button.js";
+import { useEdit } from "../../components/edit.js";
 import { limitEffect } from "../../components/queue-texts.js";
+import { toast } from "../../components/toast.js";
 import { exact } from "../../words/numbers.js";
 import * as calls from "./calls.js";
+import { readQueue } from "./read-queue.js";
 
 /** A queue's concurrency limit, rate limit, maximum sizes and priority ageing, each editable in place. */
 export function Limits({ queue, onlyInUse = false }: { queue: Queue; onlyInUse?: boolean }) {
-  const shown = limitsOf(queue).filter(({ value }) => value > 0 || !onlyInUse);
-  if (shown.length === 0) return null;
+  if (onlyInUse && !hasLimits(queue)) return null;
   return (
     <dl>
-      {shown.map((limit) => (
-        <Limit key={limit.title} {...limit} />
-      ))}
+      {limitsOf(queue).map(
+        ({ title, value }, index) => (value > 0 || !onlyInUse) && <Limit key={title} queue={queue} index={index} />,
+      )}
     </dl>
   );
 }
@@ -75,13 +76,30 @@ interface LimitProps {
   effect?(value: number): string | undefined;
 }
 
-function Limit({ title, value, none = "no limit", callFor, done, effect }: LimitProps): ReactNode {
-  const act = useAct();
+/** Shows the limit at this index of `limitsOf`. */
+function Limit({ queue, index }: { queue: Queue; index: number }): ReactNode {
+  const edit = useEdit();
+  const seen = useRef<Promise<Queue | undefined>>(undefined);
   const [typed, setTyped] = useState<string>();
+  const { title, value, none = "no limit", callFor, done, effect } = limitsOf(queue)[index];
+  // The field opens at once, so that no keystroke is lost. The version arrives later, and must be that of its value.
+  const readSeen = async (): Promise<Queue | undefined> => {
+    const current = await readQueue(queue.name);
+    const limit = current && limitsOf(current)[index];
+    if (limit?.value === value && limit.title === title) return current;
+    if (limit) toast({ text: "This limit has just been changed. Review it, and edit it again.", failed: true });
+    setTyped(undefined);
+    return undefined;
+  };
+  const begin = (): void => {
+    setTyped(String(value));
+    seen.current = readSeen();
+  };
   const isNumber = typed !== undefined && /^\d{1,9}$/.test(typed.trim());
   const submit = async (event: FormEvent): Promise<void> => {
     event.preventDefault();
-    if (isNumber && (await act(callFor(Number(typed)), { done: done(Number(typed)) }))) setTyped(undefined);
+    const before = isNumber ? await seen.current : undefined;
+    if (before && (await edit(before, callFor(Number(typed)), { done: done(Number(typed)) }))) setTyped(undefined);
   };
   if (typed === undefined)
     return (
@@ -94,7 +112,7 @@ function Limit({ title, value, none = "no limit", callFor, done, effect }: Limit
             kind="quiet"
             icon="edit"
             label={`Edit: ${title}`}
-            onClick={() => setTyped(String(value))}
+            onClick={begin}
           />
         </dd>
       </>

@@ -396,7 +396,7 @@ function Changes({ queue }: { queue: string }) {
             <DataTable
               label="Audit log, newest first"
               layout="t-qaudit"
-              columns={auditColumns.filter(({ title }) => title !== "Role")}
+              columns={auditColumns.filter(({ title }) => title !== "Namespace")}
               rows={auditLogs}
               idOf={({ id }) => String(id)}
             />

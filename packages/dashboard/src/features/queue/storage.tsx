@@ -7,23 +7,26 @@ import type { Call } from "../../api/call.js";
 import { useAct } from "../../components/act.js";
 import { ActionButton } from "../../components/button.js";
 import { Dialog } from "../../components/dialog.js";
+import { useEdit } from "../../components/edit.js";
 import { TextField } from "../../components/form.js";
 import { usePolled } from "../../live/use-polled.js";
 import { bytes } from "../../words/numbers.js";
 import { finishedStates, type RetentionChange } from "../../words/retention.js";
 import * as calls from "./calls.js";
+import { readQueue } from "./read-queue.js";
 
 export function Storage({ queue }: { queue: Queue }) {
   const act = useAct();
+  const saveEdit = useEdit();
   const defaults = usePolled("cluster")?.defaultRetention;
   const [dialog, setDialog] = useState<ReactNode>(null);
   const close = (): void => setDialog(null);
   const { name, retention, textIndex } = queue;
 
   /** Makes a change, after a confirmation if it can delete jobs. Resolves with true if nothing more is to be shown. */
-  const change = async (call: Call, after: RetentionChange): Promise<boolean> => {
-    const save = () => act(call, { done: `Retention of ${name} saved` });
-    const losses = retentionLosses(retention, after, defaults);
+  const change = async (seen: Queue, call: Call, after: RetentionChange): Promise<boolean> => {
+    const save = () => saveEdit(seen, call, { done: `Retention of ${name} saved` });
+    const losses = retentionLosses(seen.retention, after, defaults);
     if (losses === "") return Boolean(await save());
     setDialog(
       <Dialog
@@ -39,8 +42,16 @@ export function Storage({ queue }: { queue: Queue }) {
     );
     return false;
   };
-  const edit = (): void =>
-    setDialog(<RetentionDialog queue={queue} defaults={defaults} onSave={change} onClose={close} />);
+  const edit = async (): Promise<void> => {
+    const seen = await readQueue(name);
+    if (seen === undefined) return;
+    const save = (call: Call, after: RetentionChange) => change(seen, call, after);
+    setDialog(<RetentionDialog queue={seen} defaults={defaults} onSave={save} onClose={close} />);
+  };
+  const reset = async (): Promise<void> => {
+    const seen = await readQueue(name);
+    if (seen !== undefined) await change(seen, calls.removeRetention(name), {});
+  };
   const toggleIndex = calls.setTextIndex(name, !textIndex);
 
   return (
@@ -64,11 +75,7 @@ export function Storage({ queue }: { queue: Queue }) {
           <h2>Retention</h2>
           <span className="cap-actions">
             {retention && (
-              <ActionButton
-                call={calls.removeRetention(name)}
-                kind="quiet"
-                onClick={() => void change(calls.removeRetention(name), {})}
-              >
+              <ActionButton call={calls.removeRetention(name)} kind="quiet" onClick={() => void reset()}>
                 Use defaults
               </ActionButton>
             )}
@@ -77,7 +84,7 @@ export function Storage({ queue }: { queue: Queue }) {
               kind="quiet"
               icon="edit"
               label="Edit: Retention"
-              onClick={edit}
+              onClick={() => void edit()}
             />
           </span>
         </div>
@@ -131,7 +138,7 @@ interface RetentionDialogProps {
   onClose(): void;
 }
 
-/** Sends only the fields that the user has changed, so it cannot undo what someone else has changed in the others. */
+/** Sends only the fields that the user has changed, so that the others keep following the server's defaults. */
 function RetentionDialog({ queue: { name, retention }, defaults, onSave, onClose }: RetentionDialogProps) {
   const [typed, setTyped] = useState<Partial<Record<keyof RetentionChange, string>>>({});
   const changed: RetentionChange = {};

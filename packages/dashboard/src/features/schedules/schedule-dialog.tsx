@@ -1,6 +1,6 @@
 // The dialog that creates or edits a schedule.
 import { skipToken } from "@connectrpc/connect-query";
-import { OverlapPolicy, type Schedule, ScheduleSchema, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
+import { OverlapPolicy, type Schedule, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { useState } from "react";
 import { describeError } from "../../api/errors.js";
 import { useNow } from "../../api/server-status.js";
@@ -11,7 +11,7 @@ import { Select, TextField } from "../../components/form.js";
 import { JsonField, jsonError } from "../../components/json-field.js";
 import { useLive } from "../../live/use-live.js";
 import { msOf, timesByOffset } from "../../words/time.js";
-import { putCall, putFields, readSchedule } from "./put.js";
+import { putCall } from "./put.js";
 
 const { nextRuns } = ScheduleService.method;
 
@@ -34,7 +34,7 @@ interface ScheduleDialogProps {
 }
 
 export function ScheduleDialog({ edited, taken = [], onClose }: ScheduleDialogProps) {
-  const edit = useEdit(ScheduleSchema, putFields, ({ name }) => readSchedule(name));
+  const edit = useEdit();
   const [typed, setTyped] = useState({
     name: edited?.name ?? "",
     cron: edited?.cron ?? "",
@@ -53,7 +53,7 @@ export function ScheduleDialog({ edited, taken = [], onClose }: ScheduleDialogPr
   const asked = taken === "unknown" && name !== "" ? { name } : skipToken;
   const existing = useLive(ScheduleService.method.getSchedule, asked, { everyMs: false }).data;
   const isKnown = taken === "unknown" ? existing?.schedule?.name === name : taken.includes(name);
-  const { add, isTaken } = useAdd(name, async () => (await readSchedule(name)) !== undefined);
+  const { add, isTaken } = useAdd(name);
   const nameError = isKnown || isTaken ? "A schedule with this name already exists" : undefined;
   const payloadError = jsonError(typed.payload);
   const put = putCall({ name, cron, timezone, queue, payload: typed.payload, overlap: overlap.policy }, edited);

@@ -1,24 +1,19 @@
 // The API calls for webhooks.
-import { createClient } from "@connectrpc/connect";
 import { type Webhook, WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { call } from "../../api/call.js";
 import { corvo, flag } from "../../api/shell.js";
-import { transport } from "../../api/transport.js";
 
 const { method } = WebhookService;
 
-/** Asks the server what has become of a webhook. */
-export const readWebhook = async ({ id }: Webhook) =>
-  (await createClient(WebhookService, transport).listWebhooks({})).webhooks.find((one) => one.id === id);
-
 /** What can be done with a webhook. */
 export const test = (id: string) => call(method.testWebhook, { id }, corvo("webhook", "test", id));
-export const enable = (id: string, url: string) =>
-  call(method.setWebhook, { id, url, enabled: true }, corvo("webhook", "enable", id));
-export const replaceSecret = (id: string, url: string) =>
+/** These two must repeat the URL, so they name the version that it comes from. */
+export const enable = ({ id, url, version }: Webhook) =>
+  call(method.setWebhook, { id, url, enabled: true, expectedVersion: version }, corvo("webhook", "enable", id));
+export const replaceSecret = ({ id, url, version }: Webhook) =>
   call(
     method.setWebhook,
-    { id, url, generateSecret: true },
+    { id, url, generateSecret: true, expectedVersion: version },
     corvo("webhook", "set", url, ...flag("id", id), ...flag("generate-secret", true)),
   );
 export const remove = (id: string) =>

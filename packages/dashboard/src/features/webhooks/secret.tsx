@@ -29,7 +29,7 @@ export function ReplaceSecretDialog({ webhook, onClose }: { webhook: Webhook; on
   const act = useAct();
   const [secret, setSecret] = useState("");
   if (secret !== "") return <NewSecretDialog secret={secret} onClose={onClose} />;
-  const replace = replaceSecret(webhook.id, webhook.url);
+  const replace = replaceSecret(webhook);
   const done = (response: { secret: string }): string => {
     setSecret(response.secret);
     return "Secret created";

@@ -1,5 +1,5 @@
 // The dialog for a webhook's settings.
-import { type Webhook, WebhookSchema, WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
+import { type Webhook, WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { useState } from "react";
 import { call } from "../../api/call.js";
 import { useSession } from "../../api/session.js";
@@ -8,7 +8,6 @@ import { useAct } from "../../components/act.js";
 import { Dialog } from "../../components/dialog.js";
 import { useEdit } from "../../components/edit.js";
 import { TextField } from "../../components/form.js";
-import { readWebhook } from "./calls.js";
 import { NewSecretDialog } from "./secret.js";
 
 /** The names in a field. Stored names can contain commas and spaces, so they stay as long as the field is unchanged. */
@@ -19,7 +18,7 @@ function namesIn(text: string, stored: string[] = []): string[] {
 /** Adds or changes a webhook. The secret of a new one is shown once. */
 export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose(): void }) {
   const act = useAct();
-  const edit = useEdit(WebhookSchema, ["url", "events", "queues", "enabled", "retryLimit"], readWebhook);
+  const edit = useEdit();
   const [url, setUrl] = useState(webhook?.url ?? "");
   const [events, setEvents] = useState(webhook?.events.join(", ") ?? "completed, dead");
   const [queues, setQueues] = useState(webhook?.queues.join(", ") ?? "");

@@ -181,8 +181,8 @@ function Actions({ webhook, onEdit, onRenew, onDelete }: ActionsProps) {
   const enable: MenuItem = {
     label: enabled ? "Send waiting events now" : "Enable",
     icon: "resume",
-    call: calls.enable(id, url),
-    act: () => void act(calls.enable(id, url), { done: enabled ? "Backoff ended" : "Webhook enabled" }),
+    call: calls.enable(webhook),
+    act: () => void act(calls.enable(webhook), { done: enabled ? "Backoff ended" : "Webhook enabled" }),
   };
   const items: MenuItem[] = [
     ...(!enabled || backoffUntil ? [enable] : []),
