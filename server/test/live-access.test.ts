@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { AuthServer, admin, as, password } from "./auth-server.js";
+import { serve } from "./harness.js";
 import { withoutSearch } from "./small-files.js";
 import { apart } from "./tenant-layouts.js";
 
@@ -82,4 +83,25 @@ test("only an admin of the whole server sees the conditions of its backups", asy
   expect(await kindsFor(as(await newKey({ name: "tenant", role: "admin", namespace: "acme" })))).not.toContain(
     "no_backup",
   );
+});
+
+test("a key with a queue scope gets no held job, error or run time of another queue by naming it", async () => {
+  const server = await serve({ "admin-password": password });
+  const root = server.rest.with({ "x-api-key": password });
+  await root.add("private", { max_retries: 1 });
+  await root.post(`fail/${(await root.take("private")).job_id}`, { error: "secret" });
+  await root.post(`jobs/${await root.add("private")}/hold`);
+  const [{ id }] = (await root.get("errors")).json.groups;
+  const seenBy = async (key: object) => {
+    const rest = server.rest.with({ "x-api-key": (await root.post("auth/keys", key)).json.api_key });
+    const lists = [
+      await rest.post("live", { topics: ["inbox"], held_queue: "private", allow_cached: true }),
+      await rest.get(`errors?ids=${id}`),
+      await rest.get("cluster/events?worker_id=w1&newest_first=true"),
+    ];
+    const stats = await rest.get("stats?queue=private&run_times=true");
+    return [...lists.map(({ text }) => text.includes("private")), stats.status];
+  };
+  expect(await seenBy({ name: "reader", role: "readonly" })).toEqual([true, true, true, 200]);
+  expect(await seenBy({ name: "scoped", role: "readonly", queue_scope: "mail" })).toEqual([false, false, false, 403]);
 });

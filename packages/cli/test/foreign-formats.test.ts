@@ -32,7 +32,7 @@ test("a CSV cell is never a formula, and numbers and empty cells stay as they ar
   const hook = { id: "=1+1", url: "", events: ["*"], delivered: -1, pending: 0, dead: 0 };
   server.on("GET /api/v1/webhooks", 200, [{ ...hook, last_error: '=HYPERLINK("x")' }]);
   const [, row] = (await corvo("webhook list -o csv")).out.split("\n");
-  expect(row).toBe(`'=1+1,(callbacks of jobs),*,*,*,no,-,no,-1,0,0,-,-,"'=HYPERLINK(""x"")"`);
+  expect(row).toBe(`'=1+1,(callbacks of jobs),*,*,*,no,no,-1,0,0,-,-,"'=HYPERLINK(""x"")",-`);
 });
 
 const hexadecimal = "5f4dcc3b5aa765d61d8327deb882cf995f4dcc3b5aa765d6";

@@ -70,7 +70,7 @@ export default function JobPage({ params: { id } }: PageProps) {
             <Timeline events={events} startsMs={msOf(explained.data?.estimatedStartAt) ?? msOf(job.scheduledAt)} />
           )}
           <Output job={job} />
-          <Details job={job} events={events} />
+          <Details job={job} events={events} hasAllEvents={hasAllEvents} />
         </>
       ) : isDeleted ? (
         <Empty title="This job was deleted" />
@@ -105,7 +105,15 @@ function Summary({ job }: { job: Job }) {
   );
 }
 
-function Details({ job, events }: { job: Job; events: readonly SubscribeEvent[] }) {
+function Details({
+  job,
+  events,
+  hasAllEvents,
+}: {
+  job: Job;
+  events: readonly SubscribeEvent[];
+  hasAllEvents: boolean;
+}) {
   const attempts = attemptsOf(job, events);
   // An attempt that resumes after a suspension has several rows.
   const attemptCount = attempts.filter((_, i) => attempts[i - 1]?.outcome !== "suspended").length;
@@ -137,7 +145,11 @@ function Details({ job, events }: { job: Job; events: readonly SubscribeEvent[] 
           label="History"
           tabs={[
             { title: "Attempts", note: attemptCount, content: () => <Attempts job={job} attempts={attempts} /> },
-            { title: "Events", note: events.length, content: () => <Events events={events} /> },
+            {
+              title: "Events",
+              note: hasAllEvents ? events.length : `${events.length}+`,
+              content: () => <Events jobId={job.id} events={events} hasAll={hasAllEvents} />,
+            },
             { title: "Related jobs", content: () => <Relations job={job} /> },
           ]}
         />
@@ -171,14 +183,24 @@ const columns: Column<SubscribeEvent>[] = [
 ];
 
 /** Lists a job's events, newest first. */
-function Events({ events }: { events: readonly SubscribeEvent[] }) {
+function Events({ jobId, events, hasAll }: { jobId: string; events: readonly SubscribeEvent[]; hasAll: boolean }) {
   return (
-    <DataTable
-      label="Events"
-      layout="t-events"
-      columns={columns}
-      rows={events.toReversed()}
-      idOf={({ seq }) => String(seq)}
-    />
+    <>
+      <DataTable
+        label="Events"
+        layout="t-events"
+        columns={columns}
+        rows={events.toReversed()}
+        idOf={({ seq }) => String(seq)}
+      />
+      {!hasAll ? (
+        <p className="table-note">
+          These are the latest {events.length} events. For the others, run{" "}
+          <code>corvo event list --job {jobId} --after 0</code>.
+        </p>
+      ) : (
+        events[0]?.type !== "enqueued" && <p className="table-note">The server has no earlier events of this job.</p>
+      )}
+    </>
   );
 }

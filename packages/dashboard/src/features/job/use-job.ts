@@ -6,7 +6,7 @@ import { EventService } from "@corvo/gen/corvo/v1/event_pb.js";
 import { ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { type Job, JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { UseQueryResult } from "@tanstack/react-query";
-import { useEffect, useRef } from "react";
+import { useEffect, useMemo, useRef } from "react";
 import { pollMs, useLive } from "../../live/use-live.js";
 import { usePolledJobs } from "../../live/use-polled.js";
 import { isFinished } from "../../words/states.js";
@@ -21,13 +21,17 @@ export function useJob(id: string) {
   const summary = usePolledJobs([id]).get(id);
   const isSettled = summary === null || (summary !== undefined && isFinished(summary.state));
   const polling = { everyMs: !isSettled && pollMs };
-  const history = useLive(EventService.method.listEvents, { jobIds: [id], limit: eventsShown }, polling);
+  const history = useLive(
+    EventService.method.listEvents,
+    { jobIds: [id], newestFirst: true, limit: eventsShown },
+    polling,
+  );
   const explained = useLive(ExplainService.method.explainJob, { jobId: id }, polling);
   useReadAgain(history, summary);
   useReadAgain(explained, summary);
 
   // A job can have megabytes, so it is read again only if an event is newer, or if the summary has another state.
-  const events = history.data?.events ?? [];
+  const events = useMemo(() => history.data?.events.toReversed() ?? [], [history.data]);
   const latest = events.at(-1);
   const isOld = latest !== undefined && found.data !== undefined && latest.index > found.data.logIndex;
   const differs = found.data !== undefined && summary?.state !== found.data.job?.state;

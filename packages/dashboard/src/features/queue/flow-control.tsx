@@ -10,7 +10,7 @@ import { useState } from "react";
 import { describeError } from "../../api/errors.js";
 import { useSession } from "../../api/session.js";
 import { useAct } from "../../components/act.js";
-import { ActionButton } from "../../components/button.js";
+import { ActionButton, Button } from "../../components/button.js";
 import { Amount } from "../../components/data.js";
 import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
@@ -28,6 +28,8 @@ import { hasLimits, Limits } from "./limits.js";
 const { listGroups, getDemand, setGroupWeight } = SchedulingService.method;
 const { listLimits } = LimitService.method;
 const groupsShown = 10;
+/** The most that the server returns. */
+const groupsMax = 1000;
 const everyMs = 5000;
 
 /** Shows the limits that can hold back the queue's jobs: the named ones, and those of its own that are set. */
@@ -61,7 +63,8 @@ export function AppliedLimits({ queue }: { queue: Queue }) {
 
 /** Shows the queue's busiest groups. It draws nothing for a queue that has none. */
 export function BusiestGroups({ queue }: { queue: string }) {
-  const request = useSession().may(listGroups) ? { name: queue, limit: groupsShown } : skipToken;
+  const [limit, setLimit] = useState(groupsShown);
+  const request = useSession().may(listGroups) ? { name: queue, limit } : skipToken;
   const found = useLive(listGroups, request, { everyMs });
   const groups = useStableOrder(found.data?.groups ?? [], ({ group }) => group, `${found.isPlaceholderData} ${queue}`);
   // The jobs without a group are listed under an empty name.
@@ -69,7 +72,23 @@ export function BusiestGroups({ queue }: { queue: string }) {
   return (
     <section className="band" aria-label="Groups">
       <div className="w6 flush">
-        <Loaded query={found}>{({ sampled }) => <Groups queue={queue} groups={groups} sampled={sampled} />}</Loaded>
+        <Loaded query={found}>
+          {({ sampled }) => (
+            <>
+              <Groups queue={queue} groups={groups} />
+              {(sampled || groups.length === limit) && (
+                <p className="table-note">
+                  {sampled
+                    ? "This queue has so many groups that only some of them were ranked."
+                    : `These are the ${exact(limit)} groups with the most pending jobs.`}{" "}
+                  {groups.length === limit && limit < groupsMax && (
+                    <Button onClick={() => setLimit(limit * 10)}>Show more</Button>
+                  )}
+                </p>
+              )}
+            </>
+          )}
+        </Loaded>
       </div>
     </section>
   );
@@ -89,7 +108,7 @@ const limitColumns: Column<Limit>[] = [
   { title: "Pending", number: true, phone: 3, cell: ({ pending }) => <Amount value={pending} /> },
 ];
 
-function Groups({ queue, groups, sampled }: { queue: string; groups: readonly Group[]; sampled: boolean }) {
+function Groups({ queue, groups }: { queue: string; groups: readonly Group[] }) {
   const [edited, setEdited] = useState<Group>();
   const columns: Column<Group>[] = [
     {
@@ -123,13 +142,6 @@ function Groups({ queue, groups, sampled }: { queue: string; groups: readonly Gr
   return (
     <>
       <DataTable label="Busiest groups" layout="t-groups" columns={columns} rows={groups} idOf={({ group }) => group} />
-      {(sampled || groups.length === groupsShown) && (
-        <p className="table-note">
-          {sampled
-            ? "This queue has so many groups that only some of them were ranked."
-            : `These are the ${groupsShown} groups with the most pending jobs.`}
-        </p>
-      )}
       {edited && <WeightDialog queue={queue} edited={edited} onClose={() => setEdited(undefined)} />}
     </>
   );
