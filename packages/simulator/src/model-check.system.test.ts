@@ -159,3 +159,18 @@ test.each([
     return failure instanceof Disagreement;
   }),
 );
+
+test.each([
+  ["plain jobs", randomProgram],
+  ["flow control", randomFlowProgram],
+])("the engine agrees with the model if queues with %s are cleared with a token", async (_, generate) => {
+  for (const seed of [1, 2, 3]) {
+    const program = generate(seed, steps);
+    const names = [...JSON.stringify(program).matchAll(/"queue":"(\w+)"/g)].map(([, name]) => name);
+    for (let i = 9; i < program.length; i += 10) {
+      const token = `${i >> 1}-${i % 20 === 9 ? 1000 : 1}`;
+      program[i].specs.push({ do: "command", command: { verb: "clearQueue", name: names[i % names.length], token } });
+    }
+    await expect(checkProgram(program, seed, noCoverage())).resolves.not.toBeInstanceOf(Error);
+  }
+});

@@ -57,6 +57,7 @@ function addTotals(state: State, job: Job, endedMs: number): void {
 
 export function leaveFamily(state: State, job: Job): void {
   job.endedMs = state.nowMs;
+  job.endedIndex = state.index;
   job.endedServingMs = state.servingMs;
   const own = state.totals.get(job);
   if (own) {

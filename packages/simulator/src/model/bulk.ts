@@ -2,6 +2,7 @@
 
 import type { BulkCommand, BulkTaskRecord, BulkWord, Command, CommandOf, Outcome } from "./command.js";
 import type { State } from "./state.js";
+import { ended } from "./workflows.js";
 
 type Run = (single: Command) => Outcome;
 
@@ -30,10 +31,19 @@ const keptMs = 86_400_000;
 /** Applies the action to each job, exactly as the command for a single job would. */
 export function bulk(state: State, command: BulkCommand, run: Run): Outcome {
   if (command.of) return step(state, command, command.of, run);
-  const outcomes = command.jobIds.map(
-    (jobId, i): BulkWord => (command.later?.includes(i) ? "again" : doOne(state, command, jobId, run)),
-  );
+  const outcomes = command.jobIds.map((jobId, i): BulkWord => {
+    if (command.later?.includes(i)) return "again";
+    return hasChanged(state, command, i) ? "wrong_state" : doOne(state, command, jobId, run);
+  });
   return { kind: "bulk", outcomes };
+}
+
+/** Reports whether a job has left its state, started or finished since it was selected. */
+function hasChanged(state: State, { selected, jobIds }: BulkCommand, i: number): boolean {
+  const job = state.jobs.get(jobIds[i]);
+  if (selected === undefined || job === undefined) return false;
+  if (job.state !== selected.states[i]) return true;
+  return ended(job) ? (job.endedIndex ?? 0) > selected.index : job.fence > selected.fence;
 }
 
 /** A bulk action never takes a job from its worker, and retries no held job. */
@@ -109,6 +119,7 @@ function step(
     const known = words[place];
     if (known !== "waiting") return known;
     if (command.later?.includes(i)) return "again";
+    if (hasChanged(state, command, i)) return (words[place] = "wrong_state");
     return (words[place] = doOne(state, task.content, command.jobIds[i], run));
   });
   task.stepMs = state.nowMs;

@@ -205,6 +205,8 @@ export interface BulkCommand {
   /** The new priority. */
   priority: string;
   later?: number[];
+  /** If jobs that have changed are skipped: their states, and the log index and newest fence, when they were selected. */
+  selected?: { states: (JobState | undefined)[]; index: number; fence: number };
   namespace?: string;
   /** If the command is part of a background task: the task's serial, the block, and the jobs' indexes in the block. */
   of?: { serial: number; block: number; places: number[] };
@@ -315,7 +317,7 @@ type HandWrittenCommand =
   /** Starts a background task. `blocks` has the selected jobs in the order of their creation. */
   | { verb: "bulkStart"; action: BulkCommand["action"]; queue: string; priority: string; blocks: string[][] }
   | { verb: QueueVerb; name: string }
-  | { verb: "clearQueue"; name: string; includeWorkflows?: boolean; keepDelayed?: boolean }
+  | { verb: "clearQueue"; name: string; includeWorkflows?: boolean; keepDelayed?: boolean; token?: string }
   | {
       verb: "putSchedule";
       name: string;

@@ -90,7 +90,8 @@ export function groupRecords(state: State, queue: Queue): GroupRecord[] {
     const jobs = membersOf(state, queue, group);
     const [pending, active] = ["pending", "active"].map((one) => jobs.filter((job) => job.state === one).length);
     const weight = weightOf(queue, group);
-    return jobs.length > 0 || weight > 1 ? [{ group, weight, pending, active, unfinished: jobs.length }] : [];
+    const record = { group, weight, pending, active, unfinished: jobs.length, version: "" };
+    return jobs.length > 0 || weight > 1 ? [record] : [];
   });
 }
 

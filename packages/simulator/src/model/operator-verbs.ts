@@ -234,15 +234,24 @@ const queueSteps: Record<QueueVerb, (state: State, name: string) => string> = {
   },
 };
 
-function clearQueue(state: State, { name, keepDelayed }: CommandOf<"clearQueue">): Outcome {
-  return { kind: "done", status: "cleared", fields: clear(state, [name], keepDelayed) };
+function clearQueue(state: State, command: CommandOf<"clearQueue">): Outcome {
+  return clear(state, [command.name], command, "cleared");
 }
 
-function clear(state: State, names: readonly string[], keepDelayed = false): { kept: number; deleted: number } {
+/** A token has the sequence number of the newest job, and the number of jobs that a dry run has counted. */
+function clear(
+  state: State,
+  names: readonly string[],
+  { keepDelayed, token }: { keepDelayed?: boolean; token?: string },
+  status: string,
+  more = {},
+): Outcome {
+  const [lastSeq, counted] = token ? token.split("-").map(Number) : [Infinity, Infinity];
   const waiting = names.flatMap((name) => state.jobsOf(name, "pending", "scheduled"));
-  const deleted = waiting.filter((job) => !keepDelayed || job.state !== "scheduled");
+  const deleted = waiting.filter((job) => job.seq <= lastSeq && !(keepDelayed && job.state === "scheduled"));
+  if (deleted.length > counted) return { kind: "refused", code: "failed_precondition", reason: "SCOPE_CHANGED" };
   for (const job of deleted) state.remove(job, true);
-  return { kept: waiting.length - deleted.length, deleted: deleted.length };
+  return { kind: "done", status, fields: { ...more, kept: waiting.length - deleted.length, deleted: deleted.length } };
 }
 
 const stillPausedError: Outcome = { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
@@ -264,9 +273,9 @@ function resumeQueues(state: State, { pattern }: CommandOf<"resumeQueues">): Out
   return { kind: "done", status: "", fields: { matched: names.length, stillPaused } };
 }
 
-function clearQueues(state: State, { pattern, keepDelayed }: CommandOf<"clearQueues">): Outcome {
-  const names = matching(state, pattern);
-  return { kind: "done", status: "", fields: { matched: names.length, ...clear(state, names, keepDelayed) } };
+function clearQueues(state: State, command: CommandOf<"clearQueues">): Outcome {
+  const names = matching(state, command.pattern);
+  return clear(state, names, command, "", { matched: names.length });
 }
 
 function destroyQueues(state: State, { pattern }: CommandOf<"destroyQueues">): Outcome {

@@ -124,6 +124,8 @@ export interface Job {
   /** When the job last finished, and the totals that it had then. */
   endedMs?: number;
   endedServingMs?: number;
+  /** The log index at which the job last finished. */
+  endedIndex?: number;
   archivedTotals?: Totals;
   /** Whether a person approved the job although a budget held it. That lasts until the end of its next lease. */
   overruled: boolean;

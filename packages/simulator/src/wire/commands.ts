@@ -13,7 +13,7 @@ import {
 } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { commandFlags, formatJobId, Verb as LogVerb, packBulkBlock, parseJobId, readBulkBlock } from "@corvo/protocol";
 import { single } from "../model/bulk.js";
-import type { BulkCommand, Command, Verb } from "../model/command.js";
+import { type BulkCommand, type Command, jobStates, type Verb } from "../model/command.js";
 import { modelledVerbs } from "../model/model.js";
 import { decodePlain, encodePlain, type Fields } from "./messages.js";
 
@@ -133,7 +133,7 @@ function commandFrom(verb: Verb, request: Fields): object {
       return { verb, slots: all.map((slots) => ({ ...slots, past: slots.past.map(({ atMs }) => atMs) })) };
     }
     case "bulk": {
-      const items = request.items as (WireCommand & { at: number })[];
+      const items = request.items as (WireCommand & { at: number; state: number })[];
       const action = request.verb as LogVerb;
       const singles = items.map(
         (item) => decodeCommand({ ...item, verb: action }) as { jobId: string; queue?: string; priority?: string },
@@ -142,7 +142,10 @@ function commandFrom(verb: Verb, request: Fields): object {
       const of = request.task
         ? { serial: request.task, block: request.block, places: items.map(({ at }) => at) }
         : undefined;
-      return { verb, action: verbs.get(action), jobIds: singles.map(({ jobId }) => jobId), queue, priority, of };
+      const { unchangedSinceIndex: index, unchangedSinceFence: fence } = request;
+      const selected = index ? { states: items.map(({ state }) => jobStates[state - 1]), index, fence } : undefined;
+      const jobIds = singles.map(({ jobId }) => jobId);
+      return { verb, action: verbs.get(action), jobIds, queue, priority, of, ...(selected && { selected }) };
     }
     case "bulkStart": {
       const blocks = (request.blocks as Uint8Array[])

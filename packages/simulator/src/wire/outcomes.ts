@@ -22,7 +22,14 @@ export function decodeOutcome(verb: Verb, bytes: Uint8Array): Outcome {
   const response = decodePlain(method.output, bytes);
   const convert = converters[verb] as ((response: unknown) => Outcome) | undefined;
   if (convert) return convert(response);
-  const { status = "", decision: _forAuditLog, holdReason: _alsoInJob, newJobId: _asNew, ...fields } = response;
+  const {
+    status = "",
+    decision: _forAuditLog,
+    holdReason: _alsoInJob,
+    newJobId: _asNew,
+    token: _ofDryRun,
+    ...fields
+  } = response;
   return { kind: "done", status: status as string, ...(Object.keys(fields).length > 0 && { fields }) };
 }
 
