@@ -133,6 +133,7 @@ test("contexts: add, use, go back, remove; flags and variables win", async () =>
 });
 
 test("a production context is named in questions", async () => {
+  server.on("POST /api/v1/queues/emails.send/clear", 200, { would_delete: 1204 });
   const files = {
     "/h/.config/corvo/config.yaml": `current: prod\ncontexts:\n  prod:\n    server: ${server.url}\n    production: true\n`,
   };
@@ -142,8 +143,8 @@ test("a production context is named in questions", async () => {
     tty: true,
     typed: "n",
   });
-  expect(outcome.asked[0]).toMatch(/^\[production: prod\] Delete the 1204 pending/);
-  expect(calls().some((call) => call.startsWith("POST"))).toBe(false);
+  expect(outcome.asked[0]).toMatch(/^\[production: prod\] Delete 1204 waiting jobs/);
+  expect(calls().filter((call) => call.startsWith("POST"))).toEqual([expect.stringContaining('"validate_only":true')]);
   const bulk = (more: string) =>
     runCli(["bulk", "retry", "--queue", "q", ...shellWords(more)], { env: { HOME: "/h" }, files });
   expect(await bulk("")).toMatchObject({ code: 2, err: expect.stringContaining("pass --yes") });

@@ -16,8 +16,12 @@ export const shortRequestBytesMax = 64 * 1024;
  */
 export async function whileWanted<T extends object>(call: Call, steps: Iterator<void, T>): Promise<T> {
   const result = await inTurns(steps, call.principal, () => !call.aborted);
-  if (result === undefined) throw new RpcError("canceled", "", "The client cancelled the request before it finished.");
+  if (result === undefined) throw cancelledByClient();
   return result;
+}
+
+export function cancelledByClient(): RpcError {
+  return new RpcError("canceled", "", "The client cancelled the request before it finished.");
 }
 
 /** Scanning this much JSON takes a few milliseconds at worst, and usually less than passing it to a thread. */

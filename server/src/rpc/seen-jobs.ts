@@ -18,10 +18,10 @@ import { findJob } from "./find-job.js";
 /** Says how a job differs from what was seen, or returns undefined if it does not. */
 export function changeSince(seen: SeenJob, job: JobRecord): string | undefined {
   const state = jobStateNames[job.state];
-  if (seen.state !== "" && seen.state !== state) return `it is now ${state} instead of ${seen.state}`;
+  if (seen.state !== "" && seen.state !== state) return `it is ${state} instead of ${seen.state}`;
   if (seen.queue !== "" && seen.queue !== job.queue) return `it has moved to the queue ${quoted(job.queue)}`;
   const hasOtherStart = seen.startedAt !== undefined && timestampMs(seen.startedAt) !== job.startedMs;
-  if (hasOtherStart || (seen.attempt ?? job.attempt) !== job.attempt) return "it has run again";
+  if (hasOtherStart || (seen.attempt ?? job.attempt) !== job.attempt) return "it has run again in the meantime";
   if (seen.holdId !== "" && seen.holdId !== job.holds[0]?.id) return "it has another hold";
   if ((seen.undoneCount ?? job.undoneCount) !== job.undoneCount) return "its rollback has gone on";
   return undefined;
@@ -51,7 +51,7 @@ export function commandIfAsSeen<I extends DescMessage, O extends DescMessage>(
     // A request that is sent again gets its first response, although it has changed the job itself.
     const isResent = deps.replica.engine.remembers(verb, callerOf(call).namespace, toBinary(method.input, logged));
     if (change !== undefined && !isResent) {
-      const message = `Nothing was done, because job "${jobId}" has changed since you saw it: ${change}.`;
+      const message = `Job "${jobId}" was left alone, because ${change}. Look at it again.`;
       throw rejected("WRONG_STATE", message, { field: "seen" });
     }
     checkAccessUnchanged(deps, call);

@@ -187,6 +187,11 @@ export const relations = {
     when("action", "move", given("move_to_queue")),
     when("action", "change_priority", given("priority")),
     when("unchanged", true, given("token")),
+    implies(oneOf({ seen: { type: "array", minItems: 1 } }), jobsAreNamed),
+    implies(
+      { allOf: [oneOf({ if_state: { type: "array" } }), oneOf({ token: someText, filter: { type: "object" } })] },
+      jobsAreNamed,
+    ),
     when("force", true, { required: ["action"], properties: { action: { enum: ["cancel", "delete"] } } }),
     noEmptyCondition,
     implies(oneOf({ token: someText, filter: { type: "object" } }), {

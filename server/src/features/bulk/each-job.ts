@@ -5,9 +5,13 @@ import { bulkBlockJobs, formatJobId, parseJobId } from "@corvo/protocol";
 import type { FinishedJobs } from "@corvo/replica";
 import { type Call, Turn } from "@corvo/transport";
 import { principalOf } from "../../auth/principal.js";
+import { cancelledByClient } from "../../rpc/long-requests.js";
 import type { Chosen } from "./by-ids.js";
 
-/** Calls `visit` with each job and its index in `seqs`. It leaves out the jobs that are missing or damaged. */
+/**
+ * Calls `visit` with each job and its index in `seqs`. It leaves out the jobs that are missing or damaged, and
+ * rejects if the caller disconnects.
+ */
 export async function eachJob(
   call: Call,
   reads: Reads,
@@ -16,7 +20,8 @@ export async function eachJob(
   visit: (job: JobRecord, i: number) => void,
 ): Promise<void> {
   const turn = new Turn(principalOf(call));
-  for (let from = 0; from < seqs.length && !call.aborted; from += bulkBlockJobs) {
+  for (let from = 0; from < seqs.length; from += bulkBlockJobs) {
+    if (call.aborted) throw cancelledByClient();
     const indexBySeq = new Map<number, number>();
     for (let i = from; i < Math.min(from + bulkBlockJobs, seqs.length); i++) {
       const id = parseJobId(formatJobId(times[i], seqs[i]))!;
