@@ -47,7 +47,7 @@ const loseResponses = (page: Page, method: string) =>
 it("retries ticked jobs that have completed only if the person asks for that", async () => {
   const ids = [await finished("mixed", "ack"), await finished("mixed", "fail")];
   const page = await tickAll("mixed", "Retry");
-  await submit(page);
+  await page.keyboard.type("is fixed\n");
   expect(await message(page)).toBe("1 job retried");
   expect(await statesOf(ids)).toEqual(["completed", "pending"]);
 

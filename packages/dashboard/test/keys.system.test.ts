@@ -71,7 +71,10 @@ it("neither Enter nor a click in the first second deletes selected jobs", async 
   const id = await server.rest.add("kept");
   const { page } = await open(`${server.url}/ui/jobs?q=queue:kept`, { ownClock: true });
   const calls: string[] = [];
-  page.on("request", (request) => request.url().endsWith("/Bulk") && calls.push(request.postDataJSON().note));
+  page.on("request", (request) => {
+    if (request.url().endsWith("/Bulk") && !request.postDataJSON().validateOnly)
+      calls.push(request.postDataJSON().note);
+  });
   await page.getByLabel(`Select ${id}`).check();
   await page.getByRole("button", { name: "Actions for the selected jobs" }).click();
   const item = page.getByRole("menuitem", { name: "Delete" });

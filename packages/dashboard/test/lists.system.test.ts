@@ -178,7 +178,7 @@ it("says in words why something was refused, and what to do", async () => {
   await page.route("**/GetJob", (route) => route.abort()); // the page stays as it is
   await server.rest.post(`jobs/${id}/cancel`);
   await cancel.click();
-  await page.getByRole("status").getByText('cannot be cancelled from state "cancelled"').waitFor();
+  await page.getByRole("status").getByText("was not cancelled, because it is cancelled").waitFor();
 });
 
 it("shows what each step of an agent has cost, with the same sum everywhere", async () => {

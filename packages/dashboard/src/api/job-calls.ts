@@ -2,7 +2,7 @@
 import { type Job, JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { stateName } from "../words/states.js";
 import { type Call, call } from "./call.js";
-import { corvo, flag, quoted } from "./shell.js";
+import { corvo, flag, ifStateFlags, quoted } from "./shell.js";
 
 const { method } = JobService;
 
@@ -32,8 +32,6 @@ function statesLike({ state, stepCount }: ShownJob): string[] {
   if (!underWay.includes(name)) return [name];
   return [...(notRunning.includes(name) && !stepCount ? notRunning : underWay)];
 }
-
-export const ifStateFlags = (states: readonly string[]) => states.flatMap((state) => flag("if-state", state));
 
 /** How a retry differs from one that continues the job. See `RetryJobRequest`. */
 export interface RetryChoice {

@@ -24,3 +24,5 @@ export function flag(name: string, value: string | number | boolean | undefined)
   const words = flagWords(name.length === 1 ? `-${name}` : `--${name}`, value);
   return words.length === 0 ? [] : [{ words }];
 }
+
+export const ifStateFlags = (states: readonly string[]) => states.flatMap((state) => flag("if-state", state));

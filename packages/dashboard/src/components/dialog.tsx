@@ -56,8 +56,9 @@ export function Dialog({
     const before = document.activeElement as HTMLElement | null;
     const shown = dialog.current!;
     shown.showModal();
+    // A checkbox never gets the focus first, because a space in a note would tick it.
     const first = shown.querySelector<HTMLElement>(
-      guarded ? "[data-cancel]" : "input, select, textarea, [data-cancel]",
+      guarded ? "[data-cancel]" : "input:not(.check), select, textarea, [data-cancel]",
     );
     first?.focus();
     return () => {

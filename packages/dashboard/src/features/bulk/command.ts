@@ -1,6 +1,5 @@
 // Writes a bulk action as a `corvo bulk` command.
-import { ifStateFlags } from "../../api/job-calls.js";
-import { corvo, flag } from "../../api/shell.js";
+import { corvo, flag, ifStateFlags } from "../../api/shell.js";
 import type { BulkAction } from "./actions.js";
 
 interface Choices {
