@@ -211,7 +211,7 @@ test("the names of approved steps that the audit log got before an upgrade are e
   await old.rest.post("steps", { updates: [{ job_id: id, fence, start, suspend: {} }] });
   const [hold] = (await old.rest.job(id)).holds;
   await old.rest.post(`jobs/${id}/approve`, { hold_id: hold.id });
-  await old.rest.delete(`jobs/${id}`);
+  expect((await old.rest.delete(`jobs/${id}?force=true`)).status).toBe(200);
   await pass(old, 12, 5 * minuteMs);
   expect(filesWith(old, "zqj")).not.toEqual([]);
   await old.stop();

@@ -104,7 +104,7 @@ function samples({ name, fences }: Known, id: string): Record<string, JsonValue 
       ...all("GetBatchRequest.batch_id SealBatchRequest.batch_id GetChainRequest.chain_id", id),
       ...all("job jobs items updates chunks entries PreviewBulkRequest.filter", true),
       ...all("count fetch_count max rate weight daily_usd completed_ms ReplayJobRequest.from", 1),
-      ...all("NextRunsRequest.cron SubscribeRequest.job_ids", undefined),
+      ...all("NextRunsRequest.cron SubscribeRequest.job_ids ListAuditLogsRequest.id", undefined),
     ]),
     action: "cancel",
     allow_empty: true,

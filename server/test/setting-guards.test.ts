@@ -93,7 +93,7 @@ describe("the last admin key", () => {
     onTestFinished(() => stop());
     const set = (body: object, key = "") => rest.post("auth/keys", { name: "root", role: "admin", ...body }, as(key));
     const revoke = (key: string, by: string) => rest.call("DELETE", "auth/keys", { key_hash: key }, as(by));
-    return { set, revoke };
+    return { rest, set, revoke };
   }
 
   it("cannot be revoked, disabled, demoted, narrowed, moved or made to expire", async () => {
@@ -110,6 +110,18 @@ describe("the last admin key", () => {
     const other = (await set({}, key)).json.api_key;
     const responses = await Promise.all([revoke(key, key), revoke(other, other)]);
     expect(responses.map(({ status }) => status).sort()).toEqual([200, 409]);
+  });
+
+  it("can be revoked by an admin with single sign-on, who then cannot turn that off", async () => {
+    const { rest, set, revoke } = await start({ "trusted-proxies": "127.0.0.1" });
+    const key = (await set({})).json.api_key;
+    await rest.post("settings/sso", { saml_enabled: true }, as(key));
+    const ada = { "X-Corvo-SAML-Subject": "ada", "X-Corvo-SAML-Role": "admin" };
+    expect((await revoke(key, key)).status).toBe(409);
+    expect((await rest.call("DELETE", "auth/keys", { key_hash: key }, ada)).status).toBe(200);
+    expect((await rest.post("settings/sso", {}, ada)).json.error).toContain("could lock everyone out");
+    await rest.post("auth/keys", { name: "root", role: "admin" }, ada);
+    expect((await rest.post("settings/sso", {}, ada)).status).toBe(200);
   });
 
   it("can be revoked if the server has an admin password", async () => {
