@@ -49,7 +49,7 @@ it("an operator is offered no action on a webhook of the whole server", async ()
   const again = page.getByRole("button", { name: /^Redeliver/ });
   await expect.poll(() => again.count()).toBeGreaterThan(1);
   expect(await offered(page, shared)).toBe(0);
-  expect(await offered(page, own)).toBe(4);
+  expect(await offered(page, own)).toBe(5);
   for (const button of await again.all()) expect(await button.getAttribute("title")).toContain("a server admin key");
 });
 

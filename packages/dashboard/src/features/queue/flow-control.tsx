@@ -9,10 +9,10 @@ import { matchesPattern } from "@corvo/sdk/where";
 import { useState } from "react";
 import { describeError } from "../../api/errors.js";
 import { useSession } from "../../api/session.js";
-import { useAct } from "../../components/act.js";
 import { ActionButton, Button } from "../../components/button.js";
 import { Amount } from "../../components/data.js";
 import { Dialog } from "../../components/dialog.js";
+import { useEdit } from "../../components/edit.js";
 import { TextField } from "../../components/form.js";
 import { Loaded } from "../../components/panel-state.js";
 import { type Column, DataTable, useStableOrder } from "../../components/table.js";
@@ -148,7 +148,7 @@ function Groups({ queue, groups }: { queue: string; groups: readonly Group[] }) 
 }
 
 function WeightDialog({ queue, edited, onClose }: { queue: string; edited: Group; onClose(): void }) {
-  const act = useAct();
+  const edit = useEdit();
   const [typed, setTyped] = useState(String(edited.weight));
   const weight = /^([1-9]\d{0,2}|1000)$/.test(typed.trim()) ? Number(typed) : undefined;
   const fault = weight === undefined ? "Enter a whole number from 1 to 1000" : undefined;
@@ -159,7 +159,7 @@ function WeightDialog({ queue, edited, onClose }: { queue: string; edited: Group
       action="Save weight"
       blocked={fault}
       call={set}
-      onAct={() => act(set, { done: `Weight of ${edited.group} set to ${weight}` })}
+      onAct={() => edit(edited, set, { done: `Weight of ${edited.group} set to ${weight}` })}
       onClose={onClose}
     >
       <TextField label="Weight" inputMode="numeric" value={typed} fault={fault} onText={setTyped} />

@@ -73,7 +73,7 @@ export const quotes = defineFeature({
  */
 function decisionWithoutStep(s: State, r: AuditEntryReader): string | undefined {
   const text = s.level >= 2 ? r.decision : "";
-  const parts = /^(\w+ \w+ \(kind \w+), step .*?((?:, \$[\d.e+-]+)?\))$/s.exec(text);
+  const parts = /^(\w+ [^ ]+ \(kind \w+), step .*?((?:, \$[\d.e+-]+)?\))$/s.exec(text);
   return parts === null ? undefined : parts[1] + parts[2];
 }
 
