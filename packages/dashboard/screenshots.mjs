@@ -39,6 +39,7 @@ async function allPages(url) {
     "running-job": await job({ state: ["active"], queue: "videos.encode" }),
     "dead-job": await job({ state: ["dead"] }),
     "blocked-job": await job({ queue: "reports.generate" }, ({ payload }) => payload.part === "all"),
+    worker: `workers/${(await api("workers"))[0].id}`,
     batch: `batches/${(await api("batches")).batches[0].id}`,
   };
 }

@@ -21,7 +21,7 @@ it("searches between two times, with a link that means the same in another time 
   // This empties only the month.
   await page.getByLabel("From").press("Backspace");
   await page.getByRole("button", { name: "Show jobs" }).click();
-  await page.getByText("Enter a date and a time.").waitFor();
+  await page.getByText("“From” is incomplete").waitFor();
   await expectAccessible(page);
   await page.getByLabel("From").fill("2099-01-05T14:30");
   await page.getByRole("button", { name: "Show jobs" }).click();
@@ -76,4 +76,22 @@ it("shows a job's progress as a bar, which still moves after more events than th
   }
   await page.getByText("75% · 3 of 4 · Encoding").waitFor();
   await expectAccessible(page);
+});
+
+it("finds the failed jobs by each value that they have in common", async () => {
+  const shared = `"payload":{"shop":9007199254740993,"is gift":true,"zip":"007"},"tags":{"app:env":"prod"}`;
+  for (let i = 0; i < 2; i++) {
+    await server.rest.post("enqueue", `{"queue":"gifts","max_attempts":1,${shared}}`);
+    await server.rest.post(`fail/${(await server.rest.take("gifts")).job_id}`, { error: "out of paper" });
+  }
+  await server.rest.add("gifts");
+  await server.rest.post(`ack/${(await server.rest.take("gifts")).job_id}`, {});
+  const { page } = await open(`${server.url}/ui/failures`);
+  const links = page.getByRole("link", { name: /^Filter by/ });
+  await expect.poll(() => links.count(), patience).toBe(4);
+  for (const address of await links.evaluateAll((all) => all.map((link) => (link as HTMLAnchorElement).href))) {
+    await page.goto(address);
+    await page.locator(".answer:has-text('matching job'), .query-fault").waitFor();
+    expect(await page.locator("main").innerText(), queryOf(page)!).toContain("2 matching jobs");
+  }
 });

@@ -71,11 +71,22 @@ function sharesOf(rows: Iterable<Row>): { jobs: number; shares: Map<string, numb
   for (const { priority, tags, payload } of rows) {
     jobs++;
     const found = new Set([JSON.stringify(["priority", priorityName(priority)])]);
-    gather(found, "tags", JSON.parse(tags ?? "{}"), 0);
-    gather(found, "payload", JSON.parse(payload), 0);
+    gather(found, "tags", JSON.parse(tags ?? "{}", keepDigits), 0);
+    gather(found, "payload", JSON.parse(payload, keepDigits), 0);
     for (const key of found) counts.set(key, (counts.get(key) ?? 0) + 1);
   }
   return { jobs, shares: new Map(Array.from(counts, ([key, count]) => [key, count / jobs])) };
+}
+
+/** Keeps a number as it was written, because a search for a rounded ID would find other jobs. */
+function keepDigits(_key: string, value: unknown, context?: { source: string }): unknown {
+  return typeof value === "number" ? context!.source : value;
+}
+
+/** Adds a key to a field's name. An unusual key of a payload is in quotes, as a search needs it. */
+function nameWith(name: string, key: string): string {
+  const needsQuotes = name.startsWith("payload") && !/^[\p{L}\p{N}_-]+$/u.test(key);
+  return needsQuotes ? `${name}."${key.replace(/["\\]/g, "\\$&")}"` : `${name}.${key}`;
 }
 
 function gather(found: Set<string>, name: string, value: unknown, depth: number): void {
@@ -84,5 +95,5 @@ function gather(found: Set<string>, name: string, value: unknown, depth: number)
     const text = String(value);
     if (text.length <= valueCharsMax) found.add(JSON.stringify([name, text]));
   } else if (!Array.isArray(value) && depth < depthMax)
-    for (const [key, member] of Object.entries(value)) gather(found, `${name}.${key}`, member, depth + 1);
+    for (const [key, member] of Object.entries(value)) gather(found, nameWith(name, key), member, depth + 1);
 }

@@ -20,7 +20,7 @@ import { type Column, DataTable } from "../../components/table.js";
 import { useLive } from "../../live/use-live.js";
 import { Link } from "../../router/link.js";
 import { jobsWhere } from "../../words/addresses.js";
-import { inQuotes } from "../../words/conditions.js";
+import { exactly, keyText } from "../../words/conditions.js";
 import { exact } from "../../words/numbers.js";
 import { failureWords } from "../../words/workflows.js";
 import { actionText, type BulkAction } from "../bulk/actions.js";
@@ -224,8 +224,13 @@ function Differences({ group: { id } }: { group: ErrorGroup }) {
   );
 }
 
+/** Returns a compared field's name as a search takes it. */
+function conditionName(name: string): string {
+  return name.startsWith("tags.") ? `tag.${keyText(name.slice("tags.".length))}` : name;
+}
+
 const columns = (group: string): Column<ErrorFact>[] => [
-  { title: "Field", className: "muted", cell: ({ name }) => name.replace(/^tags\./, "tag.") },
+  { title: "Field", className: "muted", cell: ({ name }) => conditionName(name) },
   { title: "Value", cell: ({ value }) => <b title={value}>{value}</b> },
   { title: "% of failed", className: "pair", cell: ({ failed }) => <Share share={failed} hot /> },
   { title: "% of completed", className: "pair", cell: ({ completed }) => <Share share={completed} /> },
@@ -236,7 +241,7 @@ const columns = (group: string): Column<ErrorFact>[] => [
       <Link
         className="btn quiet"
         aria-label={`Filter by ${name} ${value}`}
-        to={jobsWhere(`error_group:${group} ${name.replace(/^tags\./, "tag.")}:${inQuotes(value)}`)}
+        to={jobsWhere(`error_group:${group} ${conditionName(name)}:${exactly(value)}`)}
       >
         Filter
       </Link>

@@ -62,9 +62,8 @@ function initialTimes({ fromMs, toMs }: Period): string[] {
   return [startMs, toMs ?? nextMinuteMs].map((ms) => (ms === undefined ? "" : wallTime(ms)));
 }
 
-/** A field with only a date has an empty value, which must not be taken for no limit. */
 function faultOf({ value, validity }: HTMLInputElement): string | undefined {
-  if (validity.badInput || validity.rangeUnderflow || validity.rangeOverflow) return "Enter a date and a time.";
+  if (validity.rangeUnderflow || validity.rangeOverflow) return "Enter a year from 1970 to 9998.";
   if (value !== "" && withOffset(value) === undefined) return "The clocks skip this time when they change.";
   return undefined;
 }
