@@ -2338,8 +2338,17 @@ type ClusterStatus struct {
 	// LiveJobs is the number of unfinished jobs.
 	LiveJobs int64
 
-	// StateBytes is the memory used by jobs and other stored data, in bytes.
+	// StateBytes is the memory used by jobs and other stored data, in bytes. Not all of it counts against
+	// `--max-memory`.
 	StateBytes int64
+
+	// MemoryUsedBytes is the memory that counts against `--max-memory` on this node, in bytes. Accepted work can
+	// exceed the limit.
+	MemoryUsedBytes int64
+
+	// MemoryLimitBytes is this node's `--max-memory`, in bytes. It is set only for callers who may see the server's
+	// settings.
+	MemoryLimitBytes int64
 
 	// SearchIndex is the status of this node's search index.
 	SearchIndex SearchIndexStatus
@@ -4739,6 +4748,8 @@ func decodeClusterStatus(message *corvov1.GetClusterStatusResponse) (value Clust
 	value.Nodes = convert.MapList(message.GetNodes(), func(item *corvov1.ClusterNode) NodeInfo { return decodeNodeInfo(item) })
 	value.LiveJobs = message.GetLiveJobs()
 	value.StateBytes = message.GetStateBytes()
+	value.MemoryUsedBytes = message.GetMemoryUsedBytes()
+	value.MemoryLimitBytes = message.GetMemoryLimitBytes()
 	value.SearchIndex = decodeSearchIndexStatus(message.GetSqliteMirror())
 	value.LeaderChanges = convert.MapList(message.GetLeaderChanges(), func(item *corvov1.LeaderChange) LeaderChange { return decodeLeaderChange(item) })
 	value.Shards = max(1, int(message.GetShards()))
@@ -6262,7 +6273,7 @@ const (
 	// Jobs have died within the last hour.
 	ConditionKindDying ConditionKind = "dying"
 
-	// A queue has grown for ten minutes.
+	// A queue has grown within the last ten minutes, and has not shrunk in between.
 	ConditionKindGrowing ConditionKind = "growing"
 
 	// A job has been ready for ten minutes, although its queue has workers.

@@ -125,8 +125,12 @@ type GetClusterStatusResponse struct {
 	Nodes []*ClusterNode `protobuf:"bytes,20,rep,name=nodes,proto3" json:"nodes,omitempty"`
 	// The number of unfinished jobs.
 	LiveJobs int64 `protobuf:"varint,21,opt,name=live_jobs,json=liveJobs,proto3" json:"live_jobs,omitempty"`
-	// The memory used by jobs and other stored data, in bytes.
+	// The memory used by jobs and other stored data, in bytes. Not all of it counts against `--max-memory`.
 	StateBytes int64 `protobuf:"varint,22,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
+	// The memory that counts against `--max-memory` on this node, in bytes. Accepted work can exceed the limit.
+	MemoryUsedBytes int64 `protobuf:"varint,250,opt,name=memory_used_bytes,json=memoryUsedBytes,proto3" json:"memory_used_bytes,omitempty"`
+	// This node's `--max-memory`, in bytes. It is set only for callers who may see the server's settings.
+	MemoryLimitBytes int64 `protobuf:"varint,251,opt,name=memory_limit_bytes,json=memoryLimitBytes,proto3" json:"memory_limit_bytes,omitempty"`
 	// The status of this node's search index.
 	SqliteMirror *SqliteMirror `protobuf:"bytes,23,opt,name=sqlite_mirror,json=sqliteMirror,proto3" json:"sqlite_mirror,omitempty"`
 	// The last 20 leader changes that this node has seen since it started, newest first.
@@ -347,6 +351,20 @@ func (x *GetClusterStatusResponse) GetLiveJobs() int64 {
 func (x *GetClusterStatusResponse) GetStateBytes() int64 {
 	if x != nil {
 		return x.StateBytes
+	}
+	return 0
+}
+
+func (x *GetClusterStatusResponse) GetMemoryUsedBytes() int64 {
+	if x != nil {
+		return x.MemoryUsedBytes
+	}
+	return 0
+}
+
+func (x *GetClusterStatusResponse) GetMemoryLimitBytes() int64 {
+	if x != nil {
+		return x.MemoryLimitBytes
 	}
 	return 0
 }
@@ -2771,7 +2789,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"\x16corvo/v1/cluster.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x18corvo/v1/condition.proto\x1a\x14corvo/v1/queue.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"7\n" +
 	"\x17GetClusterStatusRequest\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xee\f\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xca\r\n" +
 	"\x18GetClusterStatusResponse\x12\x1a\n" +
 	"\x04mode\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04mode\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x1e\n" +
@@ -2800,7 +2818,9 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\x05nodes\x18\x14 \x03(\v2\x15.corvo.v1.ClusterNodeB\x06\x8a\xb5\x18\x02\x18\x01R\x05nodes\x12#\n" +
 	"\tlive_jobs\x18\x15 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\bliveJobs\x12'\n" +
 	"\vstate_bytes\x18\x16 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\n" +
-	"stateBytes\x12C\n" +
+	"stateBytes\x12+\n" +
+	"\x11memory_used_bytes\x18\xfa\x01 \x01(\x03R\x0fmemoryUsedBytes\x12-\n" +
+	"\x12memory_limit_bytes\x18\xfb\x01 \x01(\x03R\x10memoryLimitBytes\x12C\n" +
 	"\rsqlite_mirror\x18\x17 \x01(\v2\x16.corvo.v1.SqliteMirrorB\x06\x8a\xb5\x18\x02\x18\x01R\fsqliteMirror\x12=\n" +
 	"\x0eleader_changes\x18\x18 \x03(\v2\x16.corvo.v1.LeaderChangeR\rleaderChanges\x12\x16\n" +
 	"\x06shards\x18\x19 \x01(\x05R\x06shards\x12-\n" +

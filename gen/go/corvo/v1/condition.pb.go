@@ -183,7 +183,7 @@ const (
 	ConditionKind_CONDITION_KIND_PARKED ConditionKind = 46
 	// Jobs have died within the last hour.
 	ConditionKind_CONDITION_KIND_DYING ConditionKind = 47
-	// A queue has grown for ten minutes.
+	// A queue has grown within the last ten minutes, and has not shrunk in between.
 	ConditionKind_CONDITION_KIND_GROWING ConditionKind = 48
 	// A job has been ready for ten minutes, although its queue has workers.
 	ConditionKind_CONDITION_KIND_JOBS_WAITING ConditionKind = 49

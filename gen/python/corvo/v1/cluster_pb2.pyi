@@ -20,7 +20,7 @@ class GetClusterStatusRequest(_message.Message):
     def __init__(self, min_index: _Optional[int] = ...) -> None: ...
 
 class GetClusterStatusResponse(_message.Message):
-    __slots__ = ("mode", "state", "status", "leader_id", "leader_addr", "node_id", "applied_index", "commit_index", "term", "raft_nosync", "raft_store", "lifecycle_events", "snapshot_threshold", "apply_max_pending", "apply_pending_now", "applied_total", "overload_total", "state_hash", "snapshot", "nodes", "live_jobs", "state_bytes", "sqlite_mirror", "leader_changes", "shards", "groups", "leader_since", "commit_p99_us", "backup_at", "engine_level", "disk_usage", "default_retention", "setting_differences", "conditions", "log_index")
+    __slots__ = ("mode", "state", "status", "leader_id", "leader_addr", "node_id", "applied_index", "commit_index", "term", "raft_nosync", "raft_store", "lifecycle_events", "snapshot_threshold", "apply_max_pending", "apply_pending_now", "applied_total", "overload_total", "state_hash", "snapshot", "nodes", "live_jobs", "state_bytes", "memory_used_bytes", "memory_limit_bytes", "sqlite_mirror", "leader_changes", "shards", "groups", "leader_since", "commit_p99_us", "backup_at", "engine_level", "disk_usage", "default_retention", "setting_differences", "conditions", "log_index")
     MODE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     STATUS_FIELD_NUMBER: _ClassVar[int]
@@ -43,6 +43,8 @@ class GetClusterStatusResponse(_message.Message):
     NODES_FIELD_NUMBER: _ClassVar[int]
     LIVE_JOBS_FIELD_NUMBER: _ClassVar[int]
     STATE_BYTES_FIELD_NUMBER: _ClassVar[int]
+    MEMORY_USED_BYTES_FIELD_NUMBER: _ClassVar[int]
+    MEMORY_LIMIT_BYTES_FIELD_NUMBER: _ClassVar[int]
     SQLITE_MIRROR_FIELD_NUMBER: _ClassVar[int]
     LEADER_CHANGES_FIELD_NUMBER: _ClassVar[int]
     SHARDS_FIELD_NUMBER: _ClassVar[int]
@@ -78,6 +80,8 @@ class GetClusterStatusResponse(_message.Message):
     nodes: _containers.RepeatedCompositeFieldContainer[ClusterNode]
     live_jobs: int
     state_bytes: int
+    memory_used_bytes: int
+    memory_limit_bytes: int
     sqlite_mirror: SqliteMirror
     leader_changes: _containers.RepeatedCompositeFieldContainer[LeaderChange]
     shards: int
@@ -91,7 +95,7 @@ class GetClusterStatusResponse(_message.Message):
     setting_differences: _containers.RepeatedCompositeFieldContainer[SettingDifference]
     conditions: _containers.RepeatedCompositeFieldContainer[_condition_pb2.Condition]
     log_index: int
-    def __init__(self, mode: _Optional[str] = ..., state: _Optional[str] = ..., status: _Optional[str] = ..., leader_id: _Optional[str] = ..., leader_addr: _Optional[str] = ..., node_id: _Optional[str] = ..., applied_index: _Optional[str] = ..., commit_index: _Optional[str] = ..., term: _Optional[int] = ..., raft_nosync: _Optional[bool] = ..., raft_store: _Optional[str] = ..., lifecycle_events: _Optional[bool] = ..., snapshot_threshold: _Optional[int] = ..., apply_max_pending: _Optional[int] = ..., apply_pending_now: _Optional[int] = ..., applied_total: _Optional[int] = ..., overload_total: _Optional[int] = ..., state_hash: _Optional[str] = ..., snapshot: _Optional[_Union[SnapshotInfo, _Mapping]] = ..., nodes: _Optional[_Iterable[_Union[ClusterNode, _Mapping]]] = ..., live_jobs: _Optional[int] = ..., state_bytes: _Optional[int] = ..., sqlite_mirror: _Optional[_Union[SqliteMirror, _Mapping]] = ..., leader_changes: _Optional[_Iterable[_Union[LeaderChange, _Mapping]]] = ..., shards: _Optional[int] = ..., groups: _Optional[_Iterable[_Union[ShardStatus, _Mapping]]] = ..., leader_since: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., commit_p99_us: _Optional[int] = ..., backup_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., engine_level: _Optional[int] = ..., disk_usage: _Optional[_Union[DiskUsage, _Mapping]] = ..., default_retention: _Optional[_Union[_queue_pb2.Retention, _Mapping]] = ..., setting_differences: _Optional[_Iterable[_Union[SettingDifference, _Mapping]]] = ..., conditions: _Optional[_Iterable[_Union[_condition_pb2.Condition, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, mode: _Optional[str] = ..., state: _Optional[str] = ..., status: _Optional[str] = ..., leader_id: _Optional[str] = ..., leader_addr: _Optional[str] = ..., node_id: _Optional[str] = ..., applied_index: _Optional[str] = ..., commit_index: _Optional[str] = ..., term: _Optional[int] = ..., raft_nosync: _Optional[bool] = ..., raft_store: _Optional[str] = ..., lifecycle_events: _Optional[bool] = ..., snapshot_threshold: _Optional[int] = ..., apply_max_pending: _Optional[int] = ..., apply_pending_now: _Optional[int] = ..., applied_total: _Optional[int] = ..., overload_total: _Optional[int] = ..., state_hash: _Optional[str] = ..., snapshot: _Optional[_Union[SnapshotInfo, _Mapping]] = ..., nodes: _Optional[_Iterable[_Union[ClusterNode, _Mapping]]] = ..., live_jobs: _Optional[int] = ..., state_bytes: _Optional[int] = ..., memory_used_bytes: _Optional[int] = ..., memory_limit_bytes: _Optional[int] = ..., sqlite_mirror: _Optional[_Union[SqliteMirror, _Mapping]] = ..., leader_changes: _Optional[_Iterable[_Union[LeaderChange, _Mapping]]] = ..., shards: _Optional[int] = ..., groups: _Optional[_Iterable[_Union[ShardStatus, _Mapping]]] = ..., leader_since: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., commit_p99_us: _Optional[int] = ..., backup_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., engine_level: _Optional[int] = ..., disk_usage: _Optional[_Union[DiskUsage, _Mapping]] = ..., default_retention: _Optional[_Union[_queue_pb2.Retention, _Mapping]] = ..., setting_differences: _Optional[_Iterable[_Union[SettingDifference, _Mapping]]] = ..., conditions: _Optional[_Iterable[_Union[_condition_pb2.Condition, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class SettingDifference(_message.Message):
     __slots__ = ("flag", "values", "effective")

@@ -337,6 +337,8 @@ export interface GetClusterStatusResponse {
   nodes: ClusterNode[];
   live_jobs: number;
   state_bytes: number;
+  memory_used_bytes?: number;
+  memory_limit_bytes?: number;
   sqlite_mirror: SqliteMirror;
   leader_changes?: LeaderChange[];
   shards?: number;

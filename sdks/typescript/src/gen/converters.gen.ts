@@ -215,6 +215,8 @@ export function decodeClusterStatus(message: clusterPb.GetClusterStatusResponse)
     nodes: message.nodes.map((item) => decodeNodeInfo(item)),
     liveJobs: Number(message.liveJobs),
     stateBytes: Number(message.stateBytes),
+    memoryUsedBytes: Number(message.memoryUsedBytes),
+    memoryLimitBytes: Number(message.memoryLimitBytes),
     searchIndex: decodeSearchIndexStatus(message.sqliteMirror ?? create(clusterPb.SqliteMirrorSchema)),
     leaderChanges: message.leaderChanges.map((item) => decodeLeaderChange(item)),
     shards: message.shards || 1,

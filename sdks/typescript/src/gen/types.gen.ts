@@ -445,8 +445,12 @@ export interface ClusterStatus {
   nodes: NodeInfo[];
   /** The number of unfinished jobs. */
   liveJobs: number;
-  /** The memory used by jobs and other stored data, in bytes. */
+  /** The memory used by jobs and other stored data, in bytes. Not all of it counts against `--max-memory`. */
   stateBytes: number;
+  /** The memory that counts against `--max-memory` on this node, in bytes. Accepted work can exceed the limit. */
+  memoryUsedBytes: number;
+  /** This node's `--max-memory`, in bytes. It is set only for callers who may see the server's settings. */
+  memoryLimitBytes: number;
   /** The status of this node's search index. */
   searchIndex: SearchIndexStatus;
   /** The last 20 leader changes that this node has seen since it started, newest first. */

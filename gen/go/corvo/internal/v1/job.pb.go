@@ -750,7 +750,7 @@ func (x *StepFacts) GetIsUndone() bool {
 	return false
 }
 
-// An undo of a workflow. The engine cannot read values when it enqueues the undo job, so all texts are inline.
+// An undo of a workflow.
 type StoredUndo struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The step of this job that has the undo, or whose child has handed it over.
@@ -768,7 +768,11 @@ type StoredUndo struct {
 	// See `corvo.v1.StepUndo`.
 	Undecided bool `protobuf:"varint,7,opt,name=undecided,proto3" json:"undecided,omitempty"`
 	// See `corvo.v1.StepUndo`.
-	Kept          bool `protobuf:"varint,8,opt,name=kept,proto3" json:"kept,omitempty"`
+	Kept bool `protobuf:"varint,8,opt,name=kept,proto3" json:"kept,omitempty"`
+	// A reference to the step's result, if that is a value. A short result is in `undoing`.
+	ResultJson []byte `protobuf:"bytes,9,opt,name=result_json,json=resultJson,proto3" json:"result_json,omitempty"`
+	// The finished descendant that has handed the undo over, for as long as only that job's record has the value.
+	ResultJobId   string `protobuf:"bytes,10,opt,name=result_job_id,json=resultJobId,proto3" json:"result_job_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -857,6 +861,20 @@ func (x *StoredUndo) GetKept() bool {
 		return x.Kept
 	}
 	return false
+}
+
+func (x *StoredUndo) GetResultJson() []byte {
+	if x != nil {
+		return x.ResultJson
+	}
+	return nil
+}
+
+func (x *StoredUndo) GetResultJobId() string {
+	if x != nil {
+		return x.ResultJobId
+	}
+	return ""
 }
 
 // The totals of a job's descendants, which the job takes into the archive and brings back when it is retried.
@@ -1924,7 +1942,7 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\x12child_lacks_result\x18\xdd\x01 \x01(\bR\x10childLacksResult\x12\"\n" +
 	"\fskipped_step\x18\xde\x01 \x01(\tR\vskippedStep\x12\"\n" +
 	"\fsecond_offer\x18\xdf\x01 \x01(\rR\vsecondOffer\x12\x1c\n" +
-	"\tis_undone\x18\xe0\x01 \x01(\bR\bisUndone:\x06\x9a\xb5\x18\x02\b\x01\"\xdd\x01\n" +
+	"\tis_undone\x18\xe0\x01 \x01(\bR\bisUndone:\x06\x9a\xb5\x18\x02\b\x01\"\xa2\x02\n" +
 	"\n" +
 	"StoredUndo\x12\x16\n" +
 	"\x06holder\x18\x01 \x01(\tR\x06holder\x12\x18\n" +
@@ -1934,7 +1952,11 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\x06job_id\x18\x05 \x01(\tR\x05jobId\x12\x1c\n" +
 	"\trequested\x18\x06 \x01(\bR\trequested\x12\x1c\n" +
 	"\tundecided\x18\a \x01(\bR\tundecided\x12\x12\n" +
-	"\x04kept\x18\b \x01(\bR\x04kept:\x06\x9a\xb5\x18\x02\b\x01\"\xa1\x01\n" +
+	"\x04kept\x18\b \x01(\bR\x04kept\x12\x1f\n" +
+	"\vresult_json\x18\t \x01(\fR\n" +
+	"resultJson\x12\"\n" +
+	"\rresult_job_id\x18\n" +
+	" \x01(\tR\vresultJobId:\x06\x9a\xb5\x18\x02\b\x01\"\xa1\x01\n" +
 	"\x0eArchivedTotals\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12)\n" +
 	"\x10descendant_nanos\x18\x02 \x01(\x01R\x0fdescendantNanos\x12\x1d\n" +

@@ -678,9 +678,11 @@ type ContinueCallCommand struct {
 	// The name of the parent's step. It is empty for an undo job.
 	Step string `protobuf:"bytes,3,opt,name=step,proto3" json:"step,omitempty"`
 	// The name of the parent's step whose child has to continue first, if there is one.
-	AfterStep     string `protobuf:"bytes,4,opt,name=after_step,json=afterStep,proto3" json:"after_step,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	AfterStep string `protobuf:"bytes,4,opt,name=after_step,json=afterStep,proto3" json:"after_step,omitempty"`
+	// Whether the command brings the results that undos need from the job `job_id`, instead of continuing that job.
+	BringsUndoResults bool `protobuf:"varint,5,opt,name=brings_undo_results,json=bringsUndoResults,proto3" json:"brings_undo_results,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *ContinueCallCommand) Reset() {
@@ -739,6 +741,13 @@ func (x *ContinueCallCommand) GetAfterStep() string {
 		return x.AfterStep
 	}
 	return ""
+}
+
+func (x *ContinueCallCommand) GetBringsUndoResults() bool {
+	if x != nil {
+		return x.BringsUndoResults
+	}
+	return false
 }
 
 // Removes a worker that has reported that it is exiting, unless it still holds a job.
@@ -1698,13 +1707,14 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\n" +
 	"created_ms\x18\x06 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\"@\n" +
 	"\x11LeadershipCommand\x12#\n" +
-	"\bpause_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\apauseMs:\x06\x9a\xb5\x18\x02\b\x01\"\x84\x01\n" +
+	"\bpause_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\apauseMs:\x06\x9a\xb5\x18\x02\b\x01\"\xb4\x01\n" +
 	"\x13ContinueCallCommand\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x1b\n" +
 	"\tparent_id\x18\x02 \x01(\tR\bparentId\x12\x12\n" +
 	"\x04step\x18\x03 \x01(\tR\x04step\x12\x1d\n" +
 	"\n" +
-	"after_step\x18\x04 \x01(\tR\tafterStep:\x06\x9a\xb5\x18\x02\b\x01\"N\n" +
+	"after_step\x18\x04 \x01(\tR\tafterStep\x12.\n" +
+	"\x13brings_undo_results\x18\x05 \x01(\bR\x11bringsUndoResults:\x06\x9a\xb5\x18\x02\b\x01\"N\n" +
 	"\x13ForgetWorkerCommand\x12\x1b\n" +
 	"\tworker_id\x18\x01 \x01(\tR\bworkerId\x12\x1a\n" +
 	"\bhostname\x18\x02 \x01(\tR\bhostname\"/\n" +

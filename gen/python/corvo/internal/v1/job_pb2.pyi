@@ -160,7 +160,7 @@ class StepFacts(_message.Message):
     def __init__(self, timeout_ms: _Optional[int] = ..., reserve_nanos: _Optional[int] = ..., child_pin: _Optional[str] = ..., child_ended_ms: _Optional[int] = ..., child_ended_version: _Optional[int] = ..., child_reason: _Optional[int] = ..., child_error: _Optional[str] = ..., child_result_json: _Optional[str] = ..., child_obstacle: _Optional[str] = ..., child_runs_on: _Optional[bool] = ..., child_lacks_result: _Optional[bool] = ..., skipped_step: _Optional[str] = ..., second_offer: _Optional[int] = ..., is_undone: _Optional[bool] = ...) -> None: ...
 
 class StoredUndo(_message.Message):
-    __slots__ = ("holder", "request", "undoing", "state", "job_id", "requested", "undecided", "kept")
+    __slots__ = ("holder", "request", "undoing", "state", "job_id", "requested", "undecided", "kept", "result_json", "result_job_id")
     HOLDER_FIELD_NUMBER: _ClassVar[int]
     REQUEST_FIELD_NUMBER: _ClassVar[int]
     UNDOING_FIELD_NUMBER: _ClassVar[int]
@@ -169,6 +169,8 @@ class StoredUndo(_message.Message):
     REQUESTED_FIELD_NUMBER: _ClassVar[int]
     UNDECIDED_FIELD_NUMBER: _ClassVar[int]
     KEPT_FIELD_NUMBER: _ClassVar[int]
+    RESULT_JSON_FIELD_NUMBER: _ClassVar[int]
+    RESULT_JOB_ID_FIELD_NUMBER: _ClassVar[int]
     holder: str
     request: bytes
     undoing: bytes
@@ -177,7 +179,9 @@ class StoredUndo(_message.Message):
     requested: bool
     undecided: bool
     kept: bool
-    def __init__(self, holder: _Optional[str] = ..., request: _Optional[bytes] = ..., undoing: _Optional[bytes] = ..., state: _Optional[int] = ..., job_id: _Optional[str] = ..., requested: _Optional[bool] = ..., undecided: _Optional[bool] = ..., kept: _Optional[bool] = ...) -> None: ...
+    result_json: bytes
+    result_job_id: str
+    def __init__(self, holder: _Optional[str] = ..., request: _Optional[bytes] = ..., undoing: _Optional[bytes] = ..., state: _Optional[int] = ..., job_id: _Optional[str] = ..., requested: _Optional[bool] = ..., undecided: _Optional[bool] = ..., kept: _Optional[bool] = ..., result_json: _Optional[bytes] = ..., result_job_id: _Optional[str] = ...) -> None: ...
 
 class ArchivedTotals(_message.Message):
     __slots__ = ("namespace", "descendant_nanos", "is_unknown", "has_independent")

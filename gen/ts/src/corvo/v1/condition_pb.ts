@@ -495,7 +495,7 @@ export enum ConditionKind {
   DYING = 47,
 
   /**
-   * A queue has grown for ten minutes.
+   * A queue has grown within the last ten minutes, and has not shrunk in between.
    *
    * @generated from enum value: CONDITION_KIND_GROWING = 48;
    */

@@ -592,7 +592,12 @@ class ClusterStatus:
         snapshot: Details of this node's snapshots.
         nodes: The nodes in the cluster.
         live_jobs: The number of unfinished jobs.
-        state_bytes: The memory used by jobs and other stored data, in bytes.
+        state_bytes: The memory used by jobs and other stored data, in bytes. Not all of it counts against
+            `--max-memory`.
+        memory_used_bytes: The memory that counts against `--max-memory` on this node, in bytes. Accepted
+            work can exceed the limit.
+        memory_limit_bytes: This node's `--max-memory`, in bytes. It is set only for callers who may see the
+            server's settings.
         search_index: The status of this node's search index.
         leader_changes: The last 20 leader changes that this node has seen since it started, newest first.
         shards: The number of shards.
@@ -642,6 +647,8 @@ class ClusterStatus:
     nodes: list[NodeInfo]
     live_jobs: int
     state_bytes: int
+    memory_used_bytes: int
+    memory_limit_bytes: int
     search_index: SearchIndexStatus
     leader_changes: list[LeaderChange]
     shards: int
@@ -680,6 +687,8 @@ def decode_cluster_status(message: cluster_pb2.GetClusterStatusResponse) -> Clus
         nodes=[decode_node_info(item) for item in message.nodes],
         live_jobs=message.live_jobs,
         state_bytes=message.state_bytes,
+        memory_used_bytes=message.memory_used_bytes,
+        memory_limit_bytes=message.memory_limit_bytes,
         search_index=decode_search_index_status(message.sqlite_mirror),
         leader_changes=[decode_leader_change(item) for item in message.leader_changes],
         shards=message.shards or 1,

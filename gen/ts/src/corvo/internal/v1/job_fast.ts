@@ -1454,6 +1454,10 @@ export class StoredUndoReader extends Reader {
   requested = false;
   undecided = false;
   kept = false;
+  resultJsonStart = 0;
+  resultJsonEnd = 0;
+  resultJobIdStart = 0;
+  resultJobIdEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1472,6 +1476,10 @@ export class StoredUndoReader extends Reader {
     this.requested = false;
     this.undecided = false;
     this.kept = false;
+    this.resultJsonStart = 0;
+    this.resultJsonEnd = 0;
+    this.resultJobIdStart = 0;
+    this.resultJobIdEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1623,6 +1631,42 @@ export class StoredUndoReader extends Reader {
           }
           break;
         }
+        case 9: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.resultJsonEnd !== 0) this.hasUnknown = true;
+          this.resultJsonStart = pos;
+          this.resultJsonEnd = pos += n;
+          break;
+        }
+        case 10: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.resultJobIdEnd !== 0) this.hasUnknown = true;
+          this.resultJobIdStart = pos;
+          this.resultJobIdEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1641,6 +1685,12 @@ export class StoredUndoReader extends Reader {
   get jobIdBytes(): Uint8Array { return bytesAt(this.buf, this.jobIdStart, this.jobIdEnd); }
   get jobId(): string { return textAt(this.buf, this.jobIdStart, this.jobIdEnd); }
   get hasJobId(): boolean { return this.jobIdEnd > this.jobIdStart; }
+  get resultJsonBytes(): Uint8Array { return bytesAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get resultJsonText(): string { return textAt(this.buf, this.resultJsonStart, this.resultJsonEnd); }
+  get hasResultJson(): boolean { return this.resultJsonEnd > this.resultJsonStart; }
+  get resultJobIdBytes(): Uint8Array { return bytesAt(this.buf, this.resultJobIdStart, this.resultJobIdEnd); }
+  get resultJobId(): string { return textAt(this.buf, this.resultJobIdStart, this.resultJobIdEnd); }
+  get hasResultJobId(): boolean { return this.resultJobIdEnd > this.resultJobIdStart; }
 }
 
 /** Tags of corvo.internal.v1.StoredUndo for the put functions. */
@@ -1653,6 +1703,8 @@ export const StoredUndoTag = {
   requested: 48,
   undecided: 56,
   kept: 64,
+  resultJson: 74,
+  resultJobId: 82,
 } as const;
 
 /** What `encodeStoredUndo` writes. What is absent or zero is not written. */
@@ -1665,6 +1717,8 @@ export interface StoredUndoInit {
   requested?: boolean;
   undecided?: boolean;
   kept?: boolean;
+  resultJson?: string | Uint8Array;
+  resultJobId?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.internal.v1.StoredUndo, without a length before them. */
@@ -1677,6 +1731,8 @@ export function encodeStoredUndo(w: Writer, init: StoredUndoInit): void {
   if (init.requested !== undefined && init.requested) putBool(w, 48, init.requested);
   if (init.undecided !== undefined && init.undecided) putBool(w, 56, init.undecided);
   if (init.kept !== undefined && init.kept) putBool(w, 64, init.kept);
+  if (init.resultJson !== undefined && init.resultJson.length > 0) putStringOrBytes(w, 74, init.resultJson);
+  if (init.resultJobId !== undefined && init.resultJobId.length > 0) putStringOrBytes(w, 82, init.resultJobId);
 }
 
 /** Reads corvo.internal.v1.IterationRecord. */

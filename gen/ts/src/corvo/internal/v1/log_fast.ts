@@ -503,6 +503,7 @@ export const ContinueCallCommandTag = {
   parentId: 18,
   step: 26,
   afterStep: 34,
+  bringsUndoResults: 40,
 } as const;
 
 /** What `encodeContinueCallCommand` writes. What is absent or zero is not written. */
@@ -511,6 +512,7 @@ export interface ContinueCallCommandInit {
   parentId?: string | Uint8Array;
   step?: string | Uint8Array;
   afterStep?: string | Uint8Array;
+  bringsUndoResults?: boolean;
 }
 
 /** Writes the fields of corvo.internal.v1.ContinueCallCommand, without a length before them. */
@@ -519,6 +521,7 @@ export function encodeContinueCallCommand(w: Writer, init: ContinueCallCommandIn
   if (init.parentId !== undefined && init.parentId.length > 0) putStringOrBytes(w, 18, init.parentId);
   if (init.step !== undefined && init.step.length > 0) putStringOrBytes(w, 26, init.step);
   if (init.afterStep !== undefined && init.afterStep.length > 0) putStringOrBytes(w, 34, init.afterStep);
+  if (init.bringsUndoResults !== undefined && init.bringsUndoResults) putBool(w, 40, init.bringsUndoResults);
 }
 
 /** Tags of corvo.internal.v1.StateHashCommand for the put functions. */
