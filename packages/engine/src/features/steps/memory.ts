@@ -4,7 +4,8 @@
 // Waiting alone could last for ever, because the workflows that fill the memory may all need more, or may wait for one that
 // has not started. One waiting job therefore has a pass, with which it goes on whatever the memory says. So does one of the
 // jobs that it waits for at a time, and so on downwards. A wait for a signal does not say who will send it, so each queue
-// also gets a pass for a workflow that has not started.
+// also gets a pass for a workflow that has not started, and another for one that does not start with such a wait.
+// A queue that is paused or has no worker keeps no pass from the others.
 
 import { StepKind } from "@corvo/gen/corvo/v1/step_pb.js";
 import { enterFirst, leave, resetParking } from "../../core/lists.js";
@@ -23,17 +24,21 @@ import { findStep } from "./records.js";
 import { findRun, stepTable } from "./tables.js";
 import type { Start } from "./update.js";
 
-/** The passes of a namespace, in the order in which they were given. They all have the empty key. */
-export const passTable = defineTable({ kind: 64, owner: "namespace", numbers: ["seq"] });
+/** The passes of a namespace, in the order in which they were given. They all have the empty key. `need` is what the job waited for. */
+export const passTable = defineTable({ kind: 64, owner: "namespace", numbers: ["seq", "need"] });
 
 /** What a job needs room for. Snapshots store these numbers. */
-const Need = { newWorkflow: 1, children: 2, childWorkflow: 3, furtherStep: 4 } as const;
+const Need = { newListener: 1, newWorkflow: 2, children: 3, childWorkflow: 4, furtherStep: 5 } as const;
+
+/** Reports whether a need is that of a workflow that has not started. A listener is one that starts by waiting for a signal. */
+const isNew = (need: number): boolean => need <= Need.newWorkflow;
 
 /**
  * The mark of each need. Other things than steps can fill the memory beyond it, for example after the limit was lowered.
  * Steps may then still take `part` of what their namespace holds, so that workflows keep running side by side.
  */
 const rules: Record<number, { mark: Mark; part: number }> = {
+  [Need.newListener]: { mark: marks.newWorkflow, part: 1 / 16 },
   [Need.newWorkflow]: { mark: marks.newWorkflow, part: 1 / 16 },
   [Need.children]: { mark: marks.children, part: 1 / 8 },
   [Need.childWorkflow]: { mark: marks.childWorkflow, part: 3 / 16 },
@@ -44,6 +49,8 @@ const rules: Record<number, { mark: Mark; part: number }> = {
 const stepBytes = 2048;
 /** An entry wakes at most this many jobs of one line, and visits no further line after this many jobs in total. */
 const wokenJobsMax = 256;
+/** How long the holder of a pass may keep the others waiting while no worker takes any job of its queue. */
+const workerPatienceMs = 30_000;
 
 function roomFor(s: State, queue: Queue, need: number): number {
   const { mark, part } = rules[need];
@@ -62,7 +69,8 @@ export function unmetNeed(s: State, row: number, starts: readonly Start[]): numb
   );
   if (added.length === 0) return 0;
   let need: number = Need.furtherStep;
-  if (!s.jobs.hasFlag(row, inStartedWorkflow)) need = Need.newWorkflow;
+  if (!s.jobs.hasFlag(row, inStartedWorkflow))
+    need = added.some(({ wait }) => wait?.signals.length) ? Need.newListener : Need.newWorkflow;
   else if (added.some(({ child }) => child !== undefined)) need = Need.children;
   else if (!run?.journal.steps) need = Need.childWorkflow;
   const queue = s.queueOfJob(row);
@@ -88,20 +96,22 @@ export function wakeJobsWithRoom(s: State): void {
     if (woken >= wokenJobsMax || firstOf(s, line) === -1) continue;
     const room = roomFor(s, queue, need);
     if (room > 0) woken += wakeLine(s, line, Math.min(Math.ceil(room / (2 * stepBytes)), wokenJobsMax));
-    else if (!queue.isPaused) stuck.getOrInsert(queue.namespace, []).push(line);
+    else if (!isAtAStandstill(s, queue)) stuck.getOrInsert(queue.namespace, []).push(line);
   }
   for (const [namespace, lines] of stuck) {
     givePass(s, lines[0]);
-    if (lines[0].need === Need.newWorkflow && hasRoomForData(s, namespace)) startOneOfEachQueue(s, namespace, lines);
+    if (isNew(lines[0].need) && hasRoomForData(s, namespace)) startOneOfEachQueue(s, namespace, lines);
   }
 }
 
-/** Gives a pass to the first job of each line whose queue has no holder. */
+/** Gives a pass to the first job of each line whose queue has no holder. Listeners have a holder of their own. */
 function startOneOfEachQueue(s: State, namespace: number, lines: readonly MemoryLine[]): void {
-  const served = new Set(passTable.findAll(s, namespace, "").map(({ seq }) => s.queueOfJob(liveJobRow(s, seq))));
+  const keyOf = (queue: Queue, need: number): string => `${queue.serial} ${need === Need.newListener}`;
+  const passes = passTable.findAll(s, namespace, "");
+  const served = new Set(passes.map(({ seq, need }) => keyOf(s.queueOfJob(liveJobRow(s, seq)), need)));
   for (const line of lines) {
-    if (served.has(line.queue)) continue;
-    served.add(line.queue);
+    if (served.has(keyOf(line.queue, line.need))) continue;
+    served.add(keyOf(line.queue, line.need));
     wakeWithPass(s, firstOf(s, line));
   }
 }
@@ -162,7 +172,7 @@ function givePass(s: State, line: MemoryLine): void {
     });
     const awaited = search.find(linksOf(s, holder))?.at(-1);
     if (awaited !== undefined) return wakeWithPass(s, awaited.row);
-    if (isMoving || line.need === Need.newWorkflow || !hasRoomForData(s, namespace)) return;
+    if (isMoving || isNew(line.need) || !hasRoomForData(s, namespace)) return;
     pass.remove();
   }
   wakeWithPass(s, firstOf(s, line));
@@ -170,19 +180,27 @@ function givePass(s: State, line: MemoryLine): void {
 
 function isAboutToRun(s: State, row: number): boolean {
   const state = s.jobs.state(row);
-  return state === JobState.active || (state === JobState.pending && !s.queueOfJob(row).isPaused);
+  return state === JobState.active || (state === JobState.pending && !isAtAStandstill(s, s.queueOfJob(row)));
+}
+
+/** Reports whether a queue is paused, or has no running job although its next one has been ready for a while. */
+function isAtAStandstill(s: State, queue: Queue): boolean {
+  if (queue.isPaused) return true;
+  const next = queue.pending === 0 || queue.leases > 0 ? -1 : nextJobIn(queue, s.logTimeMs);
+  return next !== -1 && s.jobs.dueMs(next) + workerPatienceMs <= s.logTimeMs;
 }
 
 function wakeWithPass(s: State, row: number): void {
+  const need = memoryNeedOf(s.jobs, row);
   const queue = leave(s, row);
   resetParking(s, row, waitsForMemory);
   enterFirst(s, row, queue);
-  passTable.add(s, queue.namespace, "").seq = s.jobs.seq(row);
+  Object.assign(passTable.add(s, queue.namespace, ""), { seq: s.jobs.seq(row), need });
 }
 
 export function explainMemoryWait({ s, row }: ExplainSubject, reasons: Reason[]): void {
   if (!isInLine(s, row)) return;
-  const goal = memoryNeedOf(s.jobs, row) === Need.newWorkflow ? "starts" : "goes on";
+  const goal = isNew(memoryNeedOf(s.jobs, row)) ? "starts" : "goes on";
   const message = `The server's memory is short, so the workflow waits without a worker. It ${goal} when other jobs have finished, or when you raise --max-memory.`;
   reasons.push({ code: ReasonCode.heldBack, message, name: "memory" });
 }
