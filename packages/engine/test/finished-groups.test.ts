@@ -1,6 +1,8 @@
-// Tests that the rows of finished batches and chains give way when the memory is short.
+// Tests that the rows of finished batches, chains and families give way when the memory is short.
 
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { StepKind, WriteStepsRequestSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import {
   AckBatchRequestSchema,
   EnqueueBatchRequestSchema,
@@ -9,7 +11,7 @@ import {
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
-import { decode } from "../src/core/tables/bytes.js";
+import { decode, encode } from "../src/core/tables/bytes.js";
 import { Bench } from "./kit.js";
 
 type Request = MessageInitShape<typeof EnqueueBatchRequestSchema>;
@@ -57,8 +59,41 @@ test.each(Object.entries(requests))("completed %s give way to new jobs after a m
   expect(enqueue(bench, request)).toBe("accepted");
 });
 
-test("failed chains stay, because a retry continues them", () => {
-  const bench = filledBy({ jobs: [{ queue: "mail", chain, expireAfterMs: 1 }] }, waitAMinute);
+/** Returns an engine whose memory is filled by chains whose first jobs have expired. */
+const filledByFailedChains = (): Bench => filledBy({ jobs: [{ queue: "mail", chain, expireAfterMs: 1 }] }, waitAMinute);
+
+test("failed chains give way too, and a retry still continues such a chain", () => {
+  const bench = filledByFailedChains();
+  const [{ id, steps }] = bench.engine.allChains();
   waitAMinute(bench);
-  expect(bench.engine.allChains().map(({ state }) => state)).toEqual(Array(100).fill("failed"));
+  expect(enqueue(bench, requests.chains)).toBe("accepted");
+  expect(bench.engine.chain(id)).toBeUndefined();
+  bench.memoryLimitBytes = bench.freeMemoryBytes = undefined;
+  const body = encode(RetryJobRequestSchema, { jobId: steps[0].jobId });
+  expect(bench.apply({ verb: Verb.RETRY, body }).refusal).toBeUndefined();
+  completeAll(bench);
+  expect(bench.engine.chain(id)).toMatchObject({ state: "completed", step: 1 });
+});
+
+/** Lets each job start a child that runs on without it, and completes both. */
+function completeWithChildren(bench: Bench): void {
+  const fetch = encode(FetchBatchRequestSchema, { queues: ["mail"], count: 1000 });
+  const { jobs } = decode(FetchBatchResponseSchema, bench.apply({ verb: Verb.FETCH_BATCH, body: fetch }).bytes!);
+  const start = [{ name: "follow-up", kind: StepKind.START, detached: true, child: { queue: "mail" } }];
+  const updates = jobs.map(({ jobId, fence }) => ({ jobId, fence, start }));
+  bench.apply({ verb: Verb.WRITE_STEPS, body: encode(WriteStepsRequestSchema, { updates }) });
+  const items = jobs.map(({ jobId }) => ({ jobId, agentStatus: "done" }));
+  bench.apply({ verb: Verb.ACK_BATCH, body: encode(AckBatchRequestSchema, { items }) });
+  completeAll(bench);
+}
+
+test("the totals of finished jobs with a cost limit give way", () => {
+  const limited = { jobs: [{ queue: "mail", agent: { maxIterations: 5, maxCostUsd: 1 } }] };
+  const bench = filledBy(limited, completeWithChildren);
+  // Other rows give way first, so the limit is lowered until only the totals are left.
+  for (let i = 0; i < 8; i++) {
+    bench.memoryLimitBytes = bench.engine.namespaceBytes;
+    waitAMinute(bench);
+  }
+  expect(enqueue(bench, limited)).toBe("accepted");
 });

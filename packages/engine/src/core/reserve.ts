@@ -18,6 +18,7 @@ export interface Mark {
 /** Changing a mark requires a new engine level. Above all of them, `hasRoomForData` still has room up to 4/3. */
 export const marks = {
   leftovers: { anyQueue: 0.5, smallQueue: 0.5 },
+  costTotals: { anyQueue: 0.75, smallQueue: 0.75 },
   newJob: { anyQueue: 0.9, smallQueue: 1 },
   newWorkflow: { anyQueue: 0.95, smallQueue: 1.0625 },
   scheduledRun: { anyQueue: 0.975, smallQueue: 1.0625 },

@@ -3,7 +3,7 @@
 //
 // A finished ancestor takes its totals into the archive, and brings them back when it is retried. The row of a finished
 // family is therefore removed, unless an independent descendant may still need it (see `features/budgets/totals.ts`). Such a
-// row is purged after the server's retention. If a job that is older than a purged row runs again and misses a row, that
+// row is purged after the server's retention, or when memory is short. If a job that is older than a purged row runs again and misses a row, that
 // row comes back as unknown, and whoever reads it must assume the worst. Any other missing row had nothing to remember.
 
 import { create } from "@bufbuild/protobuf";

@@ -74,7 +74,7 @@ export const storageRows: readonly ServerRow[] = [
       return { message: `memory full on node ${name}: ${refusal.message}${workflows}` };
     },
     remedy:
-      "raise --max-memory, start more workers or delete jobs; if idempotency keys use the memory, corvo job forget-keys --older-than 1h releases the older ones, which then no longer prevent duplicates",
+      "raise --max-memory, start more workers or delete jobs; without a backlog, corvo job purge deletes finished jobs and frees what is kept about their batches, chains and costs; if idempotency keys use the memory, corvo job forget-keys --older-than 1h releases the older ones, which then no longer prevent duplicates",
     runbook: "docs/operations/troubleshooting.md#jobs-are-rejected",
   },
   {

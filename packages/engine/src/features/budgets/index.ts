@@ -34,6 +34,7 @@ import {
   purgedTotalsTable,
   totalsTable,
 } from "../../lifecycle/ancestors.js";
+import { forgetFinished } from "../batches/forget.js";
 import { requireNamespace, SplitImpossible } from "../shards/split.js";
 import {
   addBudget,
@@ -82,7 +83,15 @@ import {
   reservedInQueues,
   reservedTotalTable,
 } from "./reservations.js";
-import { archiveTotals, checkTotals, followMove, purgeTotals, rejoinFamily, releaseTotals } from "./totals.js";
+import {
+  archiveTotals,
+  checkTotals,
+  finishedTotals,
+  followMove,
+  purgeTotals,
+  rejoinFamily,
+  releaseTotals,
+} from "./totals.js";
 import { mergeUsage, spentToday, type UsageGrouping, UsageWalk, usageSince, usageTable } from "./usage.js";
 
 export type BudgetRecord = ReturnType<typeof readBudget>;
@@ -189,6 +198,7 @@ export const budgets = defineFeature({
     },
     blocksQueue: (s, queue, nowMs) => rejectsQueue(s, queue.name, nowMs) || undefined,
     beforeLease: budgetLeaseCheck,
+    afterEntry: (s) => forgetFinished(s, finishedTotals),
     leaseRevoked: (s, row) => s.jobs.clearFlag(row, overridesBudget),
     leaseEnded(s, row) {
       // An approval that came while a revoked lease went on is for the next lease.

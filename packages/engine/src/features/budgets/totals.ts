@@ -4,6 +4,7 @@ import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js
 import { ArchivedTotalsSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { type DocumentEdit, readDocument, readFacts, updateFacts } from "../../core/document.js";
+import { marks } from "../../core/reserve.js";
 import type { State } from "../../core/state.js";
 import { decode, encode } from "../../core/tables/bytes.js";
 import { noNamespace } from "../../core/tables/entities.js";
@@ -23,6 +24,7 @@ import {
   totalsOf,
   totalsTable,
 } from "../../lifecycle/ancestors.js";
+import { hasEndedAWhileAgo, type Leftovers } from "../batches/forget.js";
 import { purgeRows } from "../batches/outcomes.js";
 import { budgetKey, globalPerJobBudgets, jobBudgets } from "./budgets.js";
 
@@ -97,13 +99,28 @@ export function purgeTotals(s: State, endedBeforeMs: number): void {
   purgeRows(
     s,
     totalsTable,
-    (totals) => totals.unfinished === 0 && totals.lastEndedMs < endedBeforeMs && rowOfAncestor(s, totals) === -1,
-    (totals) => {
-      const purged = purgedTotalsTable.findOrAdd(s, noNamespace, "");
-      purged.lastEndedMs = Math.max(purged.lastEndedMs, totals.lastEndedMs + s.pausedMs);
-      totals.remove();
-    },
+    (totals) => totals.lastEndedMs < endedBeforeMs && hasFamilyFinished(s, totals),
+    (totals) => forgetTotals(s, totals),
   );
+}
+
+/** These give way late, because a descendant that is retried without its totals has to assume that its limit is used up. */
+export const finishedTotals: Leftovers<Totals> = {
+  table: totalsTable,
+  cursorKey: "totals",
+  mark: marks.costTotals,
+  isFinished: (s, totals) => hasFamilyFinished(s, totals) && hasEndedAWhileAgo(s, totals.lastEndedMs),
+  remove: forgetTotals,
+};
+
+function hasFamilyFinished(s: State, totals: Totals): boolean {
+  return totals.unfinished === 0 && rowOfAncestor(s, totals) === -1;
+}
+
+function forgetTotals(s: State, totals: Totals): void {
+  const purged = purgedTotalsTable.findOrAdd(s, noNamespace, "");
+  purged.lastEndedMs = Math.max(purged.lastEndedMs, totals.lastEndedMs + s.pausedMs);
+  totals.remove();
 }
 
 export function checkTotals(s: State): void {
