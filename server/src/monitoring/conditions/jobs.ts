@@ -28,7 +28,15 @@ function deaths({ queue, errors, reads, nowMs }: Queue, ofLeases: boolean) {
   const points = reads.counts(queue.name, nowMs - hourMs, nowMs).filter(({ dead }) => dead > 0);
   if (points.length === 0) return undefined;
   const died = points.reduce((sum, { dead }) => sum + dead, 0);
-  return { group, died, facts: { sinceMs: points[0].atMs, jobs: Math.min(died, queue.dead), errorGroup: group.id } };
+  return {
+    group,
+    died,
+    facts: {
+      sinceMs: Math.max(points[0].atMs, queue.createdMs),
+      jobs: Math.min(died, queue.dead),
+      errorGroup: group.id,
+    },
+  };
 }
 
 export const queueRows: readonly JobsRow<Queue>[] = [
@@ -110,14 +118,16 @@ export const queueRows: readonly JobsRow<Queue>[] = [
     severity: warning,
     area: "queues",
     needs: "queues",
-    find({ queue: { name, pending, why, enqueuedPerSecond, startedPerSecond }, reads, nowMs }) {
+    find({ queue: { name, pending, why, enqueuedPerSecond, startedPerSecond, createdMs }, reads, nowMs }) {
       if (enqueuedPerSecond <= startedPerSecond || pending < growthMin || why?.code === ReasonCode.noWorker)
         return undefined;
       // Eleven samples that are a minute apart span ten minutes.
       const trend = reads.pendingTrend(name, nowMs, 11);
       if (pending - trend[0] < growthMin || trend.some((jobs, i) => jobs < trend[i - 1])) return undefined;
       const message = `queue ${name} has grown from ${trend[0]} to ${pending} pending jobs in the last 10 minutes`;
-      return { message, sinceMs: nowMs - 10 * minuteMs, jobs: pending };
+      const minutesAgo = trend.length - 2 - trend.lastIndexOf(trend[0]);
+      const beganMs = (Math.floor(nowMs / minuteMs) - Math.max(0, minutesAgo)) * minuteMs;
+      return { message, sinceMs: Math.max(beganMs, createdMs), jobs: pending };
     },
     remedy: "start more workers, or raise the limit that holds the queue back",
     runbook: "docs/operations/troubleshooting-jobs.md#jobs-are-waiting-too-long",
