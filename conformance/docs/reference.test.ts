@@ -119,6 +119,7 @@ test("the reference of errors is up to date, and explains every reason", () => {
     "# Errors",
     "Every error has a message for people and a reason for programs. The reason is the same in REST, Connect and gRPC, and the SDKs expose it on their errors. " +
       "Match on the reason, because messages can change. For the format of an error response, see [Calling the API](calling-the-api.md#errors).",
+    "`Ack` and `Fail` report `NOT_FOUND` and `WRONG_STATE` with the RPC code `invalid_argument`, because older clients depend on that.",
     table(["Reason", "HTTP status and RPC code", "What it means and what to do"], rows.sort()),
   ]);
 });
