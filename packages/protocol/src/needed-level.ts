@@ -25,7 +25,12 @@ const methodsByVerb = new Map<number, (typeof commandTable)[number]["method"]>(
 export function levelNeededBy({ verb, flags, body }: { verb: number; flags: number; body: Uint8Array }): number {
   const method = methodsByVerb.get(verb);
   if (method === undefined || (flags & commandFlags.finishedJob) !== 0) return 1;
-  return Math.max(getOption(method, commandOption).engineLevel, levelOf(body, laterFieldsOf(method.input)));
+  return Math.max(getOption(method, commandOption).engineLevel, levelOfMessage(method.input, body));
+}
+
+/** Returns the highest level of the fields that an encoded message sets, at any depth. */
+export function levelOfMessage(schema: DescMessage, bytes: Uint8Array): number {
+  return levelOf(bytes, laterFieldsOf(schema));
 }
 
 /** Reads the bytes without decoding them, because every frame of every worker passes here until the level rises. */
