@@ -32,6 +32,7 @@ test("queues, workers and status as tables: plain in a pipe, ages and colours on
   expect((await corvo("status")).out).toMatchInlineSnapshot(`
     "Mode: cluster  Status: healthy
     Node: node-1 (Leader)  Term: 2  Applied: 1234  Live jobs: 1251
+    Memory: 3 MiB of 12 MiB
 
     QUEUE          PENDING  ACTIVE  HELD  COMPLETED  DEAD
     emails.send       1204      44     0          9   312

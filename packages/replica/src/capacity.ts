@@ -120,10 +120,16 @@ export class Capacity {
    */
   get lowMemoryBytes(): number | undefined {
     const used = this.stateBytes();
-    const { engine } = this;
+    const { freeTextBytes } = this.engine;
     const free = this.memoryBytesMax - used - this.otherShardsMemory();
-    if (Math.min(free, engine.freeTextBytes) > used) return undefined;
-    return Math.min(free + (engine.level >= 2 ? engine.historyBytes : 0), engine.freeTextBytes);
+    if (Math.min(free, freeTextBytes) > used) return undefined;
+    return Math.min(this.memoryBytesMax - this.countedBytes, freeTextBytes);
+  }
+
+  /** The memory of the whole node that this shard compares with the limit. Its own history gives way to jobs. */
+  get countedBytes(): number {
+    const { engine } = this;
+    return this.stateBytes() + this.otherShardsMemory() - (engine.level >= 2 ? engine.historyBytes : 0);
   }
 
   /** The `used_memory_bytes` of an entry that has `lowMemoryBytes`. */

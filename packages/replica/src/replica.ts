@@ -217,6 +217,11 @@ export class Replica {
     return this.capacity.stateBytes();
   }
 
+  /** The memory of the whole node that this replica compares with `memoryBytesMax`, in bytes. */
+  get countedMemoryBytes(): number {
+    return this.capacity.countedBytes;
+  }
+
   /** Returns the error for new jobs in a namespace, if there is no room for them (see `Capacity.refusal`). */
   rejectsNewWork(namespace?: string, asker?: Asker): Refusal | undefined {
     return this.frozen ?? this.capacity.refusal(namespace, asker);

@@ -69,6 +69,8 @@ export const status: CommandSpec = {
       node.live_jobs !== undefined && `Live jobs: ${node.live_jobs}`,
     ].filter(Boolean);
     if (more.length > 0) session.line(more.join("  "));
+    if (node.memory_limit_bytes)
+      session.line(`Memory: ${byteText(node.memory_used_bytes ?? 0)} of ${byteText(node.memory_limit_bytes)}`);
     if (node.disk_usage) session.line(`Disk: ${diskText(node.disk_usage)}`);
     for (const { message } of attention) session.line(c.yellow(`Needs attention: ${message}`));
     session.line("");

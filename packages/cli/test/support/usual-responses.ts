@@ -71,6 +71,9 @@ export function addUsualResponses(server: FakeServer): void {
     term: 2,
     raft_nosync: false,
     live_jobs: 1251,
+    state_bytes: 17_000_000,
+    memory_used_bytes: 3_145_728,
+    memory_limit_bytes: 12_582_912,
     nodes: [{ id: "node-1", address: "127.0.0.1:9000", voter: true }],
   });
   for (const id of [jobA, jobB]) {

@@ -35,6 +35,7 @@ import type { Handlers } from "../../rpc/service.js";
 import type { DiskUsage } from "../../shards/disk-usage.js";
 import { leaderChanges, leaderName, leaderSince, nodeRows } from "../../shards/node-status.js";
 import { sumOver } from "../../shards/shard.js";
+import { usedMemoryBytes } from "../../shards/used-memory.js";
 import { callOf } from "../../util/call-context.js";
 import { encode, encodedField, timestamp } from "../../util/messages.js";
 import { longRead } from "../interceptors/read-turns.js";
@@ -140,6 +141,8 @@ export function clusterStatus(
       who?.ownsServerSettings ? total(({ engine }) => engine.liveJobs) : liveJobsOf(readsOf(deps, call)),
     ),
     stateBytes: BigInt(total(({ engine }) => engine.stateBytes)),
+    memoryUsedBytes: BigInt(usedMemoryBytes(shards)),
+    memoryLimitBytes: BigInt(who === undefined || who.ownsServerSettings ? options.memoryBytesMax : 0),
     diskUsage: who === undefined || who.ownsServerSettings ? diskUsageMessage(deps.diskUsage.read()) : undefined,
     defaultRetention: {
       completedMs: BigInt(retention.completedMs),

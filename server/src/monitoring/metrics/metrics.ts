@@ -9,6 +9,7 @@ import type { OpenLimits } from "../../rpc/open-limits.js";
 import { archiveStatus } from "../../shards/archive-health.js";
 import type { NodeDeps } from "../../shards/deps.js";
 import { type ShardFacts, sumOver } from "../../shards/shard.js";
+import { usedMemoryBytes } from "../../shards/used-memory.js";
 import type { Conditions } from "../conditions/conditions.js";
 import { archiveMetrics } from "./archive-metrics.js";
 import { conditionMetrics } from "./condition-metrics.js";
@@ -122,6 +123,12 @@ export class Metrics {
       "Memory used by the server's state, in bytes, without the large payloads that stay on disk. It includes remembered requests and recent events, which do not count against --max-memory.",
       totalOf(source, ({ engine }) => engine.stateBytes),
     );
+    gauge(
+      "corvo_memory_used_bytes",
+      "Memory that counts against --max-memory, in bytes. New jobs are rejected from 90% of the limit, or earlier with several namespaces. Accepted work can exceed it.",
+      () => usedMemoryBytes(source.shards),
+    );
+    gauge("corvo_memory_limit_bytes", "This node's --max-memory, in bytes.", () => source.options.memoryBytesMax);
     conditionMetrics(this.registry, source.conditions);
     this.namespaceGauge(source);
     this.diskUsageGauge(source);

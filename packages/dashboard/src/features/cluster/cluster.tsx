@@ -301,10 +301,10 @@ const changesShown = 5;
 function Facts({ cluster }: { cluster: GetClusterStatusResponse }) {
   const now = useNow();
   const [showsAll, setShowsAll] = useState(false);
-  const { snapshot, leaderChanges, sqliteMirror: view } = cluster;
+  const { snapshot, leaderChanges, sqliteMirror: view, memoryLimitBytes: limit } = cluster;
   const rows = [
     ["Unfinished jobs", amount(cluster.liveJobs)],
-    ["Memory", bytes(cluster.stateBytes)],
+    ["Memory", bytes(cluster.memoryUsedBytes) + (limit > 0n ? ` of ${bytes(limit)}` : "")],
     [
       "Snapshot",
       snapshot && snapshot.count > 0
