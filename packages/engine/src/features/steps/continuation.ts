@@ -116,7 +116,7 @@ export function continuationsOf({ s, journal }: Run) {
     : continuationTable.findAll(s, journal.namespace, numericKey(journal.seq));
 }
 
-type Continuation = Omit<ContinueCallCommand, "$typeName">;
+type Continuation = Pick<ContinueCallCommand, "jobId" | "parentId" | "step" | "afterStep">;
 
 /** Returns up to `max` commands for the leader to log, except for the workflows with these IDs. */
 export function callsToContinue(s: State, _tenant: Tenant, max: number, without: ReadonlySet<string>): Continuation[] {
