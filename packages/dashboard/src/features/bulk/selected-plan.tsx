@@ -27,7 +27,8 @@ export function SelectedPlan({ selected, ...props }: PlanChoices & { selected: r
       <p>You have selected {[...byState].map(([state, some]) => `${exact(some.length)} ${state}`).join(", ")}.</p>
       {jobs < meant.length && (
         <p>
-          {count(meant.length - jobs, "job")} cannot be {actionWords[action].done}: the state does not allow it, or has changed since your selection.
+          {count(meant.length - jobs, "job")} cannot be {actionWords[action].done}: the state does not allow it, or has
+          changed since your selection.
         </p>
       )}
       {completed.length > 0 && (
