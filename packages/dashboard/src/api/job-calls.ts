@@ -1,10 +1,11 @@
 // The API calls that change one job. Each one says what the user saw, and fails if the job has changed since then.
 import { type Job, JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
-import { stateName } from "../words/states.js";
 import { type Call, call } from "./call.js";
 import { corvo, flag, ifStateFlags, quoted } from "./shell.js";
 
 const { method } = JobService;
+
+const stateName = (state: JobState): string => JobState[state].toLowerCase();
 
 /** A job as a page or a list has shown it. */
 export type ShownJob = Pick<Job, "id" | "state"> &
