@@ -123,6 +123,24 @@ describe.each(layouts)("$name", (layout) => {
     expect(await rest.take("refund")).toMatchObject({ undoing: { job_id: job.job_id, name: "charge", result: 1 } });
   });
 
+  it("brings large results to the undos of a workflow and of its child", async () => {
+    const [flight, hotel] = ["f", "h"].map((letter) => letter.repeat(5000));
+    await rest.post("queues/hotels/retention", { completed_ms: 0 });
+    const job = await start("trip");
+    await completeStep(rest, job, "flight", flight, { undo: { queue: "voids" } });
+    await writeSteps(rest, job, { start: [call("stay", { queue: "hotels" })] });
+    const child = await rest.take("hotels");
+    await completeStep(rest, child, "hotel", hotel, { undo: { queue: "voids" } });
+    await rest.post(`ack/${child.job_id}`, {});
+    await rest.post(`fail/${job.job_id}`, { error: "no car", reason: "discarded" });
+    for (const result of [hotel, flight]) {
+      const undo = await rest.take("voids");
+      expect(undo).toMatchObject({ undoing: { completed: true, result } });
+      await rest.post(`ack/${undo.job_id}`, {});
+    }
+    expect((await rest.job(job.job_id)).state).toBe("dead");
+  });
+
   it("shows questions in searches, and answers them by their IDs", async () => {
     const job = await start("review");
     await suspendAt(rest, job, ...["first", "second", "third"].map((name) => question(name, `${name}?`)));

@@ -267,6 +267,126 @@ test("a new job takes over only as many results as fit into a log entry", () => 
   bench.engine.checkInvariants();
 });
 
+/** Six results that together exceed what a job may have in memory. */
+const bookings = times(6, (i) => `${i + 1}`.repeat(3_900_000));
+
+/** Completes a function with an undo for each of the `bookings`. */
+function book(bench: StepBench, job: Lease): void {
+  for (const [i, result] of bookings.entries()) {
+    expect(bench.write(job, [`undo:b${i}:voids`]).error).toBeUndefined();
+    expect(bench.write(job, [`run:b${i}:${result}`]).error).toBeUndefined();
+  }
+}
+
+function continueAll(bench: StepBench): void {
+  while (bench.engine.hasCallsToContinue) {
+    expect(new Set(bench.continueCalls())).toEqual(new Set([undefined]));
+    bench.engine.checkInvariants();
+  }
+}
+
+/** Rolls a job back, and returns the number of the booking that each undo job has got, or -1. */
+function undoBookings(bench: StepBench, job: Lease): number[] {
+  bench.kill(job);
+  const undone: number[] = [];
+  for (continueAll(bench); bench.job(job.jobId)?.state === JobState.rollingBack; continueAll(bench)) {
+    const [undo] = bench.fetch("voids");
+    const { completed, resultJson } = bench.job(undo.jobId)!.undoing!;
+    undone.push(bookings.indexOf(resultJson));
+    expect(completed).toBe(resultJson !== "");
+    bench.ack([undo]);
+  }
+  bench.engine.checkInvariants();
+  return undone;
+}
+
+/** Returns a job whose grandchild has made the bookings. Both descendants have completed, and nothing was copied yet. */
+function bookThroughChildren(bench: StepBench): { job: Lease; grandchild: Lease } {
+  const [job] = bench.start();
+  bench.write(job, ["call:trip:child"]);
+  const [child] = bench.fetch("child");
+  bench.write(child, ["call:legs:grandchild"]);
+  const [grandchild] = bench.fetch("grandchild");
+  book(bench, grandchild);
+  bench.ack([grandchild]);
+  bench.ack([child]);
+  bench.apply({ verb: Verb.TICK });
+  bench.engine.checkInvariants();
+  return { job, grandchild };
+}
+
+const deleteCommand = ({ jobId }: Lease) => commandOf(Verb.DELETE, encodeDeleteJobRequest, { jobId });
+
+test("large results stay on disk although their steps have undos, which get them in a rollback", () => {
+  const bench = new StepBench();
+  const [job] = bench.start();
+  book(bench, job);
+  expect(bench.engine.namespaceBytes).toBeLessThan(100_000);
+  expect(undoBookings(bench, job)).toEqual([5, 4, 3, 2, 1, 0]);
+});
+
+test("an ancestor takes over the large results of undos, and then no longer needs the job that had them", () => {
+  const bench = new StepBench();
+  const { job, grandchild } = bookThroughChildren(bench);
+  bench.nowMs += 10;
+  bench.apply({ verb: Verb.TICK });
+  expect([...bench.engine.keptChildren()]).toContain(parseJobId(grandchild.jobId)!.seq40);
+  continueAll(bench);
+  expect(bench.engine.namespaceBytes).toBeLessThan(100_000);
+  expect(bench.apply(deleteCommand(grandchild)).refusal).toBeUndefined();
+  expect(undoBookings(bench, job)).toEqual([5, 4, 3, 2, 1, 0]);
+});
+
+test("a rollback that begins before the results were copied waits for them", () => {
+  const bench = new StepBench();
+  expect(undoBookings(bench, bookThroughChildren(bench).job)).toEqual([5, 4, 3, 2, 1, 0]);
+});
+
+test("undos whose results are gone run like those of steps with an unknown outcome", () => {
+  const bench = new StepBench();
+  const { job, grandchild } = bookThroughChildren(bench);
+  bench.apply(deleteCommand(grandchild));
+  expect(undoBookings(bench, job)).toEqual(times(6, () => -1));
+});
+
+test.each(["its own", "a child's"])("a new job takes over the large results of %s undos", (whose) => {
+  const bench = new StepBench();
+  const job = whose === "its own" ? bench.start()[0] : bookThroughChildren(bench).job;
+  if (whose === "its own") book(bench, job);
+  continueAll(bench);
+  bench.write(job, ["run:last:1"]);
+  bench.ack([job]);
+  bench.apply({ verb: Verb.TICK });
+  const retry = commandOf(Verb.RETRY, encodeRetryJobRequest, { jobId: job.jobId, asNew: true, fromStep: "last" });
+  expect(bench.apply(retry).refusal).toBeUndefined();
+  bench.apply(deleteCommand(job));
+  expect(undoBookings(bench, bench.fetch("q")[0])).toEqual([5, 4, 3, 2, 1, 0]);
+});
+
+test("a child with more results than an entry may write is cancelled with its parent", () => {
+  const bench = new StepBench();
+  const [job] = bench.start();
+  bench.write(job, ["call:c:child"]);
+  const [child] = bench.fetch("child");
+  for (const [i, result] of bookings.entries()) bench.write(child, [`run:b${i}:${result}`]);
+  bench.write(child, ["wait:w:s"]);
+  bench.write(child, [], bench.suspension(child, 1));
+  bench.kill(job);
+  for (let i = 0; i < 3; i++) bench.apply({ verb: Verb.TICK });
+  expect([child, job].map(({ jobId }) => bench.job(jobId)?.state)).toEqual([JobState.cancelled, JobState.dead]);
+});
+
+test("a new iteration releases the large results of undos", () => {
+  const bench = new StepBench();
+  const { job } = bookThroughChildren(bench);
+  continueAll(bench);
+  book(bench, job);
+  bench.apply(commandOf(Verb.ACK_BATCH, encodeAckBatchRequest, { items: [{ ...job, agentStatus: "continue" }] }));
+  bench.apply({ verb: Verb.TICK });
+  expect(bench.allSteps(job.jobId)).toEqual([]);
+  bench.engine.checkInvariants();
+});
+
 test("thousands of short results stay on disk too", () => {
   const bench = new StepBench();
   const [job] = bench.start();

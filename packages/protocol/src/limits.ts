@@ -115,7 +115,7 @@ export const limits = {
   tokenSignalsMax: 1600,
   /** The maximum total size of a job's steps, including their results and the signals that they have received. */
   stepsBytesMax: 64 * 1024 * 1024,
-  /** How much of that may be in the server's memory. This part has the steps' names, errors and undos, and an undo includes its step's result. */
+  /** How much of that may be in the server's memory. This part has the steps' names, errors and undos, but no large results. */
   stepsMemoryBytesMax: 16 * 1024 * 1024,
   /** The longest time that one step can sleep or wait. */
   stepWaitMsMax: rules.StepWaitRules.timeoutMs.max,

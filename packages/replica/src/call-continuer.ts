@@ -2,6 +2,7 @@
 //
 // A step that calls a child job is dormant after a retry if that child has already finished. The engine cannot read the
 // child's record from the archive, so the leader proposes a command that carries the record for each such call.
+// The same command brings the large results that undos need.
 
 import type { Engine } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";

@@ -111,7 +111,7 @@ export class LookupSubmitter {
     if (others?.length === 0) this.host.add(asDependent(command), retrying);
     else if (others !== undefined) this.addAfterLookup(command, () => this.withFacts(command, others), reply, retrying);
     else if (seq !== undefined) this.addAfterLookup(command, () => this.withRecord(command, seq), reply, retrying);
-    else if (command.verb === Verb.REPLAY)
+    else if (command.verb === Verb.REPLAY || command.verb === Verb.CONTINUE_CALL)
       this.addAfterLookup(command, async () => this.withValues(command), reply, retrying);
     else this.host.add(command, retrying);
   }
@@ -184,17 +184,22 @@ export class LookupSubmitter {
     if (found === undefined) others.push({ seq });
     const values = this.engine.valuesToAttach(command, found);
     if (!(values instanceof ValueUnreadable)) return finishedCommand(command, found, others, values);
-    // If a child's result is lost, the engine must be told, or the parent would wait for it forever.
-    const isAwaited = command.verb === Verb.CONTINUE_CALL && isValueLost(values, this.finished);
-    if (isAwaited && found !== undefined) return lostJobCommand(command, found.place);
+    if (this.isLostToWorkflow(command, values) && found !== undefined) return lostJobCommand(command, found.place);
     throw values;
   }
 
   /** Attaches the large values that a command copies from an unfinished job, if there are any. */
   private withValues(command: Command): Command {
     const values = this.engine.valuesToAttach(command);
-    if (values instanceof ValueUnreadable) throw values;
-    return values.length === 0 ? command : finishedCommand(command, undefined, [], values);
+    if (!(values instanceof ValueUnreadable))
+      return values.length === 0 ? command : finishedCommand(command, undefined, [], values);
+    if (this.isLostToWorkflow(command, values)) return lostJobCommand(command, values.place);
+    throw values;
+  }
+
+  /** If a result that a workflow waits for is lost, the engine must be told, or the workflow would wait forever. */
+  private isLostToWorkflow({ verb }: Command, problem: ValueUnreadable): boolean {
+    return verb === Verb.CONTINUE_CALL && isValueLost(problem, this.finished);
   }
 
   /** Attaches the states of the finished jobs on which the request's jobs depend. */

@@ -26,6 +26,7 @@ import { keyOfCause } from "../../lifecycle/stable-keys.js";
 import { markStartedWorkflow, partOfUndo } from "../../lifecycle/workflow-jobs.js";
 import { endDormancy, makeDormant } from "./continuation.js";
 import { advanceSoon, undoJobEnded } from "./ending.js";
+import { jobsWithUndoResults } from "./kept-children.js";
 import { wakeToEnd } from "./loose-ends.js";
 import { failed, finishStep, noteOutcome } from "./outcomes.js";
 import { findOrigin, findParent, noteChild, pinForAncestors, reportToAncestors } from "./pins.js";
@@ -43,7 +44,7 @@ import {
   usesSteps,
   workOfRow,
 } from "./tables.js";
-import { adoptUndos, undosInOrder } from "./undos.js";
+import { adoptUndos, hasLargeResult, undosInOrder } from "./undos.js";
 import type { Start } from "./update.js";
 import { endWaitsForChild } from "./waits.js";
 
@@ -158,6 +159,7 @@ export function reportToParent(
   const parent = isUndoJob ? findParent(s, row) : origin?.run;
   if (parent === undefined) return;
   const report = reportOf(s, row, state, change);
+  if (report.undos?.some(hasLargeResult)) jobsWithUndoResults(s).add(s.jobs.seq(row));
   const [id, parentSeq, stepSerial] = [s.jobId(row), parent.journal.seq, origin?.step.serial];
   const deliver = (): void => {
     const run = findRunBySeq(s, parentSeq);

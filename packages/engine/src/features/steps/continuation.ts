@@ -4,7 +4,7 @@
 
 import { ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { StoredUndoSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
-import type { ContinueCallCommand } from "@corvo/gen/corvo/internal/v1/log_pb.js";
+import { type ContinueCallCommand, ContinueCallCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
@@ -32,6 +32,7 @@ import { reportToAncestors } from "./pins.js";
 import { changeStep, childIdOf, findStep, nameOf, readStep, readStepFacts } from "./records.js";
 import { archivedWorkflow } from "./restore.js";
 import { endingOf, findRun, findRunBySeq, type Run, type Step, stepsOf, stepTable, undoTable } from "./tables.js";
+import { callsToCopyResults, callToStartUndo, resultsToBring, takeResults } from "./undo-results.js";
 import { currentUndo, returnUndos, setUndoState } from "./undos.js";
 
 /** The work for the leader, in order. The key is the workflow's `seq`. `step` is a step's serial, or 0 for the undo job. */
@@ -116,19 +117,26 @@ export function continuationsOf({ s, journal }: Run) {
     : continuationTable.findAll(s, journal.namespace, numericKey(journal.seq));
 }
 
-type Continuation = Pick<ContinueCallCommand, "jobId" | "parentId" | "step" | "afterStep">;
+export type Continuation = Omit<ContinueCallCommand, "$typeName">;
 
 /** Returns up to `max` commands for the leader to log, except for the workflows with these IDs. */
 export function callsToContinue(s: State, _tenant: Tenant, max: number, without: ReadonlySet<string>): Continuation[] {
-  const found: Continuation[] = [];
+  const found = callsToCopyResults(s, without).take(max).toArray();
   const latestSteps = new Map<number, string>();
   for (const { seq, step: serial } of continuationTable.rows(s)) {
+    if (found.length >= max) break;
     const run = findRunBySeq(s, seq);
     if (run === undefined || without.has(s.jobId(run.row))) continue;
     const dormant = stepTable.bySerial(s, serial);
     const jobId = dormant ? childIdOf(dormant) : currentUndo(run)!.load().jobId;
     const step = dormant ? nameOf(dormant) : "";
-    if (found.push({ jobId, parentId: s.jobId(run.row), step, afterStep: latestSteps.get(seq) ?? "" }) >= max) break;
+    const afterStep = latestSteps.get(seq) ?? "";
+    const call =
+      dormant || jobId !== ""
+        ? { jobId, parentId: s.jobId(run.row), step, afterStep, bringsUndoResults: false }
+        : callToStartUndo(run, currentUndo(run)!.load());
+    if (call === undefined) continue;
+    found.push(call);
     latestSteps.set(seq, step);
   }
   return found;
@@ -146,8 +154,19 @@ export function awaitsContinuation(s: State, _tenant: Tenant, jobId: string): bo
   return Boolean(journal && continuationTable.find(s, journal.namespace, numericKey(journal.seq)));
 }
 
-/** Returns the result of a completed child if it is a value, which the leader must then attach to its command. */
-export function valuesToContinue(s: State, _tenant: Tenant, record: Uint8Array): AttachedValue[] | ValueUnreadable {
+/** Returns the values that the leader must attach to an encoded command, such as the large result of a completed child. */
+export function valuesToContinue(
+  s: State,
+  _tenant: Tenant,
+  body: Uint8Array,
+  record?: Uint8Array,
+): AttachedValue[] | ValueUnreadable {
+  const call = decode(ContinueCallCommandSchema, body);
+  if (call.bringsUndoResults) {
+    const run = findWorkflow(s, call.parentId);
+    return run === undefined ? [] : resultsToBring(run, call, record);
+  }
+  if (record === undefined) return [];
   const job = new ArchivedJobReader().read(record);
   const result = resultOf(job);
   if (job.state !== JobState.completed || !isReference(result)) return [];
@@ -161,10 +180,12 @@ function resultOf({ buf, documentStart, documentEnd }: ArchivedJobReader): Uint8
 }
 
 /** Applies a `ContinueCallCommand`. The leader tries again after an error, and a repeated command changes nothing. */
-export function continueCall(s: State, { jobId, parentId, step, afterStep }: ContinueCallCommand): Refusal | undefined {
+export function continueCall(s: State, call: ContinueCallCommand): Refusal | undefined {
+  const { jobId, parentId, step, afterStep } = call;
   const run = findWorkflow(s, parentId);
   if (run === undefined) return undefined;
   s.tenant = tenantOfJob(s, run.row);
+  if (call.bringsUndoResults) return takeResults(run, call);
   if (step === "") return continueUndo(run, jobId);
   const dormant = findStep(run, step);
   if (!dormant?.isDormant || childIdOf(dormant) !== jobId) return undefined;

@@ -53,7 +53,7 @@ import {
   type Undo,
   updateWorkflow,
 } from "./tables.js";
-import { currentUndo, describeUndo, setUndoState } from "./undos.js";
+import { currentUndo, describeUndo, hasLargeResult, setUndoState } from "./undos.js";
 
 /** Decides what becomes of a workflow that its handler or a reviewer has ended. */
 export function deferEnd(s: State, row: number, { state, change, failedSteps = [] }: End): true | undefined {
@@ -225,19 +225,23 @@ function moveTo({ s, row }: Run, state: number): void {
   enter(s, row, queue, state);
 }
 
-/** Starts the job of an undo, or lets the one that has failed run again. */
+/** Starts the job of an undo. It takes the leader to bring a large result, or to let a job that has failed run again. */
 export function runUndo(run: Run, undo: Undo): void {
-  if (undo.load().jobId === "") return startUndo(run, undo);
+  const stored = undo.load();
+  if (stored.jobId === "" && !hasLargeResult(stored)) return enqueueUndo(run, undo);
+  if (stored.jobId === "" && !stored.requested) updateWorkflow(run, { hasUndone: true });
   setUndoState(run, undo, UndoState.STARTED);
   run.journal.children++;
   addContinuation(run, 0);
 }
 
-function startUndo(run: Run, undo: Undo): void {
+/** `largeResult` is the content of the undo's value, if it has one. */
+export function enqueueUndo(run: Run, undo: Undo, largeResult?: Uint8Array): void {
   const { s, row, journal } = run;
   const { holder, request, undoing, requested } = undo.load();
   const w = new Writer(64);
   encodeUndoing(w, { jobId: s.jobId(row) });
+  if (largeResult?.length) encodeUndoing(w, { completed: true, resultJson: largeResult });
   const facts = { parentStep: encodeUtf8(holder), undoing: Buffer.concat([w.view(), undoing]) };
   const deadlock = undoDeadlock(run, request);
   const key = keyOfCause("undo", decode(UndoingSchema, undoing).key);

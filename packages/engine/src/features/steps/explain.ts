@@ -67,6 +67,7 @@ function explainEnding(run: Run): Reason {
   const undo = currentUndo(run)?.load();
   if (undo?.state === UndoState.STARTED) {
     const { step: name, jobId } = describeUndo(undo);
+    if (jobId === "") return { ...reason, message: `The job is about to undo step ${quoted(name)}.`, name };
     const message = `The job is rolling back, and job ${jobId} is undoing step ${quoted(name)}.`;
     return { ...reason, message, name, jobIds: [jobId], remedy: { action: RemedyAction.EXPLAIN, jobId } };
   }

@@ -70,8 +70,10 @@ export function finishFunction(run: Run, step: Step, finish: Omit<Finish, "name"
   step.isRunning = false;
   const cost = chargeAttempt(run, step, finish);
   if (result !== undefined) {
-    noteResult(run, step, result);
+    // Engine level 1 gives the undo a copy of a result of any size, and does so first.
+    if (s.level < 2) noteResult(run, step, result);
     const resultJson = storeResult(run, result);
+    if (s.level >= 2) noteResult(run, step, resultJson);
     return finishStep(run, step, { ...cost, state: StepState.COMPLETED, resultJson, error: "" });
   }
   const { failures: before, maxAttempts, irreversible } = readStep(step);

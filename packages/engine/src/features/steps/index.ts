@@ -54,6 +54,7 @@ import {
   journalTable,
   listenerTable,
   openStepsOf,
+  resultCopyTable,
   signalTable,
   startEpoch,
   stepTable,
@@ -77,6 +78,7 @@ export const steps = defineFeature({
     continuationTable,
     keptChildTable,
     passTable,
+    resultCopyTable,
   ],
   jobFlags: [usesSteps],
   parkingCounters: [waitsForMemory],
@@ -103,7 +105,10 @@ export const steps = defineFeature({
       return row !== -1 && s.jobs.hasFlag(row, usesSteps);
     },
   },
-  properties: { hasCallsToContinue: (s): boolean => continuationTable.count(s) > 0, jobsWaitingForMemory },
+  properties: {
+    hasCallsToContinue: (s): boolean => continuationTable.count(s) + resultCopyTable.count(s) > 0,
+    jobsWaitingForMemory,
+  },
   timers: [
     onTimer(stepTable, (s, step) => {
       const run = findRunBySeq(s, step.jobSeq);

@@ -24,6 +24,7 @@ import {
   listRows,
   openStepsOf,
   type Run,
+  resultCopyTable,
   type Step,
   signalsOf,
   signalTable,
@@ -32,10 +33,11 @@ import {
   undosOf,
   undoTable,
 } from "./tables.js";
+import { resultCopiesOf } from "./undos.js";
 
 export function checkSteps(s: State): void {
   const tables = [journalTable, stepTable, signalTable, undoTable, listenerTable, countdownTable, continuationTable];
-  let unowned = tables.reduce((sum, table) => sum + table.count(s), 0);
+  let unowned = [...tables, resultCopyTable].reduce((sum, table) => sum + table.count(s), 0);
   for (let row = 0; row < s.jobs.rows; row++) {
     if (s.jobs.state(row) === 0) continue;
     const run = findRun(s, row);
@@ -75,7 +77,10 @@ function checkJournal(run: Run): number {
     `the steps of row ${row} are out of order`,
   );
   const others = signalsOf(run).length + continuationsOf(run).length + Number(findCountdown(run) !== undefined);
-  return 1 + steps.length + undos.length + others + count(steps, (step) => checkStep(run, step));
+  const copies = resultCopiesOf(run).length;
+  const lacking = new Set(undos.flatMap((undo) => (undo.load().resultJobId === "" ? [] : undo.load().holder)));
+  ensure(!isVisible(s, row) || copies === lacking.size, `row ${row} would not get the results of its undos`);
+  return 1 + steps.length + undos.length + others + copies + count(steps, (step) => checkStep(run, step));
 }
 
 /** Returns the number of the step's listeners. */

@@ -1,8 +1,9 @@
 // Keeps retention from deleting the descendants of an unfinished job that a retry may resume: those that are dead or
-// cancelled, and those that have completed without their result.
+// cancelled, and those that have completed without their result. It also keeps those from which results are copied.
 
 import { type ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { readDocument } from "../../core/document.js";
+import { perCommand } from "../../core/feature.js";
 import type { NeededRecord } from "../../core/hooks.js";
 import { recordState } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
@@ -26,6 +27,9 @@ type KeptChild = Pick<RowIn<typeof keptChildTable>, "seq" | "queueSerial" | "seg
 
 const document = new JobDocumentReader();
 
+/** The jobs that the current command completes, and whose undos have large results. See `undo-results.ts`. */
+export const jobsWithUndoResults = perCommand(() => new Set<number>());
+
 function keep({ s, journal }: Run, { seq, queueSerial, segment, offset, state }: KeptChild): void {
   const added = keptChildTable.add(s, journal.namespace, numericKey(journal.seq));
   Object.assign(added, { ownerSeq: journal.seq, seq, queueSerial, segment, offset, state });
@@ -39,7 +43,8 @@ function keptBy(s: State, row: number) {
 /** Hands a job that has just been archived to its parent, together with its own kept descendants. */
 export function keepForParent(s: State, row: number, state: number, place: ArchivePlace): void {
   const mayResume = state !== JobState.completed || (s.level >= 2 && resultErrorOf(s, row) !== "");
-  if (!mayResume || readDocument(s, row).detached) return;
+  const isNeeded = mayResume || jobsWithUndoResults(s).has(s.jobs.seq(row));
+  if (!isNeeded || readDocument(s, row).detached) return;
   const parent = readDocument(s, row).undoingEnd > 0 ? findParent(s, row) : findOrigin(s, row)?.run;
   if (parent === undefined) return;
   keep(parent, { ...place, seq: s.jobs.seq(row), queueSerial: s.queueOfJob(row).serial, state });

@@ -9,6 +9,7 @@ import {
   JobDocumentTag,
   StepFactsReader,
   StepFactsTag,
+  StoredUndoTag,
 } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { StoredUndoSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
@@ -108,14 +109,24 @@ function wasCancelled({ childEndedVersion, childReason, finishedVersion }: Store
   return childEndedVersion === 0 || (childReason === FailureReason.CANCELLED && childEndedVersion !== finishedVersion);
 }
 
-/** Returns the stored payload and checkpoint of a job, followed by the results of the steps that are copied. */
-function textsToCopy(job: ArchivedJobReader, { steps }: Copies): Uint8Array[] {
+/** Returns the stored payload and checkpoint of a job, followed by the results of the copied steps and undos. */
+function textsToCopy(job: ArchivedJobReader, { steps, undos }: Copies): Uint8Array[] {
   const r = new EnqueueRequestReader().read(job.buf, job.requestStart, job.requestEnd);
   return [
     job.buf.subarray(r.payloadJsonStart, r.payloadJsonEnd),
     job.buf.subarray(r.checkpointJsonStart, r.checkpointJsonEnd),
     ...steps.map(({ bytes }) => resultOf(bytes).text),
+    ...resultsOfUndos({ steps, undos }),
   ];
+}
+
+/** Returns the references to the values that only undos have, because children have handed them over. */
+function resultsOfUndos({ steps, undos }: Copies): Uint8Array[] {
+  const functions = new Set(steps.filter((step) => !enqueuesChild(step)).map(({ name }) => name));
+  return undos
+    .map((bytes) => decode(StoredUndoSchema, bytes))
+    .filter(({ holder, resultJson }) => resultJson.length > 0 && !functions.has(holder))
+    .map(({ resultJson }) => resultJson);
 }
 
 /** A stored step has either its own result or that of its child. */
@@ -185,14 +196,25 @@ export function retryAsNew(s: State, fromStep: string): JobRef | Refusal {
 function addCopies(s: State, row: number, { steps, undos }: Copies, results: Uint8Array[]): void {
   const [state, queue] = [s.jobs.state(row), leave(s, row)];
   const run = findOrAddRun(s, row);
+  /** The new job's references, by those of the old job. */
+  const references = new Map<string, Uint8Array>();
+  const copy = (text: Uint8Array, content: Uint8Array): Uint8Array => {
+    if (!isReference(text)) return storeValue(s, row, content);
+    const reference = storeAsValue(s, row, content);
+    references.set(textOf(text), reference);
+    return reference;
+  };
   const copied = steps.map((step, i) => {
     const { tag, text } = resultOf(step.bytes);
-    const store = isReference(text) ? storeAsValue : storeValue;
-    const bytes = replaceField(step.bytes, tag, store(s, row, results[i]));
+    const bytes = replaceField(step.bytes, tag, copy(text, results[i]));
     return enqueuesChild(step) ? Buffer.concat([bytes, ofEarlierChild(step)]) : bytes;
   });
   insertSteps(run, copied);
-  for (const bytes of undos) insertUndo(run, bytes);
+  for (const [i, text] of resultsOfUndos({ steps, undos }).entries()) copy(text, results[steps.length + i]);
+  for (const bytes of undos) {
+    const reference = references.get(textOf(decode(StoredUndoSchema, bytes).resultJson));
+    insertUndo(run, reference ? replaceField(bytes, StoredUndoTag.resultJson, reference) : bytes);
+  }
   updateFacts(s, row, { undoCount: undos.length });
   reviewPins(run);
   enter(s, row, queue, state);

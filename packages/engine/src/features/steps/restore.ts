@@ -33,7 +33,7 @@ import {
   undoTable,
   workOfRow,
 } from "./tables.js";
-import { activeUndo, insertUndo } from "./undos.js";
+import { activeUndo, insertUndo, resultCopiesOf } from "./undos.js";
 import { listenForOutcome } from "./waits.js";
 
 const record = new StepRecordReader();
@@ -97,6 +97,7 @@ export function closeJournal(run: Run): void {
   const undoJob = undo === undefined ? -1 : findChild(run, undo.load().jobId);
   if (undoJob >= 0) stopSoon(run, s.jobs.seq(undoJob), manner);
   for (const continuation of continuationsOf(run)) continuation.remove();
+  for (const copy of resultCopiesOf(run)) copy.remove();
   forgetCountdown(run);
   forgetArchivedSize(run);
 }
@@ -108,10 +109,14 @@ export function clearJournal(run: Run): void {
   detachChildren(run);
   closeJournal(run);
   const steps = stepsOf(run);
-  // A wait shares the result of its child with the step that has started the child.
-  const values = steps.flatMap((step) => referencesOfOwnedRecord(stepTable, step));
+  const undos = undosOf(run);
+  // A wait shares the result of its child with the step that has started the child, and an undo shares that of its step.
+  const values = [
+    ...steps.flatMap((step) => referencesOfOwnedRecord(stepTable, step)),
+    ...undos.flatMap((undo) => referencesOfOwnedRecord(undoTable, undo)),
+  ];
   releaseValues(s, row, [...new Map(values.map((value) => [keyOfValue(value), value])).values()]);
-  for (const one of [...steps, ...undosOf(run)]) one.remove();
+  for (const one of [...steps, ...undos]) one.remove();
   journal.save({ earlierPin: pinForAncestors(run), timedOutSignals });
   Object.assign(journal, {
     lastStep: 0,

@@ -39,9 +39,11 @@ const entryBudget = perEntry(() => ({ jobs: 1000, bytes: writtenBytesMax }));
 /** Reports whether the current entry has time left to end a job, and charges it for that job. */
 export function mayEndNow(s: State, row: number): boolean {
   const budget = entryBudget(s);
+  // The steps of one job can exceed the whole budget, and that job must end too.
+  const isFirst = budget.bytes === writtenBytesMax && s.level >= 2;
   const journal = findJournal(s, row);
   budget.bytes -= textBytes(s, row) + (journal ? journal.size + journal.steps * workOfRow : 0);
-  return budget.jobs-- > 0 && budget.bytes > 0;
+  return budget.jobs-- > 0 && (budget.bytes > 0 || isFirst);
 }
 
 /** Cancels a job's children at the end of the command. Those that are detached or pinned go on. */

@@ -94,12 +94,16 @@ export const undoTable = defineTable({
   kind: 37,
   owner: "job",
   value: StoredUndoSchema,
+  valueFields: [StoredUndoSchema.field.resultJson],
   rowsOfJob: (s, row): AnyRow[] => listRows(s, undoTable, findJournal(s, row)?.lastUndo),
   numbers: ["prev"],
   integers: ["order"],
   flags: ["isSettled"],
 });
 export type Undo = RowIn<typeof undoTable>;
+
+/** One row for each step with undos whose results the leader has yet to copy from a child. The key is `keyOf` its name. */
+export const resultCopyTable = defineTable({ kind: 92, owner: "namespace", numbers: ["seq", "step"] });
 
 /** One row for each thing that an open wait listens for. The key is `keyOf` a `Topic`, and `step` is the wait's serial. */
 export const listenerTable = defineTable({ kind: 28, owner: "namespace", numbers: ["prev", "step"] });

@@ -1,5 +1,6 @@
 // The undos of a workflow, and their jobs. An undo is stored when its function is first told to run. A child that completes
 // hands its undos to the step that enqueued it. `ending.ts` and `early-undos.ts` decide when they run.
+// An undo has a copy of its step's result if that is short, and otherwise refers to a value (see `undo-results.ts`).
 
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeStoredUndo, type StoredUndoInit, StoredUndoReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
@@ -8,8 +9,21 @@ import { UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { EnqueueRequestReader, encodeUndoing, UndoingReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { readDocument, updateFacts } from "../../core/document.js";
 import { textOf } from "../../core/tables/bytes.js";
-import { changeStep, findStep, nameOf, readStep } from "./records.js";
-import { endingOf, keyOf, type Run, type Step, type Undo, undosOf, undoTable, workOfRow } from "./tables.js";
+import { isReference } from "../../core/tables/value-reference.js";
+import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
+import { changeStep, childIdOf, findStep, nameOf, readStep } from "./records.js";
+import {
+  endingOf,
+  keyOf,
+  listRows,
+  type Run,
+  resultCopyTable,
+  type Step,
+  type Undo,
+  undosOf,
+  undoTable,
+  workOfRow,
+} from "./tables.js";
 
 const w = new Writer(4096);
 const stored = new StoredUndoReader();
@@ -27,7 +41,13 @@ export function addOwnUndo(run: Run, step: Step, job: Uint8Array): void {
 export function adoptUndos(run: Run, step: Step, undos: StoredUndo[]): void {
   const left = undos.filter(({ state }) => !isSettled(state));
   // A child that lacked its result reports again if a retry could not run it.
-  if (left.length > 0 && undosHeldBy(run, nameOf(step)).length === 0) addUndos(run, step, left);
+  if (left.length === 0 || undosHeldBy(run, nameOf(step)).length > 0) return;
+  const childId = childIdOf(step);
+  const adopted = left.map((undo) => ({
+    ...undo,
+    resultJobId: undo.resultJson.length > 0 ? childId : undo.resultJobId,
+  }));
+  addUndos(run, step, adopted);
 }
 
 export function undosHeldBy(run: Run, holder: string): Undo[] {
@@ -39,11 +59,13 @@ export function returnUndos(run: Run, step: Step): void {
   const { s, row, journal } = run;
   const returned = new Set(undosHeldBy(run, nameOf(step)).map(({ serial }) => serial));
   if (returned.size === 0) return;
+  resultCopyTable.find(s, journal.namespace, keyOf(run, nameOf(step)))?.remove();
   const all = undosOf(run);
   journal.lastUndo = 0;
   for (const undo of all) {
     if (returned.has(undo.serial)) {
       journal.size -= undo.byteLength;
+      releaseValues(s, row, referencesOfOwnedRecord(undoTable, undo));
       undo.remove();
     } else [undo.prev, journal.lastUndo] = [journal.lastUndo, undo.serial];
   }
@@ -52,8 +74,8 @@ export function returnUndos(run: Run, step: Step): void {
 
 function addUndos(run: Run, step: Step, undos: StoredUndoInit[]): void {
   const holder = nameOf(step);
-  for (const { request, undoing } of undos) {
-    encodeStoredUndo(w.reset(), { holder, request, undoing, state: UndoState.RECORDED });
+  for (const { request, undoing, resultJobId } of undos) {
+    encodeStoredUndo(w.reset(), { holder, request, undoing, resultJobId, state: UndoState.RECORDED });
     insertUndo(run, w.view());
   }
   updateFacts(run.s, run.row, { undoCount: readDocument(run.s, run.row).undoCount + undos.length });
@@ -62,7 +84,7 @@ function addUndos(run: Run, step: Step, undos: StoredUndoInit[]): void {
 /** Adds an encoded `StoredUndo`, whose step the job must have. */
 export function insertUndo(run: Run, bytes: Uint8Array): void {
   const { s, journal } = run;
-  const { holderStart, holderEnd, state } = stored.read(bytes);
+  const { holderStart, holderEnd, state, resultJobIdStart, resultJobIdEnd } = stored.read(bytes);
   const holder = textOf(bytes, holderStart, holderEnd);
   const undo = undoTable.add(s, journal.namespace, keyOf(run, holder), bytes);
   undo.order = readStep(findStep(run, holder)!).createdVersion;
@@ -71,23 +93,47 @@ export function insertUndo(run: Run, bytes: Uint8Array): void {
   journal.lastUndo = undo.serial;
   journal.size += bytes.length;
   s.work.archivedBytes += workOfRow;
+  if (resultJobIdEnd === resultJobIdStart) return;
+  const copy = resultCopyTable.findOrAdd(s, journal.namespace, keyOf(run, holder));
+  copy.seq = journal.seq;
+  copy.step = findStep(run, holder)!.serial;
+}
+
+/** Returns the rows that ask the leader to copy results for a job's undos. */
+export function resultCopiesOf(run: Run) {
+  const { s, journal } = run;
+  if (resultCopyTable.count(s) === 0) return [];
+  const holders = new Set(listRows(s, undoTable, journal.lastUndo).map((undo) => undo.load().holder));
+  return [...holders].flatMap((holder) => resultCopyTable.find(s, journal.namespace, keyOf(run, holder)) ?? []);
+}
+
+/** Reports whether an undo's result is a value, either of its own job or of a descendant. */
+export function hasLargeResult({ resultJson, resultJobId }: StoredUndo): boolean {
+  return resultJson.length > 0 || resultJobId !== "";
+}
+
+/** Returns the idempotency key of the step that an undo reverses. */
+export function stepKeyOf({ undoing: step }: StoredUndo): string {
+  const { keyStart, keyEnd } = undoing.read(step);
+  return textOf(step, keyStart, keyEnd);
 }
 
 function isSettled(state: UndoState): boolean {
   return state === UndoState.COMPLETED || state === UndoState.SKIPPED;
 }
 
-/** Copies the result of a function into its undo, if it has one. */
+/** Gives the result of a function to its undo, if it has one. The undo shares a value with its step. */
 export function noteResult(run: Run, step: Step, resultJson: Uint8Array): void {
   const { s, journal } = run;
   const undo = journal.lastUndo === 0 ? undefined : undoTable.find(s, journal.namespace, keyOf(run, nameOf(step)));
   if (undo === undefined) return;
   const before = undo.load();
+  if (s.level >= 2 && isReference(resultJson)) return saveUndo(run, undo, { ...before, resultJson });
   encodeUndoing(w.reset(), { completed: true, resultJson });
   saveUndo(run, undo, { ...before, undoing: Buffer.concat([before.undoing, w.view()]) });
 }
 
-function saveUndo({ journal }: Run, undo: Undo, value: StoredUndo): void {
+export function saveUndo({ journal }: Run, undo: Undo, value: StoredUndo): void {
   journal.size -= undo.byteLength;
   undo.save(value);
   journal.size += undo.byteLength;
