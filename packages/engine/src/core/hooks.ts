@@ -52,9 +52,6 @@ export interface Acknowledgement extends Reports {
   readonly hasUsage: boolean;
   readonly usageBytes: Uint8Array;
   readonly stepStatus?: string;
-  buf: Uint8Array;
-  stepStatusStart?: number;
-  stepStatusEnd?: number;
 }
 
 /** How a job is to end, other than by a cancellation from outside. */

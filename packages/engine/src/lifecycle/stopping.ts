@@ -21,7 +21,7 @@ import { numericKey, textOf } from "../core/tables/bytes.js";
 import { sameBytes } from "../core/tables/hash-index.js";
 import { ensure } from "../core/tables/invariant.js";
 import { JobState } from "../core/tables/job-table.js";
-import { fenceClaim, interruptWorker, type LeaseClaim, timeLimitOf } from "./leases.js";
+import { interruptWorker, type LeaseClaim, timeLimitOf } from "./leases.js";
 
 /** The job is active, and has a row for its time limit. */
 const hasDeadline = jobFlag(28);
@@ -157,11 +157,6 @@ export function findRevokedLease(
   if (lease?.createdMs !== s.foundCreatedMs || !isClaimed(lease, claim, workerStart, workerEnd)) return undefined;
   const queue = s.queueBySerial(lease.queue);
   return queue !== undefined && canAccess(s.tenant, queue) ? lease : undefined;
-}
-
-/** Reports whether the lease with this fencing token was revoked, and its handler may still be running. */
-export function isRevoked(s: State, jobId: Uint8Array, fence: number): boolean {
-  return findRevokedLease(s, 0, jobId.length, { ...fenceClaim(fence), buf: jobId }) !== undefined;
 }
 
 /** Compares like `isStaleLease`. A request that names no lease means this one, because the job cannot have a newer one. */

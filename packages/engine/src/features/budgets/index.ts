@@ -191,9 +191,7 @@ export const budgets = defineFeature({
   hooks: {
     admitFetch(s, r) {
       if (budgetTable.count(s) === 0) return undefined;
-      const queues = Array.from({ length: r.queuesCount }, (_, i) =>
-        fullNameOf(s, s.tenant.namespace, r.buf, r.queuesStart[i], r.queuesEnd[i]),
-      );
+      const queues = r.queuesBytes.map((queue) => fullNameOf(s, s.tenant.namespace, queue));
       return fetchOverBudget(s, queues, s.logTimeMs);
     },
     blocksQueue: (s, queue, nowMs) => rejectsQueue(s, queue.name, nowMs) || undefined,

@@ -1,9 +1,8 @@
 // Keeps the totals of `lifecycle/ancestors.ts` current while their jobs finish, are retried and expire.
 
-import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { ArchivedTotalsSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { type DocumentEdit, readDocument, readFacts, updateFacts } from "../../core/document.js";
+import { type DocumentEdit, readFacts, updateFacts } from "../../core/document.js";
+import type { ArchivedJob } from "../../core/job-view.js";
 import { marks } from "../../core/reserve.js";
 import type { State } from "../../core/state.js";
 import { decode, encode } from "../../core/tables/bytes.js";
@@ -28,8 +27,6 @@ import { hasEndedAWhileAgo, type Leftovers } from "../batches/forget.js";
 import { purgeRows } from "../batches/outcomes.js";
 import { budgetKey, globalPerJobBudgets, jobBudgets } from "./budgets.js";
 
-const request = new EnqueueRequestReader();
-
 /**
  * Copies the cost and the limits of a job that is finishing into its totals, where its descendants still find them. It also
  * copies the totals into the job's document, where a retry finds them.
@@ -37,14 +34,14 @@ const request = new EnqueueRequestReader();
 export function archiveTotals(s: State, row: number, change: DocumentEdit | undefined): void {
   const totals = totalsOf(s, row);
   if (totals === undefined) return;
-  const { costNanos, agentCostNanos } = change?.facts ?? readDocument(s, row);
+  const { costNanos, agentCostNanos } = change?.facts ?? s.job(row).document;
   Object.assign(totals, { costNanos, agentCostNanos, maxCostNanos: maxCostOf(s, row) });
   const keys = jobBudgets(s, row)
     .filter((budget) => budget.perJobLimit >= 0 && budgetKey(budget).scope !== "global")
     .map(({ key }) => key);
   if (keys.length + totals.byteLength > 0) totals.save({ keys });
   // An approval policy can limit the cost of any agent job.
-  totals.wasLimited = totals.maxCostNanos > 0 || keys.length > 0 || s.readRequest(row, request).hasAgent;
+  totals.wasLimited = totals.maxCostNanos > 0 || keys.length > 0 || s.job(row).request.hasAgent;
 
   const archived = encodeTotals(s, totals);
   totals.archivedNanos = totals.descendantNanos;
@@ -74,7 +71,7 @@ function mustOutliveFamily(s: State, totals: Totals): boolean {
   return totals.costNanos + totals.descendantNanos > 0 && globalPerJobBudgets(s, totals.namespace).length > 0;
 }
 
-export function rejoinFamily(s: State, row: number, job: ArchivedJobReader): void {
+export function rejoinFamily(s: State, row: number, job: ArchivedJob): void {
   const flags = job.jobFlags & (hasDescendants | hasAncestors);
   if (flags === 0) return;
   s.jobs.setFlag(row, flags);

@@ -1,25 +1,23 @@
 // A chain runs jobs one after another, and passes each result to the next step. Every job of a chain carries the whole
 // list of steps in its request. That list can have 1,000 steps and is needed for every job, so it is read in place.
 
-import { putRange, putRaw, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { putBytes, putRaw, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ChainFactsSchema } from "@corvo/gen/corvo/internal/v1/batch_pb.js";
 import { BatchService, ChainInfoSchema } from "@corvo/gen/corvo/v1/batch_pb.js";
 import {
-  ChainReader,
-  ChainStepReader,
-  EnqueueRequestReader,
+  type ChainStepReader,
+  type EnqueueRequestReader,
   EnqueueRequestTag,
   encodeEnqueueRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { asciiWord, eachJsonField, entityId, refuse, toMessage, trimAscii } from "@corvo/protocol";
+import { asciiWord, entityId, refuse, toMessage, trimAscii } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { type DocumentEdit, readFacts } from "../../core/document.js";
 import { defineFeature, jobFlag, query } from "../../core/feature.js";
-import type { Acknowledgement } from "../../core/hooks.js";
 import { addNamed, findNamed, findVisible, tenantOfJob, visibleRows } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { encode, textOf } from "../../core/tables/bytes.js";
+import { encode, jsonFields, textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { chainNameFor, type Tenant, writtenNameFor } from "../../core/tenant.js";
@@ -49,9 +47,6 @@ import {
 } from "./tables.js";
 
 const inChain = jobFlag(2);
-const request = new EnqueueRequestReader();
-const spec = new ChainReader();
-const step = new ChainStepReader();
 
 /** A chain that has failed or was cancelled can go too, because a retry of its job brings it back. */
 const endedChains: Leftovers<ChainRow> = {
@@ -100,7 +95,7 @@ export const chains = defineFeature({
   hooks: {
     admit(s, r) {
       if (!r.hasChain) return undefined;
-      if (r.chainEnd > r.chainStart) return chainRefusal(s, r);
+      if (r.chainBytes.length > 0) return chainRefusal(s, r);
       return refuse(
         "INVALID_VALUE",
         'A chain needs at least 2 steps. Add steps to "chain.steps", or omit the field "chain".',
@@ -111,9 +106,9 @@ export const chains = defineFeature({
     },
     created: joinChain,
     admitAck(s, row, ack) {
-      if (!s.jobs.hasFlag(row, inChain) || ["", "continue", "exit"].includes(asciiWord(stepStatus(ack))))
+      if (!s.jobs.hasFlag(row, inChain) || ["", "continue", "exit"].includes(asciiWord(ack.stepStatus ?? "")))
         return undefined;
-      return refuse("INVALID_STEP_STATUS", `invalid step_status "${stepStatus(ack)}"`, { field: "step_status" });
+      return refuse("INVALID_STEP_STATUS", `invalid step_status "${ack.stepStatus}"`, { field: "step_status" });
     },
     jobEnded: stepEnded,
     revived(s, row, r, job, queue) {
@@ -143,20 +138,14 @@ function hasEndedWell(chain: ChainRow): boolean {
   return ["completed", "exited"].includes(chainStates[chain.state]);
 }
 
-function stepStatus(ack: Acknowledgement): string {
-  return textOf(ack.buf, ack.stepStatusStart ?? 0, ack.stepStatusEnd ?? 0);
-}
-
 /** Adds a new job to the chain that it names, or to a new one. An ID that the server chooses is added to the request. */
 function joinChain(s: State, row: number, r: EnqueueRequestReader, _queue: Queue, stored: Writer): void {
   if (!r.hasChain) return;
-  const isNamed = r.chainIdEnd > r.chainIdStart;
-  const id = isNamed
-    ? r.buf.subarray(r.chainIdStart, r.chainIdEnd)
-    : entityId("chn_", s.logTimeMs, s.entities.nextSerial);
+  const isNamed = r.hasChainId;
+  const id = isNamed ? r.chainIdBytes : entityId("chn_", s.logTimeMs, s.entities.nextSerial);
   let chain = findNamed(s, chainTable, id, tenantOfJob(s, row));
   if (chain === undefined) {
-    const queues = withOnlyQueues(r.buf.subarray(r.chainStart, r.chainEnd));
+    const queues = withOnlyQueues(r.chainBytes);
     chain = addNamed(s, chainTable, id, encode(ChainFactsSchema, { chain: queues }));
     chain.createdMs = s.logTimeMs;
   }
@@ -181,21 +170,20 @@ function setState(s: State, chain: ChainRow, state: ChainState): void {
 
 /** Continues or ends the chain when the job of its newest step ends. */
 function stepEnded(s: State, row: number, state: number, change: DocumentEdit | undefined): void {
-  const r = s.readRequest(row, request);
+  const r = s.job(row).request;
   const at = r.chainStep;
   const chain = namedChain(s, r, tenantOfJob(s, row));
   if (at < 0 || chain === undefined || at !== chain.step) return;
-  spec.read(r.buf, r.chainStart, r.chainEnd);
+  const spec = r.chain;
 
   const addStep = (
-    start: number,
-    end: number,
+    step: ChainStepReader,
     number: number,
     passed: JsonFields,
     batch?: ReturnType<typeof handOverBatch>,
   ): void => {
     const stableKey = keyOfCause("chain", stableKeyOf(s, row), number);
-    const job = stepRequest(r, step.read(r.buf, start, end), number, stableKey, passed);
+    const job = stepRequest(r, step, number, stableKey, passed);
     const { lineage } = readFacts(s, row);
     const run = (): void => {
       addWithLineage(s, lineage, () => insertFollowUp(s, job, batch?.onCreated));
@@ -205,32 +193,23 @@ function stepEnded(s: State, row: number, state: number, change: DocumentEdit | 
   };
 
   if (state === JobState.completed) {
-    const exits = change?.ack !== undefined && asciiWord(stepStatus(change.ack)) === "exit";
+    const exits = change?.ack !== undefined && asciiWord(change.ack.stepStatus ?? "") === "exit";
     if (!exits && at + 1 < spec.stepsCount) {
       chain.step = at + 1;
       // The next step replaces this job in its batch, so the batch completes when the chain has ended.
-      return addStep(
-        spec.stepsStart[at + 1],
-        spec.stepsEnd[at + 1],
-        at + 1,
-        resultFields(s, row, change),
-        handOverBatch(s, row),
-      );
+      return addStep(spec.stepsAt(at + 1), at + 1, resultFields(s, row, change), handOverBatch(s, row));
     }
     setState(s, chain, exits ? "exited" : "completed");
     if (!spec.hasOnExit || chain.addedOnExit) return;
     chain.addedOnExit = true;
-    addStep(spec.onExitStart, spec.onExitEnd, onExitStep, resultFields(s, row, change));
+    addStep(spec.onExit, onExitStep, resultFields(s, row, change));
   } else if (state === JobState.dead) {
     setState(s, chain, "failed");
     if (!spec.hasOnFailure || chain.addedOnFailure) return;
     chain.addedOnFailure = true;
-    const error =
-      change?.failure || change?.error
-        ? textOf(change.error ?? change.source.subarray(change.errorStart, change.errorEnd))
-        : "job rejected";
+    const error = change?.failure || change?.error ? textOf(change.errorBytes) : "job rejected";
     const passed = { failed_job_id: JSON.stringify(s.jobId(row)), failed_step: `${at}`, error: JSON.stringify(error) };
-    addStep(spec.onFailureStart, spec.onFailureEnd, onFailureStep, passed);
+    addStep(spec.onFailure, onFailureStep, passed);
   } else setState(s, chain, "cancelled");
 }
 
@@ -239,7 +218,7 @@ type JsonFields = Record<string, string>;
 
 function resultFields(s: State, row: number, change: DocumentEdit | undefined): JsonFields {
   const fields: JsonFields = { previous_job_id: JSON.stringify(s.jobId(row)) };
-  if (change?.resultEnd) fields.previous_result = textOf(change.source, change.resultStart, change.resultEnd);
+  if (change?.newResult) fields.previous_result = textOf(change.newResult);
   else if (change?.resultObject) fields.previous_result = "{}";
   else if (resultErrorOf(s, row) !== "") fields.previous_result_error = JSON.stringify(resultErrorOf(s, row));
   return fields;
@@ -256,26 +235,24 @@ function stepRequest(
   stableKey: string,
   passed: JsonFields,
 ): Uint8Array {
-  const { buf } = r;
   const inherited = new Map(Object.entries(passed));
   const own: string[] = [];
-  const given = trimAscii(textOf(buf, next.payloadJsonStart, next.payloadJsonEnd));
+  const given = trimAscii(next.payloadJson);
   if (given !== "" && given !== "null" && !given.startsWith("{")) own.push(`"payload":${given}`);
   else if (given !== "")
-    eachJsonField(buf, next.payloadJsonStart, next.payloadJsonEnd, (keyStart, keyEnd, valueStart, valueEnd) => {
-      const key = textOf(buf, keyStart, keyEnd);
-      own.push(`"${key}":${textOf(buf, valueStart, valueEnd)}`);
+    for (const [key, value] of jsonFields(next.payloadJsonBytes)) {
+      own.push(`"${key}":${value}`);
       inherited.delete(key.includes("\\") ? JSON.parse(`"${key}"`) : key);
-    });
+    }
   const fields = [...Array.from(inherited, ([name, value]) => `"${name}":${value}`), ...own];
-  const w = new Writer(r.chainEnd - r.chainStart + 256);
+  const w = new Writer(r.chainBytes.length + 256);
   encodeEnqueueRequest(w, {
-    queue: buf.subarray(next.queueStart, next.queueEnd),
+    queue: next.queueBytes,
     payloadJson: `{${fields.join(",")}}`,
   });
-  putRaw(w, buf, next.optionsStart, next.optionsEnd); // JobOptions has the field numbers of EnqueueRequest.
-  putRange(w, EnqueueRequestTag.chain, buf, r.chainStart, r.chainEnd);
-  encodeEnqueueRequest(w, { chainId: buf.subarray(r.chainIdStart, r.chainIdEnd), chainStep, stableKey });
+  putRaw(w, next.optionsBytes); // JobOptions has the field numbers of EnqueueRequest.
+  putBytes(w, EnqueueRequestTag.chain, r.chainBytes);
+  encodeEnqueueRequest(w, { chainId: r.chainIdBytes, chainStep, stableKey });
   return w.view();
 }
 
