@@ -1,7 +1,8 @@
 // npm run lint: runs the formatters and linters of TypeScript, Go and Python on all files, and the type checkers on the
-// source. It also checks decisions by error text, imports, unused code, and the protos with their compatibility.
+// source. It also checks decisions by error text, byte offsets, imports, unused code, and the protos with their compatibility.
 import { ensureBuilt, main, run, runTsc, step } from "./lib.mjs";
 import { lintGo } from "./lint/go.ts";
+import { lintOffsets } from "./lint/offsets.ts";
 import { checkPythonTypes, lintPython, lintPythonImports } from "./lint/python.ts";
 import { lintErrorText } from "./lint-error-text.ts";
 import { lintGoLayers } from "./lint-go-layers.mjs";
@@ -12,6 +13,7 @@ export async function lint() {
   await step("lint Python", lintPython);
   await step("types in Python", checkPythonTypes);
   await step("decisions by error text", lintErrorText);
+  await step("byte offsets in the engine's features", lintOffsets);
   await step("layers and import cycles", lintImports);
   await step("layers of the Go SDK", lintGoLayers);
   await step("layers and import cycles in Python", lintPythonImports);
