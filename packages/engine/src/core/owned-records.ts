@@ -4,7 +4,7 @@
 //
 // To keep a large text out of memory, list its field in the table's `valueFields`, and fill it with `storeValue`.
 
-import { type ArchivedJobReader, OwnedRecordReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { jobFlag } from "./feature.js";
 import { tenantOfJob } from "./resolve.js";
 import type { State } from "./state.js";
@@ -34,7 +34,7 @@ export function removeOwnedRecord(s: State, table: AnyTable, row: number, record
 }
 
 /** Returns the records of an unfinished job, oldest first. */
-export function ownedRecords<R extends AnyRow>(s: State, table: Table<R>, row: number): R[] {
+function ownedRecords<R extends AnyRow>(s: State, table: Table<R>, row: number): R[] {
   return table.ownedBy(s, row);
 }
 
@@ -42,26 +42,14 @@ export function oldestOwnedRecord<R extends AnyRow>(s: State, table: Table<R>, r
   return table.find(s, tenantOfJob(s, row).namespace, numericKey(s.jobs.seq(row)));
 }
 
-/** Returns the values of a finished job's records, oldest first. */
-export function archivedOwnedRecords(table: AnyTable, job: ArchivedJobReader): Uint8Array[] {
-  return recordsIn(job)
-    .filter(({ kind }) => kind === table.kind)
-    .map(({ content }) => content);
-}
-
 export interface DetachedRecord {
   kind: number;
   content: Uint8Array;
 }
 
-const owned = new OwnedRecordReader();
-
 /** Returns the records of a finished job. Their contents are parts of its buffer. */
 export function recordsIn(job: ArchivedJobReader): DetachedRecord[] {
-  return Array.from({ length: job.recordsCount }, (_, i) => {
-    const { kind, contentStart, contentEnd } = owned.read(job.buf, job.recordsStart[i], job.recordsEnd[i]);
-    return { kind, content: job.buf.subarray(contentStart, contentEnd) };
-  });
+  return job.records.map(({ kind, contentBytes }) => ({ kind, content: contentBytes }));
 }
 
 /** Returns all records of an unfinished job, as `detachRecords` would. */

@@ -13,10 +13,10 @@ import {
 import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
-import { type DocumentEdit, type JobFacts, readDocument, updateFacts } from "../../core/document.js";
+import { type DocumentEdit, type JobFacts, updateFacts } from "../../core/document.js";
 import { liveJobRow, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { cutText, encodeUtf8, noBytes } from "../../core/tables/bytes.js";
+import { encodeUtf8, noBytes, truncateText } from "../../core/tables/bytes.js";
 import { type FinishedState, JobState } from "../../core/tables/job-table.js";
 import { EnqueueOutcome, insertPrevalidated } from "../../lifecycle/enqueue.js";
 import { checkJobs } from "../../lifecycle/enqueue-list.js";
@@ -49,8 +49,6 @@ import type { Start } from "./update.js";
 import { endWaitsForChild } from "./waits.js";
 
 const w = new Writer(4096);
-const request = new EnqueueRequestReader();
-const list = new EnqueueBatchRequestReader();
 
 /** Returns why a job could not enqueue the children and the undo jobs of these steps. */
 export function jobsRefusal(s: State, row: number, starts: Start[]): Refusal | undefined {
@@ -74,7 +72,7 @@ export function jobsRefusal(s: State, row: number, starts: Start[]): Refusal | u
   // Features count the jobs of one list per command, and the lists of earlier updates have been added or rejected by now.
   s.commandValues.length = 0;
   // A full queue accepts children, because their waiting parents may be what fills it.
-  const checked = checkJobs(s, list.read(w.view()), "step");
+  const checked = checkJobs(s, new EnqueueBatchRequestReader().read(w.view()), "step");
   if (!isRefusal(checked)) return undefined;
   const [, index, field] = /^jobs\[(\d+)\]\.(.*)/.exec(checked.field ?? "") ?? [];
   return index === undefined
@@ -96,7 +94,7 @@ export function enqueueFor(
   // The job belongs to its workflow. Whoever starts a rollback may be an admin, or have a key for other queues.
   const caller = s.tenant;
   s.tenant = tenantOfJob(s, run.row);
-  const inserted = insertPrevalidated(s, request.read(w.view()));
+  const inserted = insertPrevalidated(s, new EnqueueRequestReader().read(w.view()));
   s.tenant = caller;
   if (isRefusal(inserted) || inserted.outcome > EnqueueOutcome.scheduled) return -1;
   const row = liveJobRow(s, inserted.seq);
@@ -154,7 +152,7 @@ export function reportToParent(
   state: FinishedState | 0,
   change: DocumentEdit | undefined,
 ): void {
-  const isUndoJob = readDocument(s, row).undoingEnd > 0;
+  const isUndoJob = s.job(row).document.hasUndoing;
   const origin = isUndoJob ? undefined : findOrigin(s, row);
   const parent = isUndoJob ? findParent(s, row) : origin?.run;
   if (parent === undefined) return;
@@ -175,9 +173,8 @@ export function reportToParent(
 function reportOf(s: State, row: number, state: FinishedState | 0, change: DocumentEdit | undefined): Report {
   const report: Report = { state, text: noBytes, reason: change?.reason };
   // These are parts of the current command, which stay valid until its deferred work has run.
-  if (state === JobState.completed) report.text = change!.source.subarray(change!.resultStart, change!.resultEnd);
-  if (state === JobState.dead)
-    report.text = change!.error ?? change!.source.subarray(change!.errorStart, change!.errorEnd);
+  if (state === JobState.completed) report.text = change!.newResult ?? noBytes;
+  if (state === JobState.dead) report.text = change!.errorBytes;
   if (state === JobState.completed) report.resultError = resultErrorOf(s, row);
   const run = findRun(s, row);
   if (run === undefined) return report;
@@ -237,7 +234,7 @@ function outcomeOf(run: Run, { state, text, reason, resultError }: Report): Chil
   if (state === 0) return { outcome: failed(FailureReason.CANCELLED, "The child job was deleted.") };
   if (state === JobState.cancelled) return { outcome: failed(FailureReason.CANCELLED, "The child job was cancelled.") };
   if (state === JobState.dead) {
-    const error = text.subarray(0, cutText(text, 0, text.length, errorBytesMax));
+    const error = truncateText(text, errorBytesMax);
     const fallback = reason === FailureReason.REJECTED ? "The child job was rejected." : "The child job is dead.";
     const fits = error.length > 0 && excessOf(run.s, run, 0, error.length) === undefined;
     return { outcome: failed(reason || FailureReason.EXHAUSTED, fits ? error : fallback) };

@@ -2,20 +2,18 @@
 // archive, which the engine cannot read. The step is then "dormant", and the leader logs a `ContinueCallCommand` with the
 // job's record. That command takes the result of a job that has one, and lets any other job run again.
 
-import { ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { StoredUndoSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { type ContinueCallCommand, ContinueCallCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
 import { type AttachedValue, defer, staleLookup } from "../../core/command.js";
+import { type ArchivedJob, readArchivedJob } from "../../core/job-view.js";
 import { enter, leave } from "../../core/lists.js";
-import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { copyBytes, readValue, ValueUnreadable } from "../../core/read-values.js";
-import { findJob, tenantOfJob } from "../../core/resolve.js";
+import { findJobById, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable } from "../../core/table.js";
-import { decode, encodeUtf8, noBytes, numericKey, textOf } from "../../core/tables/bytes.js";
+import { decode, encodeUtf8, noBytes, numericKey } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { isReference } from "../../core/tables/value-reference.js";
@@ -38,13 +36,10 @@ import { currentUndo, returnUndos, setUndoState } from "./undos.js";
 /** The work for the leader, in order. The key is the workflow's `seq`. `step` is a step's serial, or 0 for the undo job. */
 export const continuationTable = defineTable({ kind: 56, owner: "namespace", numbers: ["seq", "step"] });
 
-const request = new EnqueueRequestReader();
-const document = new JobDocumentReader();
-
 /** Looks up a job that a workflow has enqueued, and returns the same as `findJob`. */
 export function findChild({ s, row }: Run, jobId: string): number {
   const id = encodeUtf8(jobId);
-  return findJob(s, id, 0, id.length, tenantOfJob(s, row));
+  return findJobById(s, id, tenantOfJob(s, row));
 }
 
 /** Makes a step wait for its child again. With `resumes`, a child that is dead or cancelled runs again. */
@@ -144,7 +139,7 @@ export function callsToContinue(s: State, _tenant: Tenant, max: number, without:
 
 function findWorkflow(s: State, jobId: string): Run | undefined {
   const id = encodeUtf8(jobId);
-  const row = findJob(s, id, 0, id.length, serverTenant);
+  const row = findJobById(s, id, serverTenant);
   return row < 0 ? undefined : findRun(s, row);
 }
 
@@ -167,16 +162,11 @@ export function valuesToContinue(
     return run === undefined ? [] : resultsToBring(run, call, record);
   }
   if (record === undefined) return [];
-  const job = new ArchivedJobReader().read(record);
-  const result = resultOf(job);
+  const job = readArchivedJob(record);
+  const result = job.document.resultJsonBytes;
   if (job.state !== JobState.completed || !isReference(result)) return [];
   const content = readValue(s, job, "result", result);
   return content instanceof ValueUnreadable ? content : [{ reference: copyBytes(result), content: copyBytes(content) }];
-}
-
-function resultOf({ buf, documentStart, documentEnd }: ArchivedJobReader): Uint8Array {
-  const { resultJsonStart, resultJsonEnd } = document.read(buf, documentStart, documentEnd);
-  return buf.subarray(resultJsonStart, resultJsonEnd);
 }
 
 /** Applies a `ContinueCallCommand`. The leader tries again after an error, and a repeated command changes nothing. */
@@ -230,7 +220,7 @@ function resumeOrReport(s: State, resumes: boolean, repeatsCompleted = false): R
   if (job.state === 0) return { state: 0, text: noBytes };
   const report = archivedReport(archivedJob);
   if (job.state === JobState.completed && !repeatsCompleted) {
-    const text = s.command.resolve(resultOf(archivedJob));
+    const text = s.command.resolve(archivedJob.document.resultJsonBytes);
     return text === undefined ? staleLookup : { ...report, text };
   }
   if (!resumes) return report;
@@ -242,20 +232,20 @@ function resumeOrReport(s: State, resumes: boolean, repeatsCompleted = false): R
   return undefined;
 }
 
-function archivedReport(job: ArchivedJobReader): Report {
+function archivedReport(job: ArchivedJob): Report {
   const { facts, steps } = archivedWorkflow(job);
   const order = new Map(steps.map(({ name, createdVersion }) => [name, createdVersion]));
-  const stored = job.state === JobState.completed ? archivedOwnedRecords(undoTable, job) : [];
+  const stored = job.state === JobState.completed ? job.recordsIn(undoTable) : [];
   const undos = stored.map((bytes) => decode(StoredUndoSchema, bytes));
-  const d = document.read(job.buf, job.documentStart, job.documentEnd);
+  const d = job.document;
   return {
     state: job.state,
     text: noBytes,
     reason: facts.reason,
-    resultError: textOf(job.buf, d.resultErrorStart, d.resultErrorEnd),
-    pin: textOf(job.buf, d.pointOfNoReturnStart, d.pointOfNoReturnEnd) || facts.earlierPin,
+    resultError: d.resultErrorText,
+    pin: d.pointOfNoReturnText || facts.earlierPin,
     hasUndone: facts.hasUndone,
-    obstacle: d.retriedAsEnd > 0 ? "has been retried as a new job" : undefined,
+    obstacle: d.hasRetriedAs ? "has been retried as a new job" : undefined,
     undos: undos.sort((a, b) => order.get(a.holder)! - order.get(b.holder)!),
   };
 }
@@ -263,7 +253,7 @@ function archivedReport(job: ArchivedJobReader): Report {
 /** Lets a child that was cancelled before its time wait for that time again. */
 function keepDelay(s: State, row: number): void {
   const { jobs } = s;
-  const r = s.readRequest(row, request);
+  const r = s.job(row).request;
   const dueMs = dueOf(r, jobs.createdMs(row));
   if (jobs.startedMs(row) !== 0 || dueMs <= s.logTimeMs) return;
   const state = jobs.state(row);

@@ -27,7 +27,7 @@ export function chargeAttempt({ s, row }: Run, step: Step, cost: Cost, change?: 
   if (charged === emptyUsage) return { reservedUsd: 0 };
   if (charged.costNanos > reserved) noteUnreservedCost(s, row, charged);
   chargeStep(s, row, charged, change);
-  const { buf, usageStart, usageEnd } = readStep(step);
-  const { costNanos, ...total } = addUsage(readUsage(buf.subarray(usageStart, usageEnd)) ?? emptyUsage, charged);
+  const { usageBytes } = readStep(step);
+  const { costNanos, ...total } = addUsage(readUsage(usageBytes) ?? emptyUsage, charged);
   return { reservedUsd: 0, usage: { ...total, costUsd: usdOf(costNanos) }, ...(isEstimate && { costEstimated: true }) };
 }

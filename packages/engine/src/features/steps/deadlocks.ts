@@ -1,13 +1,12 @@
 // Children in the relation of who waits for whom (`core/wait-links.ts`). A step that would close a cycle is a mistake, and is
 // rejected before it acts. Deadlines do not excuse a cycle, because they can be a year away.
 
-import { type ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { StepKind } from "@corvo/gen/corvo/v1/step_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
-import { findJob, findQueue, isVisible, liveJobRow, tenantOfJob } from "../../core/resolve.js";
+import { quoted, type Refusal, refuse } from "@corvo/protocol";
+import type { ArchivedJob } from "../../core/job-view.js";
+import { findJobById, findQueueNamed, isVisible, liveJobRow, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { tenantOf } from "../../core/tenant.js";
@@ -21,9 +20,6 @@ import { childIdOf, findStep, nameOf, readStep } from "./records.js";
 import { endingOf, findRun, type Run, type Step, stepsOf } from "./tables.js";
 import { activeUndo, currentUndo, requestedUndo } from "./undos.js";
 import type { Start } from "./update.js";
-
-const request = new EnqueueRequestReader();
-const document = new JobDocumentReader();
 
 function isAwaited(run: Run, step: Step): boolean {
   return step.isOpen || oldestWait(run, `child:${nameOf(step)}`) !== undefined;
@@ -62,21 +58,20 @@ function awaitsUndoJob(run: Run | undefined, jobId: string): boolean {
 }
 
 /** Returns the row of the job that is asking for a finished child or undo job, or -1. */
-export function parentThatWouldWait(s: State, job: ArchivedJobReader, queue: Queue): number {
-  const { buf, parentStepStart, parentStepEnd } = document.read(job.buf, job.documentStart, job.documentEnd);
-  if (parentStepEnd === 0) return -1;
-  const { parentIdStart, parentIdEnd } = request.read(buf, job.requestStart, job.requestEnd);
-  const parent = findJob(s, buf, parentIdStart, parentIdEnd, tenantOf(queue.namespace));
+export function parentThatWouldWait(s: State, job: ArchivedJob, queue: Queue): number {
+  const { document } = job;
+  if (!document.hasParentStep) return -1;
+  const parent = findJobById(s, job.request.parentIdBytes, tenantOf(queue.namespace));
   const run = parent < 0 ? undefined : findRun(s, parent);
-  const step = findStep(run, textOf(buf, parentStepStart, parentStepEnd));
-  const id = formatJobId(job.createdMs, job.seq);
+  const step = findStep(run, document.parentStepText);
+  const { id } = job;
   return (step && childIdOf(step) === id && needsChild(run!, step)) || awaitsUndoJob(run, id) ? parent : -1;
 }
 
 /** Returns the links that an encoded `EnqueueRequest` would have to the jobs of its sequence. */
 function linksOfNewJob(s: State, parent: number, job: Uint8Array): WaitLink[] {
-  const r = request.read(job);
-  const queue = r.hasFlow ? findQueue(s, job, r.queueStart, r.queueEnd, tenantOfJob(s, parent)) : undefined;
+  const r = new EnqueueRequestReader().read(job);
+  const queue = r.hasFlow ? findQueueNamed(s, tenantOfJob(s, parent), r.queueBytes) : undefined;
   return queue === undefined ? [] : linksAtEndOfSequence(s, r, queue);
 }
 

@@ -5,7 +5,6 @@
 
 import { StepKind, StepState, UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { textOf } from "../../core/tables/bytes.js";
 import { parkedFlag } from "../../lifecycle/suspension.js";
 import { addContinuation } from "./continuation.js";
 import { advanceSoon, runUndo } from "./ending.js";
@@ -18,8 +17,8 @@ import { changeUndo, requestedUndo, setUndoState, undosHeldBy } from "./undos.js
 
 /** Returns the step that has the undos of a failed one. For a wait, that is the step that has started its child. */
 export function holderOf(run: Run, failed: Step): Step {
-  const { buf, childStart, childEnd } = readStep(failed);
-  return childEnd > childStart ? findStep(run, textOf(buf, childStart, childEnd))! : failed;
+  const { child } = readStep(failed);
+  return child === "" ? failed : findStep(run, child)!;
 }
 
 function undosOfFailure(run: Run, failed: Step): Undo[] {

@@ -4,12 +4,12 @@
 // until its children have, then runs its undos one at a time, and finishes the job. A job that its handler completes has
 // passed the check in `loose-ends.ts` before.
 
-import { putRange, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { HoldListSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
-import { AckRequestReader, AckRequestTag, encodeUndoing } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { AckRequestReader, encodeUndoing } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { FailureReason, StopCause, UndoingSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandFlags, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
@@ -21,7 +21,7 @@ import { decode, encode, encodeUtf8, noBytes, textOf } from "../../core/tables/b
 import { EventType } from "../../core/tables/event-types.js";
 import { type FinishedState, JobState, Suspicion } from "../../core/tables/job-table.js";
 import { resumesAttempt } from "../../core/tables/queues.js";
-import { documentEdit } from "../../lifecycle/ack.js";
+import { documentEdit, encodeOutcome } from "../../lifecycle/ack.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { lastError, lastFailure } from "../../lifecycle/explain.js";
 import { recordFailure } from "../../lifecycle/fail.js";
@@ -85,15 +85,8 @@ export function deferEnd(s: State, row: number, { state, change, failedSteps = [
 
 /** Stores what an ack has reported. Its result counts only if the job is still going to complete. */
 function keepAck(run: Run, change: DocumentEdit, isCancelled: boolean): void {
-  const ack = change.ack!;
-  const w = new Writer(256);
-  putRange(w, AckRequestTag.resultJson, ack.buf, ack.resultJsonStart, ack.resultJsonEnd);
-  putRange(w, AckRequestTag.stepStatus, ack.buf, ack.stepStatusStart ?? 0, ack.stepStatusEnd ?? 0);
-  if (ack.codeqErrorEnd) putRange(w, AckRequestTag.codeqError, ack.buf, ack.codeqErrorStart!, ack.codeqErrorEnd);
-  for (let i = 0; i < (ack.artifactsCount ?? 0); i++)
-    putRange(w, AckRequestTag.artifacts, ack.buf, ack.artifactsStart![i], ack.artifactsEnd![i]);
-  if (isCancelled) Object.assign(change, { resultEnd: 0, resultObject: false });
-  else updateWorkflow(run, { ack: w.view() });
+  if (isCancelled) change.dropResult();
+  else updateWorkflow(run, { ack: encodeOutcome(change.ack!) });
 }
 
 /** Accepts or rejects the cancellation of a workflow. With `force`, the caller finishes the job at once. */

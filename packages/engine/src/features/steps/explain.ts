@@ -4,7 +4,6 @@ import { RemedyAction } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { StepKind, UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { quoted } from "@corvo/protocol";
 import { type ExplainSubject, formatTime, listedMax, type Reason, ReasonCode } from "../../core/reasons.js";
-import { textOf } from "../../core/tables/bytes.js";
 import { JobState, jobStateNames } from "../../core/tables/job-table.js";
 import { lastError } from "../../lifecycle/explain.js";
 import { parkedFlag } from "../../lifecycle/suspension.js";
@@ -107,8 +106,7 @@ function explainSkippedSignals(run: Run): Reason[] {
 }
 
 function finishedMs(step: Step): number {
-  const { buf, finishedAtStart, finishedAtEnd } = readStep(step);
-  return timestampMs(buf, finishedAtStart, finishedAtEnd);
+  return timestampMs(readStep(step).finishedAt);
 }
 
 /** Gives one reason for each wait, starting with the questions, and one reason for all calls. */
@@ -140,7 +138,7 @@ function explainTakenSignal(run: Run, wait: Step): Reason[] {
   const { signals } = wait.load();
   const taker =
     signals.length === 0 ? undefined : stepsOf(run).findLast((step) => signals.includes(signalTakenBy(step)));
-  if (taker === undefined || readStep(taker).skipReasonEnd > 0) return [];
+  if (taker === undefined || readStep(taker).hasSkipReason) return [];
   const [name, key] = [nameOf(taker), signalTakenBy(taker)];
   const atMs = finishedMs(taker);
   const message = `Step ${quoted(name)} took the last signal ${quoted(key)} at ${formatTime(atMs)}. A signal completes only one wait, so the job needs another.`;
@@ -148,8 +146,7 @@ function explainTakenSignal(run: Run, wait: Step): Reason[] {
 }
 
 function signalTakenBy(step: Step): string {
-  const { buf, signalStart, signalEnd } = readStep(step);
-  return textOf(buf, signalStart, signalEnd);
+  return readStep(step).signal;
 }
 
 function explainWait(run: Run, wait: Step): Reason {

@@ -2,16 +2,15 @@
 // server decides when a function runs, when the job waits, and whether it is parked or rolls back. ARCHITECTURE.md has the
 // rules. Start reading at `tables.ts`, `write.ts` and `ending.ts`.
 
-import { putRange, putText, type Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { putBytes, putText, type Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ContinueCallCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { StepKind, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { FetchBatchJobTag, HeartbeatJobResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { StopCause } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { refuse, Verb } from "@corvo/protocol";
-import { type DocumentEdit, readDocument, updateFacts } from "../../core/document.js";
+import { type DocumentEdit, updateFacts } from "../../core/document.js";
 import { command, defineFeature, internalCommand, onTimer, rawCommand } from "../../core/feature.js";
 import { enter, leave } from "../../core/lists.js";
-import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { isVisible, tenantOfJob, tenantOfQueue, visibleJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { type FinishedState, JobState } from "../../core/tables/job-table.js";
@@ -125,14 +124,13 @@ export const steps = defineFeature({
   hooks: {
     describeLease(s, row, out) {
       putCursor(s, row, out, FetchBatchJobTag.stepsCursor);
-      const { buf, undoingStart, undoingEnd } = readDocument(s, row);
-      if (undoingEnd > 0) putRange(out, FetchBatchJobTag.undoing, buf, undoingStart, undoingEnd);
+      const { document } = s.job(row);
+      if (document.hasUndoing) putBytes(out, FetchBatchJobTag.undoing, document.undoingBytes);
     },
     describeRenewal: (s, row, out) => putCursor(s, row, out, HeartbeatJobResponseTag.stepsCursor),
-    countSteps: (s, job) =>
-      typeof job === "number" ? findJournal(s, job)?.steps : archivedOwnedRecords(stepTable, job).length,
+    countSteps: (s, job) => (typeof job === "number" ? findJournal(s, job)?.steps : job.recordsIn(stepTable).length),
     admitMove(s, row, target) {
-      if (tenantOfQueue(s, target, 0, target.length) === tenantOfJob(s, row)) return undefined;
+      if (tenantOfQueue(s, target) === tenantOfJob(s, row)) return undefined;
       const message = `Job "${s.jobId(row)}" cannot move to another namespace, because it has steps or signals. Choose a queue in the same namespace.`;
       return refuse("WRONG_STATE", message);
     },

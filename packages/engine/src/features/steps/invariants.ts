@@ -1,7 +1,6 @@
 // Checks that the tables of steps agree with each other, and that something will move every workflow on.
 
 import { StepKind, UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
-import { readDocument } from "../../core/document.js";
 import { isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { ensure } from "../../core/tables/invariant.js";
@@ -60,7 +59,7 @@ function checkJournal(run: Run): number {
   ensure(steps.length === journal.steps && size === journal.size, `row ${row} miscounts its steps`);
   ensure(knowsArchivedSize(run), `row ${row} miscounts the values of its steps`);
   ensure(count(steps, ({ isOpen }) => isOpen) === openStepsOf(run).length, `row ${row} lists the wrong open steps`);
-  const { undoCount, undoneCount } = readDocument(s, row);
+  const { undoCount, undoneCount } = s.job(row).document;
   ensure(
     undoCount === undos.length && undoneCount === count(undos, ({ isSettled }) => isSettled),
     `row ${row} miscounts its undos`,
@@ -109,7 +108,7 @@ function checkStep(run: Run, step: Step): number {
 function checkState(run: Run): void {
   const { s, row, journal } = run;
   const { jobs } = s;
-  const { ending } = readDocument(s, row);
+  const { ending } = s.job(row).document;
   const open = openStepsOf(run);
   const [isSuspended, isParked] = [jobs.hasFlag(row, suspendedFlag), jobs.hasFlag(row, parkedFlag)];
   const rollsBack = ending !== 0 && ending !== JobState.completed;

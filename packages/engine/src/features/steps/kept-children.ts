@@ -1,10 +1,9 @@
 // Keeps retention from deleting the descendants of an unfinished job that a retry may resume: those that are dead or
 // cancelled, and those that have completed without their result. It also keeps those from which results are copied.
 
-import { type ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { readDocument } from "../../core/document.js";
 import { perCommand } from "../../core/feature.js";
 import type { NeededRecord } from "../../core/hooks.js";
+import type { ArchivedJob } from "../../core/job-view.js";
 import { recordState } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
@@ -25,8 +24,6 @@ export const keptChildTable = defineTable({
 });
 type KeptChild = Pick<RowIn<typeof keptChildTable>, "seq" | "queueSerial" | "segment" | "offset" | "state">;
 
-const document = new JobDocumentReader();
-
 /** The jobs that the current command completes, and whose undos have large results. See `undo-results.ts`. */
 export const jobsWithUndoResults = perCommand(() => new Set<number>());
 
@@ -44,18 +41,18 @@ function keptBy(s: State, row: number) {
 export function keepForParent(s: State, row: number, state: number, place: ArchivePlace): void {
   const mayResume = state !== JobState.completed || (s.level >= 2 && resultErrorOf(s, row) !== "");
   const isNeeded = mayResume || jobsWithUndoResults(s).has(s.jobs.seq(row));
-  if (!isNeeded || readDocument(s, row).detached) return;
-  const parent = readDocument(s, row).undoingEnd > 0 ? findParent(s, row) : findOrigin(s, row)?.run;
+  if (!isNeeded || s.job(row).document.detached) return;
+  const parent = s.job(row).document.hasUndoing ? findParent(s, row) : findOrigin(s, row)?.run;
   if (parent === undefined) return;
   keep(parent, { ...place, seq: s.jobs.seq(row), queueSerial: s.queueOfJob(row).serial, state });
   for (const kept of keptBy(s, row)) if (isCurrent(s, kept)) keep(parent, kept);
 }
 
 /** Goes on keeping a job whose record has been written again in another place. */
-export function keepNewRecord(s: State, job: ArchivedJobReader, queue: Queue, place: ArchivePlace): void {
+export function keepNewRecord(s: State, job: ArchivedJob, queue: Queue, place: ArchivePlace): void {
   const { seq, state } = job;
   if (state === JobState.completed && s.level < 2) return;
-  for (const ancestor of lineageIn(document.read(job.buf, job.documentStart, job.documentEnd)).ancestors)
+  for (const ancestor of lineageIn(job.document).ancestors)
     for (const kept of countAsListed(s, keptChildTable.findAll(s, queue.namespace, numericKey(ancestor))))
       if (kept.seq === seq) Object.assign(kept, place, { queueSerial: queue.serial, state });
 }

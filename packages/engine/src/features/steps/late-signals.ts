@@ -5,7 +5,6 @@ import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeUnreadSignal } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepKind } from "@corvo/gen/corvo/v1/step_pb.js";
 import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { textsOf } from "../../core/tables/bytes.js";
 import { readStep } from "./records.js";
 import { type Run, type Signal, signalsOf, stepsOf } from "./tables.js";
 
@@ -38,10 +37,10 @@ function timedOutNames(run: Run): Set<string> {
   const names = new Set(run.journal.load().timedOutSignals);
   const waits = stepsOf(run).filter(({ kind, isOpen }) => kind === StepKind.WAIT && !isOpen);
   for (const wait of waits.sort((a, b) => readStep(a).finishedVersion - readStep(b).finishedVersion)) {
-    const { buf, signalsCount, signalsStart, signalsEnd, reason, childStart, childEnd } = readStep(wait);
+    const { signals, reason, hasChild } = readStep(wait);
     // A child can pass on this reason too.
-    const hasTimedOut = reason === FailureReason.TIMED_OUT && childEnd === childStart;
-    for (const name of textsOf(buf, signalsCount, signalsStart, signalsEnd)) {
+    const hasTimedOut = reason === FailureReason.TIMED_OUT && !hasChild;
+    for (const name of signals) {
       names.delete(name);
       if (hasTimedOut) names.add(name);
     }

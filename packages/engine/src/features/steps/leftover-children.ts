@@ -4,7 +4,6 @@
 import { StepKind } from "@corvo/gen/corvo/v1/step_pb.js";
 import { updateFacts } from "../../core/document.js";
 import { liveJobRow } from "../../core/resolve.js";
-import { textsOf } from "../../core/tables/bytes.js";
 import { ancestorsOf, totalsOf } from "../../lifecycle/ancestors.js";
 import { noteChild, pinOfStep } from "./pins.js";
 import { changeStep, nameOf, readStep, readStepFacts } from "./records.js";
@@ -22,8 +21,7 @@ function stepsWithChildrenThatRunOn(run: Run): Step[] {
 /** Returns the children that a finished wait has listened for. Those that are still unfinished have lost. */
 function contendersOf(step: Step): string[] {
   if (step.kind !== StepKind.WAIT || step.isOpen) return [];
-  const { buf, childrenCount, childrenStart, childrenEnd } = readStep(step);
-  return textsOf(buf, childrenCount, childrenStart, childrenEnd);
+  return readStep(step).children;
 }
 
 /** Reports whether a child that is to run on has been cancelled with the job, and has not resumed since the job's retry. */

@@ -3,9 +3,7 @@
 
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import {
-  ArchivedJobReader,
   encodeStepFacts,
-  JobDocumentReader,
   JobDocumentTag,
   StepFactsReader,
   StepFactsTag,
@@ -22,15 +20,15 @@ import { formatJobId, isRefusal, limits, quoted, type Refusal, refuse } from "@c
 import { type AttachedValue, dryRun, staleLookup } from "../../core/command.js";
 import { updateFacts } from "../../core/document.js";
 import type { JobRef, RetryOptions } from "../../core/hooks.js";
+import { type ArchivedJob, readArchivedJob } from "../../core/job-view.js";
 import { enter, leave } from "../../core/lists.js";
-import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { copyBytes, readValue, ValueUnreadable } from "../../core/read-values.js";
 import { findSeq40, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import type { ArchivePlace } from "../../core/tables/archive.js";
 import { decode, encode, encodeUtf8, replaceField, textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
-import { isReference } from "../../core/tables/value-reference.js";
+import { isReference, valueLength } from "../../core/tables/value-reference.js";
 import type { Tenant } from "../../core/tenant.js";
 import { storeAsValue, storeValue } from "../../core/values.js";
 import { capacityRefusal, insert } from "../../lifecycle/enqueue.js";
@@ -45,12 +43,8 @@ import { reviewPins } from "./pins.js";
 import { enqueuesChild, type StoredStep } from "./records.js";
 import { archivedWorkflow, type History, insertSteps, liveWorkflow } from "./restore.js";
 import { finishedRefusal, liveRetryRefusal, reopenedSteps, replacedRefusal } from "./retry.js";
-import { valueLength } from "./room.js";
 import { endingOf, findOrAddRun, findRun, stepTable, undosOf, undoTable } from "./tables.js";
 import { insertUndo } from "./undos.js";
-
-const document = new JobDocumentReader();
-const retryRequest = new RetryJobRequestReader();
 
 /** What a new job takes over from a finished one. Each step has its stored bytes. */
 interface Copies {
@@ -59,40 +53,38 @@ interface Copies {
 }
 
 /** Returns what a new job takes over, or why it cannot. The copied values have to fit into the log entry of the command. */
-function copiesFor(s: State, job: ArchivedJobReader, fromStep: string): Copies | Refusal {
+function copiesFor(s: State, job: ArchivedJob, fromStep: string): Copies | Refusal {
   const copies = copiesBefore(job, fromStep);
   if (isRefusal(copies) || copies.steps.length === 0 || s.level < 2) return copies;
-  const bytes = textsToCopy(job, copies).reduce((sum, text) => sum + valueLength(text), job.end - job.start);
+  const bytes = textsToCopy(job, copies).reduce((sum, text) => sum + valueLength(text), job.encodedLength);
   if (bytes <= limits.entryBytesMax) return copies;
   const message = `A new job cannot start at step ${quoted(fromStep)}, because it would have to copy ${bytes} bytes, and the limit is ${limits.entryBytesMax}. Start at an earlier step, or retry the job without "as_new" to continue it.`;
   return refuse("TOO_LARGE", message, { field: "from_step" });
 }
 
-function copiesBefore(job: ArchivedJobReader, fromStep: string): Copies | Refusal {
-  const id = formatJobId(job.createdMs, job.seq);
+function copiesBefore(job: ArchivedJob, fromStep: string): Copies | Refusal {
+  const { id } = job;
   const replaced = replacedRefusal(job);
   if (replaced !== undefined) return replaced;
-  if (document.read(job.buf, job.documentStart, job.documentEnd).undoingEnd > 0)
+  if (job.document.hasUndoing)
     return refuse("WRONG_STATE", `Job "${id}" is an undo job. Retry its parent instead.`, { field: "as_new" });
   if (fromStep === "") return { steps: [], undos: [] };
-  const stored = archivedOwnedRecords(stepTable, job);
+  const stored = job.recordsIn(stepTable);
   const all = archivedWorkflow(job).steps.map((step, i) => ({ ...step, bytes: stored[i] }));
   const first = all.find(({ name }) => name === fromStep);
   if (first === undefined || fromStep.includes("/")) {
     const message = `Job "${id}" has no step ${quoted(fromStep)} outside of groups. Run "corvo job steps ${id}" to see its steps.`;
     return refuse(first ? "INVALID_VALUE" : "NOT_FOUND", message, { field: "from_step" });
   }
-  const { iteration, parentStepEnd, detached } = document.read(job.buf, job.documentStart, job.documentEnd);
+  const { iteration, hasParentStep, detached } = job.document;
   if (iteration > 1) {
     const message = `A new job cannot start at step ${quoted(fromStep)}, because that step belongs to iteration ${iteration} of job "${id}", and a new job begins with the first iteration. Omit "from_step" to repeat all iterations, or retry the job without "as_new" to continue it.`;
     return refuse("WRONG_STATE", message, { field: "from_step" });
   }
   const steps = all.filter(({ createdVersion }) => createdVersion < first.createdVersion);
   const names = new Set(steps.map(({ name }) => name));
-  const undos = archivedOwnedRecords(undoTable, job).filter((bytes) =>
-    names.has(decode(StoredUndoSchema, bytes).holder),
-  );
-  if (undos.length > 0 && job.state === JobState.completed && parentStepEnd > 0 && !detached) {
+  const undos = job.recordsIn(undoTable).filter((bytes) => names.has(decode(StoredUndoSchema, bytes).holder));
+  if (undos.length > 0 && job.state === JobState.completed && hasParentStep && !detached) {
     const message = `A new job cannot start at step ${quoted(fromStep)}, because job "${id}" has handed the undos of its earlier steps to its parent. Retry the parent instead, or omit "from_step".`;
     return refuse("WRONG_STATE", message, { field: "from_step" });
   }
@@ -110,11 +102,11 @@ function wasCancelled({ childEndedVersion, childReason, finishedVersion }: Store
 }
 
 /** Returns the stored payload and checkpoint of a job, followed by the results of the copied steps and undos. */
-function textsToCopy(job: ArchivedJobReader, { steps, undos }: Copies): Uint8Array[] {
-  const r = new EnqueueRequestReader().read(job.buf, job.requestStart, job.requestEnd);
+function textsToCopy(job: ArchivedJob, { steps, undos }: Copies): Uint8Array[] {
+  const r = job.request;
   return [
-    job.buf.subarray(r.payloadJsonStart, r.payloadJsonEnd),
-    job.buf.subarray(r.checkpointJsonStart, r.checkpointJsonEnd),
+    r.payloadJsonBytes,
+    r.checkpointJsonBytes,
     ...steps.map(({ bytes }) => resultOf(bytes).text),
     ...resultsOfUndos({ steps, undos }),
   ];
@@ -131,11 +123,9 @@ function resultsOfUndos({ steps, undos }: Copies): Uint8Array[] {
 
 /** A stored step has either its own result or that of its child. */
 function resultOf(bytes: Uint8Array): { tag: number; text: Uint8Array } {
-  const { childResultJsonStart, childResultJsonEnd } = new StepFactsReader().read(bytes);
-  if (childResultJsonEnd > 0)
-    return { tag: StepFactsTag.childResultJson, text: bytes.subarray(childResultJsonStart, childResultJsonEnd) };
-  const { resultJsonStart, resultJsonEnd } = new StepRecordReader().read(bytes);
-  return { tag: StepRecordTag.resultJson, text: bytes.subarray(resultJsonStart, resultJsonEnd) };
+  const facts = new StepFactsReader().read(bytes);
+  if (facts.hasChildResultJson) return { tag: StepFactsTag.childResultJson, text: facts.childResultJsonBytes };
+  return { tag: StepRecordTag.resultJson, text: new StepRecordReader().read(bytes).resultJsonBytes };
 }
 
 /** Reads the values that an encoded `RetryJobRequest` copies from a finished job, because the leader must attach them. */
@@ -145,10 +135,10 @@ export function valuesOfNewJob(
   body: Uint8Array,
   found: { bytes: Uint8Array; place: ArchivePlace },
 ): AttachedValue[] | ValueUnreadable {
-  const { asNew, fromStepStart, fromStepEnd } = retryRequest.read(body);
+  const { asNew, fromStep } = new RetryJobRequestReader().read(body);
   if (!asNew || !archivedQueue(s, tenant, found.bytes, found.place)) return [];
-  const job = new ArchivedJobReader().read(found.bytes);
-  const copies = copiesFor(s, job, textOf(body, fromStepStart, fromStepEnd));
+  const job = readArchivedJob(found.bytes);
+  const copies = copiesFor(s, job, fromStep);
   if (isRefusal(copies)) return []; // The command is rejected when it is applied.
   const values: AttachedValue[] = [];
   for (const [i, text] of textsToCopy(job, copies).entries()) {
@@ -169,7 +159,7 @@ export function retryAsNew(s: State, fromStep: string): JobRef | Refusal {
   const texts = textsToCopy(old, copies).map((text) => s.command.resolve(text));
   if (!texts.every((text) => text !== undefined)) return staleLookup;
   const [payload, checkpoint, ...results] = texts;
-  const options = readOptions(old.buf.subarray(old.requestStart, old.requestEnd), restartedOptions);
+  const options = readOptions(old.requestBytes, restartedOptions);
   // The job has had its turn to replace or join others.
   if (options.flow?.sequence) options.flow.sequence.mode = SequenceMode.APPEND;
   const holder = options.uniqueKey ? holderOfKey(s, queue, encodeUtf8(options.uniqueKey)) : undefined;
@@ -179,8 +169,8 @@ export function retryAsNew(s: State, fromStep: string): JobRef | Refusal {
   }
   const fields = { ...options, queue: queue.name, payloadJson: textOf(payload), checkpointJson: textOf(checkpoint) };
   const request = new EnqueueRequestReader().read(encode(EnqueueRequestSchema, fields));
-  const stored = old.buf.subarray(old.documentStart, old.documentEnd);
-  const lineage = stored.slice(document.read(stored).lineageStart, document.lineageEnd);
+  const { document } = old;
+  const lineage = document.lineageBytes.slice();
   const refusal = capacityRefusal(s, request) ?? dryRun(s, s.logTimeMs, () => [insert(s, request)].find(isRefusal));
   if (refusal !== undefined) return refusal;
   if (holder !== undefined) releaseKeyOfFinished(s, queue, encodeUtf8(options.uniqueKey!));
@@ -188,8 +178,8 @@ export function retryAsNew(s: State, fromStep: string): JobRef | Refusal {
   if (isRefusal(added)) return added;
   const row = liveJobRow(s, added.seq);
   if (copies.steps.length > 0) addCopies(s, row, copies, results);
-  restoreHolds(s, row, holdsIn(document.read(stored)));
-  rearchive(s, s.command, queue, replaceField(stored, JobDocumentTag.retriedAs, s.jobId(row)));
+  restoreHolds(s, row, holdsIn(document));
+  rearchive(s, s.command, queue, replaceField(document.encoded, JobDocumentTag.retriedAs, s.jobId(row)));
   return added;
 }
 
@@ -232,9 +222,9 @@ function ofEarlierChild({ childEndedVersion, createdVersion }: StoredStep): Uint
 
 /** Previews the retry of a finished job. The caller must have checked that the tenant may see the job. */
 export function previewRetry(s: State, _tenant: Tenant, record: Uint8Array, { asNew, fromStep }: RetryOptions) {
-  const job = new ArchivedJobReader().read(record);
+  const job = readArchivedJob(record);
   const history = archivedWorkflow(job);
-  const undos = archivedOwnedRecords(undoTable, job);
+  const undos = job.recordsIn(undoTable);
   if (!asNew) return finishedRefusal(job, false) ?? preview(history, undos, continuedSteps(history));
   const copies = copiesFor(s, job, fromStep);
   if (isRefusal(copies)) return copies;

@@ -5,7 +5,7 @@ import { create } from "@bufbuild/protobuf";
 import { type Hold, HoldKind, HoldSchema } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import type { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { readDocument, updateFacts } from "../../core/document.js";
+import { updateFacts } from "../../core/document.js";
 import { numericKey } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { resume, suspend, suspendActive, suspendedFlag } from "../../lifecycle/suspension.js";
@@ -43,7 +43,7 @@ export function cancelStep(run: Run, step: Step): void {
 export function noteOutcome({ s, row, journal }: Run): void {
   if (!journal.hasAdvanced) journal.hasAdvanced = true;
   const attemptsBefore = s.jobs.attempt(row) - (s.jobs.state(row) === JobState.active ? 1 : 0);
-  if (attemptsBefore !== readDocument(s, row).attemptsBefore) updateFacts(s, row, { attemptsBefore });
+  if (attemptsBefore !== s.job(row).document.attemptsBefore) updateFacts(s, row, { attemptsBefore });
 }
 
 export function isSuspended({ s, row }: Run): boolean {

@@ -1,31 +1,28 @@
 // What a workflow has to know about its descendants before it ends: whether one has passed a point of no return, and whether
 // cancelling them would run an undo. Each job tells its parent when either changes, so no decision has to search a tree.
 
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { readDocument, updateFacts } from "../../core/document.js";
-import { findJob, tenantOfJob } from "../../core/resolve.js";
+import { updateFacts } from "../../core/document.js";
+import { findJobById, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
+import { encodeUtf8 } from "../../core/tables/bytes.js";
 import { changeStep, childIdOf, enqueuesChild, findStep, nameOf, readStep, readStepFacts } from "./records.js";
 import { findRun, type Run, type Step, stepsOf, workOfRow } from "./tables.js";
 
-const request = new EnqueueRequestReader();
-
 /** Returns the workflow that has enqueued a child or an undo job, if it is unfinished. */
 export function findParent(s: State, row: number): Run | undefined {
-  if (readDocument(s, row).parentStepEnd === 0) return undefined;
-  const { buf, parentIdStart, parentIdEnd } = s.readRequest(row, request);
-  const parent = findJob(s, buf, parentIdStart, parentIdEnd, tenantOfJob(s, row));
+  const job = s.job(row);
+  if (!job.document.hasParentStep) return undefined;
+  const parent = findJobById(s, job.request.parentIdBytes, tenantOfJob(s, row));
   return parent < 0 ? undefined : findRun(s, parent);
 }
 
 /** Returns the `seq` of the workflow that has enqueued a job, even if that workflow is gone, or 0 if there is none. */
 export function parentSeqOf(s: State, row: number): number {
-  if (readDocument(s, row).parentStepEnd === 0) return 0;
-  const { buf, parentIdStart, parentIdEnd } = s.readRequest(row, request);
+  const job = s.job(row);
+  if (!job.document.hasParentStep) return 0;
   s.foundSeq = 0;
-  findJob(s, buf, parentIdStart, parentIdEnd);
+  findJobById(s, job.request.parentIdBytes);
   return s.foundSeq;
 }
 
@@ -40,21 +37,20 @@ export interface Origin {
 export function findOrigin(s: State, row: number): Origin | undefined {
   const run = findParent(s, row);
   if (run === undefined) return undefined;
-  const { buf, parentStepStart, parentStepEnd, detached } = readDocument(s, row);
-  const step = findStep(run, textOf(buf, parentStepStart, parentStepEnd));
+  const { parentStepText, detached } = s.job(row).document;
+  const step = findStep(run, parentStepText);
   const isOrigin = step !== undefined && enqueuesChild(step) && childIdOf(step) === s.jobId(row);
   return isOrigin ? { run, step, isDetached: detached !== 0 } : undefined;
 }
 
 /** Returns the name of the irreversible step that pins a job, or an empty string. */
 export function pinOf({ s, row }: Run): string {
-  const { buf, pointOfNoReturnStart, pointOfNoReturnEnd } = readDocument(s, row);
-  return textOf(buf, pointOfNoReturnStart, pointOfNoReturnEnd);
+  return s.job(row).document.pointOfNoReturnText;
 }
 
 /** Reports whether a rollback would run an undo, either of the job itself or of a descendant that it cancels. */
 export function hasUndos({ s, row, journal }: Run): boolean {
-  const { undoCount, undoneCount } = readDocument(s, row);
+  const { undoCount, undoneCount } = s.job(row).document;
   return undoCount > undoneCount || journal.childrenWithUndos > 0;
 }
 
@@ -77,8 +73,7 @@ function findPinAgain(run: Run): void {
 export function pinOfStep(step: Step): string {
   const { irreversible, reason } = readStep(step);
   if (irreversible) return reason === FailureReason.DISCARDED ? "" : nameOf(step);
-  const { buf, childPinStart, childPinEnd } = readStepFacts(step);
-  return textOf(buf, childPinStart, childPinEnd);
+  return readStepFacts(step).childPin;
 }
 
 /** Call this when a job may have got or lost its pin or its undos. It stops at the first ancestor that knows already. */

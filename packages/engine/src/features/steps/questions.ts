@@ -41,6 +41,5 @@ export const questionRules: HoldRules = {
 };
 
 function holdIdOf(wait: Step): string {
-  const { buf, holdIdStart, holdIdEnd } = readStep(wait);
-  return textOf(buf, holdIdStart, holdIdEnd);
+  return readStep(wait).holdId;
 }

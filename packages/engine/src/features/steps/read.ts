@@ -3,7 +3,6 @@
 
 import { create } from "@bufbuild/protobuf";
 import { beginMessage, endMessage, putBytes, Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { type StoredUndo, StoredUndoSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { encodeStepUpdateResult, StepRecordTag, StepUpdateResultTag } from "@corvo/gen/corvo/v1/step_fast.js";
 import {
@@ -14,16 +13,15 @@ import {
   UnreadSignalSchema,
 } from "@corvo/gen/corvo/v1/step_pb.js";
 import type { JobRef } from "../../core/hooks.js";
-import { archivedOwnedRecords } from "../../core/owned-records.js";
+import { readArchivedJob } from "../../core/job-view.js";
 import { LazyValues, readValue, type ValueRange, ValueUnreadable } from "../../core/read-values.js";
 import { findSeq40 } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { decode, encodeUtf8, textOf } from "../../core/tables/bytes.js";
-import { isReference } from "../../core/tables/value-reference.js";
+import { decode, encodeUtf8, putFieldsExcept, textOf } from "../../core/tables/bytes.js";
+import { isReference, valueLength } from "../../core/tables/value-reference.js";
 import type { Tenant } from "../../core/tenant.js";
 import type { ParsedId } from "../../lifecycle/reads.js";
-import { putFieldsExcept, readStep } from "./records.js";
-import { valueLength } from "./room.js";
+import { readStep } from "./records.js";
 import {
   findJournal,
   findRun,
@@ -103,19 +101,13 @@ function isPrivate(tag: number): boolean {
 
 /** Returns false if the step's result does not fit or cannot be read. `ListSteps` then returns it or reports the damage. */
 function putRecord({ s, row }: Run, step: Step): boolean {
-  const { buf, start, end, resultJsonStart, resultJsonEnd } = readStep(step);
-  if (s.out.pos + valueLength(buf, resultJsonStart, resultJsonEnd) > withValueBytesMax) return false;
+  const { encoded, resultJsonBytes: result } = readStep(step);
+  if (s.out.pos + valueLength(result) > withValueBytesMax) return false;
   const job = { seq: step.jobSeq, createdMs: s.jobs.createdMs(row) };
-  const value = isReference(buf, resultJsonStart, resultJsonEnd) && readValue(s, job, "result", buf, resultJsonStart);
+  const value = isReference(result) && readValue(s, job, "result", result);
   if (value instanceof ValueUnreadable) return false;
-  const at = beginMessage(s.out, StepUpdateResultTag.steps, end - start);
-  putFieldsExcept(
-    s.out,
-    buf,
-    start,
-    end,
-    (tag) => isPrivate(tag) || (value !== false && tag === StepRecordTag.resultJson),
-  );
+  const at = beginMessage(s.out, StepUpdateResultTag.steps, encoded.length);
+  putFieldsExcept(s.out, encoded, (tag) => isPrivate(tag) || (value !== false && tag === StepRecordTag.resultJson));
   if (value !== false) putBytes(s.out, StepRecordTag.resultJson, value);
   endMessage(s.out, at);
   return true;
@@ -149,15 +141,15 @@ export function liveSteps(s: State, tenant: Tenant, id: ParsedId, cursor: string
 
 /** Returns a page of the steps in a finished job's record. The caller must have checked that the tenant may see the job. */
 export function archivedSteps(s: State, _tenant: Tenant, record: Uint8Array, cursor: string): StepPage {
-  const job = new ArchivedJobReader().read(record);
-  const steps = archivedOwnedRecords(stepTable, job).map((bytes, i) => ({ bytes, version: i + 1 }));
+  const job = readArchivedJob(record);
+  const steps = job.recordsIn(stepTable).map((bytes, i) => ({ bytes, version: i + 1 }));
   const epoch = steps.length === 0 ? "" : `f${job.fence}-${job.endedIndex}-${job.endedMs}-`;
   return readPage(s, cursor, {
     job,
     latest: { epoch, version: steps.length },
     stepsAfter: (version) => steps.filter((step) => step.version > version),
-    signals: () => archivedOwnedRecords(signalTable, job),
-    undos: () => archivedOwnedRecords(undoTable, job).map((bytes) => decode(StoredUndoSchema, bytes)),
+    signals: () => job.recordsIn(signalTable),
+    undos: () => job.recordsIn(undoTable).map((bytes) => decode(StoredUndoSchema, bytes)),
   });
 }
 
@@ -177,7 +169,7 @@ function readPage(s: State, cursor: string, { job, latest, stepsAfter, signals, 
     if (size >= responseBytesMax) break;
     const { bytes } = step;
     const w = new Writer(bytes.length);
-    putFieldsExcept(w, bytes, 0, bytes.length, isPrivate);
+    putFieldsExcept(w, bytes, isPrivate);
     const record = decode(StepRecordSchema, w.view());
     record.undos = (undosByStep.get(record.name) ?? []).map((undo) => create(StepUndoSchema, describeUndo(undo)));
     const added = bytes.length + lengthOfValue(record.resultJson) + record.undos.length * undoBytes;

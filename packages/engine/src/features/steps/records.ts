@@ -1,7 +1,7 @@
 // Stores the records of steps, and keeps the journal's lists, size and version in step with them. What an outcome causes,
 // such as waking the job, is in `outcomes.ts`.
 
-import { putRaw, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import {
   encodeStepFacts,
   type StepFactsInit,
@@ -16,9 +16,8 @@ import {
   StepRecordTag,
 } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepKind, type StepRecord, StepRecordSchema, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
-import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
-import { readDocument } from "../../core/document.js";
-import { decode, fieldEnd, textOf, varintAt } from "../../core/tables/bytes.js";
+import type { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
+import { decode, putFieldsExcept } from "../../core/tables/bytes.js";
 import { interruptWorker } from "../../lifecycle/leases.js";
 import { stableKeyOf } from "../../lifecycle/stable-keys.js";
 import { markStartedWorkflow } from "../../lifecycle/workflow-jobs.js";
@@ -35,7 +34,6 @@ const tags: Record<string, number> = { ...StepRecordTag, ...StepFactsTag };
 const w = new Writer(4096);
 const record = new StepRecordReader();
 const facts = new StepFactsReader();
-const timestamp = new TimestampReader();
 
 export function findStep(run: Run | undefined, name: string): Step | undefined {
   return run && stepTable.find(run.s, run.journal.namespace, keyOf(run, name));
@@ -56,13 +54,11 @@ export function decodeStep(bytes: Uint8Array): StoredStep {
 }
 
 export function nameOf(step: Step): string {
-  const { buf, nameStart, nameEnd } = readStep(step);
-  return textOf(buf, nameStart, nameEnd);
+  return readStep(step).name;
 }
 
 export function childIdOf(step: Step): string {
-  const { buf, childJobIdStart, childJobIdEnd } = readStep(step);
-  return textOf(buf, childJobIdStart, childJobIdEnd);
+  return readStep(step).childJobId;
 }
 
 export function enqueuesChild({ kind }: { kind: number }): boolean {
@@ -73,16 +69,14 @@ export function toTimestamp(ms: number): { seconds: number; nanos: number } {
   return { seconds: Math.floor(ms / 1000), nanos: (ms % 1000) * 1e6 };
 }
 
-/** Converts an encoded `Timestamp` to Unix milliseconds, rounding up so that no timer fires early. */
-export function timestampMs(buf: Uint8Array, start: number, end: number): number {
-  const { seconds, nanos } = timestamp.read(buf, start, end);
+/** Converts a `Timestamp` to Unix milliseconds, rounding up so that no timer fires early. */
+export function timestampMs({ seconds, nanos }: TimestampReader): number {
   return seconds * 1000 + Math.ceil(nanos / 1e6);
 }
 
 /** Returns a step's deadline in Unix milliseconds, or 0 if it has none. */
 export function deadlineOf(step: Step): number {
-  const { buf, deadlineStart, deadlineEnd } = readStep(step);
-  return timestampMs(buf, deadlineStart, deadlineEnd);
+  return timestampMs(readStep(step).deadline);
 }
 
 /** Adds the record of a new step, which is open unless `fields` has another state. It fills in the rest of `fields`. */
@@ -110,28 +104,13 @@ export function insertStep(run: Run, name: string, bytes: Uint8Array): Step {
 export function changeStep(run: Run, step: Step, change: StepFields): void {
   const { s, journal } = run;
   const replaced = Object.keys(change).map((name) => tags[name]);
-  const { buf, start, end } = readStep(step);
-  putFieldsExcept(w.reset(), buf, start, end, (tag) => replaced.includes(tag));
+  putFieldsExcept(w.reset(), readStep(step).encoded, (tag) => replaced.includes(tag));
   putFields(w, run, change);
   const before = archivedSizeOf(step);
   step.bytes = w.view();
   countArchivedSize(run, -before);
   journal.lastStep = changedSteps.remove(s, journal.lastStep, step);
   noteChange(run, step);
-}
-
-/** Copies the fields of an encoded message, apart from those whose tags match. */
-export function putFieldsExcept(
-  out: Writer,
-  buf: Uint8Array,
-  start: number,
-  end: number,
-  matches: (tag: number) => boolean,
-): void {
-  for (let at = start, next = 0; at < end; at = next) {
-    next = fieldEnd(buf, at, end);
-    if (!matches(varintAt(buf, at))) putRaw(out, buf, at, next);
-  }
 }
 
 function putFields(out: Writer, { s, journal }: Run, fields: StepFields): void {
@@ -167,5 +146,5 @@ export function moveCursor({ s, row, journal, isByWorker }: Run): number {
 
 /** Returns the idempotency key of a step. An agent job runs steps with the same names in each iteration. */
 export function stepKey({ s, row }: Run, name: string): string {
-  return `${stableKeyOf(s, row)}/${Math.max(1, readDocument(s, row).iteration)}/${name}`;
+  return `${stableKeyOf(s, row)}/${Math.max(1, s.job(row).document.iteration)}/${name}`;
 }

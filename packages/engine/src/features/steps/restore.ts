@@ -1,14 +1,14 @@
 // Builds a job's journal from stored records, and takes it apart again. The records come from the archive for a retry, from
 // another job for `from_step`, or from a backup for an undelete.
 
-import { type ArchivedJobReader, StepFactsReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { StepFactsReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { type WorkflowFacts, WorkflowFactsSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { StepRecordReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepKind } from "@corvo/gen/corvo/v1/step_pb.js";
 import { updateFacts } from "../../core/document.js";
-import { archivedOwnedRecords } from "../../core/owned-records.js";
+import type { ArchivedJob } from "../../core/job-view.js";
 import type { State } from "../../core/state.js";
-import { decode, noBytes, textOf } from "../../core/tables/bytes.js";
+import { decode, noBytes } from "../../core/tables/bytes.js";
 import { keyOfValue } from "../../core/tables/value-reference.js";
 import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
 import { continuationsOf, findChild } from "./continuation.js";
@@ -36,18 +36,15 @@ import {
 import { activeUndo, insertUndo, resultCopiesOf } from "./undos.js";
 import { listenForOutcome } from "./waits.js";
 
-const record = new StepRecordReader();
-const stepFacts = new StepFactsReader();
-
 /** What decides whether and how a workflow can be retried. */
 export interface History {
   facts: WorkflowFacts;
   steps: StoredStep[];
 }
 
-export function archivedWorkflow(job: ArchivedJobReader): History {
-  const [facts = noBytes] = archivedOwnedRecords(journalTable, job);
-  return { facts: decode(WorkflowFactsSchema, facts), steps: archivedOwnedRecords(stepTable, job).map(decodeStep) };
+export function archivedWorkflow(job: ArchivedJob): History {
+  const [facts = noBytes] = job.recordsIn(journalTable);
+  return { facts: decode(WorkflowFactsSchema, facts), steps: job.recordsIn(stepTable).map(decodeStep) };
 }
 
 export function liveWorkflow(run: Run): History {
@@ -56,14 +53,14 @@ export function liveWorkflow(run: Run): History {
 }
 
 /** Gives a job that has a row again the journal in its record. The caller connects it with its children. */
-export function restoreJournal(s: State, row: number, job: ArchivedJobReader): Run | undefined {
-  const [facts] = archivedOwnedRecords(journalTable, job);
+export function restoreJournal(s: State, row: number, job: ArchivedJob): Run | undefined {
+  const [facts] = job.recordsIn(journalTable);
   if (facts === undefined) return undefined;
   const run = findOrAddRun(s, row);
   run.journal.bytes = facts;
-  insertSteps(run, archivedOwnedRecords(stepTable, job));
-  for (const bytes of archivedOwnedRecords(undoTable, job)) insertUndo(run, bytes);
-  for (const bytes of archivedOwnedRecords(signalTable, job)) addSignal(run, bytes);
+  insertSteps(run, job.recordsIn(stepTable));
+  for (const bytes of job.recordsIn(undoTable)) insertUndo(run, bytes);
+  for (const bytes of job.recordsIn(signalTable)) addSignal(run, bytes);
   for (const step of openStepsOf(run)) {
     if (step.kind === StepKind.RUN) step.dueMs = deadlineOf(step);
     else if (step.kind !== StepKind.CALL) listenForOutcome(run, step);
@@ -77,11 +74,11 @@ export function restoreJournal(s: State, row: number, job: ArchivedJobReader): R
 export function insertSteps(run: Run, steps: Uint8Array[]): void {
   const { s, row, journal } = run;
   for (const bytes of steps) {
-    const { createdVersion, finishedVersion } = record.read(bytes);
-    const { childEndedVersion } = stepFacts.read(bytes);
+    const { createdVersion, finishedVersion } = new StepRecordReader().read(bytes);
+    const { childEndedVersion } = new StepFactsReader().read(bytes);
     journal.version = Math.max(journal.version, createdVersion, finishedVersion, childEndedVersion);
   }
-  for (const bytes of steps) insertStep(run, textOf(bytes, record.read(bytes).nameStart, record.nameEnd), bytes);
+  for (const bytes of steps) insertStep(run, new StepRecordReader().read(bytes).name, bytes);
   // A job that has started does not expire.
   if (steps.length > 0) s.jobs.setExpireMs(row, -Math.abs(s.jobs.expireMs(row)) || 0);
 }

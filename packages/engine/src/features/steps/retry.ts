@@ -1,13 +1,12 @@
 // A retry continues a workflow with the same keys and children. It opens the failed steps whose errors ended the handler,
 // and the steps that the job's end has cancelled. Nothing else that is recorded ever changes.
 
-import { type ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { StepKind, StepState, UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { formatJobId, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
-import { readDocument, updateFacts } from "../../core/document.js";
+import { updateFacts } from "../../core/document.js";
 import type { End, JobRef, RetryOptions } from "../../core/hooks.js";
+import type { ArchivedJob } from "../../core/job-view.js";
 import { makePending } from "../../core/lists.js";
 import type { State } from "../../core/state.js";
 import { encodeUtf8, noBytes, textOf } from "../../core/tables/bytes.js";
@@ -36,9 +35,6 @@ import { archivedWorkflow, type History, liveWorkflow, restoreJournal } from "./
 import { endingOf, findRun, type Run, type Step, stepsOf, updateWorkflow, usesSteps } from "./tables.js";
 import { currentUndo, setUndoState } from "./undos.js";
 import { outcomeOfChild, restartWait, resumeOverdueWaits } from "./waits.js";
-
-const document = new JobDocumentReader();
-const request = new EnqueueRequestReader();
 
 /** Returns the steps that a retry opens again. */
 export function reopenedSteps({ facts, steps }: History): StoredStep[] {
@@ -116,22 +112,21 @@ export function unfinishedRefusal(run: Run): Refusal | undefined {
 }
 
 /** Returns an error if a new job has taken the place of a finished one. */
-export function replacedRefusal(job: ArchivedJobReader): Refusal | undefined {
-  const { buf, retriedAsStart, retriedAsEnd } = document.read(job.buf, job.documentStart, job.documentEnd);
-  if (retriedAsEnd === 0) return undefined;
-  const message = `Job "${formatJobId(job.createdMs, job.seq)}" has already been retried as job "${textOf(buf, retriedAsStart, retriedAsEnd)}". Retry that job instead.`;
+export function replacedRefusal(job: ArchivedJob): Refusal | undefined {
+  const retriedAs = job.document.retriedAsText;
+  if (retriedAs === "") return undefined;
+  const message = `Job "${job.id}" has already been retried as job "${retriedAs}". Retry that job instead.`;
   return refuse("WRONG_STATE", message);
 }
 
 /** Returns why a finished job cannot run again. Only its parent can ask for that if it is a child or an undo job. */
-export function finishedRefusal(job: ArchivedJobReader, isForParent: boolean): Refusal | undefined {
+export function finishedRefusal(job: ArchivedJob, isForParent: boolean): Refusal | undefined {
   const replaced = replacedRefusal(job);
   if (replaced !== undefined || (job.jobFlags & usesSteps) === 0) return replaced;
-  const id = formatJobId(job.createdMs, job.seq);
-  const { buf, parentStepStart, parentStepEnd, detached } = document.read(job.buf, job.documentStart, job.documentEnd);
-  if (parentStepEnd > 0 && !detached && !isForParent) {
-    const { parentIdStart, parentIdEnd } = request.read(buf, job.requestStart, job.requestEnd);
-    const owner = `step ${quoted(textOf(buf, parentStepStart, parentStepEnd))} of job "${textOf(buf, parentIdStart, parentIdEnd)}"`;
+  const { id } = job;
+  const { hasParentStep, parentStepText, detached } = job.document;
+  if (hasParentStep && !detached && !isForParent) {
+    const owner = `step ${quoted(parentStepText)} of job "${job.request.parentId}"`;
     const message = `Job "${id}" belongs to ${owner}. Retry that job instead, or if it has completed, retry this one with "as_new" (--as-new).`;
     return refuse("WRONG_STATE", message, { field: "job_id" });
   }
@@ -144,7 +139,7 @@ export function finishedRefusal(job: ArchivedJobReader, isForParent: boolean): R
   return obstacle === undefined ? undefined : cannotContinue(id, obstacle, startAgain);
 }
 
-export function admitRetry(s: State, job: ArchivedJobReader): Refusal | undefined {
+export function admitRetry(s: State, job: ArchivedJob): Refusal | undefined {
   return isFinished(job.state) ? finishedRefusal(job, s.command.verb === Verb.CONTINUE_CALL) : undefined;
 }
 
@@ -155,7 +150,7 @@ export function liveRetryRefusal(s: State, row: number, { asNew, skipUndo }: Ret
     const message = `Job "${id}" has not finished, so a new job cannot take its place. Cancel it first.`;
     return refuse("WRONG_STATE", message, { field: "as_new" });
   }
-  const isEnding = readDocument(s, row).ending !== 0;
+  const isEnding = s.job(row).document.ending !== 0;
   const parked = s.jobs.state(row) === JobState.parked ? findRun(s, row) : undefined;
   if (parked && isEnding) return undefined;
   if (skipUndo && !(parked && undosThatPark(parked).length > 0)) return noFailedUndo(id);
@@ -206,10 +201,10 @@ function continueRollback(run: Run, skipsUndo = false): void {
 }
 
 /** Gives a finished or deleted job its steps back, and connects it with a parent that waits for it. */
-export function reviveWorkflow(s: State, row: number, job: ArchivedJobReader): void {
+export function reviveWorkflow(s: State, row: number, job: ArchivedJob): void {
   if ((job.jobFlags & usesSteps) === 0) return;
   s.jobs.setFlag(row, usesSteps);
-  if (readDocument(s, row).parentStepEnd > 0) markStartedWorkflow(s, row, (job.jobFlags & partOfUndo) !== 0);
+  if (s.job(row).document.hasParentStep) markStartedWorkflow(s, row, (job.jobFlags & partOfUndo) !== 0);
   const run = restoreJournal(s, row, job);
   if (!isFinished(job.state)) return; // See `undelete/workflows.ts`.
   const origin = findOrigin(s, row);

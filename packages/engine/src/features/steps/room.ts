@@ -6,7 +6,7 @@ import type { StepRecordReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { limits, limitsOfLevel1 } from "@corvo/protocol";
 import { perEngine } from "../../core/feature.js";
 import type { State } from "../../core/state.js";
-import { isReference, parseReference } from "../../core/tables/value-reference.js";
+import { valueLength } from "../../core/tables/value-reference.js";
 import { storeAsValue, storeValue } from "../../core/values.js";
 import { listRows, type Run, type Step, stepTable } from "./tables.js";
 
@@ -33,17 +33,12 @@ export function unreadSignalsBytesMax(s: State): number {
   return (s.level >= 2 ? limits : limitsOfLevel1).unreadSignalsBytesMax;
 }
 
-/** Returns the length of the value that a stored field refers to, or 0 if the field has its text inline. */
-export function valueLength(buf: Uint8Array, start = 0, end = buf.length): number {
-  return isReference(buf, start, end) ? parseReference(buf, start).length : 0;
-}
-
 /** Returns what a step's values count. `facts` is needed only for a step that has enqueued a child. */
 export function sizeOfValues(s: State, record: StepRecordReader, facts: StepFactsReader | undefined): number {
   // A wait shares its result with the step that has started the child.
-  const isShared = record.childEnd > record.childStart && s.level >= 2;
-  const own = isShared ? 0 : valueLength(record.buf, record.resultJsonStart, record.resultJsonEnd);
-  const ofChild = facts ? valueLength(facts.buf, facts.childResultJsonStart, facts.childResultJsonEnd) : 0;
+  const isShared = record.hasChild && s.level >= 2;
+  const own = isShared ? 0 : valueLength(record.resultJsonBytes);
+  const ofChild = facts ? valueLength(facts.childResultJsonBytes) : 0;
   return countedSize(s, own) + countedSize(s, ofChild);
 }
 

@@ -10,14 +10,15 @@ import { isRefusal, limits, quoted, type Refusal, refuse } from "@corvo/protocol
 import { newValueRefusal } from "../../core/document.js";
 import { dataRefusal } from "../../core/memory.js";
 import type { State } from "../../core/state.js";
-import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
+import { encodeUtf8 } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
+import { valueLength } from "../../core/tables/value-reference.js";
 import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
 import { findTargetJob, jobNotFound } from "../../lifecycle/job-commands.js";
 import { isInTime, oldestWait } from "./listeners.js";
 import { finishStep } from "./outcomes.js";
 import { nameOf, type StepFields, timestampMs, toTimestamp } from "./records.js";
-import { countedSize, excessOf, storeResult, unreadSignalsBytesMax, valueLength } from "./room.js";
+import { countedSize, excessOf, storeResult, unreadSignalsBytesMax } from "./room.js";
 import {
   endingOf,
   findOrAddRun,
@@ -32,7 +33,6 @@ import {
 } from "./tables.js";
 
 const w = new Writer(1024);
-const unread = new UnreadSignalReader();
 
 export function signalJob(s: State, request: SignalJobRequest): { jobId: string; step: string } | Refusal {
   const job = findTargetJob(s, s.command);
@@ -69,9 +69,9 @@ export function signalJob(s: State, request: SignalJobRequest): { jobId: string;
 /** Adds an encoded `UnreadSignal` behind all others. */
 export function addSignal(run: Run, bytes: Uint8Array): void {
   const { s, journal } = run;
-  const { nameStart, nameEnd, valueJsonStart, valueJsonEnd } = unread.read(bytes);
-  const signal = signalTable.add(s, journal.namespace, keyOf(run, textOf(bytes, nameStart, nameEnd)), bytes);
-  signal.size = bytes.length + countedSize(s, valueLength(bytes, valueJsonStart, valueJsonEnd));
+  const { name, valueJsonBytes } = new UnreadSignalReader().read(bytes);
+  const signal = signalTable.add(s, journal.namespace, keyOf(run, name), bytes);
+  signal.size = bytes.length + countedSize(s, valueLength(valueJsonBytes));
   journal.lastSignal = unreadSignals.append(s, journal.lastSignal, signal);
   s.work.archivedBytes += workOfRow;
 }
@@ -80,11 +80,10 @@ export function addSignal(run: Run, bytes: Uint8Array): void {
 export function takeSignal(run: Run, names: string[], beforeMs: number): StepFields | undefined {
   const found = names.flatMap((name) => signalTable.find(run.s, run.journal.namespace, keyOf(run, name)) ?? []);
   const oldest = found.sort((a, b) => a.serial - b.serial).at(0);
-  const r = oldest && unread.read(oldest.bytes);
-  if (r === undefined || timestampMs(r.buf, r.sentAtStart, r.sentAtEnd) >= beforeMs) return undefined;
+  const r = oldest && new UnreadSignalReader().read(oldest.bytes);
+  if (r === undefined || timestampMs(r.sentAt) >= beforeMs) return undefined;
   removeSignal(run, oldest!);
-  const resultJson = r.buf.subarray(r.valueJsonStart, r.valueJsonEnd);
-  return { state: StepState.COMPLETED, signal: textOf(r.buf, r.nameStart, r.nameEnd), resultJson };
+  return { state: StepState.COMPLETED, signal: r.name, resultJson: r.valueJsonBytes };
 }
 
 function removeSignal({ s, journal }: Run, signal: Signal): void {

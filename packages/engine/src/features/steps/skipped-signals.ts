@@ -6,7 +6,6 @@
 import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { quoted } from "@corvo/protocol";
-import { textOf } from "../../core/tables/bytes.js";
 import { interruptAndPark } from "./ending.js";
 import { changeStep, findStep, nameOf, readStep, readStepFacts, type StepFields } from "./records.js";
 import { countAsListed, type Run, type Step } from "./tables.js";
@@ -26,8 +25,8 @@ export function skippedBefore(run: Run, wait: Step): Step[] {
 }
 
 function continuedBy(run: Run, wait: Step): Step | undefined {
-  const { buf, skippedStepStart, skippedStepEnd } = readStepFacts(wait);
-  return skippedStepEnd === 0 ? undefined : findStep(run, textOf(buf, skippedStepStart, skippedStepEnd));
+  const { skippedStep } = readStepFacts(wait);
+  return skippedStep === "" ? undefined : findStep(run, skippedStep);
 }
 
 function withOffer(run: Run, wait: Step, offer: number): Step[] {
@@ -52,11 +51,6 @@ export function offerAgain(run: Run, wait: Step): StepFields | undefined {
   const [step] = withOffer(run, wait, SecondOffer.due);
   if (step === undefined) return undefined;
   changeStep(run, step, { secondOffer: SecondOffer.over });
-  const { buf, signalStart, signalEnd, resultJsonStart, resultJsonEnd } = readStep(step);
-  return {
-    state: StepState.COMPLETED,
-    signal: textOf(buf, signalStart, signalEnd),
-    resultJson: buf.slice(resultJsonStart, resultJsonEnd),
-    secondOffer: SecondOffer.over,
-  };
+  const { signal, resultJsonBytes } = readStep(step);
+  return { state: StepState.COMPLETED, signal, resultJson: resultJsonBytes.slice(), secondOffer: SecondOffer.over };
 }

@@ -2,11 +2,10 @@
 // deleted. A tree of children can have any size, so one entry handles only a part of it, and leaves the rest to timers.
 
 import { CancelCause } from "@corvo/gen/corvo/v1/job_pb.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { defer } from "../../core/command.js";
 import { perEntry } from "../../core/feature.js";
 import { writtenBytesMax } from "../../core/limits.js";
-import { canAccess, findQueue, isVisible, liveJobRow, tenantOfJob } from "../../core/resolve.js";
+import { canAccess, findQueueNamed, isVisible, liveJobRow, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import { numericKey } from "../../core/tables/bytes.js";
@@ -33,7 +32,6 @@ interface Manner {
   undoAnyway?: boolean;
 }
 
-const request = new EnqueueRequestReader();
 const entryBudget = perEntry(() => ({ jobs: 1000, bytes: writtenBytesMax }));
 
 /** Reports whether the current entry has time left to end a job, and charges it for that job. */
@@ -77,8 +75,7 @@ export function stopSoon(
 /** A parent controls its children in any queue, unless an operator has moved them out of the caller's queue scope. */
 function wasMovedOutOfReach(s: State, row: number, caller: Tenant): boolean {
   if (caller.inScope === undefined || canAccess(caller, s.queueOfJob(row))) return false;
-  const { buf, queueStart, queueEnd } = s.readRequest(row, request);
-  return findQueue(s, buf, queueStart, queueEnd, tenantOfJob(s, row)) !== s.queueOfJob(row);
+  return findQueueNamed(s, tenantOfJob(s, row), s.job(row).request.queueBytes) !== s.queueOfJob(row);
 }
 
 export function stopLater(s: State, stop: RowIn<typeof stopTable>): void {

@@ -10,7 +10,6 @@ import {
   WorkflowFactsSchema,
 } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { StepRecordSchema, UnreadSignalSchema } from "@corvo/gen/corvo/v1/step_pb.js";
-import { readDocument } from "../../core/document.js";
 import { jobFlag } from "../../core/feature.js";
 import { hasRecordsFlag } from "../../core/owned-records.js";
 import { isVisible, liveJobRow } from "../../core/resolve.js";
@@ -150,7 +149,7 @@ export function updateWorkflow({ journal }: Run, changes: Partial<Omit<WorkflowF
 
 /** Returns the state in which a workflow is going to finish, or 0 if it has not begun to end. */
 export function endingOf({ s, row }: Run): number {
-  return readDocument(s, row).ending;
+  return s.job(row).document.ending;
 }
 
 /**

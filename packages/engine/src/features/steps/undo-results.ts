@@ -6,23 +6,22 @@
 //
 // If a result is lost, the undo runs like that of a step whose outcome is unknown.
 
-import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { type StoredUndo, StoredUndoSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { isRefusal, type Refusal } from "@corvo/protocol";
 import { type AttachedValue, staleLookup } from "../../core/command.js";
 import type { JobRef } from "../../core/hooks.js";
-import { archivedOwnedRecords } from "../../core/owned-records.js";
+import { type ArchivedJob, readArchivedJob } from "../../core/job-view.js";
 import { copyBytes, readValue, ValueUnreadable } from "../../core/read-values.js";
 import type { State } from "../../core/state.js";
 import { decode, noBytes } from "../../core/tables/bytes.js";
+import { valueLength } from "../../core/tables/value-reference.js";
 import { storeAsValue } from "../../core/values.js";
 import { archivedJob } from "../../lifecycle/finished-jobs.js";
 import { findTargetJob } from "../../lifecycle/job-commands.js";
 import { type Continuation, undoContinuationOf } from "./continuation.js";
 import { enqueueUndo } from "./ending.js";
 import { nameOf } from "./records.js";
-import { valueLength } from "./room.js";
 import { findRunBySeq, keyOf, type Run, resultCopyTable, stepTable, type Undo, undoTable } from "./tables.js";
 import { currentUndo, saveUndo, stepKeyOf, undosHeldBy } from "./undos.js";
 
@@ -64,8 +63,8 @@ function undoWithoutJob(run: Run): Undo | undefined {
 }
 
 /** Returns the references to the results that a finished job has for these undos, which are empty if it has none. */
-function referencesIn(job: ArchivedJobReader, undos: Undo[]): Uint8Array[] {
-  const archived = archivedOwnedRecords(undoTable, job).map((bytes) => decode(StoredUndoSchema, bytes));
+function referencesIn(job: ArchivedJob, undos: Undo[]): Uint8Array[] {
+  const archived = job.recordsIn(undoTable).map((bytes) => decode(StoredUndoSchema, bytes));
   const byKey = new Map(archived.map((undo) => [stepKeyOf(undo), undo.resultJson]));
   return undos.map((undo) => byKey.get(stepKeyOf(undo.load())) ?? noBytes);
 }
@@ -78,7 +77,7 @@ export function resultsToBring(run: Run, call: Continuation, record?: Uint8Array
     return readResults(s, workflow, [undoWithoutJob(run)?.load().resultJson ?? noBytes]);
   }
   if (record === undefined) return [];
-  const child = new ArchivedJobReader().read(record);
+  const child = readArchivedJob(record);
   return readResults(s, child, referencesIn(child, lackingUndos(run, call.step, call.jobId)));
 }
 

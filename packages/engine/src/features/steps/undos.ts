@@ -7,8 +7,7 @@ import { encodeStoredUndo, type StoredUndoInit, StoredUndoReader } from "@corvo/
 import type { StoredUndo } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { EnqueueRequestReader, encodeUndoing, UndoingReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { readDocument, updateFacts } from "../../core/document.js";
-import { textOf } from "../../core/tables/bytes.js";
+import { updateFacts } from "../../core/document.js";
 import { isReference } from "../../core/tables/value-reference.js";
 import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
 import { changeStep, childIdOf, findStep, nameOf, readStep } from "./records.js";
@@ -26,14 +25,11 @@ import {
 } from "./tables.js";
 
 const w = new Writer(4096);
-const stored = new StoredUndoReader();
-const undoing = new UndoingReader();
-const request = new EnqueueRequestReader();
 
 /** `job` is the undo job's encoded `EnqueueRequest`. */
 export function addOwnUndo(run: Run, step: Step, job: Uint8Array): void {
-  const { buf, keyStart, keyEnd } = readStep(step);
-  encodeUndoing(w.reset(), { key: buf.subarray(keyStart, keyEnd), name: nameOf(step) });
+  const { keyBytes, name } = readStep(step);
+  encodeUndoing(w.reset(), { key: keyBytes, name });
   addUndos(run, step, [{ request: job, undoing: w.copy() }]);
 }
 
@@ -78,14 +74,13 @@ function addUndos(run: Run, step: Step, undos: StoredUndoInit[]): void {
     encodeStoredUndo(w.reset(), { holder, request, undoing, resultJobId, state: UndoState.RECORDED });
     insertUndo(run, w.view());
   }
-  updateFacts(run.s, run.row, { undoCount: readDocument(run.s, run.row).undoCount + undos.length });
+  updateFacts(run.s, run.row, { undoCount: run.s.job(run.row).document.undoCount + undos.length });
 }
 
 /** Adds an encoded `StoredUndo`, whose step the job must have. */
 export function insertUndo(run: Run, bytes: Uint8Array): void {
   const { s, journal } = run;
-  const { holderStart, holderEnd, state, resultJobIdStart, resultJobIdEnd } = stored.read(bytes);
-  const holder = textOf(bytes, holderStart, holderEnd);
+  const { holder, state, hasResultJobId } = new StoredUndoReader().read(bytes);
   const undo = undoTable.add(s, journal.namespace, keyOf(run, holder), bytes);
   undo.order = readStep(findStep(run, holder)!).createdVersion;
   undo.isSettled = isSettled(state);
@@ -93,7 +88,7 @@ export function insertUndo(run: Run, bytes: Uint8Array): void {
   journal.lastUndo = undo.serial;
   journal.size += bytes.length;
   s.work.archivedBytes += workOfRow;
-  if (resultJobIdEnd === resultJobIdStart) return;
+  if (!hasResultJobId) return;
   const copy = resultCopyTable.findOrAdd(s, journal.namespace, keyOf(run, holder));
   copy.seq = journal.seq;
   copy.step = findStep(run, holder)!.serial;
@@ -114,8 +109,7 @@ export function hasLargeResult({ resultJson, resultJobId }: StoredUndo): boolean
 
 /** Returns the idempotency key of the step that an undo reverses. */
 export function stepKeyOf({ undoing: step }: StoredUndo): string {
-  const { keyStart, keyEnd } = undoing.read(step);
-  return textOf(step, keyStart, keyEnd);
+  return new UndoingReader().read(step).key;
 }
 
 function isSettled(state: UndoState): boolean {
@@ -150,7 +144,7 @@ export function changeUndo(run: Run, undo: Undo, change: Partial<Omit<StoredUndo
 export function setUndoState(run: Run, undo: Undo, state: UndoState, jobId?: string): void {
   changeUndo(run, undo, { state, ...(jobId !== undefined && { jobId }) });
   undo.isSettled = isSettled(state);
-  if (undo.isSettled) updateFacts(run.s, run.row, { undoneCount: readDocument(run.s, run.row).undoneCount + 1 });
+  if (undo.isSettled) updateFacts(run.s, run.row, { undoneCount: run.s.job(run.row).document.undoneCount + 1 });
 }
 
 /** Returns the undo that a rollback is at. Those that were requested before it began come first. */
@@ -161,8 +155,10 @@ export function currentUndo(run: Run): Undo | undefined {
 /** Returns the undo that is running or is next, among those that do not wait for a rollback. */
 export function requestedUndo(run: Run): Undo | undefined {
   if (run.journal.lastUndo === 0 || run.s.level < 2) return undefined;
-  const requested = undosOf(run).filter((undo) => !undo.isSettled && undo.read(stored).requested);
-  return requested.find((undo) => undo.read(stored).state !== UndoState.RECORDED) ?? latestOf(requested);
+  const requested = undosOf(run).filter((undo) => !undo.isSettled && undo.read(new StoredUndoReader()).requested);
+  return (
+    requested.find((undo) => undo.read(new StoredUndoReader()).state !== UndoState.RECORDED) ?? latestOf(requested)
+  );
 }
 
 /** Returns the undo that a job is at, whether or not it is rolling back. */
@@ -185,8 +181,6 @@ export function undosInOrder(run: Run): StoredUndo[] {
 
 /** Returns the fields of a `StepUndo`. */
 export function describeUndo({ request: job, undoing: step, state, jobId, undecided, kept }: StoredUndo) {
-  const { queueStart, queueEnd } = request.read(job);
-  const { nameStart, nameEnd } = undoing.read(step);
-  const names = { step: textOf(step, nameStart, nameEnd), queue: textOf(job, queueStart, queueEnd) };
+  const names = { step: new UndoingReader().read(step).name, queue: new EnqueueRequestReader().read(job).queue };
   return { ...names, state, jobId, undecided: undecided && state === UndoState.RECORDED, kept };
 }

@@ -124,7 +124,7 @@ export function readStarts(s: State, { buf, startCount, startStart, startEnd }: 
 function readWait(s: State, r: StepWaitReader): Wait {
   const { buf } = r;
   const deadlineMs = r.hasDeadline
-    ? timestampMs(buf, r.deadlineStart, r.deadlineEnd)
+    ? timestampMs(r.deadline)
     : s.logTimeMs + (r.hasTimeoutMs ? r.timeoutMs : limits.stepWaitMsMax);
   return {
     signals: textsOf(buf, r.signalsCount, r.signalsStart, r.signalsEnd),

@@ -10,7 +10,7 @@ import { ensure } from "../../core/tables/invariant.js";
 import type { AwaitedStep, StepGroup } from "../../core/tables/waiting-steps.js";
 import { nameFor } from "../../core/tenant.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
-import { nameOf, readStep, timestampMs } from "./records.js";
+import { readStep, timestampMs } from "./records.js";
 import { findRun, openStepsOf, type Run, type Step } from "./tables.js";
 
 /** Records that a suspended job is waiting for its open steps. */
@@ -24,8 +24,8 @@ function awaitedSteps(s: State, row: number): AwaitedStep[] {
 }
 
 function describe(step: Step): AwaitedStep {
-  const { buf, startedAtStart, startedAtEnd } = readStep(step);
-  return { name: nameOf(step), kind: kindOf(step), sinceMs: timestampMs(buf, startedAtStart, startedAtEnd) };
+  const { name, startedAt } = readStep(step);
+  return { name, kind: kindOf(step), sinceMs: timestampMs(startedAt) };
 }
 
 function kindOf(step: Step): WaitKind {

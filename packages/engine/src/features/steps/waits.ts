@@ -3,7 +3,6 @@
 
 import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { textsOf } from "../../core/tables/bytes.js";
 import { newHoldId } from "../../lifecycle/holds.js";
 import { appendQuestion } from "../output/entries.js";
 import { decideSteps, outcomeOfDecision } from "./early-undos.js";
@@ -80,11 +79,8 @@ export function listenForOutcome(run: Run, wait: Step): void {
 }
 
 function awaitedNames(wait: Step): { signals: string[]; children: string[] } {
-  const r = readStep(wait);
-  return {
-    signals: textsOf(r.buf, r.signalsCount, r.signalsStart, r.signalsEnd),
-    children: textsOf(r.buf, r.childrenCount, r.childrenStart, r.childrenEnd),
-  };
+  const { signals, children } = readStep(wait);
+  return { signals, children };
 }
 
 export function reachDeadline(run: Run, wait: Step): void {
@@ -119,8 +115,7 @@ function wonBy(start: Step): StepFields {
 
 /** Returns the outcome that a step has stored for its child. A large result is shared, and not copied. */
 export function outcomeOfChild(step: Step): StepFields {
-  const { buf, childReason, childErrorStart, childErrorEnd, childResultJsonStart, childResultJsonEnd } =
-    readStepFacts(step);
-  if (childReason !== 0) return failed(childReason, buf.slice(childErrorStart, childErrorEnd));
-  return { state: StepState.COMPLETED, resultJson: buf.slice(childResultJsonStart, childResultJsonEnd) };
+  const { childReason, childErrorBytes, childResultJsonBytes } = readStepFacts(step);
+  if (childReason !== 0) return failed(childReason, childErrorBytes.slice());
+  return { state: StepState.COMPLETED, resultJson: childResultJsonBytes.slice() };
 }
