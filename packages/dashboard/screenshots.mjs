@@ -18,7 +18,15 @@ async function allPages(url) {
       headers: { "content-type": "application/json" },
       body: JSON.stringify(body),
     };
-    return (await fetch(`${url}/api/v1/${path}`, post)).json();
+    // On a busy machine, a search can run out of time while the sample data is still being indexed.
+    for (let attempt = 1; ; attempt++) {
+      const response = await fetch(`${url}/api/v1/${path}`, post);
+      if (response.ok) return response.json();
+      const failure = `${path}: ${response.status} ${await response.text()}`;
+      if (attempt === 5) throw new Error(failure);
+      console.warn(failure);
+      await new Promise((resolve) => setTimeout(resolve, 2000));
+    }
   };
   const job = async (filter, test = () => true) =>
     `jobs/${(await api("jobs/search", { ...filter, limit: 500 })).jobs.find(test).id}`;
