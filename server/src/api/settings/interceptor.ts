@@ -52,9 +52,16 @@ export function settingChanges(deps: ServiceDeps, ofServer: RpcDeps): Intercepto
       checkAccessUnchanged(deps, call);
       const owner = belongsToServer(request.method) ? ofServer : deps;
       if (isRetry(owner, call, request.method, request.message)) return next(request);
-      assertNamesNoPattern(reader.reads, request.method, request.message);
       const before = read(reader, request.message) ?? [];
-      if (expected !== "") assertVersion(before[0], expected);
+      try {
+        assertNamesNoPattern(reader.reads, request.method, request.message);
+        if (expected !== "") assertVersion(before[0], expected);
+      } catch (refusal) {
+        // A request that is invalid in itself gets that error instead, which a dry run finds.
+        Object.assign(request.message, { validateOnly: true });
+        await next(request);
+        throw refusal;
+      }
       const response = await next(request);
       // The change can have given the caller's namespace its number, so the engine is asked for the tenant again.
       const after = read({ ...reader, reads: readsOf(deps, call) }, request.message, response.message as Message);

@@ -18,7 +18,7 @@ export function assertNamesNoPattern(reads: Reads, method: DescMethod, request: 
   const check = (field: string, name: string, remedy: string): void => {
     if (!name.includes("*") || reads.hasQueue(name)) return;
     const message = `There is no queue named ${quoted(name)}, and * is not a wildcard here. ${remedy}`;
-    throw rejected("INVALID_VALUE", message, { field });
+    throw rejected("NOT_FOUND", message, { field });
   };
   if (method === BudgetService.method.setBudget) {
     const { scope, target } = request as SetBudgetRequest;
