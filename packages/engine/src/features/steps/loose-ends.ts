@@ -9,6 +9,7 @@ import type { Acknowledgement } from "../../core/hooks.js";
 import type { State } from "../../core/state.js";
 import { markUndecided, undecidedUndos } from "./early-undos.js";
 import { parkWithError } from "./ending.js";
+import { interruptFunctions } from "./functions.js";
 import { lateSignals, markLate } from "./late-signals.js";
 import { hasChildToResume } from "./leftover-children.js";
 import { isSuspended, suspendRun, wake } from "./outcomes.js";
@@ -33,6 +34,8 @@ export function mustWaitToEnd(run: Run): boolean {
 }
 
 function waitToEnd(run: Run): void {
+  // The end of the lease would do this too, but an outcome must not wake the job while it is being suspended.
+  interruptFunctions(run);
   updateWorkflow(run, { waitsToEnd: true });
   suspendRun(run, 1);
 }
