@@ -128,7 +128,10 @@ export function releaseNotes(changelog = packedReadme("CHANGELOG.md")) {
   const forPlatform = ([name, { description }]) => [archiveOf(name), `The server and all SDKs for ${description}`];
   const downloads = [
     ...Object.entries(platforms).map(forPlatform),
-    [archiveOf("portable"), "The server and all SDKs for macOS and Alpine, where the server needs Node.js 26.15 or newer"],
+    [
+      archiveOf("portable"),
+      "The server and all SDKs for macOS and Alpine, where the server needs Node.js 26.15 or newer",
+    ],
     [chartFile, "The Helm chart"],
     ...operatorFiles.map(({ name, about }) => [name, about]),
     [siteFile, "The documentation, as a site for any static web server"],
