@@ -105,3 +105,13 @@ test("a key with a queue scope gets no held job, error or run time of another qu
   expect(await seenBy({ name: "reader", role: "readonly" })).toEqual([true, true, true, 200]);
   expect(await seenBy({ name: "scoped", role: "readonly", queue_scope: "mail" })).toEqual([false, false, false, 403]);
 });
+
+test("the overview counts error groups for a client that sends Connect's JSON", async () => {
+  const { rest, idle } = await serve();
+  await rest.add("mail");
+  await rest.post(`fail/${(await rest.take("mail")).job_id}`, { error: "no route", final: true });
+  await idle();
+  const request = { topics: ["LIVE_TOPIC_OVERVIEW"] };
+  const { json } = await rest.post("/corvo.v1.LiveService/Poll", request, { "content-type": "application/json" });
+  expect(json).toMatchObject({ totals: { openErrorGroups: "1" } });
+});

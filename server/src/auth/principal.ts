@@ -225,7 +225,24 @@ export function principalOf(call: Call): Principal | undefined {
 export function withFrozenAccess(call: Call): Call {
   const who = principalOf(call);
   if (who === undefined) return call;
-  return Object.create(call, { principal: { value: frozen(who) }, peer: { value: call.peer } }) as Call;
+  // Each member is read from the call itself, because an object that inherits from it would lack its private fields.
+  return {
+    method: call.method,
+    protocol: call.protocol,
+    get: call.get,
+    rest: call.rest,
+    peer: call.peer,
+    deadlineMs: call.deadlineMs,
+    principal: frozen(who),
+    get aborted() {
+      return call.aborted;
+    },
+    header: (name) => call.header(name),
+    headers: () => call.headers(),
+    addHeader: (name, value) => call.addHeader(name, value),
+    addTrailer: (name, value) => call.addTrailer(name, value),
+    onAbort: (run) => call.onAbort(run),
+  };
 }
 
 /** Returns a snapshot of a caller's current access. */
