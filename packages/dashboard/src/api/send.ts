@@ -1,7 +1,7 @@
 // Sends the dashboard's changes. Every change goes through here, so that it takes effect once, however often the user
 // asks for it while it is in flight or after its response was lost.
 import { create, type DescMessage, type MessageInitShape, toJsonString } from "@bufbuild/protobuf";
-import type { Transport } from "@connectrpc/connect";
+import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import type { Call } from "./call.js";
 import { describeError, isOutcomeUnknown } from "./errors.js";
 
@@ -49,16 +49,22 @@ export async function send<Response>(transport: Transport, call: Call<Response>)
 async function sendUntilAnswered(transport: Transport, call: Call, requestId: string): Promise<unknown> {
   if (!isRepeatable(call)) return await sendOnce(transport, call, call.input);
   const input = { ...call.input, requestId };
-  for (const delayMs of resendDelaysMs) {
+  let silence: unknown;
+  for (let attempt = 0; ; attempt++) {
     try {
       return await sendOnce(transport, call, input);
     } catch (cause) {
-      if (!isOutcomeUnknown(cause)) throw cause;
-      await new Promise((resolve) => setTimeout(resolve, delayMs));
+      if (isOutcomeUnknown(cause)) silence = cause;
+      // A server that has no leader or no capacity cannot tell what has become of an earlier attempt.
+      else if (silence === undefined || !isTurnedAway(cause)) throw cause;
     }
+    if (attempt === resendDelaysMs.length) throw silence;
+    await new Promise((resolve) => setTimeout(resolve, resendDelaysMs[attempt]));
   }
-  return await sendOnce(transport, call, input);
 }
+
+const isTurnedAway = (cause: unknown): boolean =>
+  [Code.Unavailable, Code.ResourceExhausted].includes(ConnectError.from(cause).code);
 
 /** The conditions that a cluster rejects until its rolling upgrade from Corvo 0.5 has ended. */
 const newConditions = ["seen", "maxSignals"];
