@@ -86,6 +86,15 @@ it("rejects a pattern as the queue of a setting, unless a queue has that name", 
   for (const [path, body] of requests) expect.soft((await rest.post(path, body)).status, path).toBe(200);
 });
 
+it.each([
+  ["tenant:*", "* is not a wildcard here"],
+  ["tenant", "key:value"],
+])("rejects a budget for the tag %s, which would limit nothing", async (target, error) => {
+  const { json } = await server.rest.post("budgets", { scope: "tag", target, daily_usd: 5 });
+  expect(json).toMatchObject({ field: "target", error: expect.stringContaining(error) });
+  expect((await server.rest.get("budgets")).text).not.toContain("tenant");
+});
+
 describe("the last admin key", () => {
   const expires_at = "2999-01-01T00:00:00Z";
   async function start(flags = {}) {

@@ -1,6 +1,6 @@
 // Rejects a pattern where a setting takes the name of one queue. A queue can be configured before its first job, so
 // such a request would otherwise succeed, and apply to nothing. A queue whose name really contains `*` can be
-// configured once it exists.
+// configured once it exists. The tag of a budget is checked for the same reason.
 
 import type { DescMethod, DescService, Message } from "@bufbuild/protobuf";
 import type { Reads } from "@corvo/engine";
@@ -23,8 +23,16 @@ export function assertNamesNoPattern(reads: Reads, method: DescMethod, request: 
   if (method === BudgetService.method.setBudget) {
     const { scope, target } = request as SetBudgetRequest;
     if (scope === "queue") check("target", target, "Set a budget for each queue, or for a tag that their jobs share.");
+    if (scope === "tag") assertIsTag(target);
   } else if (queueServices.has(method.parent)) {
     const remedy = "Name one queue. Only limits, and pausing, clearing or deleting queues, have a pattern option.";
     check("name", (request as Message & { name: string }).name, remedy);
   }
+}
+
+function assertIsTag(target: string): void {
+  const invalid = (fault: string) =>
+    rejected("INVALID_BUDGET", `Invalid tag ${quoted(target)}: ${fault}`, { field: "target" });
+  if (target.includes("*")) throw invalid("* is not a wildcard here. Set a budget for each value of the tag.");
+  if (!/[:=]/.test(target)) throw invalid("write it as key:value, such as tenant:acme.");
 }
