@@ -124,6 +124,16 @@ describe.each([oneShard, apart])("$name", (layout) => {
     expect((await call("GET", "/auth/whoami", undefined, twins[1])).json.caller_id).toBe(listed[1].caller_id);
   });
 
+  it.each([
+    ["/auth/keys", { name: "once" }],
+    ["/webhooks", { url: "http://127.0.0.1:9/", enabled: false }],
+    ["/approval-policies", { name: "once", queue: "once" }],
+  ])("records no second creation when POST %s is sent again", async (path, body) => {
+    const create = () => changes("POST", path, { ...body, request_id: path });
+    expect(await create()).toBeDefined();
+    expect(await create()).toBeUndefined();
+  });
+
   it("lists the jobs that a bulk action changed, and finds the action by a job", async () => {
     const jobs = Array.from({ length: 600 }, () => ({ queue: "orders" }));
     const { job_ids } = (await call("POST", "/enqueue/batch", { jobs }, inAcme)).json;

@@ -24,7 +24,10 @@ const counts = new WeakMap<Call, { commands: number }>();
  */
 export const decisions = new WeakMap<Call, string>();
 
-/** The old and new values of the settings that a call has changed, for its audit record. */
+/**
+ * The old and new values of the settings that a call has changed, for its audit record. The interceptor for settings
+ * finds them, unless the handler has set them.
+ */
 export const changedSettings = new WeakMap<Call, readonly ChangedSetting[]>();
 
 /** The jobs that a call's bulk action has changed or selected, for its audit record. */

@@ -13,7 +13,7 @@ import { defaultNamespace, frozen, type Principal, sees } from "../../auth/princ
 import type { KeyRecord } from "../../auth/records.js";
 import { forbidden, mustExistHeader, noNamespace } from "../../auth/refusals.js";
 import { guesses } from "../../auth/wrong-credentials.js";
-import { submit } from "../../rpc/changes.js";
+import { changedSettings, submit } from "../../rpc/changes.js";
 import { command } from "../../rpc/commands.js";
 import type { RpcDeps } from "../../rpc/deps.js";
 import type { LongRead } from "../../rpc/read-turns.js";
@@ -97,6 +97,9 @@ export const apiKeyMethods = (deps: RpcDeps): Handlers<typeof AuthService> => ({
     if (guard.directory.identityOf(keyHash) === undefined) {
       checkQuota(guard, namespace);
       checkUnambiguous(guard, key, keyHash);
+    } else if (given === "") {
+      // A generated key exists only if an earlier attempt of this request has created it, so this one changes nothing.
+      changedSettings.set(call, []);
     }
     checkScopes(guard, namespace, keyHash, queueScope);
     await submit(deps, call, Verb.SET_API_KEY, ApiKeyCommandSchema, {

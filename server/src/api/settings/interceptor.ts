@@ -65,7 +65,7 @@ export function settingChanges(deps: ServiceDeps, ofServer: RpcDeps): Intercepto
       const response = await next(request);
       // The change can have given the caller's namespace its number, so the engine is asked for the tenant again.
       const after = read({ ...reader, reads: readsOf(deps, call) }, request.message, response.message as Message);
-      changedSettings.set(call, differences(before, after ?? []));
+      changedSettings.getOrInsert(call, differences(before, after ?? []));
       return response;
     };
 
