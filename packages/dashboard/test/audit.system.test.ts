@@ -8,6 +8,8 @@ const laptop = { viewport: { width: 1280, height: 800 } };
 it("shows who changed what from which value, and the jobs of a bulk action, on a laptop", async () => {
   const { rest, url } = await serveInRealTime();
   const inAcme = { "X-Corvo-Namespace": "acme" };
+  const job = { queue: "billing.invoices.reminders" };
+  await rest.post("schedules", { name: "remind-customers-of-their-overdue-invoices", cron: "@daily", job });
   for (const daily_usd of [5, 50])
     await rest.post("budgets", { scope: "queue", target: "research", daily_usd }, inAcme);
   const jobs = Array.from({ length: 30 }, () => ({ queue: "orders" }));
@@ -20,7 +22,7 @@ it("shows who changed what from which value, and the jobs of a bulk action, on a
   expect(await budget.innerText()).toMatch(/anonymous\s+acme\s+Set budget queue research\s+daily_usd: 5 → 50/);
   expect(await bulk.innerText()).toContain("cancel 30 jobs by ID: 30 changed; “INC-7”");
   const isCut = (cells: Element[]) => cells.some((cell) => cell.scrollWidth > cell.clientWidth);
-  expect(await budget.getByRole("cell").evaluateAll(isCut)).toBe(false);
+  expect(await page.getByRole("cell").evaluateAll(isCut)).toBe(false);
 
   await bulk.getByRole("button", { name: "Details" }).click();
   await expect.poll(() => page.getByRole("dialog").getByRole("link").count(), patience).toBe(30);

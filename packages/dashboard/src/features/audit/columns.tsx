@@ -14,7 +14,7 @@ export const auditColumns: Column<AuditLog>[] = [
   { title: "User", phone: 2, cell: (log) => <User log={log} /> },
   { title: "Namespace", className: "muted", cell: ({ namespace }) => namespace },
   { title: "Action", phone: 1, cell: (log) => <Action log={log} /> },
-  { title: "Change", cell: (log) => <span title={outcomeText(log)}>{outcomeText(log)}</span> },
+  { title: "Change", cell: outcomeText },
   { title: "Details", phone: 3, quiet: true, number: true, cell: (log) => <Details log={log} /> },
 ];
 
