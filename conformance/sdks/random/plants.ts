@@ -90,9 +90,9 @@ export const stepPlants: Readonly<Record<string, Bug>> = {
   },
   "reopens-a-handled-failure": server("retry.ts", "if (later)", "if (false)"),
   "retries-after-an-undo": server("retry.ts", "const obstacle = history.facts.hasUndone ?", "const obstacle = false ?"),
-  "retries-a-child-alone": server("retry.ts", "parentStepEnd > 0 && !detached && !isForParent", "false"),
+  "retries-a-child-alone": server("retry.ts", "hasParentStep && !detached && !isForParent", "false"),
   "omits-failed-steps": sdk("worker/attempt.ts", "= failedStepsOf(thrown)", "= []"),
 
   // Starting again makes a new job.
-  "starts-again-twice": server("retry.ts", "if (retriedAsEnd === 0) return undefined;", "return undefined;"),
+  "starts-again-twice": server("retry.ts", 'if (retriedAs === "") return undefined;', "return undefined;"),
 };

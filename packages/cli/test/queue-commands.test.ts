@@ -43,7 +43,7 @@ test("queues, workers and status as tables: plain in a pipe, ages and colours on
   expect([both.cluster.mode, both.queues.length]).toEqual(["cluster", 2]);
   const items = [{ kind: "node", message: "node b does not answer" }];
   server.on("POST /api/v1/live", 200, { conditions: items });
-  expect((await corvo("status")).out.split("\n")[2]).toBe("Needs attention: node b does not answer");
+  expect((await corvo("status")).out.split("\n")[3]).toBe("Needs attention: node b does not answer");
   expect((JSON.parse((await corvo("status -o json")).out) as { attention: unknown }).attention).toEqual(items);
   server.on("POST /api/v1/live", 200, {});
   server.on("GET /api/v1/queues", 200, []).on("GET /api/v1/workers", 200, []);

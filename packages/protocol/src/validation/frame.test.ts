@@ -67,7 +67,7 @@ describe("frames", () => {
   test("nothing of a frame is left after `forget`", () => {
     say({ hostname: "h".repeat(1000), acks: Array(2000).fill({ jobId: "x" }) });
     check.forget();
-    expect([check.bytes.length, check.frame.buf.length, check.frame.acksStart.length]).toEqual([0, 0, 8]);
+    expect([check.bytes.length, check.frame.buf.length, check.frame.acksStart.length]).toEqual([0, 0, 0]);
   });
 
   test("the items of a list that is too long are not read", () => {
