@@ -6,6 +6,7 @@ import { StepKind, WriteStepsRequestSchema } from "@corvo/gen/corvo/v1/step_pb.j
 import {
   AckBatchRequestSchema,
   EnqueueBatchRequestSchema,
+  FailRequestSchema,
   FetchBatchRequestSchema,
   FetchBatchResponseSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -59,20 +60,42 @@ test.each(Object.entries(requests))("completed %s give way to new jobs after a m
   expect(enqueue(bench, request)).toBe("accepted");
 });
 
-/** Returns an engine whose memory is filled by chains whose first jobs have expired. */
-const filledByFailedChains = (): Bench => filledBy({ jobs: [{ queue: "mail", chain, expireAfterMs: 1 }] }, waitAMinute);
-
-test("failed chains give way too, and a retry still continues such a chain", () => {
-  const bench = filledByFailedChains();
-  const [{ id, steps }] = bench.engine.allChains();
-  waitAMinute(bench);
-  expect(enqueue(bench, requests.chains)).toBe("accepted");
-  expect(bench.engine.chain(id)).toBeUndefined();
+function retry(bench: Bench, jobId: string): void {
   bench.memoryLimitBytes = bench.freeMemoryBytes = undefined;
-  const body = encode(RetryJobRequestSchema, { jobId: steps[0].jobId });
-  expect(bench.apply({ verb: Verb.RETRY, body }).refusal).toBeUndefined();
+  expect(bench.apply({ verb: Verb.RETRY, body: encode(RetryJobRequestSchema, { jobId }) }).refusal).toBeUndefined();
+}
+
+function fetchIds(bench: Bench): string[] {
+  const body = encode(FetchBatchRequestSchema, { queues: ["mail"], count: 1000 });
+  const { jobs } = decode(FetchBatchResponseSchema, bench.apply({ verb: Verb.FETCH_BATCH, body }).bytes!);
+  return jobs.map(({ jobId }) => jobId);
+}
+
+test("failed chains stay, so that a retry continues them", () => {
+  const bench = filledBy({ jobs: [{ queue: "mail", chain, expireAfterMs: 1 }] }, waitAMinute);
+  waitAMinute(bench);
+  const chains = bench.engine.allChains();
+  expect(chains.map(({ state }) => state)).toEqual(Array(100).fill("failed"));
+  retry(bench, chains[0].steps[0].jobId);
   completeAll(bench);
-  expect(bench.engine.chain(id)).toMatchObject({ state: "completed", step: 1 });
+  expect(bench.engine.chain(chains[0].id)).toMatchObject({ state: "completed", step: 1 });
+});
+
+test("a step that is retried after its chain has given way does not repeat the later steps", () => {
+  const bench = filledBy(requests.chains);
+  const { memoryLimitBytes } = bench;
+  const [{ id, steps }] = bench.engine.allChains();
+  const { jobId } = steps[0];
+  retry(bench, jobId);
+  expect(fetchIds(bench)).toEqual([jobId]);
+  bench.apply({ verb: Verb.FAIL, body: encode(FailRequestSchema, { jobId, final: true }) });
+  bench.memoryLimitBytes = memoryLimitBytes;
+  waitAMinute(bench);
+  expect(bench.engine.chain(id)).toBeUndefined();
+  retry(bench, jobId);
+  expect(fetchIds(bench)).toEqual([jobId]);
+  bench.apply({ verb: Verb.ACK_BATCH, body: encode(AckBatchRequestSchema, { items: [{ jobId }] }) });
+  expect(fetchIds(bench)).toEqual([]);
 });
 
 /** Lets each job start a child that runs on without it, and completes both. */

@@ -256,11 +256,6 @@ export function revived(state: State, job: Job): void {
   job.suspicion = undefined;
   for (const outcomes of outcomesOf(state, job)) outcomes.set(job.id, "pending");
   const chain = job.chainSpec && chainOf(state, job);
-  // A step brings back a chain that was forgotten, but not the handler that its death has added.
-  if (job.chainSpec && !chain && job.state !== "completed" && (job.chainStep ?? 0) >= 0) {
-    joinChain(state, job, job.chainSpec);
-    if (job.state === "dead") chainOf(state, job)!.handled.add(onFailure);
-  }
   if (chain && chain.cursor === (job.chainStep ?? 0)) Object.assign(chain, { state: "running", endedMs: undefined });
   // A job that was leased once has no open dependencies. For others, the dependencies are checked again.
   if (job.startedMs === undefined) checkDependencies(state, job);

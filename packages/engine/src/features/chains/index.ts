@@ -48,11 +48,14 @@ import {
 
 const inChain = jobFlag(2);
 
-/** A chain that has failed or was cancelled can go too, because a retry of its job brings it back. */
-const endedChains: Leftovers<ChainRow> = {
+/**
+ * A chain that has failed or was cancelled stays, because a retry of its job continues it. That job cannot bring the
+ * chain back, because only the row knows which steps and handlers have run.
+ */
+const completedChains: Leftovers<ChainRow> = {
   table: chainTable,
   cursorKey: "chains",
-  isFinished: (s, chain) => chain.endedMs !== 0 && hasEndedAWhileAgo(s, chain.servingMs),
+  isFinished: (s, chain) => hasEndedWell(chain) && hasEndedAWhileAgo(s, chain.servingMs),
   remove: removeChain,
 };
 
@@ -115,14 +118,13 @@ export const chains = defineFeature({
       const chain = r.hasChain ? namedChain(s, r) : undefined;
       // Retention can purge the chain of a deleted job, whose later steps have yet to run.
       if (chain === undefined && !isFinished(job.state)) joinChain(s, row, r, queue, new Writer(64));
-      else if (chain === undefined && s.level >= 2) rebuildChain(s, row, r, queue, job.state);
       if (chain === undefined) return;
       // The outdated copy of a deleted job must not reopen a chain that the job itself has completed.
       if (!isFinished(job.state) && hasEndedWell(chain)) return;
       s.jobs.setFlag(row, inChain);
       if (r.chainStep === chain.step) setState(s, chain, "running");
     },
-    afterEntry: (s) => forgetFinished(s, endedChains),
+    afterEntry: (s) => forgetFinished(s, completedChains),
     purged: (s, endedBeforeMs) =>
       purgeRows(
         s,
@@ -153,13 +155,6 @@ function joinChain(s: State, row: number, r: EnqueueRequestReader, _queue: Queue
   addChainJob(s, chain, r.chainStep, { seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) });
   s.jobs.setFlag(row, inChain);
   if (!isNamed) encodeEnqueueRequest(stored, { chainId: id, chainStep: r.chainStep });
-}
-
-/** Brings back the forgotten chain of a step that is retried after it has ended in `state`. The job has all later steps. */
-function rebuildChain(s: State, row: number, r: EnqueueRequestReader, queue: Queue, state: number): void {
-  if (!r.hasChain || r.chainStep < 0 || state === JobState.completed) return;
-  joinChain(s, row, r, queue, new Writer(64));
-  if (state === JobState.dead) namedChain(s, r, tenantOfJob(s, row))!.addedOnFailure = true;
 }
 
 function setState(s: State, chain: ChainRow, state: ChainState): void {
