@@ -137,6 +137,7 @@ describe.each(layouts)("$name", (layout) => {
       const undo = await rest.take("voids");
       expect(undo).toMatchObject({ undoing: { completed: true, result } });
       await rest.post(`ack/${undo.job_id}`, {});
+      expect(await rest.job(undo.job_id)).toMatchObject({ undoing: { job_id: job.job_id, completed: true, result } });
     }
     expect((await rest.job(job.job_id)).state).toBe("dead");
   });

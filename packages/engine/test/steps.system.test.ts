@@ -4,9 +4,10 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { commandTable } from "@corvo/gen/corvo/commands.js";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { encodeContinueCallCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import { encodeContinueCallCommand, encodeFinishedJobCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import {
   encodeApproveJobRequest,
+  encodeCancelJobRequest,
   encodeDeleteJobRequest,
   encodeRetryJobRequest,
 } from "@corvo/gen/corvo/v1/job_fast.js";
@@ -323,6 +324,105 @@ test("large results stay on disk although their steps have undos, which get them
   book(bench, job);
   expect(bench.engine.namespaceBytes).toBeLessThan(100_000);
   expect(undoBookings(bench, job)).toEqual([5, 4, 3, 2, 1, 0]);
+});
+
+test("the undo jobs of a mass rollback keep large results on disk, and leave room for other jobs", () => {
+  const bench = new StepBench();
+  bench.memoryLimitBytes = 2 * 2 ** 20;
+  const result = json(300_000);
+  const jobs = bench.start(30);
+  for (const job of jobs) {
+    bench.write(job, ["undo:b:voids"]);
+    bench.write(job, [`run:b:${result}`, "wait:w:s"]);
+    bench.write(job, [], bench.suspension(job, 1));
+  }
+  for (const { jobId } of jobs) bench.apply(commandOf(Verb.CANCEL, encodeCancelJobRequest, { jobId }));
+  continueAll(bench);
+  expect(bench.engine.namespaceBytes).toBeLessThan(200_000);
+  expect(bench.start()).toHaveLength(1);
+  expect(jobs.every(() => fetchUndos(bench)[0].undoing?.resultJson === result)).toBe(true);
+});
+
+function fetchUndos(bench: StepBench) {
+  const { bytes } = bench.apply(commandOf(Verb.FETCH_BATCH, encodeFetchBatchRequest, { queues: ["voids"], count: 1 }));
+  return fromBinary(FetchBatchResponseSchema, bytes!).jobs;
+}
+
+/** Returns a workflow that has begun to roll back two functions, whose results are `first` and `second`. */
+function rollBackTwo(bench: StepBench, first: string, second: string): Lease {
+  const [job] = bench.start();
+  bench.write(job, ["undo:first:voids", "undo:second:voids"]);
+  bench.write(job, [`run:first:${first}`, `run:second:${second}`]);
+  bench.kill(job);
+  return job;
+}
+
+test("an undo job keeps its large result through a retry and an undelete, and releases it when it is deleted", () => {
+  const bench = new StepBench();
+  const copies = new JobCopies(bench);
+  const result = json(5000);
+  const job = rollBackTwo(bench, "1", result);
+  const undoing = { jobId: job.jobId, name: "second", completed: true, resultJson: result };
+  const takeUndo = (): Lease => {
+    continueAll(bench);
+    const [{ jobId, fence, undoing: fetched }] = fetchUndos(bench);
+    expect(fetched).toMatchObject(undoing);
+    bench.engine.checkInvariants();
+    return { jobId, fence };
+  };
+  const undo = takeUndo();
+  expect(bench.job(undo.jobId)!.values).toMatchObject([{ length: result.length }]);
+  bench.kill(undo);
+  expect(bench.job(undo.jobId)).toMatchObject({ state: JobState.dead, undoing });
+  bench.retry(job);
+  expect(takeUndo().jobId).toBe(undo.jobId);
+
+  for (const { jobId } of [job, undo])
+    bench.apply(commandOf(Verb.DELETE, encodeDeleteJobRequest, { jobId, force: true }));
+  bench.engine.checkInvariants();
+  expect(bench.engine.queues().map((queue) => queue.unfinishedBytes + queue.finishedBytes)).toEqual([0, 0]);
+  bench.archive.values.clear();
+  copies.undelete([]);
+  bench.engine.checkInvariants();
+  expect(bench.job(undo.jobId)!.undoing).toMatchObject(undoing);
+});
+
+test("an undo job whose result cannot be read is not sent to a worker", () => {
+  const bench = new StepBench();
+  rollBackTwo(bench, "1", json(5000));
+  continueAll(bench);
+  bench.archive.values.clear();
+  expect(fetchUndos(bench)).toEqual([]);
+  expect(bench.engine.takeUndelivered()).toMatchObject([{ problem: { field: "undoing" } }]);
+});
+
+/** Returns what the leader logs for the next call if the first result that it needs is lost. */
+function lossOfNextResult(bench: StepBench): CommandGiven {
+  const [call] = bench.engine.callsToContinue(1, new Set());
+  const request = commandOf(Verb.CONTINUE_CALL, encodeContinueCallCommand, call).body;
+  const lost = commandOf(Verb.CONTINUE_CALL, encodeFinishedJobCommand, { request, damaged: true, lost: true });
+  return { ...lost, flags: commandFlags.finishedJob };
+}
+
+test("a repeated report that a result is lost spares the next undo", () => {
+  const bench = new StepBench();
+  rollBackTwo(bench, json(5000), json(6000));
+  const loss = lossOfNextResult(bench);
+  bench.applyAll([loss]);
+  const [{ jobId, fence, undoing }] = fetchUndos(bench);
+  expect(undoing).toMatchObject({ name: "second", completed: false });
+  bench.ack([{ jobId, fence }]);
+  bench.applyAll([loss]);
+  continueAll(bench);
+  expect(fetchUndos(bench)[0].undoing).toMatchObject({ name: "first", completed: true });
+});
+
+test("a repeated report that a child's result is lost spares its other results", () => {
+  const bench = new StepBench();
+  const { job } = bookThroughChildren(bench);
+  const loss = lossOfNextResult(bench);
+  bench.applyAll([loss, loss]);
+  expect(undoBookings(bench, job).filter((booking) => booking === -1)).toHaveLength(1);
 });
 
 test("an ancestor takes over the large results of undos, and then no longer needs the job that had them", () => {

@@ -68,6 +68,7 @@ export function factsIn(d: JobDocumentReader) {
     undoneCount: d.undoneCount,
     pointOfNoReturn: copy(d.pointOfNoReturnBytes),
     undoing: copy(d.undoingBytes),
+    undoingResultJson: copy(d.undoingResultJsonBytes),
     retriedAs: copy(d.retriedAsBytes),
     jobsCommitted: d.jobsCommitted,
   };

@@ -14,7 +14,7 @@ export interface ValueRange {
   length: number;
 }
 
-export type ValueField = "payload" | "checkpoint" | "result" | "backtrace" | "output";
+export type ValueField = "payload" | "checkpoint" | "result" | "backtrace" | "output" | "undoing";
 
 /** A value that could not be read. */
 export class ValueUnreadable extends Error {

@@ -117,6 +117,7 @@ function visitDocument(buf: Uint8Array, start: number, end: number, visit: Visit
   const d = document.read(buf, start, end);
   visitField(buf, d.checkpointJsonStart, d.checkpointJsonEnd, visit);
   visitField(buf, d.resultJsonStart, d.resultJsonEnd, visit);
+  visitField(buf, d.undoingResultJsonStart, d.undoingResultJsonEnd, visit);
   for (let i = 0; i < d.failuresCount; i++) {
     const f = failure.read(buf, d.failuresStart[i], d.failuresEnd[i]);
     visitField(buf, f.backtraceStart, f.backtraceEnd, visit);

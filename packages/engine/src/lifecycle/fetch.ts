@@ -10,10 +10,12 @@ import {
   putBytes,
   putInt32,
   putRange,
+  putRaw,
   putText,
   putUint32,
   putUint64,
 } from "@corvo/gen/corvo/fast/runtime.js";
+import type { JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import {
   EnqueueRequestReader,
   FetchBatchJobTag,
@@ -22,6 +24,7 @@ import {
   FetchRequestReader,
   FetchResponseTag,
   JobBatchTag,
+  UndoingTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { limits, type Refusal, refuse } from "@corvo/protocol";
 import { type Command, hasWrittenEnough, isSchedulerWorkSpent, isTagWorkSpent, listTooLong } from "../core/command.js";
@@ -220,6 +223,7 @@ function writeLeased(s: State, row: number, shift: number): boolean {
       putRange(w, FetchBatchJobTag.revisionNote, d.buf, d.revisionNoteStart, d.revisionNoteEnd);
     if (d.releases !== 0) putUint32(w, FetchBatchJobTag.releases, d.releases);
     if (d.attemptsBefore !== 0) putUint32(w, FetchBatchJobTag.attemptsBefore, d.attemptsBefore);
+    if (d.undoingEnd > 0 && !putUndoing(s, row, d)) return false;
   }
   if (d !== undefined && d.checkpointJsonEnd !== 0) {
     if (!putCheckpoint(s, row, shift, d)) return false;
@@ -264,6 +268,16 @@ function putCheckpoint(
 ): boolean {
   const tag = FetchBatchJobTag.checkpointJson + shift;
   return putStored(s, row, "checkpoint", tag, from.buf, from.checkpointJsonStart, from.checkpointJsonEnd);
+}
+
+/** Writes the step that an undo job reverses. Returns false if its result cannot be read. */
+function putUndoing(s: State, row: number, d: JobDocumentReader): boolean {
+  const { buf, undoingResultJsonStart: start, undoingResultJsonEnd: end } = d;
+  const at = beginMessage(s.out, FetchBatchJobTag.undoing, d.undoingEnd - d.undoingStart);
+  putRaw(s.out, buf, d.undoingStart, d.undoingEnd);
+  if (end > start && !putStored(s, row, "undoing", UndoingTag.resultJson, buf, start, end)) return false;
+  endMessage(s.out, at);
+  return true;
 }
 
 /** Writes a stored text to the response, or the value that it refers to. Returns false if the value cannot be read. */

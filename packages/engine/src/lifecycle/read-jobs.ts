@@ -223,6 +223,10 @@ function recordOf(s: State, tenant: Tenant, queue: Queue, job: JobView) {
   values.resolve(record, "payload", record.payload, copyBytes);
   values.resolve(record, "checkpoint", record.checkpoint, copyBytes);
   values.resolve(record, "result", record.result, copyBytes);
+  if (d.hasUndoingResultJson) {
+    const { undoing } = record;
+    values.resolve(record, "undoing", d.undoingResultJsonBytes, (bytes) => ({ ...undoing, resultJson: textOf(bytes) }));
+  }
   // A job that has failed because of the damage stays readable, so that people can see its error.
   values.toleratesDamage = record.failures.at(-1)?.kind === FailureKind.DAMAGED;
   return record;

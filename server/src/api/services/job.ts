@@ -149,7 +149,8 @@ function textBytes(r: JobRecord): number {
   const documents = [r.payload, r.tags, r.progress, r.checkpoint, r.result, r.chainConfig];
   const errors = r.failures.flatMap(({ error, backtrace }) => [error, backtrace]);
   const artifacts = (r.artifacts ?? []).flatMap(({ name, url }) => [name, url]);
-  return [...documents, ...errors, ...artifacts].reduce((sum, text) => sum + text.length, 0);
+  const undone = r.undoing?.resultJson ?? "";
+  return [...documents, ...errors, ...artifacts, undone].reduce((sum, text) => sum + text.length, 0);
 }
 
 /**

@@ -102,6 +102,8 @@ type JobDocument struct {
 	PointOfNoReturn []byte `protobuf:"bytes,83,opt,name=point_of_no_return,json=pointOfNoReturn,proto3" json:"point_of_no_return,omitempty"`
 	// Undo jobs: the step that the job reverses, as a `corvo.v1.Undoing`.
 	Undoing []byte `protobuf:"bytes,84,opt,name=undoing,proto3" json:"undoing,omitempty"`
+	// Undo jobs: a reference to the result of that step, if it is a value. A short result is in `undoing`.
+	UndoingResultJson []byte `protobuf:"bytes,252,opt,name=undoing_result_json,json=undoingResultJson,proto3" json:"undoing_result_json,omitempty"`
 	// The ID of the job that a retry has enqueued in place of this one.
 	RetriedAs []byte `protobuf:"bytes,85,opt,name=retried_as,json=retriedAs,proto3" json:"retried_as,omitempty"`
 	// How many jobs this job has added with `Commit`. Their stable keys depend on it.
@@ -395,6 +397,13 @@ func (x *JobDocument) GetPointOfNoReturn() []byte {
 func (x *JobDocument) GetUndoing() []byte {
 	if x != nil {
 		return x.Undoing
+	}
+	return nil
+}
+
+func (x *JobDocument) GetUndoingResultJson() []byte {
+	if x != nil {
+		return x.UndoingResultJson
 	}
 	return nil
 }
@@ -1856,8 +1865,7 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\xec\n" +
-	"\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\x9d\v\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
 	"\rprogress_json\x18\x02 \x01(\fR\fprogressJson\x12\x1f\n" +
@@ -1903,7 +1911,8 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"undo_count\x18Q \x01(\rR\tundoCount\x12!\n" +
 	"\fundone_count\x18R \x01(\rR\vundoneCount\x12+\n" +
 	"\x12point_of_no_return\x18S \x01(\fR\x0fpointOfNoReturn\x12\x18\n" +
-	"\aundoing\x18T \x01(\fR\aundoing\x12\x1d\n" +
+	"\aundoing\x18T \x01(\fR\aundoing\x12/\n" +
+	"\x13undoing_result_json\x18\xfc\x01 \x01(\fR\x11undoingResultJson\x12\x1d\n" +
 	"\n" +
 	"retried_as\x18U \x01(\fR\tretriedAs\x12%\n" +
 	"\x0ejobs_committed\x18V \x01(\rR\rjobsCommitted:\x06\x9a\xb5\x18\x02\b\x01\"\xb5\x02\n" +

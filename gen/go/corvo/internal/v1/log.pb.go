@@ -681,8 +681,10 @@ type ContinueCallCommand struct {
 	AfterStep string `protobuf:"bytes,4,opt,name=after_step,json=afterStep,proto3" json:"after_step,omitempty"`
 	// Whether the command brings the results that undos need from the job `job_id`, instead of continuing that job.
 	BringsUndoResults bool `protobuf:"varint,5,opt,name=brings_undo_results,json=bringsUndoResults,proto3" json:"brings_undo_results,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// If it does: the key of the step whose result comes first. The command does nothing once that result has arrived.
+	UndoKey       string `protobuf:"bytes,253,opt,name=undo_key,json=undoKey,proto3" json:"undo_key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ContinueCallCommand) Reset() {
@@ -748,6 +750,13 @@ func (x *ContinueCallCommand) GetBringsUndoResults() bool {
 		return x.BringsUndoResults
 	}
 	return false
+}
+
+func (x *ContinueCallCommand) GetUndoKey() string {
+	if x != nil {
+		return x.UndoKey
+	}
+	return ""
 }
 
 // Removes a worker that has reported that it is exiting, unless it still holds a job.
@@ -1707,14 +1716,15 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\n" +
 	"created_ms\x18\x06 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\"@\n" +
 	"\x11LeadershipCommand\x12#\n" +
-	"\bpause_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\apauseMs:\x06\x9a\xb5\x18\x02\b\x01\"\xb4\x01\n" +
+	"\bpause_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\apauseMs:\x06\x9a\xb5\x18\x02\b\x01\"\xd0\x01\n" +
 	"\x13ContinueCallCommand\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x1b\n" +
 	"\tparent_id\x18\x02 \x01(\tR\bparentId\x12\x12\n" +
 	"\x04step\x18\x03 \x01(\tR\x04step\x12\x1d\n" +
 	"\n" +
 	"after_step\x18\x04 \x01(\tR\tafterStep\x12.\n" +
-	"\x13brings_undo_results\x18\x05 \x01(\bR\x11bringsUndoResults:\x06\x9a\xb5\x18\x02\b\x01\"N\n" +
+	"\x13brings_undo_results\x18\x05 \x01(\bR\x11bringsUndoResults\x12\x1a\n" +
+	"\bundo_key\x18\xfd\x01 \x01(\tR\aundoKey:\x06\x9a\xb5\x18\x02\b\x01\"N\n" +
 	"\x13ForgetWorkerCommand\x12\x1b\n" +
 	"\tworker_id\x18\x01 \x01(\tR\bworkerId\x12\x1a\n" +
 	"\bhostname\x18\x02 \x01(\tR\bhostname\"/\n" +

@@ -9,7 +9,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class JobDocument(_message.Message):
-    __slots__ = ("checkpoint_json", "progress_json", "result_json", "failures", "failures_total", "artifacts", "codeq_error", "codeq_result_json", "iteration", "agent_cost_nanos", "cost_nanos", "attempts_before", "iterations_kept", "iterations_total", "iteration_bytes", "revision_note", "revisions", "lease_lost", "releases", "release_reason", "cancel_cause", "result_error", "parent_step", "detached", "holds", "holds_total", "holds_index", "approved_step", "approved_nanos", "lineage", "exceeded_limits", "totals", "ending", "undo_count", "undone_count", "point_of_no_return", "undoing", "retried_as", "jobs_committed")
+    __slots__ = ("checkpoint_json", "progress_json", "result_json", "failures", "failures_total", "artifacts", "codeq_error", "codeq_result_json", "iteration", "agent_cost_nanos", "cost_nanos", "attempts_before", "iterations_kept", "iterations_total", "iteration_bytes", "revision_note", "revisions", "lease_lost", "releases", "release_reason", "cancel_cause", "result_error", "parent_step", "detached", "holds", "holds_total", "holds_index", "approved_step", "approved_nanos", "lineage", "exceeded_limits", "totals", "ending", "undo_count", "undone_count", "point_of_no_return", "undoing", "undoing_result_json", "retried_as", "jobs_committed")
     CHECKPOINT_JSON_FIELD_NUMBER: _ClassVar[int]
     PROGRESS_JSON_FIELD_NUMBER: _ClassVar[int]
     RESULT_JSON_FIELD_NUMBER: _ClassVar[int]
@@ -47,6 +47,7 @@ class JobDocument(_message.Message):
     UNDONE_COUNT_FIELD_NUMBER: _ClassVar[int]
     POINT_OF_NO_RETURN_FIELD_NUMBER: _ClassVar[int]
     UNDOING_FIELD_NUMBER: _ClassVar[int]
+    UNDOING_RESULT_JSON_FIELD_NUMBER: _ClassVar[int]
     RETRIED_AS_FIELD_NUMBER: _ClassVar[int]
     JOBS_COMMITTED_FIELD_NUMBER: _ClassVar[int]
     checkpoint_json: bytes
@@ -86,9 +87,10 @@ class JobDocument(_message.Message):
     undone_count: int
     point_of_no_return: bytes
     undoing: bytes
+    undoing_result_json: bytes
     retried_as: bytes
     jobs_committed: int
-    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., codeq_error: _Optional[bytes] = ..., codeq_result_json: _Optional[bytes] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., cancel_cause: _Optional[int] = ..., result_error: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., detached: _Optional[int] = ..., holds: _Optional[bytes] = ..., holds_total: _Optional[int] = ..., holds_index: _Optional[int] = ..., approved_step: _Optional[bytes] = ..., approved_nanos: _Optional[int] = ..., lineage: _Optional[bytes] = ..., exceeded_limits: _Optional[bytes] = ..., totals: _Optional[bytes] = ..., ending: _Optional[int] = ..., undo_count: _Optional[int] = ..., undone_count: _Optional[int] = ..., point_of_no_return: _Optional[bytes] = ..., undoing: _Optional[bytes] = ..., retried_as: _Optional[bytes] = ..., jobs_committed: _Optional[int] = ...) -> None: ...
+    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., codeq_error: _Optional[bytes] = ..., codeq_result_json: _Optional[bytes] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., cancel_cause: _Optional[int] = ..., result_error: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., detached: _Optional[int] = ..., holds: _Optional[bytes] = ..., holds_total: _Optional[int] = ..., holds_index: _Optional[int] = ..., approved_step: _Optional[bytes] = ..., approved_nanos: _Optional[int] = ..., lineage: _Optional[bytes] = ..., exceeded_limits: _Optional[bytes] = ..., totals: _Optional[bytes] = ..., ending: _Optional[int] = ..., undo_count: _Optional[int] = ..., undone_count: _Optional[int] = ..., point_of_no_return: _Optional[bytes] = ..., undoing: _Optional[bytes] = ..., undoing_result_json: _Optional[bytes] = ..., retried_as: _Optional[bytes] = ..., jobs_committed: _Optional[int] = ...) -> None: ...
 
 class WorkflowFacts(_message.Message):
     __slots__ = ("reason", "failed_steps", "ack", "holds", "has_undone", "ignores_pins", "earlier_pin", "waits_to_end", "timed_out_signals")

@@ -142,18 +142,20 @@ class LeadershipCommand(_message.Message):
     def __init__(self, pause_ms: _Optional[int] = ...) -> None: ...
 
 class ContinueCallCommand(_message.Message):
-    __slots__ = ("job_id", "parent_id", "step", "after_step", "brings_undo_results")
+    __slots__ = ("job_id", "parent_id", "step", "after_step", "brings_undo_results", "undo_key")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     PARENT_ID_FIELD_NUMBER: _ClassVar[int]
     STEP_FIELD_NUMBER: _ClassVar[int]
     AFTER_STEP_FIELD_NUMBER: _ClassVar[int]
     BRINGS_UNDO_RESULTS_FIELD_NUMBER: _ClassVar[int]
+    UNDO_KEY_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     parent_id: str
     step: str
     after_step: str
     brings_undo_results: bool
-    def __init__(self, job_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., step: _Optional[str] = ..., after_step: _Optional[str] = ..., brings_undo_results: _Optional[bool] = ...) -> None: ...
+    undo_key: str
+    def __init__(self, job_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., step: _Optional[str] = ..., after_step: _Optional[str] = ..., brings_undo_results: _Optional[bool] = ..., undo_key: _Optional[str] = ...) -> None: ...
 
 class ForgetWorkerCommand(_message.Message):
     __slots__ = ("worker_id", "hostname")

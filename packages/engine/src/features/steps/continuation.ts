@@ -128,7 +128,7 @@ export function callsToContinue(s: State, _tenant: Tenant, max: number, without:
     const afterStep = latestSteps.get(seq) ?? "";
     const call =
       dormant || jobId !== ""
-        ? { jobId, parentId: s.jobId(run.row), step, afterStep, bringsUndoResults: false }
+        ? { jobId, parentId: s.jobId(run.row), step, afterStep, bringsUndoResults: false, undoKey: "" }
         : callToStartUndo(run, currentUndo(run)!.load());
     if (call === undefined) continue;
     found.push(call);

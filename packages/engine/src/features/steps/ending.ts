@@ -21,6 +21,7 @@ import { decode, encode, encodeUtf8, noBytes, textOf } from "../../core/tables/b
 import { EventType } from "../../core/tables/event-types.js";
 import { type FinishedState, JobState, Suspicion } from "../../core/tables/job-table.js";
 import { resumesAttempt } from "../../core/tables/queues.js";
+import { needsValue, storeAsValue } from "../../core/values.js";
 import { documentEdit, encodeOutcome } from "../../lifecycle/ack.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { lastError, lastFailure } from "../../lifecycle/explain.js";
@@ -228,18 +229,19 @@ export function runUndo(run: Run, undo: Undo): void {
   addContinuation(run, 0);
 }
 
-/** `largeResult` is the content of the undo's value, if it has one. */
-export function enqueueUndo(run: Run, undo: Undo, largeResult?: Uint8Array): void {
+/** `result` is the content of the undo's value, if it has one. The job keeps a large one on disk, like a payload. */
+export function enqueueUndo(run: Run, undo: Undo, result: Uint8Array = noBytes): void {
   const { s, row, journal } = run;
   const { holder, request, undoing, requested } = undo.load();
   const w = new Writer(64);
-  encodeUndoing(w, { jobId: s.jobId(row) });
-  if (largeResult?.length) encodeUndoing(w, { completed: true, resultJson: largeResult });
+  const isLarge = needsValue(result, 0, result.length);
+  encodeUndoing(w, { jobId: s.jobId(row), completed: result.length > 0, resultJson: isLarge ? noBytes : result });
   const facts = { parentStep: encodeUtf8(holder), undoing: Buffer.concat([w.view(), undoing]) };
   const deadlock = undoDeadlock(run, request);
   const key = keyOfCause("undo", decode(UndoingSchema, undoing).key);
   const job = deadlock ? -1 : enqueueFor(run, new Inheritance(s, row), request, key, facts);
   if (job === -1) return failUndo(run, undo, `could not be enqueued. ${deadlock ?? "Its tags may be too large."}`);
+  if (isLarge) updateFacts(s, job, { undoingResultJson: storeAsValue(s, job, result) });
   journal.children++;
   findStep(run, holder)!.childSeq = s.jobs.seq(job);
   // A job can go on after an undo that it has asked for.

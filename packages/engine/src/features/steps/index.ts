@@ -2,7 +2,7 @@
 // server decides when a function runs, when the job waits, and whether it is parked or rolls back. ARCHITECTURE.md has the
 // rules. Start reading at `tables.ts`, `write.ts` and `ending.ts`.
 
-import { putBytes, putText, type Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { putText, type Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ContinueCallCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { StepKind, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { FetchBatchJobTag, HeartbeatJobResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
@@ -122,11 +122,7 @@ export const steps = defineFeature({
     onTimer(stopTable, stopLater),
   ],
   hooks: {
-    describeLease(s, row, out) {
-      putCursor(s, row, out, FetchBatchJobTag.stepsCursor);
-      const { document } = s.job(row);
-      if (document.hasUndoing) putBytes(out, FetchBatchJobTag.undoing, document.undoingBytes);
-    },
+    describeLease: (s, row, out) => putCursor(s, row, out, FetchBatchJobTag.stepsCursor),
     describeRenewal: (s, row, out) => putCursor(s, row, out, HeartbeatJobResponseTag.stepsCursor),
     countSteps: (s, job) => (typeof job === "number" ? findJournal(s, job)?.steps : job.recordsIn(stepTable).length),
     admitMove(s, row, target) {

@@ -1,10 +1,11 @@
 // Brings large results to where their undos need them. Such a result is a value, which the engine cannot read and which
 // belongs to one job, so the leader attaches it to a `ContinueCallCommand`. That happens in two cases:
 //
-// - An undo is due, and its job needs the result. The undo counts as started, but has no job until then.
+// - An undo is due, and its job gets a value of its own. The undo counts as started, but has no job until then.
 // - A child has completed and handed over its undos. The parent gets values of its own, and retention spares the child.
 //
-// If a result is lost, the undo runs like that of a step whose outcome is unknown.
+// If a result is lost by then, the undo runs like that of a step whose outcome is unknown. A command names the first undo
+// that it is for, so that a repeated one cannot report the loss of the next result.
 
 import { type StoredUndo, StoredUndoSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { UndoState } from "@corvo/gen/corvo/v1/step_pb.js";
@@ -28,13 +29,14 @@ import { currentUndo, saveUndo, stepKeyOf, undosHeldBy } from "./undos.js";
 /** One command brings at least one result, and more up to this size. */
 const broughtBytesMax = 4 * 1024 * 1024;
 
-function callFor(run: Run, jobId: string, step: string): Continuation {
-  return { jobId, parentId: run.s.jobId(run.row), step, afterStep: "", bringsUndoResults: true };
+function callFor(run: Run, jobId: string, step: string, first: StoredUndo): Continuation {
+  const parentId = run.s.jobId(run.row);
+  return { jobId, parentId, step, afterStep: "", bringsUndoResults: true, undoKey: stepKeyOf(first) };
 }
 
 /** Returns the command for an undo that has no job yet, unless its result is still on its way from a child. */
 export function callToStartUndo(run: Run, undo: StoredUndo): Continuation | undefined {
-  return undo.resultJobId === "" ? callFor(run, run.s.jobId(run.row), "") : undefined;
+  return undo.resultJobId === "" ? callFor(run, run.s.jobId(run.row), "", undo) : undefined;
 }
 
 /** Returns the commands that copy results from finished children, except for the workflows with these IDs. */
@@ -43,7 +45,8 @@ export function* callsToCopyResults(s: State, without: ReadonlySet<string>): Gen
     const run = findRunBySeq(s, seq);
     if (run === undefined || without.has(s.jobId(run.row))) continue;
     const holder = nameOf(stepTable.bySerial(s, step)!);
-    yield callFor(run, lackingUndos(run, holder)[0].load().resultJobId, holder);
+    const first = lackingUndos(run, holder)[0].load();
+    yield callFor(run, first.resultJobId, holder, first);
   }
 }
 
@@ -96,13 +99,14 @@ function readResults(s: State, job: JobRef, references: Uint8Array[]): AttachedV
 }
 
 /** Applies a command that brings results. */
-export function takeResults(run: Run, { jobId, step }: Continuation): Refusal | undefined {
-  return step === "" ? startWithResult(run) : copyResults(run, step, jobId);
+export function takeResults(run: Run, { jobId, step, undoKey }: Continuation): Refusal | undefined {
+  const undos = step === "" ? undefined : lackingUndos(run, step, jobId);
+  const first = undos === undefined ? undoWithoutJob(run) : undos.at(0);
+  if (first === undefined || stepKeyOf(first.load()) !== undoKey) return undefined;
+  return undos === undefined ? startWithResult(run, first) : copyResults(run, step, undos);
 }
 
-function startWithResult(run: Run): Refusal | undefined {
-  const undo = undoWithoutJob(run);
-  if (undo === undefined) return undefined;
+function startWithResult(run: Run, undo: Undo): Refusal | undefined {
   const { command } = run.s;
   const result = command.isLost ? noBytes : command.resolve(undo.load().resultJson);
   if (result === undefined) return staleLookup;
@@ -112,10 +116,8 @@ function startWithResult(run: Run): Refusal | undefined {
   return undefined;
 }
 
-function copyResults(run: Run, holder: string, jobId: string): Refusal | undefined {
+function copyResults(run: Run, holder: string, undos: Undo[]): Refusal | undefined {
   const { s, row, journal } = run;
-  const undos = lackingUndos(run, holder, jobId);
-  if (undos.length === 0) return undefined;
   const results = broughtResults(s, undos);
   if (isRefusal(results)) return results;
   if (results.every((result) => result === undefined)) return staleLookup;

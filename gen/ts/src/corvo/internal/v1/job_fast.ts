@@ -79,6 +79,8 @@ export class JobDocumentReader extends Reader {
   pointOfNoReturnEnd = 0;
   undoingStart = 0;
   undoingEnd = 0;
+  undoingResultJsonStart = 0;
+  undoingResultJsonEnd = 0;
   retriedAsStart = 0;
   retriedAsEnd = 0;
   jobsCommitted = -0;
@@ -149,6 +151,8 @@ export class JobDocumentReader extends Reader {
     this.pointOfNoReturnEnd = 0;
     this.undoingStart = 0;
     this.undoingEnd = 0;
+    this.undoingResultJsonStart = 0;
+    this.undoingResultJsonEnd = 0;
     this.retriedAsStart = 0;
     this.retriedAsEnd = 0;
     this.jobsCommitted = 0;
@@ -840,6 +844,24 @@ export class JobDocumentReader extends Reader {
           }
           break;
         }
+        case 252: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.undoingResultJsonEnd !== 0) this.hasUnknown = true;
+          this.undoingResultJsonStart = pos;
+          this.undoingResultJsonEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -900,6 +922,9 @@ export class JobDocumentReader extends Reader {
   get undoingBytes(): Uint8Array { return bytesAt(this.buf, this.undoingStart, this.undoingEnd); }
   get undoingText(): string { return textAt(this.buf, this.undoingStart, this.undoingEnd); }
   get hasUndoing(): boolean { return this.undoingEnd > this.undoingStart; }
+  get undoingResultJsonBytes(): Uint8Array { return bytesAt(this.buf, this.undoingResultJsonStart, this.undoingResultJsonEnd); }
+  get undoingResultJsonText(): string { return textAt(this.buf, this.undoingResultJsonStart, this.undoingResultJsonEnd); }
+  get hasUndoingResultJson(): boolean { return this.undoingResultJsonEnd > this.undoingResultJsonStart; }
   get retriedAsBytes(): Uint8Array { return bytesAt(this.buf, this.retriedAsStart, this.retriedAsEnd); }
   get retriedAsText(): string { return textAt(this.buf, this.retriedAsStart, this.retriedAsEnd); }
   get hasRetriedAs(): boolean { return this.retriedAsEnd > this.retriedAsStart; }
@@ -944,6 +969,7 @@ export const JobDocumentTag = {
   undoneCount: 656,
   pointOfNoReturn: 666,
   undoing: 674,
+  undoingResultJson: 2018,
   retriedAs: 682,
   jobsCommitted: 688,
 } as const;
@@ -987,6 +1013,7 @@ export interface JobDocumentInit {
   undoneCount?: number;
   pointOfNoReturn?: string | Uint8Array;
   undoing?: string | Uint8Array;
+  undoingResultJson?: string | Uint8Array;
   retriedAs?: string | Uint8Array;
   jobsCommitted?: number;
 }
@@ -1039,6 +1066,7 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.undoing !== undefined && init.undoing.length > 0) putStringOrBytes(w, 674, init.undoing);
   if (init.retriedAs !== undefined && init.retriedAs.length > 0) putStringOrBytes(w, 682, init.retriedAs);
   if (init.jobsCommitted !== undefined && init.jobsCommitted !== 0) putUint32(w, 688, init.jobsCommitted);
+  if (init.undoingResultJson !== undefined && init.undoingResultJson.length > 0) putStringOrBytes(w, 2018, init.undoingResultJson);
 }
 
 /** Reads corvo.internal.v1.StepFacts. */

@@ -504,6 +504,7 @@ export const ContinueCallCommandTag = {
   step: 26,
   afterStep: 34,
   bringsUndoResults: 40,
+  undoKey: 2026,
 } as const;
 
 /** What `encodeContinueCallCommand` writes. What is absent or zero is not written. */
@@ -513,6 +514,7 @@ export interface ContinueCallCommandInit {
   step?: string | Uint8Array;
   afterStep?: string | Uint8Array;
   bringsUndoResults?: boolean;
+  undoKey?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.internal.v1.ContinueCallCommand, without a length before them. */
@@ -522,6 +524,7 @@ export function encodeContinueCallCommand(w: Writer, init: ContinueCallCommandIn
   if (init.step !== undefined && init.step.length > 0) putStringOrBytes(w, 26, init.step);
   if (init.afterStep !== undefined && init.afterStep.length > 0) putStringOrBytes(w, 34, init.afterStep);
   if (init.bringsUndoResults !== undefined && init.bringsUndoResults) putBool(w, 40, init.bringsUndoResults);
+  if (init.undoKey !== undefined && init.undoKey.length > 0) putStringOrBytes(w, 2026, init.undoKey);
 }
 
 /** Tags of corvo.internal.v1.StateHashCommand for the put functions. */
