@@ -100,17 +100,17 @@ export function wakeJobsWithRoom(s: State): void {
   }
   for (const [namespace, lines] of stuck) {
     givePass(s, lines[0]);
-    if (isNew(lines[0].need) && hasRoomForData(s, namespace)) startOneOfEachQueue(s, namespace, lines);
+    startOneOfEachQueue(s, namespace, lines);
   }
 }
 
-/** Gives a pass to the first job of each line whose queue has no holder. Listeners have a holder of their own. */
+/** Gives a pass to the first new workflow of each queue that has not started one. Listeners have a holder of their own. */
 function startOneOfEachQueue(s: State, namespace: number, lines: readonly MemoryLine[]): void {
-  const keyOf = (queue: Queue, need: number): string => `${queue.serial} ${need === Need.newListener}`;
+  const keyOf = (queue: Queue, need: number): string => `${queue.serial} ${need}`;
   const passes = passTable.findAll(s, namespace, "");
   const served = new Set(passes.map(({ seq, need }) => keyOf(s.queueOfJob(liveJobRow(s, seq)), need)));
   for (const line of lines) {
-    if (served.has(keyOf(line.queue, line.need))) continue;
+    if (!isNew(line.need) || served.has(keyOf(line.queue, line.need))) continue;
     served.add(keyOf(line.queue, line.need));
     wakeWithPass(s, firstOf(s, line));
   }
@@ -172,7 +172,10 @@ function givePass(s: State, line: MemoryLine): void {
     });
     const awaited = search.find(linksOf(s, holder))?.at(-1);
     if (awaited !== undefined) return wakeWithPass(s, awaited.row);
-    if (isMoving || isNew(line.need) || !hasRoomForData(s, namespace)) return;
+    if (isMoving || isNew(line.need)) return;
+    // It keeps the pass, because its queue would otherwise start one workflow after another.
+    if (isNew(pass.need)) continue;
+    if (!hasRoomForData(s, namespace)) return;
     pass.remove();
   }
   wakeWithPass(s, firstOf(s, line));

@@ -106,7 +106,9 @@ function unreadRefusal(s: State, row: number, request: SignalJobRequest, valueBy
     sizeOf(own) + countedSize(s, valueBytes) <= unreadSignalsBytesMax(s) - sizeOf(all);
   // Job tokens have lower limits, so that a browser leaves room for the application.
   const tokenFits = own.length < limits.tokenSignalsOfNameMax && all.length < limits.tokenSignalsMax;
-  if (fits && (tokenFits || !fromToken)) return dataRefusal(s, row, "unread signals");
+  // The first signal may be all that an accepted job needs to finish, so it is taken however full the memory is.
+  const isFirst = all.length === 0 && s.level >= 2;
+  if (fits && (tokenFits || !fromToken)) return isFirst ? undefined : dataRefusal(s, row, "unread signals");
   const message = `Job "${s.jobId(row)}" has no room for another unread signal named ${quoted(name)}. It has ${own.length} of that name and ${all.length} in total. Send the signal again when the job has read some of them, or delete those that it does not need.`;
   return refuse("QUOTA_EXCEEDED", message, { field: "name" });
 }
