@@ -23,7 +23,6 @@ export const readMessages = [
   "corvo.internal.v1.JobFailure",
   "corvo.internal.v1.LogEntry",
   "corvo.internal.v1.OutputTail",
-  "corvo.internal.v1.OwnedRecord",
   "corvo.internal.v1.StepFacts",
   "corvo.internal.v1.StoredUndo",
   "corvo.internal.v1.WebhookDeliveryText",
