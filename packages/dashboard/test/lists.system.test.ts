@@ -31,7 +31,11 @@ it("rows stay where they are and selected while jobs arrive; new ones wait behin
 
 it("a search that fails is not shown as an empty list", async () => {
   const { page } = await open(`${server.ui}jobs`);
-  await page.getByLabel("Add a filter").fill("payload.a[b]:1");
+  await page.route("**/SearchJobs", (route) => {
+    if (!route.request().postDataJSON().payloadJq) return route.continue();
+    return route.fulfill({ status: 400, json: { code: "invalid_argument", message: "The filter is unsupported." } });
+  });
+  await page.getByLabel("Add a filter").fill("payload.a:1");
   await page.keyboard.press("Enter");
   await page.getByRole("alert").getByText("unsupported").waitFor();
   expect(await page.getByText("No matching jobs").count()).toBe(0);
