@@ -196,6 +196,16 @@ test("the preview of a bulk delete leaves out a dead child that its workflow may
   expect(await preview("--force")).not.toContain("skipped");
 });
 
+test("the preview of a bulk delete counts a completed child that retention keeps for its workflow", async () => {
+  await suspendAt(server.rest, await startJob(server.rest, "tours"), call("plan", { queue: "plan" }));
+  await server.rest.post(`ack/${(await server.rest.take("plan")).job_id}`, { result_error: "it is too large" });
+  expect((await corvo("bulk delete --queue plan --dry-run")).out).toMatch(/^delete: 1 job\n/);
+  expect(await corvo("bulk delete --queue plan --yes")).toMatchObject({
+    code: 0,
+    out: expect.stringContaining("Affected: 1 jobs"),
+  });
+});
+
 test("enqueue --wait fails if the job has completed without its result", async () => {
   const waiting = corvo("enqueue renders {} --wait");
   await server.rest.post(`ack/${(await server.rest.take("renders")).job_id}`, { result_error: "it is too large" });

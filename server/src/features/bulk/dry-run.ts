@@ -22,7 +22,8 @@ export interface Action {
 /** Returns a test of whether a bulk action would change the job with a sequence number and a state. */
 export function eligibility(reads: Reads, action: Action): (seq: number, state: number) => boolean {
   const kept = action.action === "delete" && !action.force ? reads.keptChildren() : undefined;
-  return (seq, state) => !kept?.has(seq) && allows(reads, action, seq, state);
+  // Retention also keeps some completed children, but a deletion needs no force for them.
+  return (seq, state) => (state === JobState.completed || !kept?.has(seq)) && allows(reads, action, seq, state);
 }
 
 function allows(reads: Reads, { action, force }: Action, seq: number, state: number): boolean {
