@@ -1,4 +1,7 @@
 // A condition as an operator sees it in the log, `/healthz`, the dashboard, `corvo doctor` and the metrics.
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { expect, test } from "vitest";
 import { runCli, wellMachine } from "../../packages/cli/test/support/run-cli.js";
 import { serve, type TestServer } from "../../server/test/harness.js";
@@ -34,6 +37,33 @@ test("a condition has the same sentence everywhere, and ends everywhere", async 
   expect([(await doctor(server)).code, (await rest.get("/healthz")).json.status]).toEqual([0, "ok"]);
   expect(await metrics(server)).not.toContain("memory_full");
   await server.stop();
+});
+
+test.each([
+  { kind: "memory full", namespace: "default" },
+  { kind: "a namespace is full", namespace: "acme" },
+])("if a webhook's events take the memory, the remedy for '$kind' frees it", async ({ kind, namespace }) => {
+  const server = await serve({ "read-view": "false", "max-memory": "12MiB", "webhook-allow-private": "true" });
+  const down = createServer((_, response) => response.writeHead(503).end()).listen(0, "127.0.0.1");
+  await once(down, "listening");
+  const url = `http://127.0.0.1:${(down.address() as AddressInfo).port}/`;
+  if (namespace !== "default") await server.rest.post("namespaces", { name: namespace });
+  const rest = server.rest.with({ "x-corvo-namespace": namespace });
+  const { id } = (await rest.post("webhooks", { url, events: ["enqueued"] })).json;
+  const queue = "q".repeat(240);
+  const jobs = Array(1000).fill({ queue });
+  for (let i = 0; i < 40 && (await rest.post("enqueue/batch", { jobs })).status === 201; i++)
+    await rest.post(`queues/${queue}/clear`);
+  await server.advance(11_000);
+  const { out } = await doctor(server);
+  expect(out).toMatch(new RegExp(`${kind}.*events that wait for webhooks.*\\n.*corvo webhook delete`));
+  expect(out).not.toContain("job purge");
+
+  await rest.call("DELETE", `webhooks/${id}`);
+  await server.advance(1000);
+  expect((await rest.post("enqueue/batch", { jobs })).status).toBe(201);
+  await server.stop();
+  down.close();
 });
 
 test("the conditions of queues are found in any shard, and only their namespace sees them", async () => {

@@ -1,6 +1,7 @@
 // The engine's public interface. `Engine` applies log entries, and `Reads` has the queries.
 
 export { valueBytesMin } from "./core/limits.js";
+export type { MemoryCause } from "./core/memory-cause.js";
 export { nanosPerUsd } from "./core/money.js";
 export { foreignName } from "./core/placement.js";
 export { type ValueRange, type ValueReader, ValueUnreadable } from "./core/read-values.js";

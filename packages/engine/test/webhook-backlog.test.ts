@@ -103,6 +103,22 @@ test.each([
   expect(bench.hook()).toMatchObject({ pending: 206 - dropped, dropped });
 });
 
+test("MEMORY_FULL names the waiting events while they take most of the memory", async () => {
+  const bench = new WebhookBench();
+  const refusals = () => [bench.engine.memoryRefusal("", 0)?.message, bench.engine.largeQueueRefusal("", 1)?.message];
+  const ofEvents = expect.stringMatching(/events that wait for webhooks.*corvo webhook delete/);
+  bench.enqueue(100);
+  bench.expire();
+  bench.enqueue(1);
+  expect(refusals()).toEqual([ofEvents, ofEvents]);
+  const { engine } = bench;
+  bench.engine = await bench.restored();
+  expect(refusals()).toEqual([ofEvents, ofEvents]);
+  bench.engine = engine;
+  bench.send(Verb.DELETE_WEBHOOK, { id: "busy" });
+  expect(refusals()).toEqual(Array(2).fill(expect.stringContaining("jobs finish")));
+});
+
 test("a callback takes the place of its job, even if the memory is full", () => {
   const bench = new WebhookBench();
   bench.enqueue(3, url);

@@ -4,6 +4,7 @@
 import { EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { type Refusal, refuse } from "@corvo/protocol";
 import { always } from "./hooks.js";
+import { causeOtherThanJobs } from "./memory-cause.js";
 import type { State } from "./state.js";
 import { TextKind } from "./tables/arena.js";
 import { replaceField } from "./tables/bytes.js";
@@ -50,31 +51,23 @@ export function replacePayload(s: State, row: number, payload: Uint8Array): void
  */
 export function memoryRefusal(s: State, namespace: number, freeBytes = s.freeBytes): Refusal | undefined {
   if (freeBytes === Infinity) return undefined;
-  if (freeBytes <= 0)
+  if (freeBytes <= 0) {
+    const cause = causeOtherThanJobs(s);
     return memoryFull(
-      2 * s.keyMemory.total > s.memory.total
-        ? `The server has reached its memory limit, ${keysAsCause(s)}`
+      cause !== undefined
+        ? `The server has reached its memory limit, ${cause}`
         : "The server has reached its memory limit for unfinished jobs. New jobs are rejected until some jobs finish.",
     );
+  }
   const held = s.memory.of(namespace);
   if (held <= freeBytes || !hasOthers(s)) return undefined;
   const name = s.namespaceNames[namespace];
-  if (isMostlyKeys(s, namespace))
-    return memoryFull(`Namespace ${name} has used up its share of the memory, ${keysAsCause(s)}`);
+  const cause = causeOtherThanJobs(s, namespace);
+  if (cause !== undefined) return memoryFull(`Namespace ${name} has used up its share of the memory, ${cause}`);
   const size = `${Math.ceil(held / 1_048_576)} MiB`;
   return memoryFull(
     `Namespace ${name} has ${size} of unfinished jobs, which uses up its share of the memory. New jobs are rejected until some of its jobs finish.`,
   );
-}
-
-export function isMostlyKeys(s: State, namespace: number): boolean {
-  return 2 * s.keyMemory.of(namespace) > s.memory.of(namespace);
-}
-
-export function keysAsCause({ level }: State): string {
-  const cause = "mostly because of idempotency keys and unique periods, which outlast their jobs.";
-  if (level < 2) return `${cause} New jobs are rejected until some keys expire or you raise --max-memory.`;
-  return `${cause} Raise --max-memory, or make room with \`corvo job forget-keys --older-than 1h\`. After that, a request that repeats one of the older idempotency keys creates a second job.`;
 }
 
 /** This is enough for about 30,000 request IDs, so recent requests can be retried even when memory is full. */

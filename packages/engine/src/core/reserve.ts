@@ -2,7 +2,8 @@
 // more it may use, even beyond the limit. Accepted work can therefore finish, and that frees the memory.
 
 import { type Refusal, refuse } from "@corvo/protocol";
-import { hasOthers, isMostlyKeys, keysAsCause, memoryRefusal } from "./memory.js";
+import { hasOthers, memoryRefusal } from "./memory.js";
+import { causeOtherThanJobs } from "./memory-cause.js";
 import type { State } from "./state.js";
 import type { Queue } from "./tables/queues.js";
 
@@ -96,8 +97,6 @@ function keptPartRefusal(s: State, namespace: number, queue: Queue | undefined, 
   const problem = hasOthers(s)
     ? `Namespace ${s.namespaceNames[namespace]} has almost used up its share of the memory`
     : "The memory is almost full";
-  const message = isMostlyKeys(s, namespace)
-    ? `${problem}, ${keysAsCause(s)}`
-    : `${problem}, and the rest is kept for queues that hold little. ${advice}`;
-  return refuse("MEMORY_FULL", message, { retryAfterMs: 1000 });
+  const cause = causeOtherThanJobs(s, namespace) ?? `and the rest is kept for queues that hold little. ${advice}`;
+  return refuse("MEMORY_FULL", `${problem}, ${cause}`, { retryAfterMs: 1000 });
 }

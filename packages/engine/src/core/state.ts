@@ -126,6 +126,8 @@ export class State implements TextOwners {
   readonly memory = new NamespaceMemory();
   /** The part of `memory` that idempotency keys and unique keys take. */
   readonly keyMemory = new NamespaceMemory();
+  /** The part of `memory` that the tables with `holdsWebhookEvents` take. */
+  readonly webhookEventMemory = new NamespaceMemory();
   /**
    * The memory that is free for jobs, according to the current entry. It is Infinity while there is plenty, and
    * negative when the limit is exceeded.
@@ -242,6 +244,8 @@ export class State implements TextOwners {
     this.workers = new Workers(seed, options.workersMax ?? limits.workersMax);
     this.requestIds = new RequestIdTable(this.arena, seed, options.requestIdsMax ?? limits.requestIdsMax);
     const counts = new EntityCounts(this.memory, registry.meteredKinds);
+    for (const { kind, spec } of registry.tables)
+      if (spec.holdsWebhookEvents) counts.parts[kind] = this.webhookEventMemory;
     this.entities = new EntityTable(this.arena, seed, this.hash, counts, shard, shards, registry.servingKinds);
     this.pagedTables = registry.pagedTables.map((table, slot) => table.create(this, slot));
     this.marks = new ArchiveMarks(seed);

@@ -34,6 +34,8 @@ export interface TableSpec<R = AnyRow> {
   rowsOfJob?(s: State, row: number): AnyRow[];
   /** Exempts the rows from their namespace's memory. The feature must limit their number itself. */
   readonly unmetered?: boolean;
+  /** The rows are events that wait for a webhook. If they fill the memory, `MEMORY_FULL` says so. */
+  readonly holdsWebhookEvents?: boolean;
   /** The rows are only configuration, so an engine that has nothing else still counts as unused. */
   readonly administrative?: boolean;
   /** Timers measure a duration, so they are shifted when the system clock is set. By default they are points in time. */

@@ -8,6 +8,7 @@ import { contentDigest } from "../core/digest.js";
 import { always } from "../core/hooks.js";
 import { checkInvariants, examine } from "../core/invariants.js";
 import { hasOthers, memoryRefusal } from "../core/memory.js";
+import { type MemoryCause, memoryCause } from "../core/memory-cause.js";
 import type { ValueRange } from "../core/read-values.js";
 import type { SlotsOf } from "../core/reasons.js";
 import { largeQueueRefusal } from "../core/reserve.js";
@@ -120,6 +121,12 @@ export class JobReads {
     const { state: s } = this;
     if (namespace === undefined && hasOthers(s)) return undefined;
     return largeQueueRefusal(s, findNamespace(s, encodeUtf8(namespace ?? "")), freeBytes);
+  }
+
+  /** Returns what takes most of a namespace's memory, or else of the memory of all namespaces. */
+  memoryCause(namespace?: string): MemoryCause {
+    const { state: s } = this;
+    return memoryCause(s, namespace === undefined ? undefined : findNamespace(s, encodeUtf8(namespace)));
   }
 
   /**

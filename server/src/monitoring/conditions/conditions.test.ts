@@ -40,7 +40,7 @@ function healthy(): Server {
     heldJobs: () => data.held,
     pendingTrend: () => data.trend,
   };
-  const engine = { errorGroups: () => data.groups, reads: () => reads };
+  const engine = { errorGroups: () => data.groups, reads: () => reads, memoryCause: () => "keys" };
   Object.assign(engine, { isNamespaceStopped: (name: string) => name === "gone" });
   const replica = { serving: true, engine, rejectsNewWork: () => undefined, counters: { overloaded: 0 } };
   Object.assign(replica, { overdueMs: { leases: 0, scheduled: 0 } });

@@ -1,8 +1,10 @@
 // The conditions of a shard's queues, and of the other things that belong to its namespaces.
+
 import { ReasonCode } from "@corvo/engine";
 import { ConditionKind as Kind } from "@corvo/gen/corvo/v1/condition_pb.js";
 import { FailureKind } from "@corvo/gen/corvo/v1/job_pb.js";
 import { plural, shortDuration } from "@corvo/protocol";
+import { freeMemory } from "./free-memory.js";
 import { error, type JobsRow, type Queue, warning } from "./row.js";
 import { webhookRows } from "./webhooks.js";
 
@@ -160,7 +162,10 @@ export const namespaceRows: readonly JobsRow[] = [
       if (replica.rejectsNewWork(undefined, "largeQueue")) return undefined;
       return namespaces.flatMap((subject) => {
         const refusal = replica.rejectsNewWork(subject, "largeQueue");
-        return refusal ? { subject, message: `a namespace is full: ${refusal.message}` } : [];
+        if (refusal === undefined) return [];
+        const cause = refusal.reason === "MEMORY_FULL" ? replica.engine.memoryCause(subject) : "jobs";
+        const found = { subject, message: `a namespace is full: ${refusal.message}` };
+        return cause === "jobs" ? found : { ...found, remedy: freeMemory[cause] };
       });
     },
     remedy: "start more workers for its queues, or delete jobs that you do not need",

@@ -3,6 +3,7 @@
 import { timestampMs } from "@bufbuild/protobuf/wkt";
 import { ConditionKind as Kind } from "@corvo/gen/corvo/v1/condition_pb.js";
 import { byteText, plural, shortDuration } from "@corvo/protocol";
+import { freeMemory } from "./free-memory.js";
 import { error, type Found, type Node, notice, type ServerRow, warning } from "./row.js";
 
 /** Disk space is low if less than this share of the disk is free, and less than `lowBytes`. */
@@ -65,16 +66,17 @@ export const storageRows: readonly ServerRow[] = [
     area: "node",
     status: "read_only",
     find({ name, shards }) {
-      const refusal = shards
-        .map(({ replica }) => replica.rejectsNewWork(undefined, "largeQueue"))
-        .find((one) => one?.reason === "MEMORY_FULL");
-      if (refusal === undefined) return undefined;
+      // The shards share the memory, so the one that takes the most knows the cause.
+      const full = shards
+        .map(({ replica }) => ({ engine: replica.engine, refusal: replica.rejectsNewWork(undefined, "largeQueue") }))
+        .sort((a, b) => b.engine.namespaceBytes - a.engine.namespaceBytes)
+        .find(({ refusal }) => refusal?.reason === "MEMORY_FULL");
+      if (full?.refusal === undefined) return undefined;
       const waiting = shards.reduce((sum, { replica }) => sum + replica.engine.jobsWaitingForMemory, 0);
       const workflows = waiting > 0 ? ` Workflows that wait for memory: ${waiting}.` : "";
-      return { message: `memory full on node ${name}: ${refusal.message}${workflows}` };
+      const message = `memory full on node ${name}: ${full.refusal.message}${workflows}`;
+      return { message, remedy: freeMemory[full.engine.memoryCause()] };
     },
-    remedy:
-      "raise --max-memory, start more workers or delete jobs; without a backlog, corvo job purge deletes finished jobs and frees what is kept about their batches, chains and costs; if idempotency keys use the memory, corvo job forget-keys --older-than 1h releases the older ones, which then no longer prevent duplicates",
     runbook: "docs/operations/troubleshooting.md#jobs-are-rejected",
   },
   {

@@ -382,6 +382,8 @@ function ownerOfText(row: number): number {
 export class EntityCounts {
   private readonly all = new Int32Array(entityKindsMax);
   private readonly byNamespace = new Map<number, number>();
+  /** For some kinds, a second account to which their memory is charged. */
+  readonly parts = new Array<NamespaceMemory | undefined>(entityKindsMax).fill(undefined);
 
   constructor(
     private readonly memory: NamespaceMemory,
@@ -401,6 +403,7 @@ export class EntityCounts {
 
   resize(kind: number, namespace: number, growthBytes: number): void {
     if (this.meteredKinds.has(kind)) this.memory.add(namespace, growthBytes);
+    this.parts[kind]?.add(namespace, growthBytes);
   }
 
   of(kind: number): number {

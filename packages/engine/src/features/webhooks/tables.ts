@@ -32,6 +32,7 @@ export const deliveryTable = defineTable({
   numbers: ["webhook", "jobSeq", "deadMs", "segment", "offset"],
   integers: ["attempts", "lastStatus"],
   flags: ["dead"],
+  holdsWebhookEvents: true,
   // A delivery goes with its queue, so that the receiver gets it before the later events of the same job.
   shard(row, shardOfNamespace) {
     return shardOfNamespace(namespaceIn(readDeliveryText(row).queue)) ?? 0;
