@@ -1,5 +1,7 @@
 // Holds where they meet the rest of the server: roles, bulk actions, the audit log, events, exports and erasure.
+
 import { HoldKindSchema } from "@corvo/gen/corvo/v1/hold_pb.js";
+import { limits } from "@corvo/protocol";
 import { beforeAll, expect, it } from "vitest";
 import { serve, type TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
@@ -163,12 +165,43 @@ it("lets every job of a child's chain inherit from the parent", async () => {
     seen.push(`${priority} ${tags?.customer} ${flow?.group}`);
     await client.post(`ack/${id}`, { usage: { cost_usd: 1 } });
   }
-  expect(seen).toEqual(["1 c1 g", "0 c2 g", "1 c1 g"]);
+  expect(seen).toEqual(["1 c1 g", "0 c2 g", "1 c2 g"]);
   expect((await client.get("budgets")).json).toMatchObject([{ spent_usd: 3 }, { spent_usd: 3 }]);
 
   const long = { queue: "a", chain: { steps: Array(1000).fill({ queue: "a" }) } };
   const { json } = await commitChild(client, { tags: { text: "x".repeat(8000) } }, long);
-  expect(json.error).toContain("makes the chain too large");
+  expect(json).toMatchObject({ state: "active" });
+});
+
+it("passes a job's tags to every later job of its chain", async () => {
+  const client = await inNewNamespace("chain-tags");
+  const tags = { customer: "c42", stage: "first" };
+  const steps = [{ queue: "a" }, { queue: "b", options: { tags: { stage: "second" } } }];
+  await client.add("a", {
+    tags,
+    max_attempts: 1,
+    chain: { steps, on_failure: { queue: "f" }, on_exit: { queue: "e" } },
+  });
+  const first = (await client.take("a")).job_id;
+  await client.post(`fail/${first}`, { error: "no such address" });
+  await client.post(`jobs/${first}/retry`);
+  const seen = [];
+  for (const queue of ["f", "a", "b", "e"]) {
+    const job = await client.job((await client.take(queue)).job_id);
+    seen.push(job.tags);
+    await client.post(`ack/${job.id}`);
+  }
+  expect(seen).toEqual([tags, tags, { ...tags, stage: "second" }, { ...tags, stage: "second" }]);
+});
+
+it("rejects a chain whose tags are too large together", async () => {
+  const half = "x".repeat(limits.tagsBytesMax / 2);
+  const enqueue = (key: string) => {
+    const steps = [{ queue: "halves" }, { queue: "halves", options: { tags: { [key]: half } } }];
+    return rest.post("enqueue", { queue: "halves", tags: { same: half }, chain: { steps } });
+  };
+  expect((await enqueue("other")).json).toMatchObject({ reason: "TOO_LARGE", field: "chain" });
+  expect((await enqueue("same")).status).toBe(201);
 });
 
 it.each([
@@ -224,5 +257,6 @@ it("limits how many tags the children of one request inherit, because merging th
       })
     ).text;
   expect(await commit(334)).toContain("Add at most 333 children");
-  expect(await commit(100, { chain: { steps: Array(4).fill({ queue: "z" }) } })).toContain("Use fewer steps");
+  // The later jobs of a chain get their tags only when they are added.
+  expect(await commit(100, { chain: { steps: Array(4).fill({ queue: "z" }) } })).toBe("{}\n");
 });

@@ -27,7 +27,7 @@ const laterSteps: readonly Omit<ChainJob, "queue">[] = [
   { payload: largeObject("step"), options: { priority: "high", maxRetries: 1, delayMs: 0 } },
   { payload: '{"previous_job_id":"mine","error":2}' },
   { payload: "17" },
-  { payload: "[1]", options: { priority: "7", maxRetries: 5, delayMs: 1 } },
+  { payload: "[1]", options: { priority: "7", maxRetries: 5, delayMs: 1, tags: '{"risk":"low"}' } },
 ];
 export const jsonObjects = ["{}", '{"step":1}', largeObject("heartbeat")] as const;
 

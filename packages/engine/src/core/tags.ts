@@ -5,7 +5,7 @@ import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { type Refusal, refuse, trimAscii } from "@corvo/protocol";
 import { tagWorkOfStep } from "./limits.js";
 import type { State } from "./state.js";
-import { textOf } from "./tables/bytes.js";
+import { encodeUtf8, textOf } from "./tables/bytes.js";
 
 const request = new EnqueueRequestReader();
 
@@ -103,6 +103,11 @@ export function tagFields(s: State, json: Uint8Array): Map<string, TagField> | u
   }
   s.work.tagWork += end + fields.size * tagWorkOfStep;
   return fields;
+}
+
+/** Returns the JSON of inherited tags together with a job's own, which take precedence. */
+export function mergeTags(inherited: Map<string, TagField>, own: Map<string, TagField>): Uint8Array {
+  return encodeUtf8(`{${Array.from(new Map([...inherited, ...own]).values(), ({ source }) => source).join()}}`);
 }
 
 function afterSpace(buf: Uint8Array, start: number, end: number): number {

@@ -1,7 +1,8 @@
 // What a child gets from the running job that adds it, so that it belongs to the same customer. It inherits the priority
 // and the group unless it has its own, and its tags are added to its parent's. It also gets a lineage, through which its
 // cost counts against its ancestors and their budgets. A job that only names a `parent_id` gets none of this.
-// The later jobs of a child's chain inherit the same, and a replayed child keeps its lineage.
+// The later jobs of a child's chain inherit the same, but get their tags from the job before them. A replayed child keeps
+// its lineage.
 
 import { create } from "@bufbuild/protobuf";
 import { putBytes, putInt32, putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
@@ -19,8 +20,8 @@ import { limits, type Refusal, refuse } from "@corvo/protocol";
 import { tagWorkOfStep } from "../core/limits.js";
 import { liveJobRow } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { encode, encodeUtf8, noBytes, replaceField } from "../core/tables/bytes.js";
-import { type TagField, tagFields } from "../core/tags.js";
+import { encode, noBytes, replaceField } from "../core/tables/bytes.js";
+import { mergeTags, type TagField, tagFields } from "../core/tags.js";
 import { lineageOf, maxCostOf, setLineage } from "./ancestors.js";
 
 /** A job can add its own successor for ever, so each list of a lineage keeps only this many entries at each end. */
@@ -108,27 +109,29 @@ export class Inheritance {
   private inheritInChain(job: Uint8Array): Uint8Array | string {
     const { chainStart, chainEnd } = request.read(job);
     const w = new Writer(chainEnd - chainStart + 256);
+    // At engine level 1, the jobs of a chain did not pass on their tags.
+    const withTags = this.s.level < 2;
     for (const [i, { tag, step, options }] of stepsIn(request).entries()) {
-      const inherited = i === 0 ? options : this.inherit(options);
+      const inherited = i === 0 ? options : this.inherit(options, withTags);
       if (typeof inherited === "string") return `in a step of its chain, ${inherited}`;
       putBytes(w, tag, inherited === options ? step : replaceField(step, ChainStepTag.options, inherited));
       this.chainBytes += inherited.length - options.length;
-      this.chainTags += this.tags.size;
+      if (withTags) this.chainTags += this.tags.size;
       const isTooMuch = this.chainBytes > limits.messageBytesMax || this.chainTags > inheritedTagsMax;
       if (isTooMuch || w.pos > Math.max(limits.chainBytesMax, chainEnd - chainStart))
-        return "each step of its chain inherits the parent's tags, which makes the chain too large. Use fewer steps or smaller tags.";
+        return "each step of its chain inherits options from the parent, which makes the chain too large. Use fewer steps.";
     }
     if (chain.read(job, chainStart, chainEnd).raw) putInt32(w, ChainTag.raw, 1);
     return replaceField(job, EnqueueRequestTag.chain, w.view());
   }
 
   /** Adds the tags, group and priority to an `EnqueueRequest`, or to `JobOptions`, which has the same field numbers. */
-  private inherit(job: Uint8Array): Uint8Array | string {
+  private inherit(job: Uint8Array, withTags = true): Uint8Array | string {
     const r = request.read(job);
     const ownTags = job.subarray(r.tagsJsonStart, r.tagsJsonEnd);
     const ownFlow = job.subarray(r.flowStart, r.flowEnd);
     let child = job;
-    if (this.tags.size > 0) {
+    if (withTags && this.tags.size > 0) {
       const tags = ownTags.length === 0 ? this.tagsJson : this.withOwnTags(ownTags);
       if (tags === undefined) return "the child's tags are added to its parent's, so they must be a JSON object.";
       if (tags.length > limits.tagsBytesMax)
@@ -145,9 +148,7 @@ export class Inheritance {
   private withOwnTags(json: Uint8Array): Uint8Array | undefined {
     const own = tagFields(this.s, json);
     this.s.work.tagWork += this.tags.size * tagWorkOfStep;
-    return (
-      own && encodeUtf8(`{${Array.from(new Map([...this.tags, ...own]).values(), ({ source }) => source).join()}}`)
-    );
+    return own && mergeTags(this.tags, own);
   }
 
   /** Gives a child that has just been added its lineage. */
@@ -174,7 +175,7 @@ export class Inheritance {
     if (this.tags.size === 0 || Buffer.compare(json, this.tagsJson) === 0) return [];
     const own = tagFields(this.s, json);
     return [...this.tags]
-      .filter(([key, { value }]) => typeof value === "string" && own?.get(key)?.value !== value)
+      .filter(([key, { value }]) => typeof value === "string" && own?.has(key) && own.get(key)!.value !== value)
       .flatMap(([key, { value }]) => [`${key}:${value}`, `${key}=${value}`])
       .filter((target) => target.length <= targetCharsMax);
   }

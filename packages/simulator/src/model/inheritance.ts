@@ -25,7 +25,7 @@ export function hasBadTags(parent: Job, child: NewJob): boolean {
 export function withInheritance(parent: Job, child: NewJob): NewJob {
   if (!isChildOf(parent, child)) return child;
   const inStep = (step: ChainJob): ChainJob => {
-    const options = inherited(parent, step.options ?? {});
+    const options = { ...inherited(parent, step.options ?? {}), tags: step.options?.tags };
     return Object.values(options).some(Boolean) ? { ...step, options: { ...step.options, ...options } } : step;
   };
   const chain = child.chain && {
@@ -37,12 +37,16 @@ export function withInheritance(parent: Job, child: NewJob): NewJob {
   return { ...child, ...inherited(parent, child), parentId: parent.id, chain };
 }
 
+/** Returns the tags of a job's child, or of the job that follows it in a chain. */
+export function inheritedTags(from: Job, own: string | undefined): string | undefined {
+  return hasTags(from) ? JSON.stringify({ ...JSON.parse(from.tags), ...JSON.parse(own || "{}") }) : own;
+}
+
 function inherited(parent: Job, own: Pick<NewJob, "priority" | "tags" | "flow">): typeof own {
   const group = own.flow?.group || parent.flow?.group;
-  const merged = () => JSON.stringify({ ...JSON.parse(parent.tags), ...JSON.parse(own.tags || "{}") });
   return {
     priority: own.priority || (parent.priority === priorityOf("normal") ? "" : parent.priorityText),
-    tags: hasTags(parent) ? merged() : own.tags,
+    tags: inheritedTags(parent, own.tags),
     flow: group ? { limits: [], ...own.flow, group } : own.flow,
   };
 }

@@ -13,7 +13,7 @@ import type {
   NewJob,
   Outcome,
 } from "./command.js";
-import { setLineage } from "./inheritance.js";
+import { inheritedTags, setLineage } from "./inheritance.js";
 import type { Job, State } from "./state.js";
 
 /** The outcome of a job in a batch, or of a child. */
@@ -203,17 +203,18 @@ function chainOf(state: State, { chainId }: Job): Chain | undefined {
 function addStep(
   state: State,
   chain: Chain,
-  { chainSpec: spec, lineage }: Job,
+  previous: Job,
   step: number,
   { queue, payload, options }: ChainJob,
   left: object,
 ): string {
+  const { chainSpec: spec, lineage } = previous;
   const given: unknown = payload ? JSON.parse(payload) : {};
   const own = typeof given === "object" && !Array.isArray(given) ? (given ?? {}) : { payload: given };
   const rest = Object.fromEntries(Object.entries(left).filter(([name]) => !(name in own)));
   const { jobId } = addJob(
     state,
-    { ...options, queue, payload: JSON.stringify({ ...rest, ...own }) },
+    { ...options, tags: inheritedTags(previous, options?.tags), queue, payload: JSON.stringify({ ...rest, ...own }) },
     { chain, spec, step },
   );
   setLineage(state, state.jobs.get(jobId)!, lineage);

@@ -45,6 +45,7 @@ import {
   stepQueues,
   withOnlyQueues,
 } from "./tables.js";
+import { optionsWithTags, tagsRefusal } from "./tags.js";
 
 const inChain = jobFlag(2);
 
@@ -96,9 +97,9 @@ export const chains = defineFeature({
       visibleRows(s, chainTable, tenant).map((chain) => readChain(s, tenant, chain)),
   },
   hooks: {
-    admit(s, r) {
+    admit(s, r, isUnattended) {
       if (!r.hasChain) return undefined;
-      if (r.chainBytes.length > 0) return chainRefusal(s, r);
+      if (r.chainBytes.length > 0) return chainRefusal(s, r) ?? (isUnattended ? undefined : tagsRefusal(s, r));
       return refuse(
         "INVALID_VALUE",
         'A chain needs at least 2 steps. Add steps to "chain.steps", or omit the field "chain".',
@@ -178,7 +179,7 @@ function stepEnded(s: State, row: number, state: number, change: DocumentEdit | 
     batch?: ReturnType<typeof handOverBatch>,
   ): void => {
     const stableKey = keyOfCause("chain", stableKeyOf(s, row), number);
-    const job = stepRequest(r, step, number, stableKey, passed);
+    const job = stepRequest(s, r, step, number, stableKey, passed);
     const { lineage } = readFacts(s, row);
     const run = (): void => {
       addWithLineage(s, lineage, () => insertFollowUp(s, job, batch?.onCreated));
@@ -224,6 +225,7 @@ function resultFields(s: State, row: number, change: DocumentEdit | undefined): 
  * A payload that is not an object goes into the field `payload`.
  */
 function stepRequest(
+  s: State,
   r: EnqueueRequestReader,
   next: ChainStepReader,
   chainStep: number,
@@ -245,7 +247,7 @@ function stepRequest(
     queue: next.queueBytes,
     payloadJson: `{${fields.join(",")}}`,
   });
-  putRaw(w, next.optionsBytes); // JobOptions has the field numbers of EnqueueRequest.
+  putRaw(w, optionsWithTags(s, r, next)); // JobOptions has the field numbers of EnqueueRequest.
   putBytes(w, EnqueueRequestTag.chain, r.chainBytes);
   encodeEnqueueRequest(w, { chainId: r.chainIdBytes, chainStep, stableKey });
   return w.view();
