@@ -1052,7 +1052,7 @@ type AuditFilter struct {
 	Until time.Time
 
 	// Subject returns only requests that changed the queue, job, API key or other object with this name or ID. For
-	// a job, this includes the bulk actions that list it.
+	// a job, this includes the bulk actions that changed it. For a queue, it includes the actions on its jobs.
 	Subject string
 
 	// ID returns only the entry with this number, with all of its `job_ids`.
@@ -3103,8 +3103,9 @@ type AuditEntry struct {
 
 	// Decision is the decision, if the request was an approval, a rejection or a revision, for example `approved
 	// hold_mjx3k2a1_2f5_1 (kind reservation, $6)`. It includes neither the question nor the name of its step,
-	// because those are erased with their job. For a bulk action, this field has the action, the filter and the
-	// number of jobs.
+	// because those are erased with their job. For a bulk action, this field has the action, the filter, the queues
+	// and the numbers of changed and skipped jobs. It starts with `repeated request` if the request had been
+	// executed before.
 	Decision string
 
 	// Changes lists the settings that the request changed.
@@ -3120,8 +3121,8 @@ type AuditEntry struct {
 	// the same name apart.
 	KeyHashPrefix string
 
-	// JobIDs lists the jobs that a bulk action changed, or that it selected if it ran in the background. An entry
-	// keeps the oldest 1,000 jobs. You get the first 10 unless you ask for this entry by its `ID`.
+	// JobIDs lists the jobs that a bulk action changed. A background action lists them in a second entry, when it
+	// ends. An entry keeps the oldest 1,000 jobs. You get the first 10 unless you ask for this entry by its `ID`.
 	JobIDs []string
 
 	// JobCount is the number of those jobs, including the ones that `JobIDs` leaves out.

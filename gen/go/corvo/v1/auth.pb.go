@@ -2169,7 +2169,7 @@ type ListAuditLogsRequest struct {
 	// Returns only requests made at or before this time. Use a date such as `2026-01-31`, or an RFC 3339 timestamp.
 	Until string `protobuf:"bytes,8,opt,name=until,proto3" json:"until,omitempty"`
 	// Returns only requests that changed the queue, job, API key or other object with this name or ID. For a job, this
-	// includes the bulk actions that list it.
+	// includes the bulk actions that changed it. For a queue, it includes the actions on its jobs.
 	Subject string `protobuf:"bytes,9,opt,name=subject,proto3" json:"subject,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
 	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
@@ -2398,8 +2398,8 @@ type AuditLog struct {
 	Note string `protobuf:"bytes,11,opt,name=note,proto3" json:"note,omitempty"`
 	// The decision, if the request was an approval, a rejection or a revision, for example
 	// `approved hold_mjx3k2a1_2f5_1 (kind reservation, $6)`. It includes neither the question nor the name of its step,
-	// because those are erased with their job. For a bulk action, this field has the action, the filter and the number of
-	// jobs.
+	// because those are erased with their job. For a bulk action, this field has the action, the filter, the queues and the
+	// numbers of changed and skipped jobs. It starts with `repeated request` if the request had been executed before.
 	Decision string `protobuf:"bytes,120,opt,name=decision,proto3" json:"decision,omitempty"`
 	// The settings that the request changed.
 	Changes []*AuditChange `protobuf:"bytes,12,rep,name=changes,proto3" json:"changes,omitempty"`
@@ -2409,8 +2409,8 @@ type AuditLog struct {
 	SubjectName string `protobuf:"bytes,14,opt,name=subject_name,json=subjectName,proto3" json:"subject_name,omitempty"`
 	// The first 8 digits of the hash of the API key that made the request, which tell keys with the same name apart.
 	KeyHashPrefix string `protobuf:"bytes,15,opt,name=key_hash_prefix,json=keyHashPrefix,proto3" json:"key_hash_prefix,omitempty"`
-	// The jobs that a bulk action changed, or that it selected if it ran in the background. An entry keeps the oldest
-	// 1,000 jobs. You get the first 10 unless you ask for this entry by its `id`.
+	// The jobs that a bulk action changed. A background action lists them in a second entry, when it ends. An entry keeps
+	// the oldest 1,000 jobs. You get the first 10 unless you ask for this entry by its `id`.
 	JobIds []string `protobuf:"bytes,16,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
 	// The number of those jobs, including the ones that `job_ids` leaves out.
 	JobCount      int64 `protobuf:"varint,17,opt,name=job_count,json=jobCount,proto3" json:"job_count,omitempty"`

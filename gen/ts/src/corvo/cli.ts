@@ -211,7 +211,7 @@ export const methods = {
     {"name":"namespace","kind":"text","help":["Shows only the changes in this namespace."]},
     {"name":"since","kind":"text","help":["Shows only requests made at or after this time.","Use a date such as 2026-01-31, or an RFC 3339 timestamp."]},
     {"name":"until","kind":"text","help":["Shows only requests made at or before this time.","Use a date such as 2026-01-31, or an RFC 3339 timestamp."]},
-    {"name":"subject","kind":"text","help":["Shows only requests that changed the queue, job, API key or other object with this name or ID.","For a job, this includes the bulk actions that list it."]},
+    {"name":"subject","kind":"text","help":["Shows only requests that changed the queue, job, API key or other object with this name or ID.","For a job, this includes the bulk actions that changed it.","For a queue, it includes the actions on its jobs."]},
     {"name":"id","kind":"integer","help":["Shows only the entry with this number, with all of its job_ids."]},
   ]},
   signIn: {"routes":[{"verb":"POST","path":"/api/v1/auth/session","hasBody":true}],"fields":[

@@ -1142,8 +1142,9 @@ export interface AuditEntry {
   /**
    * The decision, if the request was an approval, a rejection or a revision, for example `approved
    * hold_mjx3k2a1_2f5_1 (kind reservation, $6)`. It includes neither the question nor the name of its step,
-   * because those are erased with their job. For a bulk action, this field has the action, the filter and the
-   * number of jobs.
+   * because those are erased with their job. For a bulk action, this field has the action, the filter, the
+   * queues and the numbers of changed and skipped jobs. It starts with `repeated request` if the request had
+   * been executed before.
    */
   decision: string;
   /** The settings that the request changed. */
@@ -1158,8 +1159,8 @@ export interface AuditEntry {
    */
   keyHashPrefix: string;
   /**
-   * The jobs that a bulk action changed, or that it selected if it ran in the background. An entry keeps the
-   * oldest 1,000 jobs. You get the first 10 unless you ask for this entry by its `id`.
+   * The jobs that a bulk action changed. A background action lists them in a second entry, when it ends. An
+   * entry keeps the oldest 1,000 jobs. You get the first 10 unless you ask for this entry by its `id`.
    */
   jobIds: string[];
   /** The number of those jobs, including the ones that `jobIds` leaves out. */
@@ -3307,7 +3308,7 @@ export interface AuditFilter extends CallOptions {
   until?: Date;
   /**
    * Returns only requests that changed the queue, job, API key or other object with this name or ID. For a job,
-   * this includes the bulk actions that list it.
+   * this includes the bulk actions that changed it. For a queue, it includes the actions on its jobs.
    */
   subject?: string;
   /** Returns only the entry with this number, with all of its `job_ids`. */

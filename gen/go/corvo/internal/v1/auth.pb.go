@@ -167,10 +167,16 @@ type AuditEntry struct {
 	SubjectName string `protobuf:"bytes,14,opt,name=subject_name,json=subjectName,proto3" json:"subject_name,omitempty"`
 	// The start of the hash of the caller's key.
 	KeyHashPrefix string `protobuf:"bytes,15,opt,name=key_hash_prefix,json=keyHashPrefix,proto3" json:"key_hash_prefix,omitempty"`
-	// The first jobs of a bulk action, as `packBulkBlock` writes them.
+	// The first jobs that a bulk action changed, as `packBulkBlock` writes them.
 	Jobs []byte `protobuf:"bytes,16,opt,name=jobs,proto3" json:"jobs,omitempty"`
-	// The number of all its jobs.
-	JobCount      uint32 `protobuf:"varint,17,opt,name=job_count,json=jobCount,proto3" json:"job_count,omitempty"`
+	// The number of all the jobs that it changed.
+	JobCount uint32 `protobuf:"varint,17,opt,name=job_count,json=jobCount,proto3" json:"job_count,omitempty"`
+	// The queues of the jobs that the request acted on, as the caller names them.
+	Queues []string `protobuf:"bytes,18,rep,name=queues,proto3" json:"queues,omitempty"`
+	// True: the request started the background bulk action in `subject`.
+	StartsTask bool `protobuf:"varint,19,opt,name=starts_task,json=startsTask,proto3" json:"starts_task,omitempty"`
+	// True: this row has the result of the background bulk action in `subject`.
+	EndsTask      bool `protobuf:"varint,20,opt,name=ends_task,json=endsTask,proto3" json:"ends_task,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -322,6 +328,27 @@ func (x *AuditEntry) GetJobCount() uint32 {
 		return x.JobCount
 	}
 	return 0
+}
+
+func (x *AuditEntry) GetQueues() []string {
+	if x != nil {
+		return x.Queues
+	}
+	return nil
+}
+
+func (x *AuditEntry) GetStartsTask() bool {
+	if x != nil {
+		return x.StartsTask
+	}
+	return false
+}
+
+func (x *AuditEntry) GetEndsTask() bool {
+	if x != nil {
+		return x.EndsTask
+	}
+	return false
 }
 
 // Body of VERB_KEYS_USED: keys that were used since the last such command.
@@ -495,7 +522,7 @@ const file_corvo_internal_v1_auth_proto_rawDesc = "" +
 	"\bdisabled\x18\x06 \x01(\bR\bdisabled\x12,\n" +
 	"\rexpires_at_ms\x18\a \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\vexpiresAtMs\x12\x1d\n" +
 	"\n" +
-	"request_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\b\x01\"\xfb\x03\n" +
+	"request_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\b\x01\"\xd1\x04\n" +
 	"\n" +
 	"AuditEntry\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1c\n" +
@@ -517,7 +544,11 @@ const file_corvo_internal_v1_auth_proto_rawDesc = "" +
 	"\fsubject_name\x18\x0e \x01(\tR\vsubjectName\x12&\n" +
 	"\x0fkey_hash_prefix\x18\x0f \x01(\tR\rkeyHashPrefix\x12\x12\n" +
 	"\x04jobs\x18\x10 \x01(\fR\x04jobs\x12\x1b\n" +
-	"\tjob_count\x18\x11 \x01(\rR\bjobCount:\x06\x9a\xb5\x18\x02\b\x01\"8\n" +
+	"\tjob_count\x18\x11 \x01(\rR\bjobCount\x12\x16\n" +
+	"\x06queues\x18\x12 \x03(\tR\x06queues\x12\x1f\n" +
+	"\vstarts_task\x18\x13 \x01(\bR\n" +
+	"startsTask\x12\x1b\n" +
+	"\tends_task\x18\x14 \x01(\bR\bendsTask:\x06\x9a\xb5\x18\x02\b\x01\"8\n" +
 	"\x0fKeysUsedCommand\x12\x1d\n" +
 	"\n" +
 	"key_hashes\x18\x01 \x03(\tR\tkeyHashes:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +

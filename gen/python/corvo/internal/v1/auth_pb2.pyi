@@ -28,7 +28,7 @@ class ApiKeyCommand(_message.Message):
     def __init__(self, key_hash: _Optional[str] = ..., name: _Optional[str] = ..., namespace: _Optional[str] = ..., role: _Optional[str] = ..., queue_scope: _Optional[str] = ..., disabled: _Optional[bool] = ..., expires_at_ms: _Optional[int] = ..., request_id: _Optional[str] = ...) -> None: ...
 
 class AuditEntry(_message.Message):
-    __slots__ = ("namespace", "principal", "role", "method", "path", "status_code", "duration_ms", "query", "subject", "note", "decision", "changes", "omitted_changes", "subject_name", "key_hash_prefix", "jobs", "job_count")
+    __slots__ = ("namespace", "principal", "role", "method", "path", "status_code", "duration_ms", "query", "subject", "note", "decision", "changes", "omitted_changes", "subject_name", "key_hash_prefix", "jobs", "job_count", "queues", "starts_task", "ends_task")
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     PRINCIPAL_FIELD_NUMBER: _ClassVar[int]
     ROLE_FIELD_NUMBER: _ClassVar[int]
@@ -46,6 +46,9 @@ class AuditEntry(_message.Message):
     KEY_HASH_PREFIX_FIELD_NUMBER: _ClassVar[int]
     JOBS_FIELD_NUMBER: _ClassVar[int]
     JOB_COUNT_FIELD_NUMBER: _ClassVar[int]
+    QUEUES_FIELD_NUMBER: _ClassVar[int]
+    STARTS_TASK_FIELD_NUMBER: _ClassVar[int]
+    ENDS_TASK_FIELD_NUMBER: _ClassVar[int]
     namespace: str
     principal: str
     role: str
@@ -63,7 +66,10 @@ class AuditEntry(_message.Message):
     key_hash_prefix: str
     jobs: bytes
     job_count: int
-    def __init__(self, namespace: _Optional[str] = ..., principal: _Optional[str] = ..., role: _Optional[str] = ..., method: _Optional[str] = ..., path: _Optional[str] = ..., status_code: _Optional[int] = ..., duration_ms: _Optional[int] = ..., query: _Optional[str] = ..., subject: _Optional[str] = ..., note: _Optional[str] = ..., decision: _Optional[str] = ..., changes: _Optional[_Iterable[bytes]] = ..., omitted_changes: _Optional[int] = ..., subject_name: _Optional[str] = ..., key_hash_prefix: _Optional[str] = ..., jobs: _Optional[bytes] = ..., job_count: _Optional[int] = ...) -> None: ...
+    queues: _containers.RepeatedScalarFieldContainer[str]
+    starts_task: bool
+    ends_task: bool
+    def __init__(self, namespace: _Optional[str] = ..., principal: _Optional[str] = ..., role: _Optional[str] = ..., method: _Optional[str] = ..., path: _Optional[str] = ..., status_code: _Optional[int] = ..., duration_ms: _Optional[int] = ..., query: _Optional[str] = ..., subject: _Optional[str] = ..., note: _Optional[str] = ..., decision: _Optional[str] = ..., changes: _Optional[_Iterable[bytes]] = ..., omitted_changes: _Optional[int] = ..., subject_name: _Optional[str] = ..., key_hash_prefix: _Optional[str] = ..., jobs: _Optional[bytes] = ..., job_count: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., starts_task: _Optional[bool] = ..., ends_task: _Optional[bool] = ...) -> None: ...
 
 class KeysUsedCommand(_message.Message):
     __slots__ = ("key_hashes",)

@@ -589,7 +589,8 @@ class AccessBase(Calls):
             since: Returns only requests made at or after this time.
             until: Returns only requests made at or before this time.
             subject: Returns only requests that changed the queue, job, API key or other object with this
-                name or ID. For a job, this includes the bulk actions that list it.
+                name or ID. For a job, this includes the bulk actions that changed it. For a queue, it includes
+                the actions on its jobs.
             id: Returns only the entry with this number, with all of its `job_ids`.
         """
         request = auth_pb2.ListAuditLogsRequest(
@@ -2721,7 +2722,8 @@ class SyncAccessBase(SyncCalls):
             since: Returns only requests made at or after this time.
             until: Returns only requests made at or before this time.
             subject: Returns only requests that changed the queue, job, API key or other object with this
-                name or ID. For a job, this includes the bulk actions that list it.
+                name or ID. For a job, this includes the bulk actions that changed it. For a queue, it includes
+                the actions on its jobs.
             id: Returns only the entry with this number, with all of its `job_ids`.
         """
         return run(self._calls.audit_log(limit=limit, offset=offset, principal=principal, method=method, path_prefix=path_prefix, namespace=namespace, since=since, until=until, subject=subject, id=id))

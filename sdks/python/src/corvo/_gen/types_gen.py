@@ -1678,14 +1678,16 @@ class AuditEntry:
         decision: The decision, if the request was an approval, a rejection or a revision, for example
             `approved hold_mjx3k2a1_2f5_1 (kind reservation, $6)`. It includes neither the question nor the name
             of its step, because those are erased with their job. For a bulk action, this field has the action,
-            the filter and the number of jobs.
+            the filter, the queues and the numbers of changed and skipped jobs. It starts with `repeated request`
+            if the request had been executed before.
         changes: The settings that the request changed.
         omitted_changes: The number of further changes that did not fit into the entry.
         subject_name: A name for the API key, budget or approval policy in `subject`.
         key_hash_prefix: The first 8 digits of the hash of the API key that made the request, which tell keys
             with the same name apart.
-        job_ids: The jobs that a bulk action changed, or that it selected if it ran in the background. An
-            entry keeps the oldest 1,000 jobs. You get the first 10 unless you ask for this entry by its `id`.
+        job_ids: The jobs that a bulk action changed. A background action lists them in a second entry, when
+            it ends. An entry keeps the oldest 1,000 jobs. You get the first 10 unless you ask for this entry by
+            its `id`.
         job_count: The number of those jobs, including the ones that `job_ids` leaves out.
     """
 

@@ -81,6 +81,11 @@ export class AuditEntryReader extends Reader {
   jobsStart = 0;
   jobsEnd = 0;
   jobCount = -0;
+  queuesCount = 0;
+  queuesStart: Int32Array<ArrayBuffer> = noItems;
+  queuesEnd: Int32Array<ArrayBuffer> = noItems;
+  startsTask = false;
+  endsTask = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -116,6 +121,9 @@ export class AuditEntryReader extends Reader {
     this.jobsStart = 0;
     this.jobsEnd = 0;
     this.jobCount = 0;
+    this.queuesCount = 0;
+    this.startsTask = false;
+    this.endsTask = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -436,6 +444,60 @@ export class AuditEntryReader extends Reader {
           }
           break;
         }
+        case 18: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.queuesCount++;
+          if (i === this.queuesStart.length) {
+            this.queuesStart = grown(this.queuesStart);
+            this.queuesEnd = grown(this.queuesEnd);
+          }
+          this.queuesStart[i] = pos;
+          this.queuesEnd[i] = pos += n;
+          break;
+        }
+        case 19: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.startsTask = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.startsTask = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 20: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.endsTask = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.endsTask = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -481,6 +543,8 @@ export class AuditEntryReader extends Reader {
   get jobsBytes(): Uint8Array { return bytesAt(this.buf, this.jobsStart, this.jobsEnd); }
   get jobsText(): string { return textAt(this.buf, this.jobsStart, this.jobsEnd); }
   get hasJobs(): boolean { return this.jobsEnd > this.jobsStart; }
+  get queuesBytes(): Uint8Array[] { return mapRanges(this.buf, this.queuesStart, this.queuesEnd, this.queuesCount, bytesAt); }
+  get queues(): string[] { return mapRanges(this.buf, this.queuesStart, this.queuesEnd, this.queuesCount, textAt); }
 }
 
 /** Tags of corvo.internal.v1.AuditEntry for the put functions. */
@@ -502,6 +566,9 @@ export const AuditEntryTag = {
   keyHashPrefix: 122,
   jobs: 130,
   jobCount: 136,
+  queues: 146,
+  startsTask: 152,
+  endsTask: 160,
 } as const;
 
 /** What `encodeAuditEntry` writes. What is absent or zero is not written. */
@@ -523,6 +590,9 @@ export interface AuditEntryInit {
   keyHashPrefix?: string | Uint8Array;
   jobs?: string | Uint8Array;
   jobCount?: number;
+  queues?: readonly (string | Uint8Array)[];
+  startsTask?: boolean;
+  endsTask?: boolean;
 }
 
 /** Writes the fields of corvo.internal.v1.AuditEntry, without a length before them. */
@@ -544,6 +614,9 @@ export function encodeAuditEntry(w: Writer, init: AuditEntryInit): void {
   if (init.keyHashPrefix !== undefined && init.keyHashPrefix.length > 0) putStringOrBytes(w, 122, init.keyHashPrefix);
   if (init.jobs !== undefined && init.jobs.length > 0) putStringOrBytes(w, 130, init.jobs);
   if (init.jobCount !== undefined && init.jobCount !== 0) putUint32(w, 136, init.jobCount);
+  if (init.queues !== undefined) for (const one of init.queues) putStringOrBytes(w, 146, one);
+  if (init.startsTask !== undefined && init.startsTask) putBool(w, 152, init.startsTask);
+  if (init.endsTask !== undefined && init.endsTask) putBool(w, 160, init.endsTask);
 }
 
 /** Tags of corvo.internal.v1.KeysUsedCommand for the put functions. */

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/auth.proto.
  */
 export const file_corvo_internal_v1_auth: GenFile = /*@__PURE__*/
-  fileDesc("Chxjb3J2by9pbnRlcm5hbC92MS9hdXRoLnByb3RvEhFjb3J2by5pbnRlcm5hbC52MSK0AQoNQXBpS2V5Q29tbWFuZBIQCghrZXlfaGFzaBgBIAEoCRIMCgRuYW1lGAIgASgJEhEKCW5hbWVzcGFjZRgDIAEoCRIMCgRyb2xlGAQgASgJEhMKC3F1ZXVlX3Njb3BlGAUgASgJEhAKCGRpc2FibGVkGAYgASgIEh8KDWV4cGlyZXNfYXRfbXMYByABKARCCIq1GAQyAm1zEhIKCnJlcXVlc3RfaWQYbiABKAk6Bpq1GAIIASLUAgoKQXVkaXRFbnRyeRIRCgluYW1lc3BhY2UYASABKAkSEQoJcHJpbmNpcGFsGAIgASgJEgwKBHJvbGUYAyABKAkSDgoGbWV0aG9kGAQgASgJEgwKBHBhdGgYBSABKAkSEwoLc3RhdHVzX2NvZGUYBiABKA0SHQoLZHVyYXRpb25fbXMYByABKA1CCIq1GAQyAm1zEg0KBXF1ZXJ5GAggASgJEg8KB3N1YmplY3QYCSABKAkSDAoEbm90ZRgKIAEoCRIQCghkZWNpc2lvbhgLIAEoCRIPCgdjaGFuZ2VzGAwgAygMEhcKD29taXR0ZWRfY2hhbmdlcxgNIAEoDRIUCgxzdWJqZWN0X25hbWUYDiABKAkSFwoPa2V5X2hhc2hfcHJlZml4GA8gASgJEgwKBGpvYnMYECABKAwSEQoJam9iX2NvdW50GBEgASgNOgaatRgCCAEiLQoPS2V5c1VzZWRDb21tYW5kEhIKCmtleV9oYXNoZXMYASADKAk6Bpq1GAIIASIrChFBdXRoU2VjcmV0Q29tbWFuZBIOCgZzZWNyZXQYASABKAw6Bpq1GAIIASJOChFFbmRTZXNzaW9uQ29tbWFuZBIKCgJpZBgBIAEoDBIfCg1leHBpcmVzX2F0X21zGAIgASgEQgiKtRgEMgJtcxIMCgR1c2VyGAMgASgMQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
+  fileDesc("Chxjb3J2by9pbnRlcm5hbC92MS9hdXRoLnByb3RvEhFjb3J2by5pbnRlcm5hbC52MSK0AQoNQXBpS2V5Q29tbWFuZBIQCghrZXlfaGFzaBgBIAEoCRIMCgRuYW1lGAIgASgJEhEKCW5hbWVzcGFjZRgDIAEoCRIMCgRyb2xlGAQgASgJEhMKC3F1ZXVlX3Njb3BlGAUgASgJEhAKCGRpc2FibGVkGAYgASgIEh8KDWV4cGlyZXNfYXRfbXMYByABKARCCIq1GAQyAm1zEhIKCnJlcXVlc3RfaWQYbiABKAk6Bpq1GAIIASKMAwoKQXVkaXRFbnRyeRIRCgluYW1lc3BhY2UYASABKAkSEQoJcHJpbmNpcGFsGAIgASgJEgwKBHJvbGUYAyABKAkSDgoGbWV0aG9kGAQgASgJEgwKBHBhdGgYBSABKAkSEwoLc3RhdHVzX2NvZGUYBiABKA0SHQoLZHVyYXRpb25fbXMYByABKA1CCIq1GAQyAm1zEg0KBXF1ZXJ5GAggASgJEg8KB3N1YmplY3QYCSABKAkSDAoEbm90ZRgKIAEoCRIQCghkZWNpc2lvbhgLIAEoCRIPCgdjaGFuZ2VzGAwgAygMEhcKD29taXR0ZWRfY2hhbmdlcxgNIAEoDRIUCgxzdWJqZWN0X25hbWUYDiABKAkSFwoPa2V5X2hhc2hfcHJlZml4GA8gASgJEgwKBGpvYnMYECABKAwSEQoJam9iX2NvdW50GBEgASgNEg4KBnF1ZXVlcxgSIAMoCRITCgtzdGFydHNfdGFzaxgTIAEoCBIRCgllbmRzX3Rhc2sYFCABKAg6Bpq1GAIIASItCg9LZXlzVXNlZENvbW1hbmQSEgoKa2V5X2hhc2hlcxgBIAMoCToGmrUYAggBIisKEUF1dGhTZWNyZXRDb21tYW5kEg4KBnNlY3JldBgBIAEoDDoGmrUYAggBIk4KEUVuZFNlc3Npb25Db21tYW5kEgoKAmlkGAEgASgMEh8KDWV4cGlyZXNfYXRfbXMYAiABKARCCIq1GAQyAm1zEgwKBHVzZXIYAyABKAxCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options]);
 
 /**
  * An API key without its secret text: body of VERB_SET_API_KEY, and text of the entity.
@@ -198,18 +198,39 @@ export type AuditEntry = Message<"corvo.internal.v1.AuditEntry"> & {
   keyHashPrefix: string;
 
   /**
-   * The first jobs of a bulk action, as `packBulkBlock` writes them.
+   * The first jobs that a bulk action changed, as `packBulkBlock` writes them.
    *
    * @generated from field: bytes jobs = 16;
    */
   jobs: Uint8Array;
 
   /**
-   * The number of all its jobs.
+   * The number of all the jobs that it changed.
    *
    * @generated from field: uint32 job_count = 17;
    */
   jobCount: number;
+
+  /**
+   * The queues of the jobs that the request acted on, as the caller names them.
+   *
+   * @generated from field: repeated string queues = 18;
+   */
+  queues: string[];
+
+  /**
+   * True: the request started the background bulk action in `subject`.
+   *
+   * @generated from field: bool starts_task = 19;
+   */
+  startsTask: boolean;
+
+  /**
+   * True: this row has the result of the background bulk action in `subject`.
+   *
+   * @generated from field: bool ends_task = 20;
+   */
+  endsTask: boolean;
 };
 
 /**
